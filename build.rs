@@ -11,11 +11,21 @@ fn main() {
     let root = PathBuf::from(cargo_variable("CARGO_MANIFEST_DIR"));
 
     // Debug builds leave out the commit, because every new commit would trigger a rebuild.
-    let commit = if cargo_variable("PROFILE") == "release" { find_commit(&root) } else { None };
-    println!("cargo::rustc-env=LEEWARD_COMMIT={}", commit.as_deref().unwrap_or(UNKNOWN));
+    let commit = if cargo_variable("PROFILE") == "release" {
+        find_commit(&root)
+    } else {
+        None
+    };
+    println!(
+        "cargo::rustc-env=LEEWARD_COMMIT={}",
+        commit.as_deref().unwrap_or(UNKNOWN)
+    );
 }
 
-#[expect(clippy::disallowed_methods, reason = "Cargo passes its settings to a build script in the environment")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "Cargo passes its settings to a build script in the environment"
+)]
 fn cargo_variable(name: &str) -> String {
     std::env::var(name).unwrap_or_default()
 }
@@ -28,18 +38,24 @@ fn find_commit(root: &Path) -> Option<String> {
     }
     let git_dir = find_git_dir(root)?;
     let head = read_and_watch(&git_dir.join("HEAD"))?;
-    let Some(name) = head.strip_prefix("ref: ") else { return parse_commit_id(&head) };
+    let Some(name) = head.strip_prefix("ref: ") else {
+        return parse_commit_id(&head);
+    };
 
     // A linked work tree has its own `HEAD`, but shares the branches of the main repository.
-    let common_dir =
-        read_and_watch(&git_dir.join("commondir")).map_or_else(|| git_dir.clone(), |path| git_dir.join(path));
+    let common_dir = read_and_watch(&git_dir.join("commondir"))
+        .map_or_else(|| git_dir.clone(), |path| git_dir.join(path));
     if let Some(text) = read_and_watch(&common_dir.join(name)) {
         return parse_commit_id(&text);
     }
     // The branch is packed. Its next commit creates a ref file, which Cargo cannot watch yet, so watch the reflog instead.
     read_and_watch(&git_dir.join("logs/HEAD"));
     let packed = read_and_watch(&common_dir.join("packed-refs"))?;
-    parse_commit_id(packed.lines().find_map(|line| line.strip_suffix(name)?.strip_suffix(' '))?)
+    parse_commit_id(
+        packed
+            .lines()
+            .find_map(|line| line.strip_suffix(name)?.strip_suffix(' '))?,
+    )
 }
 
 /// Returns the Git directory. In a linked work tree, `.git` is a file that contains its path.
@@ -88,7 +104,10 @@ mod tests {
         write(
             root,
             ".git/packed-refs",
-            &format!("# pack-refs\n{} refs/heads/main2\n{ID} refs/heads/main\n", "f".repeat(40)),
+            &format!(
+                "# pack-refs\n{} refs/heads/main2\n{ID} refs/heads/main\n",
+                "f".repeat(40)
+            ),
         );
         assert_eq!(find_commit(root).as_deref(), Some(ID));
 
@@ -106,21 +125,39 @@ mod tests {
     fn finds_the_commit_of_a_linked_work_tree_and_of_a_package() {
         let temp_dir = tempfile::tempdir().unwrap();
         let root = temp_dir.path();
-        write(root, "linked/.git", &format!("gitdir: {}\n", root.join("main/.git/worktrees/linked").display()));
-        write(root, "main/.git/worktrees/linked/HEAD", "ref: refs/heads/other\n");
+        write(
+            root,
+            "linked/.git",
+            &format!(
+                "gitdir: {}\n",
+                root.join("main/.git/worktrees/linked").display()
+            ),
+        );
+        write(
+            root,
+            "main/.git/worktrees/linked/HEAD",
+            "ref: refs/heads/other\n",
+        );
         write(root, "main/.git/worktrees/linked/commondir", "../..\n");
         write(root, "main/.git/refs/heads/other", ID);
         assert_eq!(find_commit(&root.join("linked")).as_deref(), Some(ID));
 
-        write(root, "package/.cargo_vcs_info.json", &format!("{{\n  \"git\": {{\n    \"sha1\": \"{ID}\"\n  }}\n}}\n"));
+        write(
+            root,
+            "package/.cargo_vcs_info.json",
+            &format!("{{\n  \"git\": {{\n    \"sha1\": \"{ID}\"\n  }}\n}}\n"),
+        );
         assert_eq!(find_commit(&root.join("package")).as_deref(), Some(ID));
     }
 
     #[test]
     fn agrees_with_git_on_this_checkout() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-        let output =
-            Command::new("git").args(["--git-dir=.git", "rev-parse", "HEAD"]).current_dir(root).output().unwrap();
+        let output = Command::new("git")
+            .args(["--git-dir=.git", "rev-parse", "HEAD"])
+            .current_dir(root)
+            .output()
+            .unwrap();
         let head = String::from_utf8(output.stdout).unwrap().trim().to_owned();
         assert_eq!(find_commit(root), output.status.success().then_some(head));
     }

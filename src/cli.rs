@@ -39,7 +39,8 @@ pub use preview::{ChangeArgs, DryRunArg, LiveArgs, PreviewArgs, SecretsArg};
 pub use probe::ProbeArgs;
 pub use publish::{CommentArgs, PipelineArgs, PullArgs, PushArgs};
 pub use recovery::{
-    Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs, RepositoryArgs, SelectionArgs, TargetArgs,
+    Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs, RepositoryArgs, SelectionArgs,
+    TargetArgs,
 };
 pub use repeat::repeat_flags;
 pub use status::{ClockArgs, IncidentFilterArgs, StatusArgs, StatusForgeArgs};
@@ -177,8 +178,14 @@ impl CliCommand {
         let (repo, base) = match self {
             Self::Build(args) => (&args.repo, &args.base),
             Self::Diagnose(args) => (&args.probe.repo, &args.probe.base),
-            Self::Plan(args) => (&args.recovery.repository.repo, &args.recovery.repository.base),
-            Self::Propose(args) => (&args.recovery.repository.repo, &args.recovery.repository.base),
+            Self::Plan(args) => (
+                &args.recovery.repository.repo,
+                &args.recovery.repository.base,
+            ),
+            Self::Propose(args) => (
+                &args.recovery.repository.repo,
+                &args.recovery.repository.base,
+            ),
             Self::Preview(args) => (&args.change.repo, &args.change.base),
             Self::Verify(args) => (&args.proposal.repo, &args.proposal.base),
             Self::Backups(args) => (&args.repo, &args.base),
@@ -215,14 +222,23 @@ impl ClusterArgs {
     pub fn to_flags(&self) -> crate::suggestion::Arguments {
         crate::suggestion::Arguments::new()
             .optional_flag("--context", self.context.as_ref())
-            .optional_flag("--kubeconfig", self.kubeconfig.as_deref().map(Path::display))
+            .optional_flag(
+                "--kubeconfig",
+                self.kubeconfig.as_deref().map(Path::display),
+            )
     }
 
     /// Returns the flags for a suggested command about a cluster with the context `configured` in `leeward.yaml`.
     #[must_use]
     pub fn for_context(&self, configured: Option<&str>) -> Self {
-        let context = self.context.as_deref().map(|flag| configured.unwrap_or(flag).to_owned());
-        Self { context, ..self.clone() }
+        let context = self
+            .context
+            .as_deref()
+            .map(|flag| configured.unwrap_or(flag).to_owned());
+        Self {
+            context,
+            ..self.clone()
+        }
     }
 
     /// Returns whether `--context` or `--kubeconfig` is set.

@@ -31,7 +31,10 @@ impl Console {
     pub fn print(&self, text: &str) -> std::io::Result<()> {
         progress::finish();
         let mut stream = AutoStream::new(std::io::stdout(), self.color_choice).lock();
-        match stream.write_all(text.as_bytes()).and_then(|()| stream.flush()) {
+        match stream
+            .write_all(text.as_bytes())
+            .and_then(|()| stream.flush())
+        {
             Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
             result => result,
         }
@@ -60,7 +63,11 @@ impl Console {
     /// Writes to stderr. Errors are ignored, because there is nowhere left to report them.
     fn write(&self, text: &str) {
         let mut stream = AutoStream::new(std::io::stderr(), self.color_choice).lock();
-        drop(stream.write_all(text.as_bytes()).and_then(|()| stream.flush()));
+        drop(
+            stream
+                .write_all(text.as_bytes())
+                .and_then(|()| stream.flush()),
+        );
     }
 
     /// Waits for Enter if a user is at the terminal.
@@ -79,7 +86,11 @@ impl Console {
             return None;
         }
         self.write_line(question);
-        let width = options.iter().map(|[name, _]| name.chars().count()).max().unwrap_or_default();
+        let width = options
+            .iter()
+            .map(|[name, _]| name.chars().count())
+            .max()
+            .unwrap_or_default();
         for (index, [name, description]) in options.iter().enumerate() {
             self.write_line(format!("  {}  {name:<width$}  {description}", index + 1).trim_end());
         }
@@ -88,7 +99,10 @@ impl Console {
             let mut line = String::new();
             std::io::stdin().read_line(&mut line).ok()?;
             let input = line.trim();
-            let index = input.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
+            let index = input
+                .parse::<usize>()
+                .ok()
+                .and_then(|number| number.checked_sub(1));
             let index = index.or_else(|| options.iter().position(|[name, _]| name == input));
             match index.filter(|index| *index < options.len()) {
                 None if input.is_empty() => return None,
@@ -113,9 +127,14 @@ pub fn to_ansi(text: &StyledText) -> String {
 }
 
 /// Returns whether a user can answer prompts. A CI job can have a terminal too, but has no user.
-#[expect(clippy::disallowed_methods, reason = "`CI` is not a setting of leeward")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "`CI` is not a setting of leeward"
+)]
 fn is_interactive() -> bool {
-    std::io::stdin().is_terminal() && std::io::stderr().is_terminal() && std::env::var_os("CI").is_none()
+    std::io::stdin().is_terminal()
+        && std::io::stderr().is_terminal()
+        && std::env::var_os("CI").is_none()
 }
 
 #[cfg(test)]

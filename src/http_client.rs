@@ -46,47 +46,94 @@ pub(crate) fn classify_connection_error(
 ) -> (ConnectionError, String) {
     // `std::io::Error` hides its cause from `source`.
     let causes: Vec<_> = std::iter::successors(Some(error), |&cause| {
-        let inner = cause.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
+        let inner = cause
+            .downcast_ref::<io::Error>()
+            .and_then(io::Error::get_ref);
         inner.map_or_else(|| cause.source(), |inner| Some(inner))
     })
     .collect();
     // Skip the outermost message: it contains the URL, which could match any pattern.
-    let messages: Vec<String> = causes.iter().skip(1).map(|cause| cause.to_string().to_lowercase()).collect();
-    let mentions =
-        |patterns: &[&str]| messages.iter().any(|message| patterns.iter().any(|pattern| message.contains(pattern)));
-    if let Some(message) = messages.iter().find(|message| message.contains("invalid peer certificate")) {
+    let messages: Vec<String> = causes
+        .iter()
+        .skip(1)
+        .map(|cause| cause.to_string().to_lowercase())
+        .collect();
+    let mentions = |patterns: &[&str]| {
+        messages
+            .iter()
+            .any(|message| patterns.iter().any(|pattern| message.contains(pattern)))
+    };
+    if let Some(message) = messages
+        .iter()
+        .find(|message| message.contains("invalid peer certificate"))
+    {
         let message = message.replace(' ', "");
-        let problem = match CERTIFICATE_PROBLEMS.iter().find(|(pattern, _)| message.contains(pattern)) {
+        let problem = match CERTIFICATE_PROBLEMS
+            .iter()
+            .find(|(pattern, _)| message.contains(pattern))
+        {
             Some((_, problem)) => (*problem).to_owned(),
-            None if message.contains("unknownissuer") => format!("is signed by a CA that {unknown_ca_clause}"),
+            None if message.contains("unknownissuer") => {
+                format!("is signed by a CA that {unknown_ca_clause}")
+            }
             None => "is not valid".to_owned(),
         };
-        return (ConnectionError::Certificate, format!("the certificate of `{server}` {problem}"));
+        return (
+            ConnectionError::Certificate,
+            format!("the certificate of `{server}` {problem}"),
+        );
     }
     let is_connecting = mentions(&["client error (connect)"]);
-    match causes.iter().find_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind())) {
+    match causes
+        .iter()
+        .find_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind()))
+    {
         _ if mentions(&["dns error", "failed to lookup"]) => {
             let preposition = if server.contains("://") { "in " } else { "" };
-            (ConnectionError::Permanent, format!("the host name {preposition}`{server}` does not resolve"))
+            (
+                ConnectionError::Permanent,
+                format!("the host name {preposition}`{server}` does not resolve"),
+            )
         }
-        _ if mentions(&["tunnel", "proxy", "socks"]) => {
-            (ConnectionError::Proxy, format!("the proxy cannot connect to `{server}`"))
-        }
-        Some(ErrorKind::ConnectionRefused) => (ConnectionError::Refused, format!("`{server}` refuses the connection")),
-        Some(ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable) => {
-            (ConnectionError::Permanent, format!("there is no network route to `{server}`"))
-        }
-        kind if is_connecting && (kind == Some(ErrorKind::TimedOut) || mentions(&["operation timed out"])) => {
-            (ConnectionError::TimedOut, format!("connecting to `{server}` took too long"))
+        _ if mentions(&["tunnel", "proxy", "socks"]) => (
+            ConnectionError::Proxy,
+            format!("the proxy cannot connect to `{server}`"),
+        ),
+        Some(ErrorKind::ConnectionRefused) => (
+            ConnectionError::Refused,
+            format!("`{server}` refuses the connection"),
+        ),
+        Some(ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable) => (
+            ConnectionError::Permanent,
+            format!("there is no network route to `{server}`"),
+        ),
+        kind if is_connecting
+            && (kind == Some(ErrorKind::TimedOut) || mentions(&["operation timed out"])) =>
+        {
+            (
+                ConnectionError::TimedOut,
+                format!("connecting to `{server}` took too long"),
+            )
         }
         // This also happens if the server is shutting down, or if its load balancer has no backend left.
         _ if mentions(&["tls handshake eof"]) => {
             let reason = "it is stopping, or does not use TLS";
-            (ConnectionError::Handshake, format!("`{server}` closes the connection during the TLS handshake: {reason}"))
+            (
+                ConnectionError::Handshake,
+                format!("`{server}` closes the connection during the TLS handshake: {reason}"),
+            )
         }
-        _ if mentions(&["received fatal alert", "received corrupt message", "tls handshake"]) => {
+        _ if mentions(&[
+            "received fatal alert",
+            "received corrupt message",
+            "tls handshake",
+        ]) =>
+        {
             let reason = "or it requires a valid client certificate";
-            (ConnectionError::Permanent, format!("no TLS version or cipher in common with `{server}`, {reason}"))
+            (
+                ConnectionError::Permanent,
+                format!("no TLS version or cipher in common with `{server}`, {reason}"),
+            )
         }
         _ => (ConnectionError::Interrupted, interrupted_message(server)),
     }

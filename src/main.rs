@@ -41,8 +41,11 @@ fn main() -> ExitCode {
 
 /// Inside a Git repository, a missing command selects the overview instead of the help.
 fn parse_command_line() -> Result<Cli, clap::Error> {
-    Cli::parse_args(std::env::args_os())
-        .or_else(|error| Cli::parse_overview(std::env::args_os(), &error).filter(commands::has_repository).ok_or(error))
+    Cli::parse_args(std::env::args_os()).or_else(|error| {
+        Cli::parse_overview(std::env::args_os(), &error)
+            .filter(commands::has_repository)
+            .ok_or(error)
+    })
 }
 
 fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -> ExitCode {
@@ -59,9 +62,18 @@ fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -
         console.note(&report::escaped(note));
     }
     if let Some(failure) = output.failure {
-        print_error(cli, console, &failure.into(), cli.format == Format::Json && text.is_empty());
+        print_error(
+            cli,
+            console,
+            &failure.into(),
+            cli.format == Format::Json && text.is_empty(),
+        );
     }
-    ExitCode::from(if written.is_ok() { output.exit_code } else { WRITE_FAILED })
+    ExitCode::from(if written.is_ok() {
+        output.exit_code
+    } else {
+        WRITE_FAILED
+    })
 }
 
 /// Prints an error to stderr and, if `also_as_json` is set, as a JSON document to stdout.
@@ -69,40 +81,73 @@ fn print_error(cli: &Cli, console: &Console, error: &anyhow::Error, also_as_json
     progress::finish();
 
     let messages = leeward::workflow::errors::error_messages(error);
-    let hint = hint_of(error).and_then(|hint| commands::adapt_hint(&cli.command, hint)).map(|hint| hint.to_string());
+    let hint = hint_of(error)
+        .and_then(|hint| commands::adapt_hint(&cli.command, hint))
+        .map(|hint| hint.to_string());
     if also_as_json {
-        drop(console.print(&report::failure_json(kind_of(error), &messages[0], &messages[1..], hint.as_deref())));
+        drop(console.print(&report::failure_json(
+            kind_of(error),
+            &messages[0],
+            &messages[1..],
+            hint.as_deref(),
+        )));
     }
 
-    let messages: Vec<String> = messages.iter().map(|message| report::escaped(message)).collect();
-    console.error(&messages, hint.map(|hint| report::escaped(&hint)).as_deref());
+    let messages: Vec<String> = messages
+        .iter()
+        .map(|message| report::escaped(message))
+        .collect();
+    console.error(
+        &messages,
+        hint.map(|hint| report::escaped(&hint)).as_deref(),
+    );
 }
 
 /// Prints a usage error. clap also returns the help and the version as errors.
 fn report_parse_error(error: &clap::Error) -> ExitCode {
     let written = error.print();
     if !error.use_stderr() {
-        return if written.is_err() { ExitCode::from(WRITE_FAILED) } else { ExitCode::SUCCESS };
+        return if written.is_err() {
+            ExitCode::from(WRITE_FAILED)
+        } else {
+            ExitCode::SUCCESS
+        };
     }
     if is_json_requested() {
         let text = error.render().to_string();
         let first_paragraph = text.split("\n\n").next().unwrap_or_default().trim();
-        let message = first_paragraph.strip_prefix("error: ").unwrap_or("the command is missing");
+        let message = first_paragraph
+            .strip_prefix("error: ")
+            .unwrap_or("the command is missing");
         let hint = Some("leeward --help");
-        drop(Console::new(Color::Never).print(&report::failure_json(FailureKind::Usage, message, &[], hint)));
+        drop(Console::new(Color::Never).print(&report::failure_json(
+            FailureKind::Usage,
+            message,
+            &[],
+            hint,
+        )));
     }
     ExitCode::from(FailureKind::Usage.exit_code())
 }
 
 /// Returns whether a command line that failed to parse, or else the environment, selects JSON output.
-#[expect(clippy::disallowed_methods, reason = "clap returns no values if parsing fails")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "clap returns no values if parsing fails"
+)]
 fn is_json_requested() -> bool {
-    let words: Vec<_> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+    let words: Vec<_> = std::env::args_os()
+        .skip(1)
+        .map(|word| word.to_string_lossy().into_owned())
+        .collect();
     let next = |index: usize| words.get(index + 1).map(String::as_str);
-    let mut formats = words.iter().enumerate().filter_map(|(index, word)| match word.as_str() {
-        "--format" => next(index),
-        word => word.strip_prefix("--format="),
-    });
+    let mut formats = words
+        .iter()
+        .enumerate()
+        .filter_map(|(index, word)| match word.as_str() {
+            "--format" => next(index),
+            word => word.strip_prefix("--format="),
+        });
     match formats.next_back() {
         Some(format) => format == "json",
         None => std::env::var_os("LEEWARD_FORMAT").is_some_and(|format| format == "json"),
@@ -110,11 +155,20 @@ fn is_json_requested() -> bool {
 }
 
 /// Runs the command. If it needs a decision and a user is at the terminal, asks for it and runs the command again.
-fn run(cli: &mut Cli, console: &Console, now: jiff::Timestamp) -> anyhow::Result<commands::CommandOutput> {
+fn run(
+    cli: &mut Cli,
+    console: &Console,
+    now: jiff::Timestamp,
+) -> anyhow::Result<commands::CommandOutput> {
     loop {
         let result = commands::run(cli, now, &progress::show);
-        let undecided = result.as_ref().err().and_then(|error| error.downcast_ref::<Undecided>());
-        let Some(question) = undecided.and_then(|undecided| undecided.questions.first()) else { return result };
+        let undecided = result
+            .as_ref()
+            .err()
+            .and_then(|error| error.downcast_ref::<Undecided>());
+        let Some(question) = undecided.and_then(|undecided| undecided.questions.first()) else {
+            return result;
+        };
         if cli.format == Format::Json {
             return result;
         }
@@ -122,10 +176,19 @@ fn run(cli: &mut Cli, console: &Console, now: jiff::Timestamp) -> anyhow::Result
         let options: Vec<[String; 2]> = question
             .answers
             .iter()
-            .map(|answer| [report::escaped(&answer.value), report::escaped(&answer.description)])
+            .map(|answer| {
+                [
+                    report::escaped(&answer.value),
+                    report::escaped(&answer.description),
+                ]
+            })
             .collect();
-        let Some(args) = cli.recovery_args_mut() else { return result };
-        let Some(index) = console.pick(question.option.prompt(), &options) else { return result };
+        let Some(args) = cli.recovery_args_mut() else {
+            return result;
+        };
+        let Some(index) = console.pick(question.option.prompt(), &options) else {
+            return result;
+        };
         args.set_option(question.option, question.answers[index].value.clone());
     }
 }

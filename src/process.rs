@@ -38,16 +38,27 @@ pub(crate) struct ProcessOutput {
 }
 
 /// Runs `command` and returns at most `max_output_bytes` of each output stream.
-pub(crate) fn run(mut command: Command, timeout: Duration, max_output_bytes: u64) -> anyhow::Result<ProcessOutput> {
+pub(crate) fn run(
+    mut command: Command,
+    timeout: Duration,
+    max_output_bytes: u64,
+) -> anyhow::Result<ProcessOutput> {
     let mut stdout = temporary_file()?;
     let mut stderr = temporary_file()?;
 
     let handle = |file: &File| file.try_clone().context("failed to share a temporary file");
-    command.stdin(Stdio::null()).stdout(handle(&stdout)?).stderr(handle(&stderr)?);
+    command
+        .stdin(Stdio::null())
+        .stdout(handle(&stdout)?)
+        .stderr(handle(&stderr)?);
     command.process_group(0);
     let mut child = command.spawn().context("it does not start")?;
 
-    let exceeds_limit = || stdout.metadata().is_ok_and(|stdout| stdout.len() > max_output_bytes);
+    let exceeds_limit = || {
+        stdout
+            .metadata()
+            .is_ok_and(|stdout| stdout.len() > max_output_bytes)
+    };
     let status = wait(&mut child, timeout, &exceeds_limit).context("failed to wait for it")?;
     if status.is_none() {
         kill_group(&mut child);
@@ -56,7 +67,9 @@ pub(crate) fn run(mut command: Command, timeout: Duration, max_output_bytes: u64
         _ if exceeds_limit() => ExitReason::OutputTooLarge,
         None => ExitReason::TimedOut,
         Some(status) if status.success() => ExitReason::Success,
-        Some(status) => status.code().map_or(ExitReason::Signal, |_| ExitReason::Failure),
+        Some(status) => status
+            .code()
+            .map_or(ExitReason::Signal, |_| ExitReason::Failure),
     };
     Ok(ProcessOutput {
         exit: end,
@@ -78,7 +91,11 @@ fn read_from_start(file: &mut File, max_output_bytes: u64) -> anyhow::Result<Str
 }
 
 /// Waits for the child to exit. Returns `None` at the timeout, or as soon as `should_stop` returns true.
-fn wait(child: &mut Child, timeout: Duration, should_stop: &dyn Fn() -> bool) -> std::io::Result<Option<ExitStatus>> {
+fn wait(
+    child: &mut Child,
+    timeout: Duration,
+    should_stop: &dyn Fn() -> bool,
+) -> std::io::Result<Option<ExitStatus>> {
     let deadline = Instant::now() + timeout;
     let mut interval = Duration::from_millis(1);
     loop {
@@ -116,32 +133,59 @@ mod tests {
 
     #[test]
     fn reports_the_exit_reason_and_both_streams() {
-        let result = run(sh("echo out; echo err >&2; exit 3"), Duration::from_secs(20), 1 << 10).unwrap();
+        let result = run(
+            sh("echo out; echo err >&2; exit 3"),
+            Duration::from_secs(20),
+            1 << 10,
+        )
+        .unwrap();
         assert_eq!(
             (result.exit, result.stdout.as_str(), result.stderr.as_str()),
             (ExitReason::Failure, "out\n", "err\n")
         );
-        assert_eq!(run(sh("true"), Duration::from_secs(20), 1 << 10).unwrap().exit, ExitReason::Success);
         assert_eq!(
-            run(sh("exec cat /dev/zero"), Duration::from_secs(20), 1 << 10).unwrap().exit,
+            run(sh("true"), Duration::from_secs(20), 1 << 10)
+                .unwrap()
+                .exit,
+            ExitReason::Success
+        );
+        assert_eq!(
+            run(sh("exec cat /dev/zero"), Duration::from_secs(20), 1 << 10)
+                .unwrap()
+                .exit,
             ExitReason::OutputTooLarge
         );
-        assert_eq!(run(sh("kill $$"), Duration::from_secs(20), 1 << 10).unwrap().exit, ExitReason::Signal);
+        assert_eq!(
+            run(sh("kill $$"), Duration::from_secs(20), 1 << 10)
+                .unwrap()
+                .exit,
+            ExitReason::Signal
+        );
         assert!(run(Command::new("/nonexistent/git"), GRACE_PERIOD, 1 << 10).is_err());
     }
 
     #[test]
     fn a_timeout_kills_the_whole_process_group() {
-        let result = run(sh("sh -c 'echo $$; exec sleep 600' & wait"), Duration::from_millis(300), 1 << 10).unwrap();
+        let result = run(
+            sh("sh -c 'echo $$; exec sleep 600' & wait"),
+            Duration::from_millis(300),
+            1 << 10,
+        )
+        .unwrap();
         assert_eq!(result.exit, ExitReason::TimedOut);
         let pid: i32 = result.stdout.trim().parse().unwrap();
         let deadline = Instant::now() + Duration::from_secs(5);
-        while rustix::process::test_kill_process(rustix::process::Pid::from_raw(pid).unwrap()).is_ok() {
+        while rustix::process::test_kill_process(rustix::process::Pid::from_raw(pid).unwrap())
+            .is_ok()
+        {
             let state = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
             if state.is_empty() || state.contains(") Z ") {
                 break;
             }
-            assert!(Instant::now() < deadline, "the child of the child still runs");
+            assert!(
+                Instant::now() < deadline,
+                "the child of the child still runs"
+            );
             sleep(Duration::from_millis(5));
         }
     }
@@ -150,7 +194,10 @@ mod tests {
     fn does_not_wait_for_a_child_that_keeps_the_streams_open() {
         let start = Instant::now();
         let result = run(sh("sleep 20 & echo done"), Duration::from_secs(20), 1 << 10).unwrap();
-        assert_eq!((result.exit, result.stdout.as_str()), (ExitReason::Success, "done\n"));
+        assert_eq!(
+            (result.exit, result.stdout.as_str()),
+            (ExitReason::Success, "done\n")
+        );
         assert!(start.elapsed() < Duration::from_secs(10));
     }
 }

@@ -46,7 +46,9 @@ fn create_subscriber(
     log: impl Fn(&str) + Send + Sync + 'static,
 ) -> impl Subscriber + Send + Sync {
     let only_leeward = Targets::new().with_target("leeward", Level::TRACE);
-    tracing_subscriber::registry().with(CallLayer { calls, log }).with(only_leeward)
+    tracing_subscriber::registry()
+        .with(CallLayer { calls, log })
+        .with(only_leeward)
 }
 
 #[derive(Default)]
@@ -68,7 +70,12 @@ fn lock(calls: &Mutex<TrackedCalls>) -> MutexGuard<'_, TrackedCalls> {
 fn describe_latest_call(calls: &Mutex<TrackedCalls>) -> Option<String> {
     let calls = lock(calls);
     let call = calls.running.values().max_by_key(|call| call.number)?;
-    Some(format!("{} (call {}, {} s)", call.description, call.number, call.started.elapsed().as_secs()))
+    Some(format!(
+        "{} (call {}, {} s)",
+        call.description,
+        call.number,
+        call.started.elapsed().as_secs()
+    ))
 }
 
 struct CallLayer<F> {
@@ -85,12 +92,23 @@ impl<S: Subscriber, F: Fn(&str) + 'static> Layer<S> for CallLayer<F> {
         calls.started_count += 1;
         let number = calls.started_count;
         (self.log)(&format!("[{number}] {description}"));
-        calls.running.insert(id.clone(), RunningCall { number, description, started: Instant::now() });
+        calls.running.insert(
+            id.clone(),
+            RunningCall {
+                number,
+                description,
+                started: Instant::now(),
+            },
+        );
     }
 
     fn on_close(&self, id: Id, _: Context<'_, S>) {
         if let Some(call) = lock(&self.calls).running.remove(&id) {
-            (self.log)(&format!("[{}] took {:.3} s", call.number, call.started.elapsed().as_secs_f64()));
+            (self.log)(&format!(
+                "[{}] took {:.3} s",
+                call.number,
+                call.started.elapsed().as_secs_f64()
+            ));
         }
     }
 }
@@ -115,7 +133,9 @@ mod tests {
     #[test]
     fn logs_the_spans_of_leeward_and_nothing_from_dependencies() {
         let (sender, receiver) = std::sync::mpsc::channel();
-        let subscriber = create_subscriber(Arc::default(), move |line| sender.send(line.to_owned()).unwrap());
+        let subscriber = create_subscriber(Arc::default(), move |line| {
+            sender.send(line.to_owned()).unwrap()
+        });
 
         tracing::subscriber::with_default(subscriber, || {
             let _dependency = tracing::error_span!(target: "kube_client", "HTTP", token = "secret");

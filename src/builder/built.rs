@@ -39,9 +39,17 @@ impl BuildOutput {
     /// The `text` fields are not updated.
     #[must_use]
     pub fn with_flux_changes(mut self, root: &Root) -> Self {
-        let Some(owner) = root.owners().find(|owner| owner.controller == Controller::Flux) else { return self };
+        let Some(owner) = root
+            .owners()
+            .find(|owner| owner.controller == Controller::Flux)
+        else {
+            return self;
+        };
         for BuiltObject { object, text } in &mut self.objects {
-            let namespace = owner.namespace.as_ref().filter(|_| object.id.namespace.is_some());
+            let namespace = owner
+                .namespace
+                .as_ref()
+                .filter(|_| object.id.namespace.is_some());
             let variables = owner.substitutes.as_ref().filter(|_| text.contains('$'));
             if namespace.is_none() && variables.is_none() {
                 continue;

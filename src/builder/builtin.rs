@@ -18,7 +18,11 @@ pub(super) fn build(
     cache: &Cache,
     version: Version,
 ) -> (Result<kustomize::Built, BuildError>, BTreeSet<&'static str>) {
-    let options = Options { restrictor: task.restrictor, extent: task.extent, limits: Limits::default() };
+    let options = Options {
+        restrictor: task.restrictor,
+        extent: task.extent,
+        limits: Limits::default(),
+    };
     kustomize::build_as(version, task.files, task.root.as_str(), &options, cache)
 }
 
@@ -29,8 +33,14 @@ pub(super) fn convert_output(built: kustomize::Built) -> anyhow::Result<BuildOut
         return output::parse(built.text);
     }
     let objects = built.objects.iter().zip(texts);
-    let objects = objects.map(|(object, text)| BuiltObject { object: Object::new(object.to_json()), text });
-    Ok(BuildOutput { objects: objects.collect(), text: built.text })
+    let objects = objects.map(|(object, text)| BuiltObject {
+        object: Object::new(object.to_json()),
+        text,
+    });
+    Ok(BuildOutput {
+        objects: objects.collect(),
+        text: built.text,
+    })
 }
 
 /// Returns whether the build failed because the kustomization uses a Helm chart.

@@ -15,7 +15,11 @@ use crate::model::object::child_pointer;
 const LOCAL_CONFIG_ANNOTATION: &str = "/metadata/annotations/config.kubernetes.io~1local-config";
 
 /// Describes the first difference between the two builds.
-pub(super) fn find_difference(builtin: &BuildOutput, program: &BuildOutput, extent: Extent) -> Option<String> {
+pub(super) fn find_difference(
+    builtin: &BuildOutput,
+    program: &BuildOutput,
+    extent: Extent,
+) -> Option<String> {
     if builtin.text == program.text {
         return None;
     }
@@ -25,16 +29,29 @@ pub(super) fn find_difference(builtin: &BuildOutput, program: &BuildOutput, exte
     for index in 0..builtin.len().max(program.len()) {
         let left = builtin.get(index);
         let right = program.get(index);
-        let id = left.or(right).map(|built| built.object.id.to_string()).unwrap_or_default();
+        let id = left
+            .or(right)
+            .map(|built| built.object.id.to_string())
+            .unwrap_or_default();
         match (left, right) {
             (Some(left), Some(right)) if left.text == right.text => {}
             (Some(left), Some(right)) if left.object.id != right.object.id => {
-                return Some(format!("`{id}` built in, `{}` by the program", right.object.id));
+                return Some(format!(
+                    "`{id}` built in, `{}` by the program",
+                    right.object.id
+                ));
             }
             (Some(left), Some(right)) => {
-                match first_different_path(&left.object.value, &right.object.value, String::new(), &names) {
+                match first_different_path(
+                    &left.object.value,
+                    &right.object.value,
+                    String::new(),
+                    &names,
+                ) {
                     Some(path) => return Some(format!("`{id}` at `{path}`")),
-                    None if left.object.value == right.object.value => return Some(format!("only the text of `{id}`")),
+                    None if left.object.value == right.object.value => {
+                        return Some(format!("only the text of `{id}`"));
+                    }
                     None => {}
                 }
             }
@@ -47,7 +64,12 @@ pub(super) fn find_difference(builtin: &BuildOutput, program: &BuildOutput, exte
 fn comparable_objects(built: &BuildOutput, extent: Extent) -> Vec<&BuiltObject> {
     let mut documents: Vec<&BuiltObject> = built.objects.iter().collect();
     if extent != Extent::Whole {
-        documents.retain(|built| built.object.string_at(LOCAL_CONFIG_ANNOTATION).is_none_or(|value| value == "false"));
+        documents.retain(|built| {
+            built
+                .object
+                .string_at(LOCAL_CONFIG_ANNOTATION)
+                .is_none_or(|value| value == "false")
+        });
         documents.sort_by_cached_key(|built| (built.object.id.to_string(), built.text.as_str()));
     }
     documents
@@ -55,20 +77,46 @@ fn comparable_objects(built: &BuildOutput, extent: Extent) -> Vec<&BuiltObject> 
 
 /// Returns the names that the program may have written into references during a partial build.
 fn updated_reference_names(program: &BuildOutput, extent: Extent) -> BTreeSet<&str> {
-    let names = program.objects.iter().map(|built| built.object.id.name.as_str());
-    if extent == Extent::Whole { BTreeSet::new() } else { names.collect() }
+    let names = program
+        .objects
+        .iter()
+        .map(|built| built.object.id.name.as_str());
+    if extent == Extent::Whole {
+        BTreeSet::new()
+    } else {
+        names.collect()
+    }
 }
 
 /// Returns the JSON pointer of the first difference. Ignores a string that became one of `names` by a prefix or suffix.
-fn first_different_path(left: &Value, right: &Value, path: String, names: &BTreeSet<&str>) -> Option<String> {
+fn first_different_path(
+    left: &Value,
+    right: &Value,
+    path: String,
+    names: &BTreeSet<&str>,
+) -> Option<String> {
     match (left, right) {
-        (Value::Object(left), Value::Object(right)) => left.keys().chain(right.keys()).find_map(|key| {
-            let [left, right] = [left, right].map(|fields| fields.get(key).unwrap_or(&Value::Null));
-            first_different_path(left, right, child_pointer(&path, key), names)
-        }),
+        (Value::Object(left), Value::Object(right)) => {
+            left.keys().chain(right.keys()).find_map(|key| {
+                let [left, right] =
+                    [left, right].map(|fields| fields.get(key).unwrap_or(&Value::Null));
+                first_different_path(left, right, child_pointer(&path, key), names)
+            })
+        }
         (Value::Array(left), Value::Array(right)) if left.len() == right.len() => (0..left.len())
-            .find_map(|index| first_different_path(&left[index], &right[index], format!("{path}/{index}"), names)),
-        (Value::String(left), Value::String(right)) if names.contains(right.as_str()) && right.contains(left) => None,
+            .find_map(|index| {
+                first_different_path(
+                    &left[index],
+                    &right[index],
+                    format!("{path}/{index}"),
+                    names,
+                )
+            }),
+        (Value::String(left), Value::String(right))
+            if names.contains(right.as_str()) && right.contains(left) =>
+        {
+            None
+        }
         _ => (left != right).then_some(path),
     }
 }
@@ -81,20 +129,36 @@ mod tests {
     #[test]
     fn reports_the_object_and_path_that_differ() {
         let built = |text: &str| parse(text.to_owned()).unwrap();
-        let left = built("apiVersion: v1\ndata:\n  a/b: \"1\"\nkind: ConfigMap\nmetadata:\n  name: x\n");
-        let right = built("apiVersion: v1\ndata:\n  a/b: \"2\"\nkind: ConfigMap\nmetadata:\n  name: x\n");
-        assert_eq!(find_difference(&left, &right, Extent::Whole).unwrap(), "`ConfigMap x` at `/data/a~1b`");
+        let left =
+            built("apiVersion: v1\ndata:\n  a/b: \"1\"\nkind: ConfigMap\nmetadata:\n  name: x\n");
+        let right =
+            built("apiVersion: v1\ndata:\n  a/b: \"2\"\nkind: ConfigMap\nmetadata:\n  name: x\n");
+        assert_eq!(
+            find_difference(&left, &right, Extent::Whole).unwrap(),
+            "`ConfigMap x` at `/data/a~1b`"
+        );
         assert_eq!(find_difference(&left, &left, Extent::Whole), None);
-        assert_eq!(find_difference(&left, &built(""), Extent::Whole).unwrap(), "`ConfigMap x` is in only one build");
+        assert_eq!(
+            find_difference(&left, &built(""), Extent::Whole).unwrap(),
+            "`ConfigMap x` is in only one build"
+        );
     }
 
     #[test]
     fn order_matters_only_in_whole_builds() {
-        let document = |name: &str| format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\n");
+        let document =
+            |name: &str| format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\n");
         let built = |names: [&str; 2]| parse(names.map(document).join("---\n")).unwrap();
-        assert_eq!(find_difference(&built(["x", "y"]), &built(["y", "x"]), Extent::Patched), None);
+        assert_eq!(
+            find_difference(&built(["x", "y"]), &built(["y", "x"]), Extent::Patched),
+            None
+        );
         assert!(find_difference(&built(["x", "y"]), &built(["y", "x"]), Extent::Whole).is_some());
-        let difference = find_difference(&built(["x", "y"]), &built(["z", "x"]), Extent::Accumulated);
-        assert_eq!(difference.unwrap(), "`ConfigMap y` built in, `ConfigMap z` by the program");
+        let difference =
+            find_difference(&built(["x", "y"]), &built(["z", "x"]), Extent::Accumulated);
+        assert_eq!(
+            difference.unwrap(),
+            "`ConfigMap y` built in, `ConfigMap z` by the program"
+        );
     }
 }

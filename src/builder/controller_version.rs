@@ -16,7 +16,11 @@ pub(super) fn detect(task: &BuildTask) -> Result<Option<Version>, ReadError> {
     while !top.is_empty() && task.files.entry(&format!("{top}/.git"))?.is_none() {
         top = top.rsplit_once('/').map_or("", |(parent, _)| parent);
     }
-    if top.is_empty() && task.is_local { Ok(None) } else { detect_in_folder(task.files, top) }
+    if top.is_empty() && task.is_local {
+        Ok(None)
+    } else {
+        detect_in_folder(task.files, top)
+    }
 }
 
 fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, ReadError> {
@@ -25,7 +29,11 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
     while let Some(folder) = folders.pop() {
         for (name, entry) in files.list(&folder)? {
             let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
-            let path = if folder.is_empty() { name.clone() } else { format!("{folder}/{name}") };
+            let path = if folder.is_empty() {
+                name.clone()
+            } else {
+                format!("{folder}/{name}")
+            };
             match entry {
                 Entry::Folder if extension != "git" => folders.push(path),
                 Entry::File { .. } if matches!(extension, "yaml" | "yml") => {
@@ -36,7 +44,11 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
         }
     }
     found.dedup();
-    Ok(if let [version] = found[..] { Some(version) } else { None })
+    Ok(if let [version] = found[..] {
+        Some(version)
+    } else {
+        None
+    })
 }
 
 /// Returns the kustomize version of each controller image in `text`.
@@ -48,9 +60,17 @@ fn versions_in(text: &str) -> Vec<Version> {
     let version = |image: regex::Captures<'_>| {
         let release = (image[2].parse::<u32>().ok()?, image[3].parse::<u32>().ok()?);
         // The first releases of each controller that contain kustomize 5.7, 5.8.1 and 5.8.3.
-        let first_releases =
-            if image[1].starts_with("fluxcd") { [(1, 7), (1, 8), (u32::MAX, 0)] } else { [(3, 2), (3, 3), (3, 6)] };
-        Some(Version::ALL[first_releases.iter().filter(|first| release >= **first).count()])
+        let first_releases = if image[1].starts_with("fluxcd") {
+            [(1, 7), (1, 8), (u32::MAX, 0)]
+        } else {
+            [(3, 2), (3, 3), (3, 6)]
+        };
+        Some(
+            Version::ALL[first_releases
+                .iter()
+                .filter(|first| release >= **first)
+                .count()],
+        )
     };
     IMAGE.captures_iter(text).filter_map(version).collect()
 }
@@ -62,11 +82,33 @@ mod tests {
 
     #[test]
     fn detects_the_version_if_all_controller_images_agree() {
-        let detect_in = |files: [(&str, &str); 2]| detect_in_folder(&Memory::from(files), "").unwrap();
-        let flux = ("clusters/a/gotk.yaml", "image: ghcr.io/fluxcd/kustomize-controller:v1.7.3");
-        assert_eq!(detect_in([flux, ("notes.txt", "quay.io/argoproj/argocd:v3.6.4")]), Some(Version::V5_7));
-        assert_eq!(detect_in([flux, ("argocd.yml", "image: quay.io/argoproj/argocd:v3.2.1")]), Some(Version::V5_7));
-        assert_eq!(detect_in([flux, ("argocd.yml", "image: quay.io/argoproj/argocd:v3.6.4")]), None);
-        assert_eq!(detect_in([("a.yaml", ""), ("b.yaml", "image: argoproj/argocd:v2.14.0")]), Some(Version::V5_6));
+        let detect_in =
+            |files: [(&str, &str); 2]| detect_in_folder(&Memory::from(files), "").unwrap();
+        let flux = (
+            "clusters/a/gotk.yaml",
+            "image: ghcr.io/fluxcd/kustomize-controller:v1.7.3",
+        );
+        assert_eq!(
+            detect_in([flux, ("notes.txt", "quay.io/argoproj/argocd:v3.6.4")]),
+            Some(Version::V5_7)
+        );
+        assert_eq!(
+            detect_in([
+                flux,
+                ("argocd.yml", "image: quay.io/argoproj/argocd:v3.2.1")
+            ]),
+            Some(Version::V5_7)
+        );
+        assert_eq!(
+            detect_in([
+                flux,
+                ("argocd.yml", "image: quay.io/argoproj/argocd:v3.6.4")
+            ]),
+            None
+        );
+        assert_eq!(
+            detect_in([("a.yaml", ""), ("b.yaml", "image: argoproj/argocd:v2.14.0")]),
+            Some(Version::V5_6)
+        );
     }
 }

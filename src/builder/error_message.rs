@@ -11,19 +11,33 @@ const KLOG_ERROR_PREFIX: &str = "\"command failed\" err=";
 pub(super) fn extract(stderr: &str) -> String {
     /// A whole line of a warning, or klog's header: `E1123 01:22:52.903680    9005 run.go:72] `.
     static NOISE: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"(?m)^# Warning.*\n?|^[IWEF][0-9]{4}[^\]\n]*\] ").expect("the pattern is constant")
+        Regex::new(r"(?m)^# Warning.*\n?|^[IWEF][0-9]{4}[^\]\n]*\] ")
+            .expect("the pattern is constant")
     });
     let text = NOISE.replace_all(stderr, "");
     let text = text.trim();
     let text = match text.split_once(KLOG_ERROR_PREFIX) {
         // klog puts a multi-line message between `<` and `>`, and quotes a single line as a Go string.
         Some((_, error)) => match error.strip_prefix('<') {
-            Some(block) => block.strip_suffix("\n >").unwrap_or(block).replace("\n\t", "\n").trim().to_owned(),
+            Some(block) => block
+                .strip_suffix("\n >")
+                .unwrap_or(block)
+                .replace("\n\t", "\n")
+                .trim()
+                .to_owned(),
             None => serde_json::from_str(error).unwrap_or_else(|_| error.to_owned()),
         },
-        None => text.strip_prefix("Error: ").or_else(|| text.strip_prefix("error: ")).unwrap_or(text).to_owned(),
+        None => text
+            .strip_prefix("Error: ")
+            .or_else(|| text.strip_prefix("error: "))
+            .unwrap_or(text)
+            .to_owned(),
     };
-    if text.is_empty() { "it failed without a message".to_owned() } else { text }
+    if text.is_empty() {
+        "it failed without a message".to_owned()
+    } else {
+        text
+    }
 }
 
 #[cfg(test)]
@@ -32,11 +46,17 @@ mod tests {
 
     #[test]
     fn removes_warnings_prefixes_and_timestamps() {
-        assert_eq!(extract("# Warning: 'bases' is deprecated.\nError: no such file\n"), "no such file");
+        assert_eq!(
+            extract("# Warning: 'bases' is deprecated.\nError: no such file\n"),
+            "no such file"
+        );
         assert_eq!(extract("error: bad\n"), "bad");
         let klog = "E1122 23:55:36.939960   31980 run.go:72] \"command failed\" err=\"at \\\"x\\\": a\\\\b\"\n";
         assert_eq!(extract(klog), "at \"x\": a\\b");
-        assert_eq!(extract("W1123 01:22:52.903680    9005 x.go:1] slow\nerror: bad\n"), "slow\nerror: bad");
+        assert_eq!(
+            extract("W1123 01:22:52.903680    9005 x.go:1] slow\nerror: bad\n"),
+            "slow\nerror: bad"
+        );
         assert_eq!(extract(""), "it failed without a message");
     }
 

@@ -35,14 +35,23 @@ impl ExportedRoot {
         let Some(file) = kustomization::find_in_folder(files, &root)? else {
             return Err(refused(format!("folder `{root}` has no kustomization")).into());
         };
-        let real_file = resolve(files, &file)?.map_or_else(|| file.clone(), |resolved| resolved.real);
+        let real_file =
+            resolve(files, &file)?.map_or_else(|| file.clone(), |resolved| resolved.real);
         let kustomization = Kustomization::parse(&file, &read_build_input(files, &real_file)?)?;
 
         let folder = with_write_context(tempfile::tempdir())?;
         let canonical_path = with_write_context(folder.path().canonicalize())?;
-        let export = Self { folder, canonical_path, root, kustomization_file: file, kustomization };
+        let export = Self {
+            folder,
+            canonical_path,
+            root,
+            kustomization_file: file,
+            kustomization,
+        };
         for path in &inputs {
-            export.write(files, path).with_context(|| format!("failed to export `{path}`"))?;
+            export
+                .write(files, path)
+                .with_context(|| format!("failed to export `{path}`"))?;
         }
         for dir in [export.top(), export.home().to_owned()] {
             with_write_context(fs::create_dir_all(dir))?;
@@ -66,7 +75,10 @@ impl ExportedRoot {
     }
 
     /// Replaces the root's kustomization. It is written as JSON, which is valid YAML.
-    pub(super) fn rewrite(&self, change: impl FnOnce(&Kustomization) -> Value) -> anyhow::Result<()> {
+    pub(super) fn rewrite(
+        &self,
+        change: impl FnOnce(&Kustomization) -> Value,
+    ) -> anyhow::Result<()> {
         let path = self.top().join(self.kustomization_file.as_str());
         let text = change(&self.kustomization).to_string();
 
@@ -79,7 +91,9 @@ impl ExportedRoot {
     pub(super) fn strip_temporary_paths(&self, message: &str) -> String {
         let top = self.top();
         let top = top.to_string_lossy();
-        message.replace(&format!("{top}/"), "").replace(top.as_ref(), ".")
+        message
+            .replace(&format!("{top}/"), "")
+            .replace(top.as_ref(), ".")
     }
 
     /// Writes one file or link.
@@ -101,5 +115,7 @@ impl ExportedRoot {
 }
 
 fn with_write_context<T>(result: std::io::Result<T>) -> anyhow::Result<T> {
-    result.map_err(|error| external(error.to_string())).context("failed to write a temporary copy of the root")
+    result
+        .map_err(|error| external(error.to_string()))
+        .context("failed to write a temporary copy of the root")
 }

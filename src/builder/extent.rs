@@ -19,15 +19,24 @@ const PATCH_FIELDS: [&str; 2] = ["patchesstrategicmerge", "patches"];
 pub(super) fn remove_later_fields(kustomization: &Kustomization, extent: Extent) -> Value {
     let is_kept = |key: &str| {
         let key = key.to_ascii_lowercase();
-        ACCUMULATION_FIELDS.split_whitespace().any(|known| known == key)
+        ACCUMULATION_FIELDS
+            .split_whitespace()
+            .any(|known| known == key)
             || (extent == Extent::Patched && PATCH_FIELDS.contains(&key.as_str()))
     };
     let kept = kustomization.fields.iter().filter(|(key, _)| is_kept(key));
-    let mut fields: Map<String, Value> = kept.map(|(key, value)| (key.clone(), value.clone())).collect();
+    let mut fields: Map<String, Value> = kept
+        .map(|(key, value)| (key.clone(), value.clone()))
+        .collect();
     fields.insert("sortOptions".to_owned(), json!({"order": "fifo"}));
 
-    let key = fields.keys().find(|key| key.eq_ignore_ascii_case("generatorOptions")).cloned();
-    let options = fields.entry(key.unwrap_or_else(|| "generatorOptions".to_owned())).or_insert_with(|| json!({}));
+    let key = fields
+        .keys()
+        .find(|key| key.eq_ignore_ascii_case("generatorOptions"))
+        .cloned();
+    let options = fields
+        .entry(key.unwrap_or_else(|| "generatorOptions".to_owned()))
+        .or_insert_with(|| json!({}));
     if let Value::Object(options) = options {
         options.retain(|key, _| !key.eq_ignore_ascii_case("disableNameSuffixHash"));
         options.insert("disableNameSuffixHash".to_owned(), Value::Bool(true));
@@ -44,19 +53,30 @@ mod tests {
     fn mixed_case_kustomization() -> Kustomization {
         let text = "Resources: [a.yaml]\nnamespace: x\npatches: [{path: p.yaml}]\nnamePrefix: y-\n\
                     generatoroptions: {labels: {a: b}}\npatchesJson6902: []\nreplicas: []\n";
-        Kustomization::parse(&RepoPath::parse("kustomization.yaml").unwrap(), text.as_bytes()).unwrap()
+        Kustomization::parse(
+            &RepoPath::parse("kustomization.yaml").unwrap(),
+            text.as_bytes(),
+        )
+        .unwrap()
     }
 
     #[test]
     fn keeps_only_the_fields_up_to_the_extent() {
         let keys = |extent| {
-            let Value::Object(fields) = remove_later_fields(&mixed_case_kustomization(), extent) else {
+            let Value::Object(fields) = remove_later_fields(&mixed_case_kustomization(), extent)
+            else {
                 panic!("an object")
             };
             fields.keys().cloned().collect::<Vec<_>>().join(" ")
         };
-        assert_eq!(keys(Extent::Accumulated), "Resources generatoroptions sortOptions");
-        assert_eq!(keys(Extent::Patched), "Resources generatoroptions patches sortOptions");
+        assert_eq!(
+            keys(Extent::Accumulated),
+            "Resources generatoroptions sortOptions"
+        );
+        assert_eq!(
+            keys(Extent::Patched),
+            "Resources generatoroptions patches sortOptions"
+        );
     }
 
     #[test]

@@ -13,8 +13,15 @@ use crate::kustomize::files::{Entry, Files, ReadError};
 pub struct LocalFiles;
 
 fn read_error(path: &str, error: &io::Error) -> ReadError {
-    let reason = if error.kind() == ErrorKind::Other { error.to_string() } else { error.kind().to_string() };
-    ReadError { path: format!("/{path}"), reason }
+    let reason = if error.kind() == ErrorKind::Other {
+        error.to_string()
+    } else {
+        error.kind().to_string()
+    };
+    ReadError {
+        path: format!("/{path}"),
+        reason,
+    }
 }
 
 fn absolute(path: &str) -> PathBuf {
@@ -25,9 +32,15 @@ fn read_entry(path: &Path) -> io::Result<Entry> {
     let kind = fs::symlink_metadata(path)?.file_type();
     if kind.is_symlink() {
         let target = fs::read_link(path)?;
-        return Ok(Entry::Link { target: relative_link_target(path, &target) });
+        return Ok(Entry::Link {
+            target: relative_link_target(path, &target),
+        });
     }
-    Ok(if kind.is_dir() { Entry::Folder } else { Entry::File { id: None } })
+    Ok(if kind.is_dir() {
+        Entry::Folder
+    } else {
+        Entry::File { id: None }
+    })
 }
 
 /// Converts an absolute link target into one that is relative to the link's folder.
@@ -48,26 +61,38 @@ fn read_regular_file(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.take(FILE_BYTES as u64 + 1).read_to_end(&mut bytes)?;
     if bytes.len() > FILE_BYTES {
-        return Err(io::Error::other(format!("it passes the limit of {FILE_BYTES} bytes in one file")));
+        return Err(io::Error::other(format!(
+            "it passes the limit of {FILE_BYTES} bytes in one file"
+        )));
     }
     Ok(bytes)
 }
 
 fn require_regular_file(metadata: &fs::Metadata) -> io::Result<()> {
-    if metadata.is_file() { Ok(()) } else { Err(io::Error::other("not a regular file")) }
+    if metadata.is_file() {
+        Ok(())
+    } else {
+        Err(io::Error::other("not a regular file"))
+    }
 }
 
 impl Files for LocalFiles {
     fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
         match read_entry(&absolute(path)) {
             Ok(entry) => Ok(Some(entry)),
-            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(None),
+            Err(error)
+                if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
+            {
+                Ok(None)
+            }
             Err(error) => Err(read_error(path, &error)),
         }
     }
 
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
-        read_regular_file(&absolute(path)).map(Arc::from).map_err(|error| read_error(path, &error))
+        read_regular_file(&absolute(path))
+            .map(Arc::from)
+            .map_err(|error| read_error(path, &error))
     }
 
     fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError> {
@@ -97,33 +122,50 @@ mod tests {
 
     /// Returns the error from building `folder`, or from exporting it for the program. Panics if that hangs.
     fn build_error(folder: &Path, choice: BuilderChoice) -> String {
-        let root = RepoPath::parse(folder.to_str().expect("UTF-8").trim_start_matches('/')).expect("a path");
+        let root = RepoPath::parse(folder.to_str().expect("UTF-8").trim_start_matches('/'))
+            .expect("a path");
         let (sender, receiver) = mpsc::channel();
         thread::spawn(move || {
             let error = match choice {
-                BuilderChoice::Builtin => {
-                    Builder::new(choice, None).build(&LocalFiles, &root, Restrictor::None, Extent::Whole).err()
-                }
+                BuilderChoice::Builtin => Builder::new(choice, None)
+                    .build(&LocalFiles, &root, Restrictor::None, Extent::Whole)
+                    .err(),
                 _ => ExportedRoot::create(&LocalFiles, &root).err(),
             };
-            sender.send(format!("{:#}", error.expect("it is refused"))).expect("the test waits");
+            sender
+                .send(format!("{:#}", error.expect("it is refused")))
+                .expect("the test waits");
         });
-        receiver.recv_timeout(Duration::from_secs(10)).expect("the build ends")
+        receiver
+            .recv_timeout(Duration::from_secs(10))
+            .expect("the build ends")
     }
 
     #[test]
     fn reads_no_pipes_devices_or_endless_files() {
         let temp_dir = tempfile::tempdir().unwrap();
         let folder = temp_dir.path().canonicalize().unwrap();
-        assert!(Command::new("mkfifo").arg(folder.join("pipe")).status().unwrap().success());
-        fs::File::create(folder.join("sparse")).unwrap().set_len(1 << 40).unwrap();
+        assert!(
+            Command::new("mkfifo")
+                .arg(folder.join("pipe"))
+                .status()
+                .unwrap()
+                .success()
+        );
+        fs::File::create(folder.join("sparse"))
+            .unwrap()
+            .set_len(1 << 40)
+            .unwrap();
         std::os::unix::fs::symlink("/dev/zero", folder.join("zero")).unwrap();
         for (entry, expected) in [
             ("pipe", "not a regular file"),
             ("zero", "not a regular file"),
             ("sparse", "passes the limit of 33554432 bytes in one file"),
         ] {
-            for text in [format!("resources: [{entry}]"), format!("resources: []\npatches: [{{path: {entry}}}]")] {
+            for text in [
+                format!("resources: [{entry}]"),
+                format!("resources: []\npatches: [{{path: {entry}}}]"),
+            ] {
                 fs::write(folder.join("kustomization.yaml"), &text).unwrap();
                 for choice in [BuilderChoice::Builtin, BuilderChoice::Binary] {
                     let message = build_error(&folder, choice);
@@ -134,7 +176,10 @@ mod tests {
             fs::rename(folder.join(entry), folder.join("kustomization.yaml")).unwrap();
             for choice in [BuilderChoice::Builtin, BuilderChoice::Binary] {
                 let message = build_error(&folder, choice);
-                assert!(message.contains(expected), "{entry} as the kustomization, {choice:?}: {message}");
+                assert!(
+                    message.contains(expected),
+                    "{entry} as the kustomization, {choice:?}: {message}"
+                );
             }
             let read = LocalFiles.read(folder.join("kustomization.yaml").to_str().unwrap());
             assert!(read.is_err(), "{entry}");

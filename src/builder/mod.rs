@@ -118,8 +118,12 @@ impl Builder {
 
     /// Adds the records of a builder from [`Self::fork`] to this one.
     pub fn merge_fork(&self, fork: Self) {
-        self.used_builders.borrow_mut().extend(fork.used_builders.into_inner());
-        self.differences.borrow_mut().extend(fork.differences.into_inner());
+        self.used_builders
+            .borrow_mut()
+            .extend(fork.used_builders.into_inner());
+        self.differences
+            .borrow_mut()
+            .extend(fork.differences.into_inner());
         if let Some(version) = fork.version.into_inner() {
             // Both builders read the same repository, so they found the same version.
             let _already_set = self.version.set(version);
@@ -132,17 +136,28 @@ impl Builder {
 
     /// Lists the implementations used so far, with their versions and the reasons for any fallback.
     pub fn describe(&self) -> String {
-        self.used_builders.borrow().iter().cloned().collect::<Vec<_>>().join(", ")
+        self.used_builders
+            .borrow()
+            .iter()
+            .cloned()
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 
     /// Returns notes for the user if the program replaced the built-in builder, if its version is unknown, or if the
     /// output depends on the kustomize version.
     pub fn notes(&self) -> Vec<String> {
         let has_unknown_version = self.unknown_program().is_some();
-        let needs_note =
-            |name: &&String| *name != builtin::NAME && (self.choice != BuilderChoice::Verify || has_unknown_version);
-        let mut notes: Vec<_> =
-            self.used_builders.borrow().iter().filter(needs_note).map(|name| format!("built by {name}")).collect();
+        let needs_note = |name: &&String| {
+            *name != builtin::NAME && (self.choice != BuilderChoice::Verify || has_unknown_version)
+        };
+        let mut notes: Vec<_> = self
+            .used_builders
+            .borrow()
+            .iter()
+            .filter(needs_note)
+            .map(|name| format!("built by {name}"))
+            .collect();
         let differences: Vec<&str> = self.differences.borrow().iter().copied().collect();
         if !differences.is_empty() {
             let version = self.version.get().copied().unwrap_or_default().number();
@@ -156,7 +171,11 @@ impl Builder {
 
     /// Describes the program, if it was used and leeward does not know how its version behaves.
     pub fn unknown_program(&self) -> Option<String> {
-        let has_built = self.used_builders.borrow().iter().any(|name| name != builtin::NAME);
+        let has_built = self
+            .used_builders
+            .borrow()
+            .iter()
+            .any(|name| name != builtin::NAME);
         self.program
             .get()?
             .as_ref()
@@ -176,10 +195,18 @@ impl Builder {
         extent: Extent,
     ) -> anyhow::Result<BuildOutput> {
         let _span = tracing::info_span!("build", %root);
-        let task = BuildTask { files, root, restrictor, is_local: self.local_folder.is_some(), extent };
+        let task = BuildTask {
+            files,
+            root,
+            restrictor,
+            is_local: self.local_folder.is_some(),
+            extent,
+        };
         let built = match self.choice {
             BuilderChoice::Auto => self.build_with_fallback(&task),
-            BuilderChoice::Builtin => self.build_builtin(&task)?.map_err(|error| builtin::to_failure(&error).into()),
+            BuilderChoice::Builtin => self
+                .build_builtin(&task)?
+                .map_err(|error| builtin::to_failure(&error).into()),
             BuilderChoice::Binary => self.build_with_program(&task, "")?.map_err(Into::into),
             BuilderChoice::Verify => self.build_and_compare(&task),
         };
@@ -198,19 +225,25 @@ impl Builder {
                 if self.program().is_none() {
                     return Err(reason.hint(INSTALL_HINT).into());
                 }
-                self.build_with_program(task, &format!(", since {}", reason.message))?.map_err(Into::into)
+                self.build_with_program(task, &format!(", since {}", reason.message))?
+                    .map_err(Into::into)
             }
             // A newer kustomize may know the field that is unknown here.
-            Err(error @ BuildError::Invalid { .. }) if self.program().is_some_and(KustomizeProgram::is_newer) => {
+            Err(error @ BuildError::Invalid { .. })
+                if self.program().is_some_and(KustomizeProgram::is_newer) =>
+            {
                 let reason = builtin::to_failure(&error);
-                self.build_with_program(task, &format!(", since {}", reason.message))?.map_err(|_| reason.into())
+                self.build_with_program(task, &format!(", since {}", reason.message))?
+                    .map_err(|_| reason.into())
             }
             Err(error) => Err(builtin::to_failure(&error).into()),
         }
     }
 
     fn build_and_compare(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
-        let builtin_result = self.build_builtin(task)?.map_err(|error| (builtin::to_failure(&error), error));
+        let builtin_result = self
+            .build_builtin(task)?
+            .map_err(|error| (builtin::to_failure(&error), error));
         if let Err((mut refusal, BuildError::Unsupported { .. })) = builtin_result {
             refusal.message += ", so there is nothing to compare";
             return Err(refusal.into());
@@ -230,10 +263,14 @@ impl Builder {
                 }
             }
             (Err((refusal, _)), Err(_)) => return Err(refusal.into()),
-            (Err((refusal, _)), Ok(_)) => format!("only the built-in builder fails, {}", refusal.message),
+            (Err((refusal, _)), Ok(_)) => {
+                format!("only the built-in builder fails, {}", refusal.message)
+            }
             (Ok(_), Err(refusal)) => format!("only the program fails, {}", refusal.message),
         };
-        Err(refused(format!("the two builders differ: {difference}")).hint(Hint::flag("--builder", "binary")).into())
+        Err(refused(format!("the two builders differ: {difference}"))
+            .hint(Hint::flag("--builder", "binary"))
+            .into())
     }
 
     /// The inner error is the built-in builder's own. If the output depends on the kustomize version, the root is built
@@ -251,7 +288,9 @@ impl Builder {
             Ok(built) => builtin::convert_output(built)?,
             Err(error) => return Ok(Err(error)),
         };
-        self.used_builders.borrow_mut().insert(builtin::NAME.to_owned());
+        self.used_builders
+            .borrow_mut()
+            .insert(builtin::NAME.to_owned());
         Ok(Ok(built))
     }
 
@@ -260,21 +299,32 @@ impl Builder {
         if let Some(version) = self.version.get() {
             return Ok(*version);
         }
-        let program = self.program().filter(|_| self.choice == BuilderChoice::Verify);
+        let program = self
+            .program()
+            .filter(|_| self.choice == BuilderChoice::Verify);
         let version = match program.and_then(KustomizeProgram::known_version) {
             Some(version) => version,
-            None => controller_version::detect(task).map_err(|error| external(error.to_string()))?.unwrap_or_default(),
+            None => controller_version::detect(task)
+                .map_err(|error| external(error.to_string()))?
+                .unwrap_or_default(),
         };
         Ok(*self.version.get_or_init(|| version))
     }
 
     /// The inner error means that the program rejected the kustomization. `reason` is appended to its description.
-    fn build_with_program(&self, task: &BuildTask, reason: &str) -> anyhow::Result<Result<BuildOutput, Failure>> {
-        let missing = || external("no `kustomize` and no `kubectl` program in `PATH`").hint(INSTALL_HINT);
+    fn build_with_program(
+        &self,
+        task: &BuildTask,
+        reason: &str,
+    ) -> anyhow::Result<Result<BuildOutput, Failure>> {
+        let missing =
+            || external("no `kustomize` and no `kubectl` program in `PATH`").hint(INSTALL_HINT);
         let program = self.program().ok_or_else(missing)?;
         let built = program.build(task)?;
         if built.is_ok() {
-            self.used_builders.borrow_mut().insert(format!("{}{reason}", program.describe()));
+            self.used_builders
+                .borrow_mut()
+                .insert(format!("{}{reason}", program.describe()));
         }
         Ok(built.map_err(|failure| match &self.local_folder {
             Some(folder) => failure.hint(program.build_command().operand(folder)),
@@ -283,6 +333,8 @@ impl Builder {
     }
 
     fn program(&self) -> Option<&KustomizeProgram> {
-        self.program.get_or_init(|| KustomizeProgram::find(self.search_path.as_deref(), self.timeout)).as_ref()
+        self.program
+            .get_or_init(|| KustomizeProgram::find(self.search_path.as_deref(), self.timeout))
+            .as_ref()
     }
 }

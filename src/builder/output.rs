@@ -12,8 +12,13 @@ const DOCUMENT_SEPARATOR: &str = "\n---\n";
 pub(super) fn parse(text: String) -> anyhow::Result<BuildOutput> {
     let mut objects = Vec::new();
     for document in split_documents(&text) {
-        for value in yaml::parse_documents(&document).context("failed to read what the build printed")? {
-            objects.push(BuiltObject { object: Object::new(value), text: document.clone() });
+        for value in
+            yaml::parse_documents(&document).context("failed to read what the build printed")?
+        {
+            objects.push(BuiltObject {
+                object: Object::new(value),
+                text: document.clone(),
+            });
         }
     }
     Ok(BuildOutput { objects, text })
@@ -21,9 +26,15 @@ pub(super) fn parse(text: String) -> anyhow::Result<BuildOutput> {
 
 pub(super) fn split_documents(text: &str) -> Vec<String> {
     let strip_separator = |document: &str| {
-        document.strip_suffix("---\n").filter(|_| document.ends_with(DOCUMENT_SEPARATOR)).unwrap_or(document).to_owned()
+        document
+            .strip_suffix("---\n")
+            .filter(|_| document.ends_with(DOCUMENT_SEPARATOR))
+            .unwrap_or(document)
+            .to_owned()
     };
-    text.split_inclusive(DOCUMENT_SEPARATOR).map(strip_separator).collect()
+    text.split_inclusive(DOCUMENT_SEPARATOR)
+        .map(strip_separator)
+        .collect()
 }
 
 #[cfg(test)]
@@ -34,9 +45,24 @@ mod tests {
     fn each_object_keeps_its_text() {
         let text = "kind: A\nmetadata:\n  name: a\n---\nkind: B\nx: |\n  ---\n  y\n";
         let built = parse(text.into()).unwrap();
-        assert_eq!(built.objects.iter().map(|built| built.object.id.kind.as_str()).collect::<Vec<_>>(), ["A", "B"]);
+        assert_eq!(
+            built
+                .objects
+                .iter()
+                .map(|built| built.object.id.kind.as_str())
+                .collect::<Vec<_>>(),
+            ["A", "B"]
+        );
         assert_eq!(built.objects[0].text, "kind: A\nmetadata:\n  name: a\n");
-        assert_eq!(built.objects.iter().map(|built| built.text.as_str()).collect::<Vec<_>>().join("---\n"), text);
+        assert_eq!(
+            built
+                .objects
+                .iter()
+                .map(|built| built.text.as_str())
+                .collect::<Vec<_>>()
+                .join("---\n"),
+            text
+        );
         assert!(parse(String::new()).unwrap().objects.is_empty());
     }
 }

@@ -40,13 +40,20 @@ pub(super) struct KustomizeProgram {
 impl KustomizeProgram {
     /// Finds `kustomize`, else `kubectl`, in the folders of a `PATH`; `None` if neither is there.
     pub(super) fn find(path: Option<&OsStr>, timeout: Duration) -> Option<Self> {
-        [(false, "kustomize"), (true, "kubectl")].into_iter().find_map(|(is_kubectl, name)| {
-            let mut folders = path.into_iter().flat_map(env::split_paths);
-            let found = folders.find_map(|folder| find_executable(&folder, name))?;
-            // The program runs in another folder. Links are not resolved, because some programs check their own name.
-            let path = std::path::absolute(&found).unwrap_or(found);
-            Some(Self { is_kubectl, path, version: OnceCell::new(), timeout })
-        })
+        [(false, "kustomize"), (true, "kubectl")]
+            .into_iter()
+            .find_map(|(is_kubectl, name)| {
+                let mut folders = path.into_iter().flat_map(env::split_paths);
+                let found = folders.find_map(|folder| find_executable(&folder, name))?;
+                // The program runs in another folder. Links are not resolved, because some programs check their own name.
+                let path = std::path::absolute(&found).unwrap_or(found);
+                Some(Self {
+                    is_kubectl,
+                    path,
+                    version: OnceCell::new(),
+                    timeout,
+                })
+            })
     }
 
     /// Returns the command that a user would run to build a folder, without the folder.
@@ -62,26 +69,42 @@ impl KustomizeProgram {
     pub(super) fn build(&self, task: &BuildTask) -> anyhow::Result<Result<BuildOutput, Failure>> {
         let export = ExportedRoot::create(task.files, task.root)?;
         if task.extent != Extent::Whole {
-            export.rewrite(|kustomization| extent::remove_later_fields(kustomization, task.extent))?;
+            export
+                .rewrite(|kustomization| extent::remove_later_fields(kustomization, task.extent))?;
         }
         let restrictor = match task.restrictor {
             Restrictor::RootOnly => "LoadRestrictionsRootOnly",
             Restrictor::None => "LoadRestrictionsNone",
         };
         let mut command = Command::new(&self.path);
-        command.arg(if self.is_kubectl { "kustomize" } else { "build" }).arg(export.root());
-        command.arg("--load-restrictor").arg(restrictor).current_dir(export.top());
+        command
+            .arg(if self.is_kubectl {
+                "kustomize"
+            } else {
+                "build"
+            })
+            .arg(export.root());
+        command
+            .arg("--load-restrictor")
+            .arg(restrictor)
+            .current_dir(export.top());
         let result = sandbox::run(command, export.home(), self.timeout)
             .with_context(|| format!("failed to run `{}`", self.build_command()))?;
         if result.exit != ExitReason::Success {
-            return Ok(Err(refused(error_message::extract(&export.strip_temporary_paths(result.stderr.trim())))));
+            return Ok(Err(refused(error_message::extract(
+                &export.strip_temporary_paths(result.stderr.trim()),
+            ))));
         }
         output::parse(result.stdout).map(Ok)
     }
 
     /// Returns the name and version for reports, such as `kubectl kustomize v5.5.0`.
     pub(super) fn describe(&self) -> String {
-        let name = if self.is_kubectl { "kubectl kustomize" } else { "kustomize" };
+        let name = if self.is_kubectl {
+            "kubectl kustomize"
+        } else {
+            "kustomize"
+        };
         let version = self.version().unwrap_or("of unknown version");
         if self.known_version().is_some() {
             format!("{name} {version}")
@@ -98,15 +121,23 @@ impl KustomizeProgram {
     /// Returns whether the program is newer than every version that the built-in builder can emulate.
     pub(super) fn is_newer(&self) -> bool {
         let components = |text: &str| -> Vec<u32> {
-            text.trim_start_matches('v').split('.').map_while(|part| part.parse().ok()).collect()
+            text.trim_start_matches('v')
+                .split('.')
+                .map_while(|part| part.parse().ok())
+                .collect()
         };
-        self.known_version().is_none() && self.version().is_some_and(|version| components(version) > vec![5, 8])
+        self.known_version().is_none()
+            && self
+                .version()
+                .is_some_and(|version| components(version) > vec![5, 8])
     }
 
     fn version(&self) -> Option<&str> {
         let query_version = || {
             let mut command = Command::new(&self.path);
-            command.arg("version").args(self.is_kubectl.then_some("--client"));
+            command
+                .arg("version")
+                .args(self.is_kubectl.then_some("--client"));
             let home = tempfile::tempdir().ok()?;
             let result = sandbox::run(command, home.path(), VERSION_TIMEOUT)
                 .ok()
@@ -121,7 +152,8 @@ impl KustomizeProgram {
 /// `{Version:kustomize/v4.5.7 …}`.
 fn parse_version(text: &str) -> Option<String> {
     static VERSION: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"(?:^|Kustomize Version:|kustomize/)\s*(v[0-9][^\s{}:/]*)").expect("the pattern is constant")
+        Regex::new(r"(?:^|Kustomize Version:|kustomize/)\s*(v[0-9][^\s{}:/]*)")
+            .expect("the pattern is constant")
     });
     Some(VERSION.captures(text)?[1].to_owned())
 }
@@ -157,12 +189,24 @@ mod tests {
         for (version, expected) in [
             (Some("v5.5.0"), "kustomize v5.5.0"),
             (Some("v5.6.1"), "kustomize v5.6.1"),
-            (Some("v5.50.0"), "kustomize v5.50.0, but leeward knows only the output of 5.5 to 5.8"),
-            (Some("v3.8.1"), "kustomize v3.8.1, but leeward knows only the output of 5.5 to 5.8"),
-            (None, "kustomize of unknown version, but leeward knows only the output of 5.5 to 5.8"),
+            (
+                Some("v5.50.0"),
+                "kustomize v5.50.0, but leeward knows only the output of 5.5 to 5.8",
+            ),
+            (
+                Some("v3.8.1"),
+                "kustomize v3.8.1, but leeward knows only the output of 5.5 to 5.8",
+            ),
+            (
+                None,
+                "kustomize of unknown version, but leeward knows only the output of 5.5 to 5.8",
+            ),
         ] {
             assert_eq!(
-                (program(version).describe().as_str(), program(version).known_version().is_some()),
+                (
+                    program(version).describe().as_str(),
+                    program(version).known_version().is_some()
+                ),
                 (expected, !expected.contains(','))
             );
         }

@@ -15,15 +15,23 @@ const MAX_OUTPUT_BYTES: u64 = 256 << 20;
 ///
 /// # Errors
 /// Fails if the program cannot start, is killed by a signal, or exceeds a limit.
-pub(super) fn run(mut command: Command, home: &Path, timeout: Duration) -> anyhow::Result<ProcessOutput> {
+pub(super) fn run(
+    mut command: Command,
+    home: &Path,
+    timeout: Duration,
+) -> anyhow::Result<ProcessOutput> {
     isolate(&mut command, home);
     let result = process::run(command, timeout, MAX_OUTPUT_BYTES)?;
     let failure = match result.exit {
         ExitReason::Success | ExitReason::Failure => return Ok(result),
         ExitReason::Signal => external("was stopped by a signal"),
-        ExitReason::OutputTooLarge => external(format!("printed more than {} MiB", MAX_OUTPUT_BYTES >> 20)),
-        ExitReason::TimedOut => external(format!("did not finish within {} s", timeout.as_secs_f32()))
-            .hint(Hint::flag("--timeout", 2 * timeout.as_secs().max(1))),
+        ExitReason::OutputTooLarge => {
+            external(format!("printed more than {} MiB", MAX_OUTPUT_BYTES >> 20))
+        }
+        ExitReason::TimedOut => {
+            external(format!("did not finish within {} s", timeout.as_secs_f32()))
+                .hint(Hint::flag("--timeout", 2 * timeout.as_secs().max(1)))
+        }
     };
     Err(failure.into())
 }
@@ -32,7 +40,11 @@ pub(super) fn run(mut command: Command, home: &Path, timeout: Duration) -> anyho
 /// requests go to a proxy on a closed port.
 fn isolate(command: &mut Command, home: &Path) {
     command.env_clear();
-    command.envs(["PATH", "SYSTEMROOT"].into_iter().filter_map(|name| Some((name, inherited_variable(name)?))));
+    command.envs(
+        ["PATH", "SYSTEMROOT"]
+            .into_iter()
+            .filter_map(|name| Some((name, inherited_variable(name)?))),
+    );
     let dead_proxy = "http://127.0.0.1:9";
     command.envs([
         ("GIT_ALLOW_PROTOCOL", "none"),
@@ -43,10 +55,23 @@ fn isolate(command: &mut Command, home: &Path) {
         ("KUBECONFIG", ""),
         ("LC_ALL", "C"),
     ]);
-    command.envs(["HOME", "USERPROFILE", "XDG_CONFIG_HOME", "TMPDIR", "TEMP", "TMP"].map(|name| (name, home)));
+    command.envs(
+        [
+            "HOME",
+            "USERPROFILE",
+            "XDG_CONFIG_HOME",
+            "TMPDIR",
+            "TEMP",
+            "TMP",
+        ]
+        .map(|name| (name, home)),
+    );
 }
 
-#[expect(clippy::disallowed_methods, reason = "the variable is only passed on to the program")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the variable is only passed on to the program"
+)]
 fn inherited_variable(name: &str) -> Option<OsString> {
     std::env::var_os(name)
 }

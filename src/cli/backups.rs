@@ -21,7 +21,12 @@ pub struct BackupsArgs {
     pub cluster: Option<String>,
 
     /// Show or copy only the backups on this storage, repeatable
-    #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_STORAGE",
+        value_name = "NAME",
+        value_delimiter = ','
+    )]
     #[arg(help_heading = "Backups")]
     pub storage: Vec<String>,
 
@@ -35,7 +40,12 @@ pub struct BackupsArgs {
     /// Print the shell script that copies backups and binlogs to this storage of the cluster or target of leeward.yaml
     ///
     /// Without --storage, it copies what lies on other servers than this one.
-    #[arg(long, env = "LEEWARD_COPY_TO", value_name = "TARGET", help_heading = "Copy")]
+    #[arg(
+        long,
+        env = "LEEWARD_COPY_TO",
+        value_name = "TARGET",
+        help_heading = "Copy"
+    )]
     pub copy_to: Option<String>,
 
     /// The GitOps repository with leeward.yaml, or a folder in it
@@ -44,7 +54,12 @@ pub struct BackupsArgs {
     pub repo: PathBuf,
 
     /// Revision with leeward.yaml [default: the remote's default branch, else the checked-out one]
-    #[arg(long, env = "LEEWARD_BASE", value_name = "REV", help_heading = "Repository")]
+    #[arg(
+        long,
+        env = "LEEWARD_BASE",
+        value_name = "REV",
+        help_heading = "Repository"
+    )]
     pub base: Option<String>,
 
     /// A flag that needs a context but was given without `--context`. `leeward.yaml` then has to provide one.

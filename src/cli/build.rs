@@ -58,7 +58,10 @@ pub enum LoadRestrictor {
 
 impl BuilderArgs {
     pub fn to_options(&self) -> BuildOptions {
-        BuildOptions { choice: self.builder, timeout: std::time::Duration::from_secs(self.timeout) }
+        BuildOptions {
+            choice: self.builder,
+            timeout: std::time::Duration::from_secs(self.timeout),
+        }
     }
 }
 

@@ -40,7 +40,12 @@ pub struct EvidenceArgs {
     pub log: Vec<PathBuf>,
 
     /// Folder that an earlier run wrote with --save, repeatable
-    #[arg(long, env = "LEEWARD_EVIDENCE", value_name = "DIR", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_EVIDENCE",
+        value_name = "DIR",
+        value_delimiter = ','
+    )]
     pub evidence: Vec<PathBuf>,
 
     /// Save the evidence, with secrets masked, to this new or empty folder
@@ -74,7 +79,12 @@ pub struct SubjectArgs {
     /// Cluster whose backups fail, repeatable
     ///
     /// Its objects and logs are read if you give no other evidence.
-    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_CLUSTER",
+        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_delimiter = ','
+    )]
     pub cluster: Vec<String>,
 
     /// Storage that fails [default: the one that the evidence names]

@@ -12,11 +12,25 @@ use clap::parser::ValueSource;
 fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
     match command {
         "plan" => &[("all", "cluster"), ("size", "endpoint")],
-        "propose" => &[("all", "cluster"), ("size", "endpoint"), ("sign", "no_sign"), ("push_to", "pr")],
-        "preview" => &[("live", "context"), ("live", "kubeconfig"), ("live", "dry_run")],
+        "propose" => &[
+            ("all", "cluster"),
+            ("size", "endpoint"),
+            ("sign", "no_sign"),
+            ("push_to", "pr"),
+        ],
+        "preview" => &[
+            ("live", "context"),
+            ("live", "kubeconfig"),
+            ("live", "dry_run"),
+        ],
         "diagnose" => &[("ca_file", "no_verify_tls"), ("probe", "no_probe")],
         "verify" => &[("test_backup", "backup")],
-        "key" => &[("to", "storage"), ("revoke", "to"), ("revoke", "cluster"), ("revoke", "expires")],
+        "key" => &[
+            ("to", "storage"),
+            ("revoke", "to"),
+            ("revoke", "cluster"),
+            ("revoke", "expires"),
+        ],
         _ => &[],
     }
 }
@@ -30,31 +44,71 @@ struct FlagRequirement {
 }
 
 const REQUIREMENTS: &[FlagRequirement] = &[
-    FlagRequirement { commands: &["plan"], flags: &["controller_context"], needs: &["direct"] },
-    FlagRequirement { commands: &["plan", "propose"], flags: &["endpoint"], needs: &["bucket"] },
-    FlagRequirement { commands: &["plan", "propose"], flags: &["endpoint"], needs: &["credentials_secret"] },
+    FlagRequirement {
+        commands: &["plan"],
+        flags: &["controller_context"],
+        needs: &["direct"],
+    },
+    FlagRequirement {
+        commands: &["plan", "propose"],
+        flags: &["endpoint"],
+        needs: &["bucket"],
+    },
+    FlagRequirement {
+        commands: &["plan", "propose"],
+        flags: &["endpoint"],
+        needs: &["credentials_secret"],
+    },
     FlagRequirement {
         commands: &["plan", "propose"],
         flags: &["bucket", "region", "prefix", "ca_secret"],
         needs: &["endpoint"],
     },
-    FlagRequirement { commands: &["plan", "propose"], flags: &["storage_class"], needs: &["size"] },
+    FlagRequirement {
+        commands: &["plan", "propose"],
+        flags: &["storage_class"],
+        needs: &["size"],
+    },
     FlagRequirement {
         commands: &["propose"],
         flags: &["label", "reviewer", "draft", "reopen", "forge", "live"],
         needs: &["pr"],
     },
-    FlagRequirement { commands: &["propose"], flags: &["remote"], needs: &["push", "pr", "push_to"] },
+    FlagRequirement {
+        commands: &["propose"],
+        flags: &["remote"],
+        needs: &["push", "pr", "push_to"],
+    },
     FlagRequirement {
         commands: &["preview", "verify"],
         flags: &["pull_request", "forge", "remote"],
         needs: &["comment"],
     },
-    FlagRequirement { commands: &["verify"], flags: &["storage"], needs: &["test_backup"] },
-    FlagRequirement { commands: &["diagnose"], flags: &["region", "no_verify_tls"], needs: &["probe"] },
-    FlagRequirement { commands: &["key"], flags: &["bucket"], needs: &["to"] },
-    FlagRequirement { commands: &["key"], flags: &["bucket"], needs: &["endpoint"] },
-    FlagRequirement { commands: &["key"], flags: &["prefix", "region"], needs: &["bucket"] },
+    FlagRequirement {
+        commands: &["verify"],
+        flags: &["storage"],
+        needs: &["test_backup"],
+    },
+    FlagRequirement {
+        commands: &["diagnose"],
+        flags: &["region", "no_verify_tls"],
+        needs: &["probe"],
+    },
+    FlagRequirement {
+        commands: &["key"],
+        flags: &["bucket"],
+        needs: &["to"],
+    },
+    FlagRequirement {
+        commands: &["key"],
+        flags: &["bucket"],
+        needs: &["endpoint"],
+    },
+    FlagRequirement {
+        commands: &["key"],
+        flags: &["prefix", "region"],
+        needs: &["bucket"],
+    },
 ];
 
 /// The flags that define a new storage. Variables that depend on a missing one would define only part of it.
@@ -70,7 +124,10 @@ pub(super) fn find_variable_to_ignore(
 ) -> Result<Option<&'static str>, clap::Error> {
     for (first, second) in conflicts(command) {
         if is_set(matches, first) && is_set(matches, second) {
-            return match (is_on_command_line(matches, first), is_on_command_line(matches, second)) {
+            return match (
+                is_on_command_line(matches, first),
+                is_on_command_line(matches, second),
+            ) {
                 (true, false) => Ok(Some(second)),
                 (false, true) => Ok(Some(first)),
                 _ => Err(conflict_error(first, second)),
@@ -78,7 +135,12 @@ pub(super) fn find_variable_to_ignore(
         }
     }
 
-    for FlagRequirement { commands, flags, needs } in REQUIREMENTS {
+    for FlagRequirement {
+        commands,
+        flags,
+        needs,
+    } in REQUIREMENTS
+    {
         if !commands.contains(&command) || needs.iter().any(|flag| is_set(matches, flag)) {
             continue;
         }
@@ -86,7 +148,9 @@ pub(super) fn find_variable_to_ignore(
             return Err(missing_flag_error(flag, needs[0]));
         }
 
-        let Some(variable) = flags.iter().copied().find(|flag| is_set(matches, flag)) else { continue };
+        let Some(variable) = flags.iter().copied().find(|flag| is_set(matches, flag)) else {
+            continue;
+        };
         // Without `--to`, `LEEWARD_ENDPOINT` is the only target that the user named, so it is not ignored.
         if variable == "endpoint" && !is_set(matches, "to") {
             return Err(missing_flag_error(variable, needs[0]));
@@ -100,8 +164,12 @@ pub(super) fn find_variable_to_ignore(
 
 /// Returns whether the command line or a variable sets a flag. `false` and `--dry-run none` count as not set.
 pub(super) fn is_set(matches: &ArgMatches, flag: &str) -> bool {
-    let is_given = matches.value_source(flag).is_some_and(|source| source != ValueSource::DefaultValue);
-    let is_false = matches.try_get_one::<bool>(flag).is_ok_and(|value| value == Some(&false));
+    let is_given = matches
+        .value_source(flag)
+        .is_some_and(|source| source != ValueSource::DefaultValue);
+    let is_false = matches
+        .try_get_one::<bool>(flag)
+        .is_ok_and(|value| value == Some(&false));
     let is_no_dry_run = flag == "dry_run" && matches.get_one(flag) == Some(&super::DryRunArg::None);
     is_given && !is_false && !is_no_dry_run
 }
@@ -110,17 +178,31 @@ pub(super) fn is_on_command_line(matches: &ArgMatches, flag: &str) -> bool {
     matches.value_source(flag) == Some(ValueSource::CommandLine)
 }
 
-pub(super) fn find_on_command_line(matches: &ArgMatches, flags: &[&'static str]) -> Option<&'static str> {
-    flags.iter().copied().find(|flag| is_on_command_line(matches, flag))
+pub(super) fn find_on_command_line(
+    matches: &ArgMatches,
+    flags: &[&'static str],
+) -> Option<&'static str> {
+    flags
+        .iter()
+        .copied()
+        .find(|flag| is_on_command_line(matches, flag))
 }
 
 fn conflict_error(first: &str, second: &str) -> clap::Error {
-    let message = format!("the argument '{}' cannot be used with '{}'", long_name(first), long_name(second));
+    let message = format!(
+        "the argument '{}' cannot be used with '{}'",
+        long_name(first),
+        long_name(second)
+    );
     clap::Error::raw(ErrorKind::ArgumentConflict, message)
 }
 
 pub(super) fn missing_flag_error(flag: &str, needed: &str) -> clap::Error {
-    let message = format!("the argument '{}' needs '{}'", long_name(flag), long_name(needed));
+    let message = format!(
+        "the argument '{}' needs '{}'",
+        long_name(flag),
+        long_name(needed)
+    );
     clap::Error::raw(ErrorKind::MissingRequiredArgument, message)
 }
 

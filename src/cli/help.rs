@@ -20,14 +20,20 @@ const SHORT_HELP: [ShortHelp; 12] = [
         flags: &["dir"],
         examples: &[
             ("leeward demo", "in a temporary folder"),
-            ("leeward demo --dir /tmp/demo", "in a folder of your own, to try more"),
+            (
+                "leeward demo --dir /tmp/demo",
+                "in a folder of your own, to try more",
+            ),
         ],
     },
     ShortHelp {
         command: "diagnose",
         flags: &["context", "cluster", "probe", "read_secrets", "write_probe"],
         examples: &[
-            ("leeward diagnose --context prod-a --cluster pxc-a/cluster1", "from the cluster"),
+            (
+                "leeward diagnose --context prod-a --cluster pxc-a/cluster1",
+                "from the cluster",
+            ),
             ("leeward diagnose backup.log", "from a saved log"),
         ],
     },
@@ -35,23 +41,38 @@ const SHORT_HELP: [ShortHelp; 12] = [
         command: "plan",
         flags: &["storage", "to", "cluster", "incident", "stage"],
         examples: &[
-            ("leeward plan --storage minio-a --to minio-b", "move the backups"),
-            ("leeward plan --action rotate --storage minio-a --credentials-secret new-keys", "change the keys"),
+            (
+                "leeward plan --storage minio-a --to minio-b",
+                "move the backups",
+            ),
+            (
+                "leeward plan --action rotate --storage minio-a --credentials-secret new-keys",
+                "change the keys",
+            ),
         ],
     },
     ShortHelp {
         command: "propose",
         flags: &["storage", "to", "incident", "stage", "pr"],
         examples: &[
-            ("leeward propose --storage minio-a --to minio-b --pr", "move the backups"),
-            ("leeward propose --incident minio-a-1122 --stage resume --context prod-a --pr", "second stage"),
+            (
+                "leeward propose --storage minio-a --to minio-b --pr",
+                "move the backups",
+            ),
+            (
+                "leeward propose --incident minio-a-1122 --stage resume --context prod-a --pr",
+                "second stage",
+            ),
         ],
     },
     ShortHelp {
         command: "preview",
         flags: &["head", "context", "live", "dry_run", "comment"],
         examples: &[
-            ("leeward preview --head leeward/minio-a-1122/protect --context prod-a", "before merging"),
+            (
+                "leeward preview --head leeward/minio-a-1122/protect --context prod-a",
+                "before merging",
+            ),
             ("leeward preview --live objects.yaml", "no cluster access"),
         ],
     },
@@ -59,8 +80,14 @@ const SHORT_HELP: [ShortHelp; 12] = [
         command: "verify",
         flags: &["incident", "cluster", "context", "test_backup", "timeout"],
         examples: &[
-            ("leeward verify --cluster pxc-a/cluster1 --context prod-a --test-backup", "make a backup now"),
-            ("leeward verify --cluster pxc-a/cluster1 --context prod-a --timeout 0", "check once"),
+            (
+                "leeward verify --cluster pxc-a/cluster1 --context prod-a --test-backup",
+                "make a backup now",
+            ),
+            (
+                "leeward verify --cluster pxc-a/cluster1 --context prod-a --timeout 0",
+                "check once",
+            ),
         ],
     },
     ShortHelp {
@@ -68,31 +95,58 @@ const SHORT_HELP: [ShortHelp; 12] = [
         flags: &["context", "incident", "cluster", "pr", "lifecycle_days"],
         examples: &[
             ("leeward status", "from Git"),
-            ("leeward status --context prod-a --pr", "with the cluster and the pull requests"),
+            (
+                "leeward status --context prod-a --pr",
+                "with the cluster and the pull requests",
+            ),
         ],
     },
     ShortHelp {
         command: "withdraw",
         flags: &["stage", "remote"],
         examples: &[
-            ("leeward withdraw minio-a-1122", "the proposal that is not merged yet"),
-            ("leeward withdraw minio-a-1122 --stage resume", "the second stage alone"),
+            (
+                "leeward withdraw minio-a-1122",
+                "the proposal that is not merged yet",
+            ),
+            (
+                "leeward withdraw minio-a-1122 --stage resume",
+                "the second stage alone",
+            ),
         ],
     },
     ShortHelp {
         command: "backups",
         flags: &["context", "cluster", "storage", "copy_to", "read_secrets"],
         examples: &[
-            ("leeward backups --cluster pxc-a/cluster1 --context prod-a", "what storages hold"),
-            ("leeward backups --copy-to minio-b --context prod-a", "the script to copy it"),
+            (
+                "leeward backups --cluster pxc-a/cluster1 --context prod-a",
+                "what storages hold",
+            ),
+            (
+                "leeward backups --copy-to minio-b --context prod-a",
+                "the script to copy it",
+            ),
         ],
     },
     ShortHelp {
         command: "key",
-        flags: &["storage", "credentials", "admin_credentials", "revoke", "context"],
+        flags: &[
+            "storage",
+            "credentials",
+            "admin_credentials",
+            "revoke",
+            "context",
+        ],
         examples: &[
-            ("leeward key --storage minio-a --credentials ../new.env", "make or test a key"),
-            ("leeward key --storage minio-a --credentials ../new.env --revoke --context prod-a", "end the old one"),
+            (
+                "leeward key --storage minio-a --credentials ../new.env",
+                "make or test a key",
+            ),
+            (
+                "leeward key --storage minio-a --credentials ../new.env --revoke --context prod-a",
+                "end the old one",
+            ),
         ],
     },
     ShortHelp {
@@ -108,14 +162,22 @@ const SHORT_HELP: [ShortHelp; 12] = [
         flags: &[],
         examples: &[
             ("source <(leeward completions bash)", "for ~/.bashrc"),
-            ("leeward completions fish | source", "for ~/.config/fish/config.fish"),
+            (
+                "leeward completions fish | source",
+                "for ~/.config/fish/config.fish",
+            ),
         ],
     },
 ];
 
 /// Lists the main flags of a command first, hides the others from `-h`, and adds the examples.
 pub(super) fn arrange(command: Command) -> Command {
-    let Some(help) = SHORT_HELP.iter().find(|help| help.command == command.get_name()) else { return command };
+    let Some(help) = SHORT_HELP
+        .iter()
+        .find(|help| help.command == command.get_name())
+    else {
+        return command;
+    };
 
     command.after_help(format_examples(help)).mut_args(|arg| {
         if arg.is_positional() {
@@ -135,7 +197,13 @@ pub(super) fn arrange(command: Command) -> Command {
 /// Replaces the help of the shared `--context` flag in one command. `-h` shows only the first paragraph.
 pub(super) fn describe_context(help: &'static str) -> impl Fn(Arg) -> Arg {
     let first_paragraph = help.split("\n\n").next();
-    move |arg| if arg.get_id() == "context" { arg.help(first_paragraph).long_help(help) } else { arg }
+    move |arg| {
+        if arg.get_id() == "context" {
+            arg.help(first_paragraph).long_help(help)
+        } else {
+            arg
+        }
+    }
 }
 
 /// Moves the global flags that control presentation under their own heading.
@@ -147,8 +215,16 @@ pub(super) fn group_output_flag(arg: Arg) -> Arg {
 }
 
 fn format_examples(help: &ShortHelp) -> String {
-    let width = help.examples.iter().map(|(line, _)| line.len()).max().unwrap_or_default();
-    let lines = help.examples.iter().map(|(line, description)| format!("\n  {line:width$}  # {description}"));
+    let width = help
+        .examples
+        .iter()
+        .map(|(line, _)| line.len())
+        .max()
+        .unwrap_or_default();
+    let lines = help
+        .examples
+        .iter()
+        .map(|(line, description)| format!("\n  {line:width$}  # {description}"));
     format!("Examples:{}", lines.collect::<String>())
 }
 
@@ -161,9 +237,19 @@ mod tests {
     fn every_example_parses() {
         for (line, _) in SHORT_HELP.iter().flat_map(|help| help.examples) {
             let leeward = &line[line.find("leeward").expect("an example names the program")..];
-            let words: Vec<&str> = leeward.split([' ', ')']).take_while(|word| !["", "|"].contains(word)).collect();
+            let words: Vec<&str> = leeward
+                .split([' ', ')'])
+                .take_while(|word| !["", "|"].contains(word))
+                .collect();
             let parsed = Cli::parse_without_variables(&words);
-            assert!(parsed.is_ok(), "{line}: {}", parsed.err().map(|error| error.to_string()).unwrap_or_default());
+            assert!(
+                parsed.is_ok(),
+                "{line}: {}",
+                parsed
+                    .err()
+                    .map(|error| error.to_string())
+                    .unwrap_or_default()
+            );
         }
     }
 
@@ -171,9 +257,15 @@ mod tests {
     fn every_main_flag_exists() {
         let program = <Cli as clap::CommandFactory>::command();
         for help in &SHORT_HELP {
-            let command = program.find_subcommand(help.command).expect("the command exists");
+            let command = program
+                .find_subcommand(help.command)
+                .expect("the command exists");
             for flag in help.flags {
-                assert!(command.get_arguments().any(|arg| arg.get_id() == flag), "{} has no `{flag}`", help.command);
+                assert!(
+                    command.get_arguments().any(|arg| arg.get_id() == flag),
+                    "{} has no `{flag}`",
+                    help.command
+                );
             }
         }
     }

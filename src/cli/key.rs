@@ -19,7 +19,12 @@ pub struct KeyArgs {
     pub credentials: PathBuf,
 
     /// File with the keys of somebody who may make others [default: `MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD`]
-    #[arg(long, env = "LEEWARD_ADMIN_CREDENTIALS", value_name = "FILE", help_heading = "Key")]
+    #[arg(
+        long,
+        env = "LEEWARD_ADMIN_CREDENTIALS",
+        value_name = "FILE",
+        help_heading = "Key"
+    )]
     pub admin_credentials: Option<PathBuf>,
 
     /// Days after which the key that leeward makes expires [default: never]
@@ -36,22 +41,42 @@ pub struct KeyArgs {
     pub revoke: bool,
 
     /// The storage that needs a new key [default: the only one in use]
-    #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME", help_heading = "Storage")]
+    #[arg(
+        long,
+        env = "LEEWARD_STORAGE",
+        value_name = "NAME",
+        help_heading = "Storage"
+    )]
     pub storage: Option<String>,
 
     /// Only for this cluster, repeatable [default: all on the endpoint of the storage]
-    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_CLUSTER",
+        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_delimiter = ','
+    )]
     #[arg(help_heading = "Storage")]
     pub cluster: Vec<String>,
 
     /// A new storage instead: a target of leeward.yaml, or a name for the one of --endpoint and --bucket
     ///
     /// leeward makes its bucket if it is missing.
-    #[arg(long, env = "LEEWARD_TO", value_name = "TARGET", help_heading = "Storage")]
+    #[arg(
+        long,
+        env = "LEEWARD_TO",
+        value_name = "TARGET",
+        help_heading = "Storage"
+    )]
     pub to: Option<String>,
 
     /// The address of the storage from this machine: `https://HOST[:PORT]` [default: as in Git]
-    #[arg(long, env = "LEEWARD_ENDPOINT", value_name = "URL", help_heading = "Storage")]
+    #[arg(
+        long,
+        env = "LEEWARD_ENDPOINT",
+        value_name = "URL",
+        help_heading = "Storage"
+    )]
     pub endpoint: Option<String>,
 
     /// New storage: bucket
@@ -67,7 +92,12 @@ pub struct KeyArgs {
     pub region: Option<String>,
 
     /// Trust only the certificates in this PEM file, as the storage's `caBundle` does
-    #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE", help_heading = "Storage")]
+    #[arg(
+        long,
+        env = "LEEWARD_CA_FILE",
+        value_name = "FILE",
+        help_heading = "Storage"
+    )]
     pub ca_file: Option<PathBuf>,
 
     /// Time limit in seconds for the test of the key, and for each change
@@ -76,12 +106,22 @@ pub struct KeyArgs {
     pub timeout: u64,
 
     /// Kubeconfig context of the clusters, repeatable
-    #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_CONTEXT",
+        value_name = "NAME",
+        value_delimiter = ','
+    )]
     #[arg(help_heading = "Cluster")]
     pub context: Vec<String>,
 
     /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config, else the service account of the pod]
-    #[arg(long, env = "LEEWARD_KUBECONFIG", value_name = "FILE", help_heading = "Cluster")]
+    #[arg(
+        long,
+        env = "LEEWARD_KUBECONFIG",
+        value_name = "FILE",
+        help_heading = "Cluster"
+    )]
     pub kubeconfig: Option<PathBuf>,
 
     /// Read the old access key from the Secrets of the storage, to revoke it later
@@ -95,7 +135,12 @@ pub struct KeyArgs {
     pub repo: PathBuf,
 
     /// Revision of the repository to read [default: the remote's default branch, else the checked-out one]
-    #[arg(long, env = "LEEWARD_BASE", value_name = "REV", help_heading = "Repository")]
+    #[arg(
+        long,
+        env = "LEEWARD_BASE",
+        value_name = "REV",
+        help_heading = "Repository"
+    )]
     pub base: Option<String>,
 
     /// A flag that needs a context but was given without `--context`. `leeward.yaml` then has to provide one.

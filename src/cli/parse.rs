@@ -7,7 +7,8 @@ use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 
 use super::flag_rules::{
-    find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name, missing_flag_error,
+    find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name,
+    missing_flag_error,
 };
 use super::{Cli, CliCommand, ClusterArgs, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs};
 use crate::model::incident::Stage;
@@ -20,18 +21,34 @@ impl Cli {
     ///
     /// # Errors
     /// Returns a usage error. clap also returns the help and the version as errors.
-    pub fn parse_args(args: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, clap::Error> {
-        Self::parse_with(Self::command(), &attach_cluster_names(args.into_iter().map(Into::into)))
+    pub fn parse_args(
+        args: impl IntoIterator<Item = impl Into<OsString>>,
+    ) -> Result<Self, clap::Error> {
+        Self::parse_with(
+            Self::command(),
+            &attach_cluster_names(args.into_iter().map(Into::into)),
+        )
     }
 
     /// Parses `args` as a request for the overview, if `error` from the first attempt is about a missing command.
-    pub fn parse_overview(args: impl IntoIterator<Item = impl Into<OsString>>, error: &clap::Error) -> Option<Self> {
-        if !matches!(error.kind(), ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand | ErrorKind::MissingSubcommand) {
+    pub fn parse_overview(
+        args: impl IntoIterator<Item = impl Into<OsString>>,
+        error: &clap::Error,
+    ) -> Option<Self> {
+        if !matches!(
+            error.kind(),
+            ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand | ErrorKind::MissingSubcommand
+        ) {
             return None;
         }
 
         // The overview reads the same variables as `status`.
-        let mut cli = Self::parse_args(args.into_iter().map(Into::into).chain([OsString::from("status")])).ok()?;
+        let mut cli = Self::parse_args(
+            args.into_iter()
+                .map(Into::into)
+                .chain([OsString::from("status")]),
+        )
+        .ok()?;
         if let CliCommand::Status(args) = cli.command {
             cli.command = CliCommand::Overview(args);
         }
@@ -40,9 +57,13 @@ impl Cli {
 
     /// Parses `args` and ignores the environment.
     pub(crate) fn parse_without_variables(args: &[&str]) -> Result<Self, clap::Error> {
-        let program =
-            Self::command().mut_args(ignore_variable).mut_subcommands(|command| command.mut_args(ignore_variable));
-        Self::parse_with(program, &args.iter().map(OsString::from).collect::<Vec<_>>())
+        let program = Self::command()
+            .mut_args(ignore_variable)
+            .mut_subcommands(|command| command.mut_args(ignore_variable));
+        Self::parse_with(
+            program,
+            &args.iter().map(OsString::from).collect::<Vec<_>>(),
+        )
     }
 
     /// Returns the flags of `plan` or `propose`, so that the answer to a prompt can be added.
@@ -56,17 +77,23 @@ impl Cli {
 
     fn parse_with(mut program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
         let matches = program.clone().try_get_matches_from(args)?;
-        let mut cli = Self::from_arg_matches(&matches).map_err(|error| error.format(&mut program))?;
-        let Some((name, matches)) = matches.subcommand() else { return Ok(cli) };
+        let mut cli =
+            Self::from_arg_matches(&matches).map_err(|error| error.format(&mut program))?;
+        let Some((name, matches)) = matches.subcommand() else {
+            return Ok(cli);
+        };
 
-        let ignored = find_variable_to_ignore(name, matches).map_err(|error| add_usage(error, &mut program, name))?;
+        let ignored = find_variable_to_ignore(name, matches)
+            .map_err(|error| add_usage(error, &mut program, name))?;
         if let Some(flag) = ignored {
             // Parsing again gives the flag its default value.
-            let program = program.mut_subcommand(name, |command| command.mut_arg(flag, ignore_variable));
+            let program =
+                program.mut_subcommand(name, |command| command.mut_arg(flag, ignore_variable));
             return Self::parse_with(program, args);
         }
 
-        resolve_flags(&mut cli.command, matches).map_err(|error| add_usage(error, &mut program, name))?;
+        resolve_flags(&mut cli.command, matches)
+            .map_err(|error| add_usage(error, &mut program, name))?;
         Ok(cli)
     }
 }
@@ -78,7 +105,11 @@ fn ignore_variable(arg: Arg) -> Arg {
 fn add_usage(error: clap::Error, program: &mut Command, command_name: &str) -> clap::Error {
     // Building adds the program's name to the usage of each command.
     program.build();
-    error.format(program.find_subcommand_mut(command_name).expect("clap matched this command"))
+    error.format(
+        program
+            .find_subcommand_mut(command_name)
+            .expect("clap matched this command"),
+    )
 }
 
 /// Turns `--cluster -/NAME` into `--cluster=-/NAME`. Reports write an unknown namespace as `-`, which looks like a flag.
@@ -86,7 +117,10 @@ fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut attached: Vec<OsString> = Vec::new();
     for arg in args {
         match attached.last_mut() {
-            Some(flag) if (flag == "--cluster" || flag == "--exclude") && arg.as_encoded_bytes().starts_with(b"-/") => {
+            Some(flag)
+                if (flag == "--cluster" || flag == "--exclude")
+                    && arg.as_encoded_bytes().starts_with(b"-/") =>
+            {
                 flag.push("=");
                 flag.push(arg);
             }
@@ -100,9 +134,12 @@ fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), c
     match command {
         CliCommand::Plan(args) => resolve_plan(args, matches),
         CliCommand::Propose(args) => resolve_propose(args, matches)?,
-        CliCommand::Backups(args) => args.flag_without_context = find_flag_without_context(matches, &["copy_to"]),
+        CliCommand::Backups(args) => {
+            args.flag_without_context = find_flag_without_context(matches, &["copy_to"])
+        }
         CliCommand::Key(args) => {
-            args.flag_without_context = find_flag_without_context(matches, &["revoke", "read_secrets"])
+            args.flag_without_context =
+                find_flag_without_context(matches, &["revoke", "read_secrets"])
         }
         CliCommand::Diagnose(args) => {
             resolve_evidence(args, matches);
@@ -134,7 +171,10 @@ fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), c
     }
 
     // The cluster is searched for a successful backup on the target: in stage resume, or if the target failed before.
-    let cluster = ClusterArgs { context: pull.context.clone(), kubeconfig: pull.kubeconfig.clone() };
+    let cluster = ClusterArgs {
+        context: pull.context.clone(),
+        kubeconfig: pull.kubeconfig.clone(),
+    };
     incident.live_cluster = cluster.is_explicit().then_some(cluster);
     args.push.push |= pull.pr || args.push.push_to.is_some();
     Ok(())
@@ -156,7 +196,8 @@ fn resolve_evidence(args: &mut DiagnoseArgs, matches: &ArgMatches) {
     }
     evidence.log.append(&mut evidence.files);
 
-    let has_other_evidence = find_on_command_line(matches, &["files", "log", "evidence", "probe"]).is_some();
+    let has_other_evidence =
+        find_on_command_line(matches, &["files", "log", "evidence", "probe"]).is_some();
     if has_other_evidence && find_on_command_line(matches, SERVER_FLAGS).is_none() {
         args.live.cluster = ClusterArgs::default();
     }
@@ -165,10 +206,12 @@ fn resolve_evidence(args: &mut DiagnoseArgs, matches: &ArgMatches) {
 /// Returns a flag on the command line that configures a probe which will not run.
 fn find_unused_probe_flag(args: &DiagnoseArgs, matches: &ArgMatches) -> Option<&'static str> {
     // `--cluster` implies a probe of its storages, unless logs or saved evidence are given too.
-    let has_only_cluster =
-        !args.subject.cluster.is_empty() && args.evidence.log.is_empty() && args.evidence.evidence.is_empty();
-    let sends_requests =
-        args.probe.probe.is_some() || has_only_cluster || find_on_command_line(matches, SERVER_FLAGS).is_some();
+    let has_only_cluster = !args.subject.cluster.is_empty()
+        && args.evidence.log.is_empty()
+        && args.evidence.evidence.is_empty();
+    let sends_requests = args.probe.probe.is_some()
+        || has_only_cluster
+        || find_on_command_line(matches, SERVER_FLAGS).is_some();
     let is_probe_without_url = args.probe.probe.as_deref() == Some("");
 
     let mut unused = Vec::new();

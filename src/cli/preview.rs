@@ -45,7 +45,12 @@ pub struct ChangeArgs {
     pub head: Option<String>,
 
     /// Preview only this cluster, repeatable [default: everything that changes]
-    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_CLUSTER",
+        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_delimiter = ','
+    )]
     pub cluster: Vec<String>,
 
     /// Which files a kustomization may read [default: none if Flux deploys the root, else root-only]

@@ -46,7 +46,12 @@ pub struct PullArgs {
     /// User to ask for a review, repeatable
     ///
     /// GitHub also accepts ORG/TEAM.
-    #[arg(long, env = "LEEWARD_REVIEWER", value_name = "USER", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_REVIEWER",
+        value_name = "USER",
+        value_delimiter = ','
+    )]
     pub reviewer: Vec<String>,
 
     /// Open the pull request as a draft

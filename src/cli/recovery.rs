@@ -110,7 +110,12 @@ pub struct RepositoryArgs {
 #[command(next_help_heading = "Clusters")]
 pub struct SelectionArgs {
     /// Only this cluster, repeatable [default: all that back up to the failed endpoint]
-    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_CLUSTER",
+        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_delimiter = ','
+    )]
     pub cluster: Vec<String>,
 
     /// All clusters that back up to the failed endpoint, which is the default
@@ -118,7 +123,12 @@ pub struct SelectionArgs {
     pub all: bool,
 
     /// Leave out this cluster, repeatable
-    #[arg(long, env = "LEEWARD_EXCLUDE", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_EXCLUDE",
+        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_delimiter = ','
+    )]
     pub exclude: Vec<String>,
 
     /// The storage that failed, or that a move leaves
@@ -215,7 +225,12 @@ pub struct IncidentArgs {
     pub confirmed_backup: Option<String>,
 
     /// For stage resume: a file that `verify --verdict-out` wrote, one for each cluster, repeatable
-    #[arg(long, env = "LEEWARD_VERDICT", value_name = "FILE", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_VERDICT",
+        value_name = "FILE",
+        value_delimiter = ','
+    )]
     pub verdict: Vec<PathBuf>,
 
     /// The API server to read Backups from. It is filled in after parsing, from `--context` and `--kubeconfig`.

@@ -18,8 +18,13 @@ static DEFINITION: LazyLock<clap::Command> = LazyLock::new(Cli::command);
 /// `args` is a struct of parsed flags. Its serialized field names have to match clap's argument ids.
 pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments {
     // Serializing fails for a path that is not UTF-8. A placeholder shows that flags are missing.
-    let Ok(fields) = serde_json::to_value(args) else { return Arguments::new().operand(placeholder("...")) };
-    let accepted = DEFINITION.find_subcommand(subcommand.name()).into_iter().flat_map(clap::Command::get_arguments);
+    let Ok(fields) = serde_json::to_value(args) else {
+        return Arguments::new().operand(placeholder("..."));
+    };
+    let accepted = DEFINITION
+        .find_subcommand(subcommand.name())
+        .into_iter()
+        .flat_map(clap::Command::get_arguments);
 
     let mut flags = Arguments::new();
     for definition in accepted {
@@ -30,8 +35,13 @@ pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments 
         };
 
         for value in values {
-            let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-            let is_default = definition.get_default_values().iter().any(|default| *default == *text);
+            let text = value
+                .as_str()
+                .map_or_else(|| value.to_string(), str::to_owned);
+            let is_default = definition
+                .get_default_values()
+                .iter()
+                .any(|default| *default == *text);
             flags = match value {
                 Value::Null => flags,
                 Value::Bool(is_set) => flags.switch_if(&name, *is_set),

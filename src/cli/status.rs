@@ -47,7 +47,12 @@ pub struct IncidentFilterArgs {
     pub incident: Option<String>,
 
     /// Show only the incidents of this cluster, repeatable
-    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "LEEWARD_CLUSTER",
+        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_delimiter = ','
+    )]
     pub cluster: Vec<String>,
 
     /// Which files a kustomization may read [default: none if Flux deploys the root, else root-only]

@@ -7,15 +7,24 @@ use crate::suggestion::{Subcommand, writing_flags};
 
 fn all_flags() -> Vec<Arg> {
     let program = Cli::command();
-    let args = program.get_subcommands().flat_map(Command::get_arguments).chain(program.get_arguments());
-    args.filter(|arg| arg.get_index().is_none()).cloned().collect()
+    let args = program
+        .get_subcommands()
+        .flat_map(Command::get_arguments)
+        .chain(program.get_arguments());
+    args.filter(|arg| arg.get_index().is_none())
+        .cloned()
+        .collect()
 }
 
 #[test]
 fn every_flag_and_its_variable_are_named_after_the_field() {
     for flag in all_flags() {
         let id = flag.get_id().as_str();
-        let prefix = if id.starts_with("github_") { "" } else { "LEEWARD_" };
+        let prefix = if id.starts_with("github_") {
+            ""
+        } else {
+            "LEEWARD_"
+        };
         let variable = format!("{prefix}{}", id.to_uppercase());
 
         assert_eq!(flag.get_long(), Some(id.replace('_', "-").as_str()));
@@ -27,10 +36,16 @@ fn every_flag_and_its_variable_are_named_after_the_field() {
 fn lists_accept_commas_and_switches_accept_1() {
     for flag in all_flags() {
         match flag.get_action() {
-            ArgAction::Append => assert_eq!(flag.get_value_delimiter(), Some(','), "{}", flag.get_id()),
+            ArgAction::Append => {
+                assert_eq!(flag.get_value_delimiter(), Some(','), "{}", flag.get_id())
+            }
             ArgAction::SetTrue => {
                 let mut values = flag.get_value_parser().possible_values().unwrap();
-                assert!(values.any(|value| value.get_name() == "1"), "{}", flag.get_id());
+                assert!(
+                    values.any(|value| value.get_name() == "1"),
+                    "{}",
+                    flag.get_id()
+                );
             }
             _ => {}
         }
@@ -43,11 +58,18 @@ fn every_flag_with_declared_side_effects_exists() {
 
     for subcommand in Subcommand::ALL {
         let command = program.find_subcommand(subcommand.name()).unwrap();
-        let flags: Vec<String> =
-            command.get_arguments().filter_map(Arg::get_long).map(|name| format!("--{name}")).collect();
+        let flags: Vec<String> = command
+            .get_arguments()
+            .filter_map(Arg::get_long)
+            .map(|name| format!("--{name}"))
+            .collect();
 
         for (flag, _) in writing_flags(subcommand) {
-            assert!(flags.iter().any(|known| known == flag), "`{}` has no `{flag}`", subcommand.name());
+            assert!(
+                flags.iter().any(|known| known == flag),
+                "`{}` has no `{flag}`",
+                subcommand.name()
+            );
         }
     }
 }

@@ -12,7 +12,11 @@ use crate::workflow::backups::{self, BackupsOutcome, BackupsRequest};
 /// The time limit for all requests to the API server together.
 const KUBERNETES_TIMEOUT: Duration = Duration::from_mins(1);
 
-pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
+pub(super) fn run(
+    args: &BackupsArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<CommandOutput> {
     crate::workflow::forges::require_configured_context(
         args.flag_without_context.as_deref(),
         &args.repo,
@@ -25,10 +29,24 @@ pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow:
         copy_to: args.copy_to.clone(),
         reads_secrets: args.read_secrets,
         access: args.live.to_access(KUBERNETES_TIMEOUT),
-        repository: RepositoryOptions { path: args.repo.clone(), base: args.base.clone() },
+        repository: RepositoryOptions {
+            path: args.repo.clone(),
+            base: args.base.clone(),
+        },
     };
-    let BackupsOutcome { report, notes, failure } = backups::run(&request, now)?;
+    let BackupsOutcome {
+        report,
+        notes,
+        failure,
+    } = backups::run(&request, now)?;
 
-    let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
-    Ok(CommandOutput { exit_code: code, failure, notes, ..CommandOutput::from_report(&report, format) })
+    let code = failure
+        .as_ref()
+        .map_or(0, |failure| failure.kind.exit_code());
+    Ok(CommandOutput {
+        exit_code: code,
+        failure,
+        notes,
+        ..CommandOutput::from_report(&report, format)
+    })
 }

@@ -33,12 +33,17 @@ impl CommentStep<'_> {
     ) {
         let mut operation = "none";
         if self.args.comment {
-            match post_comments(repository, &self.to_request(), render).context("failed to comment on the pull request")
+            match post_comments(repository, &self.to_request(), render)
+                .context("failed to comment on the pull request")
             {
                 Ok(posted) => {
                     operation = posted.operation.as_str();
-                    step.values.push(("pull-request-number", posted.pull_request.to_string()));
-                    output.notes.push(format!("comments of pull request {}: {operation}", posted.pull_request));
+                    step.values
+                        .push(("pull-request-number", posted.pull_request.to_string()));
+                    output.notes.push(format!(
+                        "comments of pull request {}: {operation}",
+                        posted.pull_request
+                    ));
                 }
                 Err(error) => output.add_failure(&error),
             }
@@ -54,7 +59,10 @@ impl CommentStep<'_> {
             kind: self.kind,
             pull_request: self.args.pull_request,
             branch: self.branch,
-            closed_pull: self.closed_pull.as_ref().map(|(base, marker)| (*base, marker)),
+            closed_pull: self
+                .closed_pull
+                .as_ref()
+                .map(|(base, marker)| (*base, marker)),
         }
     }
 }

@@ -36,10 +36,20 @@ pub fn complete() -> bool {
 pub(super) fn script(shell: Shell) -> anyhow::Result<String> {
     let invoked_as = std::env::args_os().next().unwrap_or_default();
     let path = Path::new(&invoked_as);
-    let program = if path.components().count() > 1 { std::env::current_dir()?.join(path) } else { path.to_owned() };
+    let program = if path.components().count() > 1 {
+        std::env::current_dir()?.join(path)
+    } else {
+        path.to_owned()
+    };
     let mut script = Vec::new();
     if let Some(shell) = Shells::builtins().completer(&shell.to_string()) {
-        shell.write_registration(REQUEST_VARIABLE, "leeward", "leeward", &program.to_string_lossy(), &mut script)?;
+        shell.write_registration(
+            REQUEST_VARIABLE,
+            "leeward",
+            "leeward",
+            &program.to_string_lossy(),
+            &mut script,
+        )?;
     }
     Ok(String::from_utf8(script)?)
 }
@@ -66,6 +76,14 @@ fn candidates(lookup: NameLookup) -> Vec<CompletionCandidate> {
         sender.send(Repository::open(Path::new(".")).and_then(|repository| lookup(&repository)))
     });
 
-    let names = receiver.recv_timeout(LOOKUP_TIMEOUT).ok().and_then(Result::ok).unwrap_or_default();
-    names.into_iter().filter(|name| quoted(name) == *name).map(CompletionCandidate::new).collect()
+    let names = receiver
+        .recv_timeout(LOOKUP_TIMEOUT)
+        .ok()
+        .and_then(Result::ok)
+        .unwrap_or_default();
+    names
+        .into_iter()
+        .filter(|name| quoted(name) == *name)
+        .map(CompletionCandidate::new)
+        .collect()
 }

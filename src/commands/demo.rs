@@ -57,7 +57,10 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutp
         "2. See what moving the backups would change:\n\n{}",
         demo.run_leeward("plan --storage minio-a")?
     ));
-    screens.push(format!("3. Commit it on a new branch:\n\n{}", demo.run_leeward("propose --storage minio-a")?));
+    screens.push(format!(
+        "3. Commit it on a new branch:\n\n{}",
+        demo.run_leeward("propose --storage minio-a")?
+    ));
     let branch = demo.proposed_branch()?;
     let incident = incident_id_of(&branch).context("the branch names no incident")?;
     screens.push(format!(
@@ -70,14 +73,18 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutp
         demo.replay_verify(incident, verdict)?
     ));
     let verdicts = "--verdict verdict-a.json --verdict verdict-b.json";
-    let resume = demo.run_leeward(&format!("propose --incident {incident} --stage resume {verdicts}"))?;
+    let resume = demo.run_leeward(&format!(
+        "propose --incident {incident} --stage resume {verdicts}"
+    ))?;
     let merge = demo.merge(&branch_name(incident, Stage::Resume))?;
     screens.push(format!(
         "6. Turn point-in-time recovery on again, on the new storage:\n\n{resume}{merge}{}\
          Everything is in that folder. `git log -p` shows each change.\n",
         demo.run_leeward("status")?
     ));
-    Ok(CommandOutput::success(screens.join(&SCREEN_END.to_string())))
+    Ok(CommandOutput::success(
+        screens.join(&SCREEN_END.to_string()),
+    ))
 }
 
 struct Demo {
@@ -90,13 +97,19 @@ impl Demo {
     fn run_leeward(&self, line: &str) -> anyhow::Result<String> {
         let dir = self.dir.display().to_string();
         let (command, arguments) = line.split_once(' ').unwrap_or((line, ""));
-        let resolve_file =
-            |word: &str| if Path::new(word).extension().is_some() { format!("{dir}/{word}") } else { word.to_owned() };
+        let resolve_file = |word: &str| {
+            if Path::new(word).extension().is_some() {
+                format!("{dir}/{word}")
+            } else {
+                word.to_owned()
+            }
+        };
         let arguments: Vec<String> = arguments.split_whitespace().map(resolve_file).collect();
 
         let mut words = vec!["leeward", command, "--repo", &dir];
         words.extend(arguments.iter().map(String::as_str));
-        let cli = Cli::parse_without_variables(&words).context("failed to parse a command of the demo")?;
+        let cli = Cli::parse_without_variables(&words)
+            .context("failed to parse a command of the demo")?;
         let output = run_command(&cli, self.now, &|_| {})?;
         if let Some(failure) = output.failure {
             return Err(failure.into());
@@ -120,24 +133,40 @@ impl Demo {
     fn replay_verify(&self, incident: &str, recorded: &str) -> anyhow::Result<String> {
         let repository = Repository::open(&self.dir)?;
         let commit = repository.base(None)?.commit;
-        let recorded = recorded.replace("INCIDENT", incident).replace("COMMIT", &commit.id);
+        let recorded = recorded
+            .replace("INCIDENT", incident)
+            .replace("COMMIT", &commit.id);
         let recorded = recorded
             .replace("SHORT", commit.short())
             .replace("TIME", &self.now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string());
         self.write("verdict-a.json", &recorded)?;
-        self.write("verdict-b.json", &recorded.replace("prod-a", "prod-b").replace("pxc-a", "pxc-b"))?;
-        let flags = "--cluster pxc-a/cluster1 --context prod-a --test-backup --verdict-out verdict-a.json";
-        Ok(format!("$ leeward verify {flags}\n{}\n", parse_verdict(&recorded)?.text(false)))
+        self.write(
+            "verdict-b.json",
+            &recorded
+                .replace("prod-a", "prod-b")
+                .replace("pxc-a", "pxc-b"),
+        )?;
+        let flags =
+            "--cluster pxc-a/cluster1 --context prod-a --test-backup --verdict-out verdict-a.json";
+        Ok(format!(
+            "$ leeward verify {flags}\n{}\n",
+            parse_verdict(&recorded)?.text(false)
+        ))
     }
 
     /// Returns the branch that was just proposed.
     fn proposed_branch(&self) -> anyhow::Result<String> {
         let branches = Repository::open(&self.dir)?.leeward_branches()?;
-        Ok(branches.into_iter().next().context("nothing was proposed")?.0)
+        Ok(branches
+            .into_iter()
+            .next()
+            .context("nothing was proposed")?
+            .0)
     }
 
     fn write(&self, name: &str, text: &str) -> anyhow::Result<()> {
-        std::fs::write(self.dir.join(name), text).with_context(|| format!("failed to write `{name}`"))
+        std::fs::write(self.dir.join(name), text)
+            .with_context(|| format!("failed to write `{name}`"))
     }
 }
 
@@ -173,7 +202,13 @@ mod tests {
                 if path.is_dir() {
                     folders.push(path);
                 } else {
-                    found.push(path.strip_prefix(&top).unwrap().to_str().unwrap().to_owned());
+                    found.push(
+                        path.strip_prefix(&top)
+                            .unwrap()
+                            .to_str()
+                            .unwrap()
+                            .to_owned(),
+                    );
                 }
             }
         }

@@ -12,20 +12,36 @@ use crate::kubernetes::KubeOptions;
 use crate::suggestion::Subcommand;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::diagnose::{
-    self, CredentialsFile, DiagnoseOutcome, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
+    self, CredentialsFile, DiagnoseOutcome, DiagnoseRequest, DiagnosisSubject, ProbeOptions,
+    ProbeScope,
 };
 
-pub(super) fn run(args: &DiagnoseArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
+pub(super) fn run(
+    args: &DiagnoseArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<CommandOutput> {
     let mut request = to_request(args);
     if !request.has_evidence() && is_stdin_piped() {
         request.logs = vec!["-".into()];
         request.is_stdin_implied = true;
     }
 
-    let DiagnoseOutcome { report, notes, failure } = diagnose::run(&request, now)?;
+    let DiagnoseOutcome {
+        report,
+        notes,
+        failure,
+    } = diagnose::run(&request, now)?;
 
-    let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
-    Ok(CommandOutput { exit_code: code, failure, notes, ..CommandOutput::from_report(&report, format) })
+    let code = failure
+        .as_ref()
+        .map_or(0, |failure| failure.kind.exit_code());
+    Ok(CommandOutput {
+        exit_code: code,
+        failure,
+        notes,
+        ..CommandOutput::from_report(&report, format)
+    })
 }
 
 fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
@@ -42,7 +58,10 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
         live: live_access(args),
         reads_secrets: args.live.read_secrets,
         probe: to_probe_options(&args.probe),
-        repository: RepositoryOptions { path: args.probe.repo.clone(), base: args.probe.base.clone() },
+        repository: RepositoryOptions {
+            path: args.probe.repo.clone(),
+            base: args.probe.base.clone(),
+        },
         access_flags: args.live.cluster.to_flags(),
         probe_flags: repeat_flags(Subcommand::Diagnose, &args.probe)
             .without(&["--probe", "--repo", "--base"])
@@ -55,10 +74,14 @@ fn live_access(args: &DiagnoseArgs) -> Option<KubeOptions> {
     // One request that hangs must leave time for the others.
     let deadline = args.probe.time_limit();
     let request_timeout = (deadline * 2 / 5).max(Duration::from_secs(1));
-    let access = KubeOptions { request_timeout, ..args.live.cluster.to_access(deadline) };
+    let access = KubeOptions {
+        request_timeout,
+        ..args.live.cluster.to_access(deadline)
+    };
 
-    let has_other_evidence =
-        !args.evidence.log.is_empty() || !args.evidence.evidence.is_empty() || args.probe.probe.is_some();
+    let has_other_evidence = !args.evidence.log.is_empty()
+        || !args.evidence.evidence.is_empty()
+        || args.probe.probe.is_some();
     let has_only_cluster = !has_other_evidence && !args.subject.cluster.is_empty();
     let is_live = args.live.cluster.is_explicit() || (has_only_cluster && access.is_available());
     is_live.then_some(access)
@@ -74,7 +97,11 @@ fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
 
     ProbeOptions {
         scope,
-        credentials: args.credentials.iter().map(|value| parse_credentials(value)).collect(),
+        credentials: args
+            .credentials
+            .iter()
+            .map(|value| parse_credentials(value))
+            .collect(),
         region: args.region.clone(),
         ca_file: args.ca_file.clone(),
         skips_tls_verification: args.no_verify_tls,
@@ -88,12 +115,19 @@ fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
 fn parse_credentials(value: &str) -> CredentialsFile {
     match value.split_once('=') {
         Some((storage, path)) if !storage.contains(['/', '.']) && !Path::new(value).exists() => {
-            CredentialsFile { storage: Some(storage.to_owned()), path: path.into() }
+            CredentialsFile {
+                storage: Some(storage.to_owned()),
+                path: path.into(),
+            }
         }
-        _ => CredentialsFile { storage: None, path: value.into() },
+        _ => CredentialsFile {
+            storage: None,
+            path: value.into(),
+        },
     }
 }
 
 fn is_stdin_piped() -> bool {
-    std::fs::metadata("/dev/stdin").is_ok_and(|stdin| stdin.file_type().is_fifo() || stdin.is_file())
+    std::fs::metadata("/dev/stdin")
+        .is_ok_and(|stdin| stdin.file_type().is_fifo() || stdin.is_file())
 }

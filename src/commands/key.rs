@@ -25,7 +25,11 @@ pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Res
         Some(false) => 1,
         None => 4,
     };
-    Ok(CommandOutput { exit_code: code, notes, ..CommandOutput::from_report(&report, format) })
+    Ok(CommandOutput {
+        exit_code: code,
+        notes,
+        ..CommandOutput::from_report(&report, format)
+    })
 }
 
 fn to_request(args: &KeyArgs) -> KeyRequest {
@@ -42,7 +46,11 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
     }
 
     KeyRequest {
-        action: if args.revoke { KeyAction::Revoke } else { KeyAction::Provide },
+        action: if args.revoke {
+            KeyAction::Revoke
+        } else {
+            KeyAction::Provide
+        },
         storage: select_storage(args),
         clusters: args.cluster.clone(),
         key_file: args.credentials.clone(),
@@ -54,14 +62,19 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
         contexts: args.context.clone(),
         kubeconfig: args.kubeconfig.clone(),
         reads_current_keys: args.read_secrets,
-        repository: RepositoryOptions { path: args.repo.clone(), base: args.base.clone() },
+        repository: RepositoryOptions {
+            path: args.repo.clone(),
+            base: args.base.clone(),
+        },
         provide_flags: repeat_flags(Subcommand::Key, args).without(&["--revoke"]),
         propose_flags,
     }
 }
 
 fn select_storage(args: &KeyArgs) -> KeyStorage {
-    let Some(name) = args.to.clone() else { return KeyStorage::Existing(args.storage.clone()) };
+    let Some(name) = args.to.clone() else {
+        return KeyStorage::Existing(args.storage.clone());
+    };
     let (Some(endpoint), Some(bucket)) = (&args.endpoint, &args.bucket) else {
         return KeyStorage::ConfiguredTarget(name);
     };
@@ -71,5 +84,9 @@ fn select_storage(args: &KeyArgs) -> KeyStorage {
         Some(prefix) => format!("{endpoint}/{bucket}/{prefix}"),
         None => format!("{endpoint}/{bucket}"),
     };
-    KeyStorage::NewTarget { name, url, region: args.region.as_deref().unwrap_or(DEFAULT_REGION).to_owned() }
+    KeyStorage::NewTarget {
+        name,
+        url,
+        region: args.region.as_deref().unwrap_or(DEFAULT_REGION).to_owned(),
+    }
 }

@@ -48,7 +48,13 @@ pub struct CommandOutput {
 
 impl CommandOutput {
     pub(crate) fn success(text: String) -> Self {
-        Self { text, exit_code: 0, styled: None, failure: None, notes: Vec::new() }
+        Self {
+            text,
+            exit_code: 0,
+            styled: None,
+            failure: None,
+            notes: Vec::new(),
+        }
     }
 
     pub(crate) fn from_report(report: &impl Report, format: Format) -> Self {
@@ -56,7 +62,10 @@ impl CommandOutput {
             Format::Text | Format::Details => {
                 let styled = report.styled_text(format == Format::Details);
                 let text = styled.to_string();
-                Self { styled: Some(styled), ..Self::success(text) }
+                Self {
+                    styled: Some(styled),
+                    ..Self::success(text)
+                }
             }
             Format::Markdown => Self::success(report.markdown(usize::MAX)),
             Format::Json => Self::success(report.json()),
@@ -72,7 +81,11 @@ impl CommandOutput {
 }
 
 /// Runs the command in `cli`. Commands that wait pass their current state to `show_progress`.
-pub fn run(cli: &Cli, now: Timestamp, show_progress: &dyn Fn(&str)) -> anyhow::Result<CommandOutput> {
+pub fn run(
+    cli: &Cli,
+    now: Timestamp,
+    show_progress: &dyn Fn(&str),
+) -> anyhow::Result<CommandOutput> {
     let is_text_only = matches!(
         cli.command,
         CliCommand::Demo(_)
@@ -83,12 +96,22 @@ pub fn run(cli: &Cli, now: Timestamp, show_progress: &dyn Fn(&str)) -> anyhow::R
     );
     if is_text_only && cli.format != Format::Text {
         let name = cli.command.name();
-        let format = cli.format.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default();
-        return Err(usage(format!("`{name}` has only one format, so `--format {format}` does not work"))
-            .hint(Hint::flag("--format", "text"))
-            .into());
+        let format = cli
+            .format
+            .to_possible_value()
+            .map(|value| value.get_name().to_owned())
+            .unwrap_or_default();
+        return Err(usage(format!(
+            "`{name}` has only one format, so `--format {format}` does not work"
+        ))
+        .hint(Hint::flag("--format", "text"))
+        .into());
     }
-    let format = if cli.details && cli.format == Format::Text { Format::Details } else { cli.format };
+    let format = if cli.details && cli.format == Format::Text {
+        Format::Details
+    } else {
+        cli.format
+    };
     match &cli.command {
         CliCommand::Demo(args) => demo::run(args, now),
         CliCommand::Build(args) => build::run(args),
@@ -118,8 +141,13 @@ pub fn adapt_hint(command: &CliCommand, hint: &Hint) -> Option<Hint> {
     if let Hint::Flags(flags) = hint {
         let flag = flags.flag_names().next()?.strip_prefix("--");
         let program = Cli::command();
-        let command_args = program.find_subcommand(command.name()).into_iter().flat_map(clap::Command::get_arguments);
-        let is_accepted = command_args.chain(program.get_arguments()).any(|arg| arg.get_long() == flag);
+        let command_args = program
+            .find_subcommand(command.name())
+            .into_iter()
+            .flat_map(clap::Command::get_arguments);
+        let is_accepted = command_args
+            .chain(program.get_arguments())
+            .any(|arg| arg.get_long() == flag);
         return is_accepted.then(|| hint.clone());
     }
     let (repo, base) = command.repo_and_base();

@@ -46,7 +46,11 @@ pub(super) fn finish_step(
     Ok(output)
 }
 
-fn write_files(args: &PipelineArgs, names: &[&'static str], result: &StepResult) -> anyhow::Result<()> {
+fn write_files(
+    args: &PipelineArgs,
+    names: &[&'static str],
+    result: &StepResult,
+) -> anyhow::Result<()> {
     let (code, step) = match result {
         Ok((output, step)) => (output.exit_code, step.clone()),
         Err(error) => (kind_of(error).exit_code(), StepOutputs::default()),
@@ -54,7 +58,10 @@ fn write_files(args: &PipelineArgs, names: &[&'static str], result: &StepResult)
     let mut values = Vec::new();
     for name in names {
         let entry = step.values.iter().find(|(key, _)| key == name);
-        values.push((*name, entry.map(|(_, value)| one_line(value)).unwrap_or_default()));
+        values.push((
+            *name,
+            entry.map(|(_, value)| one_line(value)).unwrap_or_default(),
+        ));
     }
     values.push(("exit-meaning", exit_meaning(code, &step).to_owned()));
     if let Some(path) = &args.github_output {
@@ -83,7 +90,8 @@ fn exit_meaning(code: u8, step: &StepOutputs) -> &'static str {
 }
 
 fn format_github_outputs(values: &[(&str, String)], delimiter: &str) -> String {
-    let line = |(name, value): &(&str, String)| format!("{name}<<{delimiter}\n{value}\n{delimiter}\n");
+    let line =
+        |(name, value): &(&str, String)| format!("{name}<<{delimiter}\n{value}\n{delimiter}\n");
     values.iter().map(line).collect()
 }
 
@@ -98,14 +106,26 @@ fn format_dotenv(values: &[(&str, String)]) -> String {
 fn format_annotations(result: &StepResult) -> String {
     let (findings, notes, failure) = match result {
         Ok((output, step)) => {
-            let failure = output.failure.as_ref().map(|failure| (failure.message.clone(), failure.hint.clone()));
+            let failure = output
+                .failure
+                .as_ref()
+                .map(|failure| (failure.message.clone(), failure.hint.clone()));
             (step.findings.clone(), output.notes.clone(), failure)
         }
-        Err(error) => (Vec::new(), Vec::new(), Some((error_messages(error).join(": "), hint_of(error).cloned()))),
+        Err(error) => (
+            Vec::new(),
+            Vec::new(),
+            Some((error_messages(error).join(": "), hint_of(error).cloned())),
+        ),
     };
     let mut commands: Vec<String> = Vec::new();
     if let Some((message, hint)) = failure {
-        commands.push(format_annotation("error", "leeward", &message, hint.map(|hint| hint.to_string()).as_deref()));
+        commands.push(format_annotation(
+            "error",
+            "leeward",
+            &message,
+            hint.map(|hint| hint.to_string()).as_deref(),
+        ));
     }
     for finding in &findings {
         let severity = match finding.level {
@@ -113,22 +133,40 @@ fn format_annotations(result: &StepResult) -> String {
             Level::Warn => "warning",
             Level::Note => continue,
         };
-        commands.push(format_annotation(severity, finding.id, &finding.message, finding.hint_text().as_deref()));
+        commands.push(format_annotation(
+            severity,
+            finding.id,
+            &finding.message,
+            finding.hint_text().as_deref(),
+        ));
     }
-    commands.extend(notes.iter().map(|note| format_annotation("notice", "leeward", note, None)));
+    commands.extend(
+        notes
+            .iter()
+            .map(|note| format_annotation("notice", "leeward", note, None)),
+    );
     let mut seen = BTreeSet::new();
     commands.retain(|line| seen.insert(line.clone()));
     commands.concat()
 }
 
 fn format_annotation(severity: &str, title: &str, message: &str, hint: Option<&str>) -> String {
-    let hint = hint.map(|hint| format!("\nhint: {}", report::escaped(hint))).unwrap_or_default();
+    let hint = hint
+        .map(|hint| format!("\nhint: {}", report::escaped(hint)))
+        .unwrap_or_default();
     let text = escape_command_data(&format!("{}{hint}", report::escaped(message)));
-    format!("::{severity} title={}::{text}\n", escape_command_data(title).replace(':', "%3A").replace(',', "%2C"))
+    format!(
+        "::{severity} title={}::{text}\n",
+        escape_command_data(title)
+            .replace(':', "%3A")
+            .replace(',', "%2C")
+    )
 }
 
 fn escape_command_data(text: &str) -> String {
-    text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
+    text.replace('%', "%25")
+        .replace('\r', "%0D")
+        .replace('\n', "%0A")
 }
 
 /// Replaces line breaks and other control characters with spaces.
@@ -138,13 +176,20 @@ fn one_line(value: &str) -> String {
 
 /// Returns a delimiter that a value cannot guess or contain by chance.
 fn random_delimiter() -> anyhow::Result<String> {
-    let random = || getrandom::u64().map_err(|error| anyhow::anyhow!("failed to generate random bytes: {error}"));
+    let random = || {
+        getrandom::u64()
+            .map_err(|error| anyhow::anyhow!("failed to generate random bytes: {error}"))
+    };
     Ok(format!("leeward-{:016x}{:016x}", random()?, random()?))
 }
 
 fn append(path: &Path, text: &str) -> anyhow::Result<()> {
     let context = || format!("failed to write to `{}`", path.display());
-    let mut file = std::fs::OpenOptions::new().append(true).create(true).open(path).with_context(context)?;
+    let mut file = std::fs::OpenOptions::new()
+        .append(true)
+        .create(true)
+        .open(path)
+        .with_context(context)?;
     file.write_all(text.as_bytes()).with_context(context)
 }
 

@@ -9,13 +9,18 @@ use crate::git::Repository;
 use crate::suggestion::Arguments;
 use crate::workflow::plan::{self, PlanRequest};
 
-pub(super) fn run(args: &PlanArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
+pub(super) fn run(
+    args: &PlanArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<CommandOutput> {
     let repository = Repository::open(&args.recovery.repository.repo)?;
 
     let mut recovery = to_recovery_request(&args.recovery)?;
     if args.direct {
-        recovery.flags.plan_only =
-            Arguments::new().switch("--direct").optional_flag("--controller-context", args.controller_context.as_ref());
+        recovery.flags.plan_only = Arguments::new()
+            .switch("--direct")
+            .optional_flag("--controller-context", args.controller_context.as_ref());
     }
 
     let request = PlanRequest {

@@ -14,7 +14,11 @@ const PIPELINE_OUTPUTS: [&str; 2] = ["pull-request-number", "operation"];
 const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
 pub(super) fn run(args: &PreviewArgs, format: Format) -> anyhow::Result<CommandOutput> {
-    outputs::finish_step(&args.pipeline, &PIPELINE_OUTPUTS, preview_and_comment(args, format))
+    outputs::finish_step(
+        &args.pipeline,
+        &PIPELINE_OUTPUTS,
+        preview_and_comment(args, format),
+    )
 }
 
 fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
@@ -29,8 +33,15 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
         notes: outcome.notes,
         ..CommandOutput::from_report(&report, format)
     };
-    let summary = report.comments("preview", MAX_SUMMARY_BYTES).into_iter().next();
-    let mut step = StepOutputs { summary, findings: report.findings.clone(), ..StepOutputs::default() };
+    let summary = report
+        .comments("preview", MAX_SUMMARY_BYTES)
+        .into_iter()
+        .next();
+    let mut step = StepOutputs {
+        summary,
+        findings: report.findings.clone(),
+        ..StepOutputs::default()
+    };
 
     let comments = CommentStep {
         args: &args.comment,
@@ -39,7 +50,12 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
         branch: &report.head.name,
         closed_pull: None,
     };
-    comments.post_if_requested(&repository, |limit| report.comments("preview", limit), &mut output, &mut step);
+    comments.post_if_requested(
+        &repository,
+        |limit| report.comments("preview", limit),
+        &mut output,
+        &mut step,
+    );
     Ok((output, step))
 }
 
@@ -48,7 +64,10 @@ fn to_request(args: &PreviewArgs) -> PreviewRequest {
     let build = args.builder.to_options();
 
     PreviewRequest {
-        repository: RepositoryOptions { path: change.repo.clone(), base: change.base.clone() },
+        repository: RepositoryOptions {
+            path: change.repo.clone(),
+            base: change.base.clone(),
+        },
         head: change.head.clone(),
         clusters: change.cluster.clone(),
         restrictor: change.load_restrictor.map(Into::into),

@@ -11,15 +11,33 @@ use crate::report::{PlanReport, Report as _};
 use crate::workflow::propose::{self, ProposeRequest, PullRequestOptions, PushOptions};
 
 /// The values that later steps of a CI pipeline can read.
-const OUTPUT_NAMES: [&str; 5] = ["branch", "commit", "pull-request-url", "pull-request-number", "operation"];
+const OUTPUT_NAMES: [&str; 5] = [
+    "branch",
+    "commit",
+    "pull-request-url",
+    "pull-request-number",
+    "operation",
+];
 /// GitHub accepts a step summary of up to 1 MiB.
 const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
-pub(super) fn run(args: &ProposeArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
-    outputs::finish_step(&args.pipeline, &OUTPUT_NAMES, run_workflow(args, format, now))
+pub(super) fn run(
+    args: &ProposeArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<CommandOutput> {
+    outputs::finish_step(
+        &args.pipeline,
+        &OUTPUT_NAMES,
+        run_workflow(args, format, now),
+    )
 }
 
-fn run_workflow(args: &ProposeArgs, format: Format, now: Timestamp) -> anyhow::Result<(CommandOutput, StepOutputs)> {
+fn run_workflow(
+    args: &ProposeArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<(CommandOutput, StepOutputs)> {
     let repository = Repository::open(&args.recovery.repository.repo)?;
     let outcome = propose::run(&repository, to_request(args)?, now)?;
 
@@ -51,26 +69,52 @@ fn to_request(args: &ProposeArgs) -> anyhow::Result<ProposeRequest> {
         live_files: args.pull.live.clone(),
     });
 
-    Ok(ProposeRequest { recovery, signing, push })
+    Ok(ProposeRequest {
+        recovery,
+        signing,
+        push,
+    })
 }
 
 fn step_outputs(report: &PlanReport) -> StepOutputs {
     let proposal = report.proposal.as_ref();
     let pull = proposal.and_then(|proposal| proposal.pull_request.as_ref());
     let or_empty = |or_empty: Option<String>| or_empty.unwrap_or_default();
-    let url = pull.map(|pull| &pull.url).or(proposal.and_then(|proposal| proposal.compare_url.as_ref()));
+    let url = pull
+        .map(|pull| &pull.url)
+        .or(proposal.and_then(|proposal| proposal.compare_url.as_ref()));
     let link = url.map(|url| format!("\n<{url}>\n")).unwrap_or_default();
     let cluster_findings = report.clusters.iter().flat_map(|cluster| &cluster.findings);
     StepOutputs {
         values: vec![
-            ("branch", or_empty(proposal.map(|proposal| proposal.branch.clone()))),
-            ("commit", or_empty(proposal.map(|proposal| proposal.commit.clone()))),
-            ("pull-request-url", or_empty(pull.map(|pull| pull.url.clone()))),
-            ("pull-request-number", or_empty(pull.map(|pull| pull.number.to_string()))),
-            ("operation", pull.map_or_else(|| "none".to_owned(), |pull| pull.operation.clone())),
+            (
+                "branch",
+                or_empty(proposal.map(|proposal| proposal.branch.clone())),
+            ),
+            (
+                "commit",
+                or_empty(proposal.map(|proposal| proposal.commit.clone())),
+            ),
+            (
+                "pull-request-url",
+                or_empty(pull.map(|pull| pull.url.clone())),
+            ),
+            (
+                "pull-request-number",
+                or_empty(pull.map(|pull| pull.number.to_string())),
+            ),
+            (
+                "operation",
+                pull.map_or_else(|| "none".to_owned(), |pull| pull.operation.clone()),
+            ),
         ],
         summary: Some(format!("{}{link}\n", report.markdown(MAX_SUMMARY_BYTES))),
-        findings: report.findings.iter().chain(cluster_findings).cloned().collect(),
+        findings: report
+            .findings
+            .iter()
+            .chain(cluster_findings)
+            .cloned()
+            .collect(),
         exit_1_meaning: None,
     }
 }

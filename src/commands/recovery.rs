@@ -18,8 +18,8 @@ use crate::render::overlay::ActivationMethod;
 use crate::report::parse_verdict;
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{
-    ConfigFile, IncidentOptions, MissingOption, RecoveryFlags, RecoveryOutcome, RecoveryRequest, SavedDiagnosis,
-    SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
+    ConfigFile, IncidentOptions, MissingOption, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
+    SavedDiagnosis, SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
 };
 use crate::workflow::{RepositoryOptions, files};
 
@@ -28,7 +28,12 @@ const MAX_REPORT_BYTES: u64 = 4 << 20;
 
 /// Validates the flags and reads the files that they name.
 pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<RecoveryRequest> {
-    let RecoveryArgs { repository, selection, target, incident } = args;
+    let RecoveryArgs {
+        repository,
+        selection,
+        target,
+        incident,
+    } = args;
     if let Some(id) = &incident.incident {
         IncidentId::parse(id)?;
     }
@@ -39,13 +44,20 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
 
     let build = repository.builder.to_options();
     Ok(RecoveryRequest {
-        repository: RepositoryOptions { path: repository.repo.clone(), base: repository.base.clone() },
+        repository: RepositoryOptions {
+            path: repository.repo.clone(),
+            base: repository.base.clone(),
+        },
         selection: SelectionOptions {
             clusters: selection.cluster.clone(),
             all: selection.all,
             exclude: selection.exclude.clone(),
             storage: selection.storage.clone(),
-            scope: if selection.only_storage { StorageScope::OnlyStorage } else { StorageScope::Endpoint },
+            scope: if selection.only_storage {
+                StorageScope::OnlyStorage
+            } else {
+                StorageScope::Endpoint
+            },
         },
         target: TargetOptions {
             name: target.to.clone(),
@@ -61,7 +73,11 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             reason: incident.reason.clone(),
             confirmed_backup: incident.confirmed_backup.clone(),
         },
-        config: repository.config.as_deref().map(ConfigFile::read).transpose()?,
+        config: repository
+            .config
+            .as_deref()
+            .map(ConfigFile::read)
+            .transpose()?,
         build,
         restrictor: repository.load_restrictor.map(Into::into),
         create_kustomization: repository.create_kustomization,
@@ -70,10 +86,25 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             Activation::Component => &[ActivationMethod::Component],
             Activation::Append => &[ActivationMethod::Append],
         },
-        operator_version: selection.operator_version.as_deref().map(Version::parse).transpose()?,
-        diagnosis: incident.diagnosis.as_deref().map(read_diagnosis_file).transpose()?,
-        verdicts: incident.verdict.iter().map(|path| read_verdict_file(path)).collect::<anyhow::Result<_>>()?,
-        access: incident.live_cluster.as_ref().map(|flags| flags.to_access(build.timeout)),
+        operator_version: selection
+            .operator_version
+            .as_deref()
+            .map(Version::parse)
+            .transpose()?,
+        diagnosis: incident
+            .diagnosis
+            .as_deref()
+            .map(read_diagnosis_file)
+            .transpose()?,
+        verdicts: incident
+            .verdict
+            .iter()
+            .map(|path| read_verdict_file(path))
+            .collect::<anyhow::Result<_>>()?,
+        access: incident
+            .live_cluster
+            .as_ref()
+            .map(|flags| flags.to_access(build.timeout)),
         flags: repeat_recovery_flags(args),
     })
 }
@@ -100,7 +131,13 @@ fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
 /// Sorts the flags of this run into the groups from which suggested commands are built.
 fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
     let reason = args.incident.reason.as_deref().map(sanitize_line);
-    let incident = repeat_flags(Subcommand::Propose, &IncidentArgs { reason, ..args.incident.clone() });
+    let incident = repeat_flags(
+        Subcommand::Propose,
+        &IncidentArgs {
+            reason,
+            ..args.incident.clone()
+        },
+    );
     let selection = repeat_flags(Subcommand::Propose, &args.selection);
 
     let settings = repeat_flags(Subcommand::Propose, &args.repository)
@@ -126,12 +163,21 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
         stage.redact(&redact::url_credentials);
     }
 
-    RecoveryFlags { settings, clusters, stage, plan_only: Arguments::new() }
+    RecoveryFlags {
+        settings,
+        clusters,
+        stage,
+        plan_only: Arguments::new(),
+    }
 }
 
 /// Returns the target that `--endpoint` or `--size` defines.
 fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
-    let ca = args.ca_secret.as_deref().map(SecretKeyRef::parse).transpose()?;
+    let ca = args
+        .ca_secret
+        .as_deref()
+        .map(SecretKeyRef::parse)
+        .transpose()?;
     let entry = match (&args.endpoint, &args.size) {
         (None, None) => return Ok(None),
         (Some(_), _) => TargetEntry {
@@ -140,7 +186,10 @@ fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
             prefix: args.prefix.clone(),
             region: args.region.clone(),
             credentials_secret: args.credentials_secret.clone(),
-            ca: ca.map(|ca| CaEntry { secret: ca.secret, key: ca.key }),
+            ca: ca.map(|ca| CaEntry {
+                secret: ca.secret,
+                key: ca.key,
+            }),
             ..TargetEntry::default()
         },
         (None, Some(_)) => TargetEntry {
@@ -150,8 +199,17 @@ fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
             ..TargetEntry::default()
         },
     };
-    let default_name = if args.endpoint.is_some() { "secondary" } else { "buffer" };
-    entry.to_target(args.to.as_deref().unwrap_or(default_name), TargetSyntax::Flags).map(Some)
+    let default_name = if args.endpoint.is_some() {
+        "secondary"
+    } else {
+        "buffer"
+    };
+    entry
+        .to_target(
+            args.to.as_deref().unwrap_or(default_name),
+            TargetSyntax::Flags,
+        )
+        .map(Some)
 }
 
 impl RecoveryArgs {
@@ -166,8 +224,19 @@ impl RecoveryArgs {
 }
 
 pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> CommandOutput {
-    let RecoveryOutcome { report, failure, notes } = outcome;
-    let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
+    let RecoveryOutcome {
+        report,
+        failure,
+        notes,
+    } = outcome;
+    let code = failure
+        .as_ref()
+        .map_or(0, |failure| failure.kind.exit_code());
 
-    CommandOutput { exit_code: code, failure, notes, ..CommandOutput::from_report(&report, format) }
+    CommandOutput {
+        exit_code: code,
+        failure,
+        notes,
+        ..CommandOutput::from_report(&report, format)
+    }
 }

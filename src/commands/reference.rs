@@ -14,11 +14,15 @@ pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
         SchemaArg::Status => schemars::schema_for!(StatusReport),
         SchemaArg::Verdict => schemars::schema_for!(VerdictReport),
     };
-    Ok(CommandOutput::success(serde_json::to_string_pretty(&schema)? + "\n"))
+    Ok(CommandOutput::success(
+        serde_json::to_string_pretty(&schema)? + "\n",
+    ))
 }
 
 pub(super) fn man() -> anyhow::Result<CommandOutput> {
     let mut page = Vec::new();
     clap_mangen::Man::new(Cli::command()).render(&mut page)?;
-    Ok(CommandOutput::success(String::from_utf8_lossy(&page).into_owned()))
+    Ok(CommandOutput::success(
+        String::from_utf8_lossy(&page).into_owned(),
+    ))
 }

@@ -14,23 +14,45 @@ use crate::workflow::status::{
     OverviewOutcome, PullRequestLookup, StatusOutcome, StatusRequest, read_overview, read_status,
 };
 
-pub(super) fn run(args: &StatusArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
-    let StatusOutcome { report, failure, notes } = read_status(&to_request(args), now)?;
-    let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
-    Ok(CommandOutput { exit_code: code, failure, notes, ..CommandOutput::from_report(&report, format) })
+pub(super) fn run(
+    args: &StatusArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<CommandOutput> {
+    let StatusOutcome {
+        report,
+        failure,
+        notes,
+    } = read_status(&to_request(args), now)?;
+    let code = failure
+        .as_ref()
+        .map_or(0, |failure| failure.kind.exit_code());
+    Ok(CommandOutput {
+        exit_code: code,
+        failure,
+        notes,
+        ..CommandOutput::from_report(&report, format)
+    })
 }
 
-pub(super) fn run_overview(args: &StatusArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
+pub(super) fn run_overview(
+    args: &StatusArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<CommandOutput> {
     // The overview exists only as text.
     if matches!(format, Format::Json | Format::Markdown) {
         return run(args, format, now);
     }
 
     Ok(match read_overview(to_request(args), now) {
-        OverviewOutcome::Incidents { report, notes } => {
-            CommandOutput { notes, ..CommandOutput::from_report(&report, format) }
+        OverviewOutcome::Incidents { report, notes } => CommandOutput {
+            notes,
+            ..CommandOutput::from_report(&report, format)
+        },
+        OverviewOutcome::Summary(summary) => {
+            CommandOutput::success(report::render_overview(&summary))
         }
-        OverviewOutcome::Summary(summary) => CommandOutput::success(report::render_overview(&summary)),
     })
 }
 
@@ -38,19 +60,31 @@ fn to_request(args: &StatusArgs) -> StatusRequest {
     let timeout = Duration::from_secs(args.builder.timeout);
 
     StatusRequest {
-        repository: RepositoryOptions { path: args.filter.repo.clone(), base: args.filter.base.clone() },
+        repository: RepositoryOptions {
+            path: args.filter.repo.clone(),
+            base: args.filter.base.clone(),
+        },
         incident: args.filter.incident.clone(),
         clusters: args.filter.cluster.clone(),
         build: args.builder.to_options(),
         restrictor: args.filter.load_restrictor.map(Into::into),
-        access: args.cluster.is_explicit().then(|| args.cluster.to_access(timeout)),
+        access: args
+            .cluster
+            .is_explicit()
+            .then(|| args.cluster.to_access(timeout)),
         pull_requests: PullRequestLookup {
             is_enabled: args.forge.pr,
             remote: args.forge.remote.clone(),
             forge: args.forge.forge,
             timeout,
         },
-        bucket_rules: BucketRules { lifecycle_days: args.clock.lifecycle_days, lock_days: args.clock.lock_days },
-        binlog_expiry: args.clock.binlog_expire_seconds.map(BinlogExpiry::from_user),
+        bucket_rules: BucketRules {
+            lifecycle_days: args.clock.lifecycle_days,
+            lock_days: args.clock.lock_days,
+        },
+        binlog_expiry: args
+            .clock
+            .binlog_expire_seconds
+            .map(BinlogExpiry::from_user),
     }
 }

@@ -17,7 +17,9 @@ use crate::report::Report as _;
 use crate::suggestion::Arguments;
 use crate::suggestion::Subcommand::Verify;
 use crate::workflow::incidents::{ProposalQuery, branch_name};
-use crate::workflow::verify::{BackupSelection, STEP_TIMEOUT, VerifyOutcome, VerifyRequest, verify_proposal};
+use crate::workflow::verify::{
+    BackupSelection, STEP_TIMEOUT, VerifyOutcome, VerifyRequest, verify_proposal,
+};
 use crate::workflow::{BuildOptions, RepositoryOptions};
 
 /// The names of the values that later steps of a pipeline can read.
@@ -31,18 +33,34 @@ pub(super) fn run(
     now: Timestamp,
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
-    let result =
-        verify_proposal(&to_request(args), now, on_progress).and_then(|outcome| publish(outcome, args, format));
+    let result = verify_proposal(&to_request(args), now, on_progress)
+        .and_then(|outcome| publish(outcome, args, format));
     outputs::finish_step(&args.pipeline, &PIPELINE_OUTPUTS, result)
 }
 
 fn to_request(args: &VerifyArgs) -> VerifyRequest {
-    let VerifyArgs { proposal, live, backup, wait, .. } = args;
-    let selection_flags = ["--repo", "--base", "--incident", "--stage", "--cluster", "--fetch"];
+    let VerifyArgs {
+        proposal,
+        live,
+        backup,
+        wait,
+        ..
+    } = args;
+    let selection_flags = [
+        "--repo",
+        "--base",
+        "--incident",
+        "--stage",
+        "--cluster",
+        "--fetch",
+    ];
 
     VerifyRequest {
         proposal: ProposalQuery {
-            repository: RepositoryOptions { path: proposal.repo.clone(), base: proposal.base.clone() },
+            repository: RepositoryOptions {
+                path: proposal.repo.clone(),
+                base: proposal.base.clone(),
+            },
             incident: proposal.incident.clone(),
             stage: proposal.stage,
             cluster: proposal.cluster.clone(),
@@ -50,7 +68,10 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         },
         fetch: proposal.fetch,
         remote: args.comment.remote.clone(),
-        build: BuildOptions { choice: proposal.builder, timeout: STEP_TIMEOUT },
+        build: BuildOptions {
+            choice: proposal.builder,
+            timeout: STEP_TIMEOUT,
+        },
         restrictor: proposal.load_restrictor.map(Into::into),
         operator_version: live.operator_version.clone(),
         access: live.cluster.to_access(STEP_TIMEOUT),
@@ -84,21 +105,42 @@ fn rerun_flags(args: &VerifyArgs) -> Arguments {
         flags = flags.append(&repeat_flags(Verify, &args.comment));
     }
 
-    flags.without(&["--test-backup", "--backup", "--timeout", "--reconcile", "--pull-request", "--forge"])
+    flags.without(&[
+        "--test-backup",
+        "--backup",
+        "--timeout",
+        "--reconcile",
+        "--pull-request",
+        "--forge",
+    ])
 }
 
 /// Renders the report, collects the pipeline outputs, and posts the comment if it was requested.
 fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> StepResult {
-    let VerifyOutcome { report, notes, write_errors } = outcome;
-    let mut output =
-        CommandOutput { exit_code: report.verdict.exit_code(), notes, ..CommandOutput::from_report(&report, format) };
+    let VerifyOutcome {
+        report,
+        notes,
+        write_errors,
+    } = outcome;
+    let mut output = CommandOutput {
+        exit_code: report.verdict.exit_code(),
+        notes,
+        ..CommandOutput::from_report(&report, format)
+    };
     for error in &write_errors {
         output.add_failure(error);
     }
 
-    let backup_name = report.backup.as_ref().map(|backup| backup.name.clone()).unwrap_or_default();
+    let backup_name = report
+        .backup
+        .as_ref()
+        .map(|backup| backup.name.clone())
+        .unwrap_or_default();
     let mut step_outputs = StepOutputs {
-        values: vec![("verdict", report.verdict.as_str().replace(' ', "-")), ("backup", backup_name)],
+        values: vec![
+            ("verdict", report.verdict.as_str().replace(' ', "-")),
+            ("backup", backup_name),
+        ],
         summary: Some(report.markdown(usize::MAX)),
         exit_1_meaning: Some("failed"),
         ..StepOutputs::default()
@@ -114,7 +156,12 @@ fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> StepRes
         closed_pull: Some((&report.base, marker)),
     };
     let repository = Repository::open(&args.proposal.repo)?;
-    comments.post_if_requested(&repository, |limit| report.comments("verify", limit), &mut output, &mut step_outputs);
+    comments.post_if_requested(
+        &repository,
+        |limit| report.comments("verify", limit),
+        &mut output,
+        &mut step_outputs,
+    );
 
     Ok((output, step_outputs))
 }

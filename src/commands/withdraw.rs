@@ -12,15 +12,30 @@ use crate::workflow::withdraw::{WithdrawOutcome, WithdrawRequest, withdraw};
 pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<CommandOutput> {
     let list_incidents = SuggestedCommand::leeward(Subcommand::Status);
     let request = WithdrawRequest {
-        repository: RepositoryOptions { path: args.repo.clone(), base: args.base.clone() },
-        incident: IncidentId::parse(&args.incident).map_err(|failure| failure.hint(list_incidents))?,
+        repository: RepositoryOptions {
+            path: args.repo.clone(),
+            base: args.base.clone(),
+        },
+        incident: IncidentId::parse(&args.incident)
+            .map_err(|failure| failure.hint(list_incidents))?,
         stage: args.stage,
         remote: args.remote.clone(),
         forge: args.forge,
         timeout: Duration::from_secs(args.timeout),
     };
 
-    let WithdrawOutcome { report, failure, notes } = withdraw(&request)?;
-    let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
-    Ok(CommandOutput { exit_code: code, failure, notes, ..CommandOutput::from_report(&report, format) })
+    let WithdrawOutcome {
+        report,
+        failure,
+        notes,
+    } = withdraw(&request)?;
+    let code = failure
+        .as_ref()
+        .map_or(0, |failure| failure.kind.exit_code());
+    Ok(CommandOutput {
+        exit_code: code,
+        failure,
+        notes,
+        ..CommandOutput::from_report(&report, format)
+    })
 }

@@ -7,8 +7,11 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::{redact, report};
 
-static STATE: Mutex<ProgressState> =
-    Mutex::new(ProgressState { bar: None, message: String::new(), is_finished: false });
+static STATE: Mutex<ProgressState> = Mutex::new(ProgressState {
+    bar: None,
+    message: String::new(),
+    is_finished: false,
+});
 
 struct ProgressState {
     /// The line that is currently on the terminal.
@@ -32,7 +35,10 @@ pub fn show(message: &str) {
 
     state.message.clone_from(&message);
     if can_redraw() {
-        state.bar.get_or_insert_with(create_bar).set_message(message);
+        state
+            .bar
+            .get_or_insert_with(create_bar)
+            .set_message(message);
     } else {
         write_line(&message);
     }
@@ -86,8 +92,12 @@ mod tests {
 
     #[test]
     fn removes_passwords_and_control_characters() {
-        let line = sanitize("git fetch https://user:hunter2@example.com/a.git \u{1b}[2J\nerror: forged");
+        let line =
+            sanitize("git fetch https://user:hunter2@example.com/a.git \u{1b}[2J\nerror: forged");
 
-        assert!(!line.contains("hunter2") && !line.contains(char::is_control), "{line}");
+        assert!(
+            !line.contains("hunter2") && !line.contains(char::is_control),
+            "{line}"
+        );
     }
 }

@@ -21,7 +21,8 @@ pub(super) struct ProjectClient {
 
 impl ProjectClient {
     pub(super) fn get(&self, path: &str) -> Result<Value, ApiError> {
-        self.http.send(Method::GET, &self.resolve_path(path), &Value::Null, true)
+        self.http
+            .send(Method::GET, &self.resolve_path(path), &Value::Null, true)
     }
 
     pub(super) fn list(&self, path: &str, query: &[(&str, &str)]) -> Result<Vec<Value>, ApiError> {
@@ -30,12 +31,15 @@ impl ProjectClient {
 
     /// Sends a `POST` that is not idempotent, so it is not retried if it may have arrived.
     pub(super) fn create(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
-        self.http.send(Method::POST, &self.resolve_path(path), body, false)
+        self.http
+            .send(Method::POST, &self.resolve_path(path), body, false)
     }
 
     /// Sends an idempotent request.
     pub(super) fn send(&self, method: Method, path: &str, body: &Value) -> Result<(), ApiError> {
-        self.http.send(method, &self.resolve_path(path), body, true).map(drop)
+        self.http
+            .send(method, &self.resolve_path(path), body, true)
+            .map(drop)
     }
 
     pub(super) fn owner(&self) -> &str {
@@ -43,7 +47,8 @@ impl ProjectClient {
     }
 
     fn resolve_path(&self, path: &str) -> String {
-        path.strip_prefix('/').map_or_else(|| format!("{}/{path}", self.path), str::to_owned)
+        path.strip_prefix('/')
+            .map_or_else(|| format!("{}/{path}", self.path), str::to_owned)
     }
 }
 
@@ -61,13 +66,27 @@ pub(super) trait Api: Sync {
     /// Lists the pull requests from branch `head`, newest first, without those from forks.
     ///
     /// All open ones are returned. A forge may use `base` to narrow the search for closed and merged ones.
-    fn list_pulls(&self, client: &ProjectClient, head: &str, base: &str) -> Result<Vec<PullRequest>, ApiError>;
+    fn list_pulls(
+        &self,
+        client: &ProjectClient,
+        head: &str,
+        base: &str,
+    ) -> Result<Vec<PullRequest>, ApiError>;
 
     /// Opens a pull request. Fails with a conflict if the branch already has one.
-    fn create(&self, client: &ProjectClient, spec: &PullRequestSpec) -> Result<PullRequest, ApiError>;
+    fn create(
+        &self,
+        client: &ProjectClient,
+        spec: &PullRequestSpec,
+    ) -> Result<PullRequest, ApiError>;
 
     /// Adds labels, and creates those that the project does not have.
-    fn add_labels(&self, client: &ProjectClient, number: u64, labels: &[String]) -> Result<(), ApiError>;
+    fn add_labels(
+        &self,
+        client: &ProjectClient,
+        number: u64,
+        labels: &[String],
+    ) -> Result<(), ApiError>;
 
     /// Updates the title and the body. `None` leaves a field unchanged.
     fn edit(
@@ -87,7 +106,11 @@ pub(super) trait Api: Sync {
     /// Closes a pull request or opens it again.
     fn set_open(&self, client: &ProjectClient, number: u64, is_open: bool) -> Result<(), ApiError> {
         let state = if is_open { "open" } else { "closed" };
-        client.send(Method::PATCH, &format!("pulls/{number}"), &json!({"state": state}))
+        client.send(
+            Method::PATCH,
+            &format!("pulls/{number}"),
+            &json!({"state": state}),
+        )
     }
 
     /// Requests reviews from users and teams (`ORG/TEAM`), in addition to the current reviewers.
@@ -97,10 +120,19 @@ pub(super) trait Api: Sync {
         pull: &PullRequest,
         reviewers: &[String],
     ) -> Result<(), ApiError> {
-        let (teams, users): (Vec<_>, Vec<_>) = reviewers.iter().partition(|reviewer| reviewer.contains('/'));
-        let teams: Vec<&str> = teams.iter().filter_map(|team| Some(team.split_once('/')?.1)).collect();
+        let (teams, users): (Vec<_>, Vec<_>) = reviewers
+            .iter()
+            .partition(|reviewer| reviewer.contains('/'));
+        let teams: Vec<&str> = teams
+            .iter()
+            .filter_map(|team| Some(team.split_once('/')?.1))
+            .collect();
         let body = json!({"reviewers": users, "team_reviewers": teams});
-        client.send(Method::POST, &format!("pulls/{}/requested_reviewers", pull.number), &body)
+        client.send(
+            Method::POST,
+            &format!("pulls/{}/requested_reviewers", pull.number),
+            &body,
+        )
     }
 
     /// Returns the path for listing and creating the comments of a pull request.
@@ -119,7 +151,9 @@ pub(super) const LABEL_DESCRIPTION: &str = "set by leeward";
 
 /// Returns an object of the fields that have a value.
 pub(super) fn json_object<const N: usize>(fields: [(&str, Option<&str>); N]) -> Value {
-    let fields = fields.into_iter().filter_map(|(name, value)| Some((name.to_owned(), json!(value?))));
+    let fields = fields
+        .into_iter()
+        .filter_map(|(name, value)| Some((name.to_owned(), json!(value?))));
     Value::Object(fields.collect::<Map<_, _>>())
 }
 
@@ -128,7 +162,12 @@ pub(super) fn string_field(value: &Value, field: &str) -> String {
 }
 
 pub(super) fn number_field(value: &Value, field: &str) -> Result<u64, ApiError> {
-    let missing = || ApiError::new(ApiErrorKind::InvalidResponse, format!("the forge's answer has no `{field}`"));
+    let missing = || {
+        ApiError::new(
+            ApiErrorKind::InvalidResponse,
+            format!("the forge's answer has no `{field}`"),
+        )
+    };
     value[field].as_u64().ok_or_else(missing)
 }
 
@@ -144,24 +183,31 @@ pub(super) fn string_fields(list: &Value, field: &str) -> Vec<String> {
 
 /// Returns the title without a draft prefix such as `WIP: `, and whether it had one.
 pub(super) fn strip_draft_prefix(title: &str, prefixes: &[&str]) -> (String, bool) {
-    let rest = prefixes.iter().find_map(|prefix| title.strip_prefix(prefix));
+    let rest = prefixes
+        .iter()
+        .find_map(|prefix| title.strip_prefix(prefix));
     (rest.unwrap_or(title).to_owned(), rest.is_some())
 }
 
 /// Parses a pull request in the format of GitHub and Gitea.
 pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRequest, ApiError> {
-    let (title, has_draft_prefix) = strip_draft_prefix(&string_field(item, "title"), draft_prefixes);
+    let (title, has_draft_prefix) =
+        strip_draft_prefix(&string_field(item, "title"), draft_prefixes);
     let is_merged = item["merged"] == true || item["merged_at"].is_string();
     let state = match string_field(item, "state").as_str() {
-        _ if is_merged => PullRequestState::Merged { commit: item["merge_commit_sha"].as_str().map(str::to_owned) },
+        _ if is_merged => PullRequestState::Merged {
+            commit: item["merge_commit_sha"].as_str().map(str::to_owned),
+        },
         "open" if item["draft"].as_bool().unwrap_or(has_draft_prefix) => PullRequestState::Draft,
         "open" => PullRequestState::Open,
         _ => PullRequestState::Closed,
     };
     let org = string_field(&item["base"]["repo"]["owner"], "login");
-    let teams =
-        [string_fields(&item["requested_teams"], "slug"), string_fields(&item["requested_reviewers_teams"], "name")]
-            .concat();
+    let teams = [
+        string_fields(&item["requested_teams"], "slug"),
+        string_fields(&item["requested_reviewers_teams"], "name"),
+    ]
+    .concat();
     let teams = teams.into_iter().map(|name| format!("{org}/{name}"));
     Ok(PullRequest {
         number: number_field(item, "number")?,
@@ -172,7 +218,10 @@ pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRe
         head: string_field(&item["head"], "ref"),
         base: string_field(&item["base"], "ref"),
         labels: string_fields(&item["labels"], "name"),
-        reviewers: string_fields(&item["requested_reviewers"], "login").into_iter().chain(teams).collect(),
+        reviewers: string_fields(&item["requested_reviewers"], "login")
+            .into_iter()
+            .chain(teams)
+            .collect(),
         author: parse_author(&item["user"]),
         is_ours: false,
     })
@@ -181,12 +230,21 @@ pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRe
 /// Parses a comment. Returns `None` for a system note, which the forge generates itself.
 pub(super) fn parse_comment(item: &Value) -> Result<Option<Comment>, ApiError> {
     let user = item.get("user").unwrap_or(&item["author"]);
-    let comment =
-        Comment { id: number_field(item, "id")?, body: string_field(item, "body"), author: parse_author(user) };
+    let comment = Comment {
+        id: number_field(item, "id")?,
+        body: string_field(item, "body"),
+        author: parse_author(user),
+    };
     Ok((item["system"] != true).then_some(comment))
 }
 
 pub(super) fn parse_author(user: &Value) -> Author {
-    let name = user["login"].as_str().or(user["username"].as_str()).unwrap_or_default();
-    Author { name: name.to_owned(), is_bot: user["type"] == "Bot" || user["bot"] == true }
+    let name = user["login"]
+        .as_str()
+        .or(user["username"].as_str())
+        .unwrap_or_default();
+    Author {
+        name: name.to_owned(),
+        is_bot: user["type"] == "Bot" || user["bot"] == true,
+    }
 }

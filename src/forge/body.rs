@@ -18,7 +18,11 @@ struct Digests {
 
 impl Digests {
     fn from_spec(spec: &PullRequestSpec) -> Self {
-        Self { title: digest(&spec.title), text: digest(&spec.body), reviewers: digest(&spec.reviewers.join(",")) }
+        Self {
+            title: digest(&spec.title),
+            text: digest(&spec.body),
+            reviewers: digest(&spec.reviewers.join(",")),
+        }
     }
 }
 
@@ -49,9 +53,19 @@ pub(super) fn new_description(spec: &PullRequestSpec, marker: &Marker) -> String
 }
 
 /// Returns the updates that make a pull request match `spec`. A title that a user changed is kept.
-pub(super) fn plan_edit(old_title: &str, old_text: &str, spec: &PullRequestSpec, marker: &Marker) -> PullRequestEdit {
+pub(super) fn plan_edit(
+    old_title: &str,
+    old_text: &str,
+    spec: &PullRequestSpec,
+    marker: &Marker,
+) -> PullRequestEdit {
     // Without both markers, generated text cannot be told apart from a user's text.
-    let Some(Section { start, end, digests: Some(previous) }) = find_section(old_text, marker) else {
+    let Some(Section {
+        start,
+        end,
+        digests: Some(previous),
+    }) = find_section(old_text, marker)
+    else {
         return PullRequestEdit::default();
     };
     let mut digests = Digests::from_spec(spec);
@@ -60,8 +74,14 @@ pub(super) fn plan_edit(old_title: &str, old_text: &str, spec: &PullRequestSpec,
     if user_changed_title {
         digests.title.clone_from(&previous.title);
     }
-    let new_body =
-        || format!("{}{}{}", &old_text[..start], render_section(&spec.body, marker, &digests), &old_text[end..]);
+    let new_body = || {
+        format!(
+            "{}{}{}",
+            &old_text[..start],
+            render_section(&spec.body, marker, &digests),
+            &old_text[end..]
+        )
+    };
     PullRequestEdit {
         title: (title_differs && !user_changed_title).then(|| spec.title.clone()),
         body: (digests != previous).then(new_body),
@@ -88,7 +108,10 @@ fn closing_prefix(marker: &Marker) -> String {
 
 fn find_section(text: &str, marker: &Marker) -> Option<Section> {
     let opening = format!("<!-- leeward:{} -->", marker.0);
-    let start = text.match_indices(&opening).map(|(offset, _)| offset).find(|offset| starts_line(text, *offset))?;
+    let start = text
+        .match_indices(&opening)
+        .map(|(offset, _)| offset)
+        .find(|offset| starts_line(text, *offset))?;
     let inside = start + opening.len();
     let closing = closing_prefix(marker);
     let close = text[inside..]
@@ -99,9 +122,17 @@ fn find_section(text: &str, marker: &Marker) -> Option<Section> {
         && let Some(length) = text[close..].find("-->")
     {
         let end = close + length + "-->".len();
-        return Some(Section { start, end, digests: parse_digests(&text[close + closing.len()..end]) });
+        return Some(Section {
+            start,
+            end,
+            digests: parse_digests(&text[close + closing.len()..end]),
+        });
     }
-    Some(Section { start, end: inside, digests: None })
+    Some(Section {
+        start,
+        end: inside,
+        digests: None,
+    })
 }
 
 /// A marker counts only at the start of a line, which excludes markers in quoted replies.
@@ -110,14 +141,25 @@ fn starts_line(text: &str, offset: usize) -> bool {
 }
 
 fn parse_digests(text: &str) -> Option<Digests> {
-    let field = |name: &str| text.split_whitespace().find_map(|field| field.strip_prefix(name)).map(str::to_owned);
-    Some(Digests { title: field("title=")?, text: field("text=")?, reviewers: field("asked=")? })
+    let field = |name: &str| {
+        text.split_whitespace()
+            .find_map(|field| field.strip_prefix(name))
+            .map(str::to_owned)
+    };
+    Some(Digests {
+        title: field("title=")?,
+        text: field("text=")?,
+        reviewers: field("asked=")?,
+    })
 }
 
 /// Returns a short digest that ignores the style of line endings and surrounding whitespace.
 fn digest(text: &str) -> String {
     let digest = Sha256::digest(text.replace("\r\n", "\n").trim().as_bytes());
-    digest.iter().take(6).fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+    digest
+        .iter()
+        .take(6)
+        .fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
 }
 
 #[cfg(test)]

@@ -11,21 +11,47 @@ impl Forge {
     /// Closes all open pull requests from `head`, and returns the first of them.
     ///
     /// If none is open, returns the newest closed or merged one with `marker`. `base` only narrows that search.
-    pub fn close(&self, head: &str, base: &str, marker: &Marker) -> anyhow::Result<Option<PullRequestOutcome>> {
-        let closed = self.try_close(head, base, marker).map_err(|error| self.to_failure(error));
+    pub fn close(
+        &self,
+        head: &str,
+        base: &str,
+        marker: &Marker,
+    ) -> anyhow::Result<Option<PullRequestOutcome>> {
+        let closed = self
+            .try_close(head, base, marker)
+            .map_err(|error| self.to_failure(error));
         closed.with_context(|| format!("failed to close the pull request of `{head}`"))
     }
 
-    fn try_close(&self, head: &str, base: &str, marker: &Marker) -> Result<Option<PullRequestOutcome>, ApiError> {
+    fn try_close(
+        &self,
+        head: &str,
+        base: &str,
+        marker: &Marker,
+    ) -> Result<Option<PullRequestOutcome>, ApiError> {
         let mut first = None;
-        for pull in self.list_pulls(head, base, marker)?.into_iter().filter(|pull| pull.state.is_open()) {
+        for pull in self
+            .list_pulls(head, base, marker)?
+            .into_iter()
+            .filter(|pull| pull.state.is_open())
+        {
             self.api().set_open(&self.client, pull.number, false)?;
-            first = first.or(Some(PullRequest { state: PullRequestState::Closed, ..pull }));
+            first = first.or(Some(PullRequest {
+                state: PullRequestState::Closed,
+                ..pull
+            }));
         }
         let (pull, action) = match first {
             Some(pull) => (Some(pull), PullRequestAction::Closed),
-            None => (self.find_current(head, base, marker)?, PullRequestAction::Nothing),
+            None => (
+                self.find_current(head, base, marker)?,
+                PullRequestAction::Nothing,
+            ),
         };
-        Ok(pull.map(|pull| PullRequestOutcome { pull, action, warnings: Vec::new() }))
+        Ok(pull.map(|pull| PullRequestOutcome {
+            pull,
+            action,
+            warnings: Vec::new(),
+        }))
     }
 }

@@ -28,27 +28,44 @@ impl Forge {
     /// Creates, updates and deletes the comments of `kind` on a pull request until they match `parts`.
     ///
     /// Each part must start with its marker, `<!-- leeward:KIND part=N of=M -->`.
-    pub fn sync_comments(&self, number: u64, kind: &str, parts: &[String]) -> anyhow::Result<CommentCounts> {
+    pub fn sync_comments(
+        &self,
+        number: u64,
+        kind: &str,
+        parts: &[String],
+    ) -> anyhow::Result<CommentCounts> {
         let parts: Vec<String> = parts.iter().map(|part| self.api().sanitize(part)).collect();
         self.validate_parts(&parts, kind)?;
-        let result = self.reconcile_comments(number, kind, &parts).map_err(|error| self.to_failure(error));
+        let result = self
+            .reconcile_comments(number, kind, &parts)
+            .map_err(|error| self.to_failure(error));
         result.with_context(|| format!("failed to update the comments on pull request {number}"))
     }
 
-    fn reconcile_comments(&self, number: u64, kind: &str, parts: &[String]) -> Result<CommentCounts, ApiError> {
+    fn reconcile_comments(
+        &self,
+        number: u64,
+        kind: &str,
+        parts: &[String],
+    ) -> Result<CommentCounts, ApiError> {
         let mut counts = CommentCounts::default();
         let mut uncertain = None;
         for _ in 0..MAX_PASSES {
             let items = self.client.list(&self.api().comments_path(number), &[])?;
-            let comments: Vec<Comment> =
-                items.iter().filter_map(|item| parse_comment(item).transpose()).collect::<Result<_, _>>()?;
+            let comments: Vec<Comment> = items
+                .iter()
+                .filter_map(|item| parse_comment(item).transpose())
+                .collect::<Result<_, _>>()?;
             let steps = plan_steps(&comments, self.token_user()?, kind, parts);
             uncertain = None;
             for step in &steps {
                 uncertain = uncertain.or(self.apply_step(number, step, &mut counts)?);
             }
             // A new comment needs another pass, because a concurrent run may have created a duplicate.
-            if !steps.iter().any(|step| matches!(step, CommentStep::Create(_))) {
+            if !steps
+                .iter()
+                .any(|step| matches!(step, CommentStep::Create(_)))
+            {
                 break;
             }
         }
@@ -65,12 +82,18 @@ impl Forge {
         let api = self.api();
         let client = &self.client;
         let result = match step {
-            CommentStep::Create(text) => client.create(&api.comments_path(number), &json!({"body": text})).map(drop),
+            CommentStep::Create(text) => client
+                .create(&api.comments_path(number), &json!({"body": text}))
+                .map(drop),
             CommentStep::Update(id, text) => {
                 let (method, path) = api.comment_endpoint(number, *id);
                 client.send(method, &path, &json!({"body": text}))
             }
-            CommentStep::Delete(id) => client.send(Method::DELETE, &api.comment_endpoint(number, *id).1, &Value::Null),
+            CommentStep::Delete(id) => client.send(
+                Method::DELETE,
+                &api.comment_endpoint(number, *id).1,
+                &Value::Null,
+            ),
         };
         match (result, step) {
             // The next pass shows whether the comment exists.
@@ -92,14 +115,28 @@ impl Forge {
             let length = part.len();
             let limit = profile.text_limit;
             let name = profile.name;
-            return Err(refused(format!("a comment would have {length} bytes, but {name} allows {limit}")));
+            return Err(refused(format!(
+                "a comment would have {length} bytes, but {name} allows {limit}"
+            )));
         }
-        let is_numbered = parts.iter().enumerate().all(|(index, part)| part_number(part, kind) == Some(index + 1));
-        if is_numbered { Ok(()) } else { Err(refused(format!("a part of `{kind}` is without its mark"))) }
+        let is_numbered = parts
+            .iter()
+            .enumerate()
+            .all(|(index, part)| part_number(part, kind) == Some(index + 1));
+        if is_numbered {
+            Ok(())
+        } else {
+            Err(refused(format!("a part of `{kind}` is without its mark")))
+        }
     }
 }
 
-fn plan_steps(comments: &[Comment], token_user: &TokenUser, kind: &str, parts: &[String]) -> Vec<CommentStep> {
+fn plan_steps(
+    comments: &[Comment],
+    token_user: &TokenUser,
+    kind: &str,
+    parts: &[String],
+) -> Vec<CommentStep> {
     let mut own_comments: Vec<(usize, &Comment)> = comments
         .iter()
         .filter(|comment| token_user.is_author(&comment.author))
@@ -108,7 +145,10 @@ fn plan_steps(comments: &[Comment], token_user: &TokenUser, kind: &str, parts: &
     own_comments.sort_by_key(|(_, comment)| comment.id);
     let mut steps = Vec::new();
     for (index, part) in parts.iter().enumerate() {
-        match own_comments.iter().position(|(number, _)| *number == index + 1) {
+        match own_comments
+            .iter()
+            .position(|(number, _)| *number == index + 1)
+        {
             Some(first) => {
                 let (_, comment) = own_comments.remove(first);
                 if !is_same_text(&comment.body, part) {
@@ -119,14 +159,25 @@ fn plan_steps(comments: &[Comment], token_user: &TokenUser, kind: &str, parts: &
         }
     }
     // The remaining comments are surplus parts or newer duplicates.
-    steps.extend(own_comments.iter().map(|(_, comment)| CommentStep::Delete(comment.id)));
+    steps.extend(
+        own_comments
+            .iter()
+            .map(|(_, comment)| CommentStep::Delete(comment.id)),
+    );
     steps
 }
 
 /// Returns the part number if `text` starts with a marker of `kind`.
 fn part_number(text: &str, kind: &str) -> Option<usize> {
-    let rest = text.trim_start().strip_prefix("<!-- leeward:")?.strip_prefix(kind)?.strip_prefix(" part=")?;
-    rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
+    let rest = text
+        .trim_start()
+        .strip_prefix("<!-- leeward:")?
+        .strip_prefix(kind)?
+        .strip_prefix(" part=")?;
+    rest.split(|c: char| !c.is_ascii_digit())
+        .next()?
+        .parse()
+        .ok()
 }
 
 /// Compares two texts, ignoring the style of line endings and surrounding whitespace.

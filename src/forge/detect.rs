@@ -31,31 +31,45 @@ impl Project {
         environment: &ForgeEnvironment,
     ) -> Result<Self, Failure> {
         let address = GitAddress::parse(remote).and_then(|address| {
-            Some((Url::parse(&format!("{}://{}", address.scheme, address.authority())).ok()?, address.path))
+            Some((
+                Url::parse(&format!("{}://{}", address.scheme, address.authority())).ok()?,
+                address.path,
+            ))
         });
         let Some((remote_origin, path)) = address else {
-            return Err(
-                external("the remote is a local folder or not an address, so it has no forge").hint(set_url_hint())
-            );
+            return Err(external(
+                "the remote is a local folder or not an address, so it has no forge",
+            )
+            .hint(set_url_hint()));
         };
         let host = remote_origin.host_str().unwrap_or_default();
         let Some(kind) = requested_kind.or_else(|| detect_kind(host, environment)) else {
-            return Err(external(format!("the type of the forge `{host}` is not known: github, gitlab or gitea"))
-                .hint(Hint::flag("--forge", placeholder("FORGE"))));
+            return Err(external(format!(
+                "the type of the forge `{host}` is not known: github, gitlab or gitea"
+            ))
+            .hint(Hint::flag("--forge", placeholder("FORGE"))));
         };
         let (web, api) = base_urls(kind, &remote_origin, environment);
 
         // A forge can be served under a path prefix, which is not part of the project path.
         let prefix = format!("{}/", web.path().trim_matches('/'));
-        let path = path.strip_prefix(&prefix).filter(|_| prefix.len() > 1).unwrap_or(&path);
+        let path = path
+            .strip_prefix(&prefix)
+            .filter(|_| prefix.len() > 1)
+            .unwrap_or(&path);
         let depth = path.split('/').count();
         if depth < 2 || depth > 2 && kind != ForgeKind::GitLab {
             let name = kind.profile().name;
-            return Err(external(format!("`{path}` on `{host}` is not a project of {name}: it has to be OWNER/NAME"))
-                .hint(set_url_hint()));
+            return Err(external(format!(
+                "`{path}` on `{host}` is not a project of {name}: it has to be OWNER/NAME"
+            ))
+            .hint(set_url_hint()));
         }
         // Plain HTTP is allowed only on loopback, or if the Git remote itself uses it.
-        if api.scheme() == "http" && remote_origin.scheme() == "https" && !api.host_str().is_some_and(is_loopback) {
+        if api.scheme() == "http"
+            && remote_origin.scheme() == "https"
+            && !api.host_str().is_some_and(is_loopback)
+        {
             return Err(refused(format!(
                 "`{}` would receive the token unencrypted",
                 api.origin().ascii_serialization()
@@ -63,18 +77,29 @@ impl Project {
             .hint("set the forge's API address in the environment with https://"));
         }
         let without_slash = |url: &Url| url.as_str().trim_end_matches('/').to_owned();
-        Ok(Self { kind, web: without_slash(&web), api: without_slash(&api), path: path.to_owned() })
+        Ok(Self {
+            kind,
+            web: without_slash(&web),
+            api: without_slash(&api),
+            path: path.to_owned(),
+        })
     }
 
     /// Returns host and port of the API.
     pub fn host(&self) -> &str {
-        let rest = self.api.split_once("://").map_or(self.api.as_str(), |(_, rest)| rest);
+        let rest = self
+            .api
+            .split_once("://")
+            .map_or(self.api.as_str(), |(_, rest)| rest);
         rest.split('/').next().unwrap_or(rest)
     }
 
     /// Returns the host of the web interface.
     pub fn web_host(&self) -> String {
-        Url::parse(&self.web).ok().and_then(|url| url.host_str().map(str::to_owned)).unwrap_or_default()
+        Url::parse(&self.web)
+            .ok()
+            .and_then(|url| url.host_str().map(str::to_owned))
+            .unwrap_or_default()
     }
 
     /// Returns the URL of the page on which a user can open the pull request manually.
@@ -88,14 +113,25 @@ impl Project {
                 percent::encode_segment(base)
             );
         }
-        let query = if self.kind == ForgeKind::GitHub { "?expand=1" } else { "" };
-        format!("{web}/{path}/compare/{}...{}{query}", percent::encode_path(base), percent::encode_path(head))
+        let query = if self.kind == ForgeKind::GitHub {
+            "?expand=1"
+        } else {
+            ""
+        };
+        format!(
+            "{web}/{path}/compare/{}...{}{query}",
+            percent::encode_path(base),
+            percent::encode_path(head)
+        )
     }
 
     /// Returns a shell command that sets `variable` to a token for this host.
     pub(super) fn export_token_command(&self, variable: &str) -> String {
         match self.kind {
-            ForgeKind::GitHub => format!("export {variable}=\"$(gh auth token --hostname {})\"", self.web_host()),
+            ForgeKind::GitHub => format!(
+                "export {variable}=\"$(gh auth token --hostname {})\"",
+                self.web_host()
+            ),
             kind => format!("export {variable}=TOKEN # {}", kind.profile().permissions),
         }
     }
@@ -110,20 +146,45 @@ fn set_url_hint() -> SuggestedCommand {
 
 /// Tries the well-known hosts, then the CI variables, and then keywords in the host name.
 fn detect_kind(host: &str, environment: &ForgeEnvironment) -> Option<ForgeKind> {
-    let find = |predicate: &dyn Fn(ForgeKind) -> bool| ForgeKind::ALL.into_iter().find(|kind| predicate(*kind));
+    let find = |predicate: &dyn Fn(ForgeKind) -> bool| {
+        ForgeKind::ALL.into_iter().find(|kind| predicate(*kind))
+    };
     if let Some(kind) = find(&|kind| kind.profile().hosts.contains(&host)) {
         return Some(kind);
     }
-    let names_this_host = |name: &str| environment.url(name).is_some_and(|url| url.host_str() == Some(host));
+    let names_this_host = |name: &str| {
+        environment
+            .url(name)
+            .is_some_and(|url| url.host_str() == Some(host))
+    };
     if names_this_host("GITHUB_SERVER_URL") {
         // Gitea and Forgejo runners set GitHub's variables, but their API path ends in `/v1`.
-        let is_gitea =
-            environment.url("GITHUB_API_URL").is_some_and(|url| url.path().trim_end_matches('/').ends_with("/v1"));
-        return Some(if is_gitea { ForgeKind::Gitea } else { ForgeKind::GitHub });
+        let is_gitea = environment
+            .url("GITHUB_API_URL")
+            .is_some_and(|url| url.path().trim_end_matches('/').ends_with("/v1"));
+        return Some(if is_gitea {
+            ForgeKind::Gitea
+        } else {
+            ForgeKind::GitHub
+        });
     }
-    let by_variable = find(&|kind| kind.profile().url_variables.iter().any(|name| names_this_host(name)));
-    let by_name = || find(&|kind| kind.profile().host_keywords.iter().any(|word| host.contains(word)));
-    by_variable.or_else(by_name).or(is_github_cloud(host).then_some(ForgeKind::GitHub))
+    let by_variable = find(&|kind| {
+        kind.profile()
+            .url_variables
+            .iter()
+            .any(|name| names_this_host(name))
+    });
+    let by_name = || {
+        find(&|kind| {
+            kind.profile()
+                .host_keywords
+                .iter()
+                .any(|word| host.contains(word))
+        })
+    };
+    by_variable
+        .or_else(by_name)
+        .or(is_github_cloud(host).then_some(ForgeKind::GitHub))
 }
 
 /// Returns whether a host is github.com or GitHub Enterprise Cloud, whose API is at `api.HOST`.
@@ -138,10 +199,17 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
     if kind == ForgeKind::Gitea && environment.url(web_variable).is_none() {
         [web_variable, api_variable] = ForgeKind::GitHub.profile().url_variables;
     }
-    let api_host = if is_github_cloud(host) { format!("api.{host}") } else { host.to_owned() };
-    let configured_web = environment.url(web_variable).filter(|url| url.host_str() == Some(host));
-    let configured_api =
-        environment.url(api_variable).filter(|url| [Some(host), Some(&*api_host)].contains(&url.host_str()));
+    let api_host = if is_github_cloud(host) {
+        format!("api.{host}")
+    } else {
+        host.to_owned()
+    };
+    let configured_web = environment
+        .url(web_variable)
+        .filter(|url| url.host_str() == Some(host));
+    let configured_api = environment
+        .url(api_variable)
+        .filter(|url| [Some(host), Some(&*api_host)].contains(&url.host_str()));
 
     // An SSH remote does not reveal the web port, so without a port the CI variables decide.
     let use_configured_api = remote_origin.port().is_none() || configured_web.is_some();
@@ -155,9 +223,15 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
     };
     let default_api = || match kind {
         ForgeKind::GitHub if is_github_cloud(host) => format!("https://{api_host}"),
-        _ => format!("{}/{}", web.as_str().trim_end_matches('/'), kind.profile().api_path),
+        _ => format!(
+            "{}/{}",
+            web.as_str().trim_end_matches('/'),
+            kind.profile().api_path
+        ),
     };
-    let api = configured_api.filter(|_| use_configured_api).or_else(|| Url::parse(&default_api()).ok());
+    let api = configured_api
+        .filter(|_| use_configured_api)
+        .or_else(|| Url::parse(&default_api()).ok());
     (web.clone(), api.unwrap_or(web))
 }
 

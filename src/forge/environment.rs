@@ -36,7 +36,10 @@ pub struct ForgeEnvironment {
 }
 
 impl ForgeEnvironment {
-    #[expect(clippy::disallowed_methods, reason = "the forges' own variables; clap does not know them")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the forges' own variables; clap does not know them"
+    )]
     pub fn read() -> Self {
         let names = FORGE_TOKENS.into_iter().chain(PLAIN_VARIABLES);
         Self::from_variables(names.filter_map(|name| Some((name, std::env::var(name).ok()?))))
@@ -45,7 +48,9 @@ impl ForgeEnvironment {
     /// Builds an environment from names and values. Blank values count as unset.
     pub fn from_variables<'a>(variables: impl IntoIterator<Item = (&'a str, String)>) -> Self {
         let mut environment = Self::default();
-        let variables = variables.into_iter().map(|(name, value)| (name.to_owned(), value.trim().to_owned()));
+        let variables = variables
+            .into_iter()
+            .map(|(name, value)| (name.to_owned(), value.trim().to_owned()));
         for (name, value) in variables.filter(|(_, value)| !value.is_empty()) {
             if FORGE_TOKENS.contains(&name.as_str()) {
                 environment.tokens.insert(name, SecretString::from(value));
@@ -59,21 +64,43 @@ impl ForgeEnvironment {
     /// Returns the number of the pull request that triggered the CI job, if it belongs to `project`.
     pub fn pull_request(&self, project: &Project) -> Option<u64> {
         let (project_variable, number) = if project.kind == ForgeKind::GitLab {
-            ("CI_MERGE_REQUEST_PROJECT_PATH", self.plain("CI_MERGE_REQUEST_IID"))
+            (
+                "CI_MERGE_REQUEST_PROJECT_PATH",
+                self.plain("CI_MERGE_REQUEST_IID"),
+            )
         } else {
-            let pull = self.plain("GITHUB_REF").and_then(|name| name.strip_prefix("refs/pull/"));
-            ("GITHUB_REPOSITORY", pull.and_then(|rest| rest.split('/').next()))
+            let pull = self
+                .plain("GITHUB_REF")
+                .and_then(|name| name.strip_prefix("refs/pull/"));
+            (
+                "GITHUB_REPOSITORY",
+                pull.and_then(|rest| rest.split('/').next()),
+            )
         };
-        let is_same_project = self.plain(project_variable).is_some_and(|path| path.eq_ignore_ascii_case(&project.path));
-        if is_same_project { number?.parse().ok() } else { None }
+        let is_same_project = self
+            .plain(project_variable)
+            .is_some_and(|path| path.eq_ignore_ascii_case(&project.path));
+        if is_same_project {
+            number?.parse().ok()
+        } else {
+            None
+        }
     }
 
     /// Returns the URL in a variable, without credentials. A bare host name is taken as HTTPS.
     pub(super) fn url(&self, name: &str) -> Option<Url> {
         let text = self.plain(name)?;
-        let url = if text.contains("://") { Url::parse(text) } else { Url::parse(&format!("https://{text}")) };
-        let mut url = url.ok().filter(|url| ["http", "https"].contains(&url.scheme()))?;
-        url.set_username("").and_then(|()| url.set_password(None)).ok()?;
+        let url = if text.contains("://") {
+            Url::parse(text)
+        } else {
+            Url::parse(&format!("https://{text}"))
+        };
+        let mut url = url
+            .ok()
+            .filter(|url| ["http", "https"].contains(&url.scheme()))?;
+        url.set_username("")
+            .and_then(|()| url.set_password(None))
+            .ok()?;
         url.set_query(None);
         url.set_fragment(None);
         Some(url)
@@ -91,6 +118,9 @@ impl ForgeEnvironment {
 impl fmt::Debug for ForgeEnvironment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let tokens: Vec<&String> = self.tokens.keys().collect();
-        f.debug_struct("Environment").field("tokens", &tokens).field("plain", &self.plain).finish()
+        f.debug_struct("Environment")
+            .field("tokens", &tokens)
+            .field("plain", &self.plain)
+            .finish()
     }
 }

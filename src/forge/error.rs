@@ -49,14 +49,21 @@ pub(super) struct ApiError {
 
 impl ApiError {
     pub(super) fn new(kind: ApiErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, failure: external(message), retry: Retry::Never }
+        Self {
+            kind,
+            failure: external(message),
+            retry: Retry::Never,
+        }
     }
 
     /// Returns whether the forge may have carried out the request despite the error.
     pub(super) fn is_uncertain(&self) -> bool {
         matches!(
             self.kind,
-            ApiErrorKind::Server | ApiErrorKind::Unreachable | ApiErrorKind::TimedOut | ApiErrorKind::InvalidResponse
+            ApiErrorKind::Server
+                | ApiErrorKind::Unreachable
+                | ApiErrorKind::TimedOut
+                | ApiErrorKind::InvalidResponse
         )
     }
 
@@ -68,29 +75,44 @@ impl ApiError {
 
 impl From<Failure> for ApiError {
     fn from(failure: Failure) -> Self {
-        Self { kind: ApiErrorKind::Rejected, failure, retry: Retry::Never }
+        Self {
+            kind: ApiErrorKind::Rejected,
+            failure,
+            retry: Retry::Never,
+        }
     }
 }
 
 /// Returns the JSON body of a successful response, and otherwise an error that names `request`.
-pub(super) fn parse_response(response: &ApiResponse, request: &str, redactor: &Redactor) -> Result<Value, ApiError> {
+pub(super) fn parse_response(
+    response: &ApiResponse,
+    request: &str,
+    redactor: &Redactor,
+) -> Result<Value, ApiError> {
     let is_json = response.media_type.ends_with("json");
-    let value: Option<Value> = is_json.then(|| serde_json::from_slice(&response.body).ok()).flatten();
+    let value: Option<Value> = is_json
+        .then(|| serde_json::from_slice(&response.body).ok())
+        .flatten();
     let code = response.code;
     match (code, value) {
         (204 | 205, _) => Ok(Value::Null),
         (200..=299, Some(value)) => Ok(value),
         (200..=299, None) if response.body.is_empty() => Ok(Value::Null),
         (200..=299, None) => {
-            let media_type =
-                if response.media_type.is_empty() { String::new() } else { format!(" (`{}`)", response.media_type) };
+            let media_type = if response.media_type.is_empty() {
+                String::new()
+            } else {
+                format!(" (`{}`)", response.media_type)
+            };
             Err(ApiError::new(
                 ApiErrorKind::InvalidResponse,
                 format!("{request} returned a non-JSON response{media_type}"),
             ))
         }
         (300..=399, _) => {
-            let message = format!("{request} was redirected ({code}); refusing to send the token to another address");
+            let message = format!(
+                "{request} was redirected ({code}); refusing to send the token to another address"
+            );
             Err(ApiError::new(ApiErrorKind::InvalidResponse, message).hint(
                 SuggestedCommand::git("remote")
                     .operand("set-url")
@@ -99,11 +121,24 @@ pub(super) fn parse_response(response: &ApiResponse, request: &str, redactor: &R
             ))
         }
         (_, value) => {
-            let detail = value.as_ref().map_or_else(|| text_message(response), json_message);
+            let detail = value
+                .as_ref()
+                .map_or_else(|| text_message(response), json_message);
             let detail = redactor.external_message(&detail, MAX_MESSAGE_CHARS);
-            let detail = if detail.is_empty() { detail } else { format!(": {detail}") };
-            let error = ApiError::new(classify_status(response), format!("{request} returned {code}{detail}"));
-            Err(if response.is_rate_limited { error.hint(retry_later_advice(response.wait)) } else { error })
+            let detail = if detail.is_empty() {
+                detail
+            } else {
+                format!(": {detail}")
+            };
+            let error = ApiError::new(
+                classify_status(response),
+                format!("{request} returned {code}{detail}"),
+            );
+            Err(if response.is_rate_limited {
+                error.hint(retry_later_advice(response.wait))
+            } else {
+                error
+            })
         }
     }
 }
@@ -121,7 +156,10 @@ fn classify_status(response: &ApiResponse) -> ApiErrorKind {
 }
 
 fn retry_later_advice(wait: Option<Duration>) -> String {
-    let when = wait.map_or_else(|| "later".to_owned(), |wait| format!("in {} s", wait.as_secs()));
+    let when = wait.map_or_else(
+        || "later".to_owned(),
+        |wait| format!("in {} s", wait.as_secs()),
+    );
     format!("run the command again {when}")
 }
 
@@ -131,7 +169,10 @@ fn text_message(response: &ApiResponse) -> String {
     if response.media_type != "text/html" {
         return text.into_owned();
     }
-    let title = text.split_once("<title>").and_then(|(_, rest)| rest.split_once("</title>")).map(|(title, _)| title);
+    let title = text
+        .split_once("<title>")
+        .and_then(|(_, rest)| rest.split_once("</title>"))
+        .map(|(title, _)| title);
     title.unwrap_or("a web page").to_owned()
 }
 
@@ -152,9 +193,15 @@ fn collect_messages(value: &Value, parts: &mut Vec<String>) {
     match value {
         Value::String(text) if !text.trim().is_empty() => parts.push(text.trim().to_owned()),
         Value::Array(items) => items.iter().for_each(|item| collect_messages(item, parts)),
-        Value::Object(fields) => match (fields.get("message"), fields.get("field"), fields.get("code")) {
+        Value::Object(fields) => match (
+            fields.get("message"),
+            fields.get("field"),
+            fields.get("code"),
+        ) {
             (Some(message), ..) => collect_messages(message, parts),
-            (None, Some(Value::String(field)), Some(Value::String(code))) => parts.push(format!("`{field}` is {code}")),
+            (None, Some(Value::String(field)), Some(Value::String(code))) => {
+                parts.push(format!("`{field}` is {code}"))
+            }
             _ => {
                 for (name, item) in fields.iter().filter(|(name, _)| !name.contains("url")) {
                     let mut nested = Vec::new();
@@ -171,17 +218,25 @@ fn collect_messages(value: &Value, parts: &mut Vec<String>) {
 pub(super) fn default_hint(error: &ApiError, project: &Project, variable: &str) -> Option<Hint> {
     let path = &project.path;
     let web = &project.web;
-    let github_reports = |text| project.kind == ForgeKind::GitHub && error.failure.message.contains(text);
+    let github_reports =
+        |text| project.kind == ForgeKind::GitHub && error.failure.message.contains(text);
     let advice = match error.kind {
         ApiErrorKind::Unauthorized => project.export_token_command(variable),
         ApiErrorKind::Forbidden if github_reports("not permitted to create") => {
-            format!("{web}/{path}/settings/actions: allow GitHub Actions to create and approve pull requests")
+            format!(
+                "{web}/{path}/settings/actions: allow GitHub Actions to create and approve pull requests"
+            )
         }
         ApiErrorKind::Forbidden if github_reports("SAML") => {
-            format!("{web}/settings/tokens: authorise the token of `{variable}` for the organisation")
+            format!(
+                "{web}/settings/tokens: authorise the token of `{variable}` for the organisation"
+            )
         }
         ApiErrorKind::Forbidden | ApiErrorKind::NotFound => {
-            format!("give the token of `{variable}` on `{path}`: {}", project.kind.profile().permissions)
+            format!(
+                "give the token of `{variable}` on `{path}`: {}",
+                project.kind.profile().permissions
+            )
         }
         ApiErrorKind::TimedOut => return Some(Hint::flag("--timeout", 120)),
         ApiErrorKind::Unreachable | ApiErrorKind::Server => format!("curl -sSI {}", project.api),

@@ -41,15 +41,26 @@ impl TokenUser {
 impl Forge {
     /// Returns the open pull request from `head`, or else the newest closed or merged one with `marker`.
     /// `base` only narrows the search for the latter.
-    pub fn find(&self, head: &str, base: &str, marker: &Marker) -> anyhow::Result<Option<PullRequest>> {
-        let found = self.find_current(head, base, marker).map_err(|error| self.to_failure(error));
+    pub fn find(
+        &self,
+        head: &str,
+        base: &str,
+        marker: &Marker,
+    ) -> anyhow::Result<Option<PullRequest>> {
+        let found = self
+            .find_current(head, base, marker)
+            .map_err(|error| self.to_failure(error));
         found.with_context(|| format!("failed to look for the pull request of `{head}`"))
     }
 
     /// Returns the open pull request of a branch, whoever opened it.
     pub fn find_open_pull(&self, head: &str) -> anyhow::Result<Option<PullRequest>> {
-        let pulls = self.api().list_pulls(&self.client, head, "").map_err(|error| self.to_failure(error));
-        let pulls = pulls.with_context(|| format!("failed to look for the pull request of `{head}`"))?;
+        let pulls = self
+            .api()
+            .list_pulls(&self.client, head, "")
+            .map_err(|error| self.to_failure(error));
+        let pulls =
+            pulls.with_context(|| format!("failed to look for the pull request of `{head}`"))?;
         Ok(pulls.into_iter().find(|pull| pull.state.is_open()))
     }
 
@@ -60,7 +71,11 @@ impl Forge {
         }
         let token_user = match self.client.get("/user") {
             Ok(user) => TokenUser::Named(parse_author(&user).name),
-            Err(error) if !matches!(error.kind, ApiErrorKind::Forbidden | ApiErrorKind::NotFound) => return Err(error),
+            Err(error)
+                if !matches!(error.kind, ApiErrorKind::Forbidden | ApiErrorKind::NotFound) =>
+            {
+                return Err(error);
+            }
             Err(_) if self.project.kind == ForgeKind::GitHub => TokenUser::Bot,
             Err(_) => TokenUser::Unknown,
         };
@@ -68,7 +83,12 @@ impl Forge {
     }
 
     /// Lists the pull requests from `head`, and sets `is_ours` on each.
-    pub(super) fn list_pulls(&self, head: &str, base: &str, marker: &Marker) -> Result<Vec<PullRequest>, ApiError> {
+    pub(super) fn list_pulls(
+        &self,
+        head: &str,
+        base: &str,
+        marker: &Marker,
+    ) -> Result<Vec<PullRequest>, ApiError> {
         let token_user = self.token_user()?;
         let mut pulls = self.api().list_pulls(&self.client, head, base)?;
         for pull in &mut pulls {
@@ -84,12 +104,19 @@ impl Forge {
         base: &str,
         marker: &Marker,
     ) -> Result<Option<PullRequest>, ApiError> {
-        let (open, finished): (Vec<_>, Vec<_>) =
-            self.list_pulls(head, base, marker)?.into_iter().partition(|pull| pull.state.is_open());
+        let (open, finished): (Vec<_>, Vec<_>) = self
+            .list_pulls(head, base, marker)?
+            .into_iter()
+            .partition(|pull| pull.state.is_open());
         if !open.is_empty() {
-            return Ok(open.into_iter().min_by_key(|pull| (!pull.is_ours, pull.number)));
+            return Ok(open
+                .into_iter()
+                .min_by_key(|pull| (!pull.is_ours, pull.number)));
         }
-        Ok(finished.into_iter().filter(|pull| has_marker(&pull.body, marker)).max_by_key(|pull| pull.number))
+        Ok(finished
+            .into_iter()
+            .filter(|pull| has_marker(&pull.body, marker))
+            .max_by_key(|pull| pull.number))
     }
 
     /// If this run did not move the branch, waits for the run that did to open the pull request.
@@ -119,12 +146,17 @@ impl Forge {
         marker: &Marker,
     ) -> Result<PullRequest, ApiError> {
         for attempt in 0..MAX_LABEL_POLLS {
-            if spec.moved_branch || !pull.is_ours || missing_names(&spec.labels, &pull.labels).is_empty() {
+            if spec.moved_branch
+                || !pull.is_ours
+                || missing_names(&spec.labels, &pull.labels).is_empty()
+            {
                 break;
             }
             back_off(attempt);
             let found = self.find_current(&spec.head, &spec.base, marker)?;
-            pull = found.filter(|found| found.number == pull.number && found.state.is_open()).unwrap_or(pull);
+            pull = found
+                .filter(|found| found.number == pull.number && found.state.is_open())
+                .unwrap_or(pull);
         }
         Ok(pull)
     }
@@ -132,12 +164,22 @@ impl Forge {
 
 /// Returns the names in `wanted` that are not in `existing`, ignoring case.
 pub(super) fn missing_names(wanted: &[String], existing: &[String]) -> Vec<String> {
-    wanted.iter().filter(|name| !existing.iter().any(|known| known.eq_ignore_ascii_case(name))).cloned().collect()
+    wanted
+        .iter()
+        .filter(|name| {
+            !existing
+                .iter()
+                .any(|known| known.eq_ignore_ascii_case(name))
+        })
+        .cloned()
+        .collect()
 }
 
 /// Sleeps with exponential backoff. Jitter keeps concurrent runs from giving up at the same moment.
 fn back_off(attempt: u32) {
     let _wait = tracing::info_span!("wait for the pull request of another run");
     let jitter_ms = getrandom::u32().unwrap_or_default() % 400;
-    std::thread::sleep(Duration::from_millis(400 * 2_u64.pow(attempt) + u64::from(jitter_ms)));
+    std::thread::sleep(Duration::from_millis(
+        400 * 2_u64.pow(attempt) + u64::from(jitter_ms),
+    ));
 }

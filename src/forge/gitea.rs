@@ -6,7 +6,9 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::api::{Api, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, number_field, parse_pull, string_field};
+use super::api::{
+    Api, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, number_field, parse_pull, string_field,
+};
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
 use super::types::{PullRequest, PullRequestSpec};
@@ -20,7 +22,12 @@ struct Label {
 }
 
 impl Api for Gitea {
-    fn list_pulls(&self, client: &ProjectClient, head: &str, base: &str) -> Result<Vec<PullRequest>, ApiError> {
+    fn list_pulls(
+        &self,
+        client: &ProjectClient,
+        head: &str,
+        base: &str,
+    ) -> Result<Vec<PullRequest>, ApiError> {
         let open = list_in_state(client, head, "open")?;
 
         // There can be thousands of closed pull requests, so list them only if the branch has had one.
@@ -30,7 +37,11 @@ impl Api for Gitea {
         Ok(open)
     }
 
-    fn create(&self, client: &ProjectClient, spec: &PullRequestSpec) -> Result<PullRequest, ApiError> {
+    fn create(
+        &self,
+        client: &ProjectClient,
+        spec: &PullRequestSpec,
+    ) -> Result<PullRequest, ApiError> {
         // Set the labels at once, so that a concurrent run never sees the pull request without them.
         // An error is ignored here, because the caller adds missing labels afterwards and reports it then.
         let labels = label_ids(client, &spec.labels).unwrap_or_default();
@@ -41,15 +52,22 @@ impl Api for Gitea {
             // Gitea returns 404 both for a missing branch and for a project that the token cannot see.
             if error.kind == ApiErrorKind::NotFound {
                 let message = error.failure.message;
-                error.failure.message =
-                    format!("{message}: no branch `{}` or `{}`, or no rights", spec.head, spec.base);
+                error.failure.message = format!(
+                    "{message}: no branch `{}` or `{}`, or no rights",
+                    spec.head, spec.base
+                );
             }
             error
         });
         parse_gitea_pull(&response?)
     }
 
-    fn add_labels(&self, client: &ProjectClient, number: u64, labels: &[String]) -> Result<(), ApiError> {
+    fn add_labels(
+        &self,
+        client: &ProjectClient,
+        number: u64,
+        labels: &[String],
+    ) -> Result<(), ApiError> {
         let labels = json!({"labels": label_ids(client, labels)?});
         client.send(Method::POST, &format!("issues/{number}/labels"), &labels)
     }
@@ -60,7 +78,11 @@ fn parse_gitea_pull(item: &Value) -> Result<PullRequest, ApiError> {
 }
 
 /// Returns the pull requests of a branch in a state, the newest first.
-fn list_in_state(client: &ProjectClient, head: &str, state: &str) -> Result<Vec<PullRequest>, ApiError> {
+fn list_in_state(
+    client: &ProjectClient,
+    head: &str,
+    state: &str,
+) -> Result<Vec<PullRequest>, ApiError> {
     let items = client.list("pulls", &[("state", state)])?;
 
     // When a branch is deleted, `ref` changes, but `label` keeps the branch name.
@@ -68,15 +90,27 @@ fn list_in_state(client: &ProjectClient, head: &str, state: &str) -> Result<Vec<
         let is_head = item["head"]["label"] == head || item["head"]["ref"] == head;
         is_head && item["head"]["repo_id"] == item["base"]["repo_id"]
     };
-    let parse = |item| Ok(PullRequest { head: head.to_owned(), ..parse_gitea_pull(item)? });
-    let mut pulls: Vec<PullRequest> =
-        items.iter().filter(is_from_branch).map(parse).collect::<Result<_, ApiError>>()?;
+    let parse = |item| {
+        Ok(PullRequest {
+            head: head.to_owned(),
+            ..parse_gitea_pull(item)?
+        })
+    };
+    let mut pulls: Vec<PullRequest> = items
+        .iter()
+        .filter(is_from_branch)
+        .map(parse)
+        .collect::<Result<_, ApiError>>()?;
     pulls.sort_by_key(|pull| std::cmp::Reverse(pull.number));
     Ok(pulls)
 }
 
 fn has_any_pull(client: &ProjectClient, head: &str, base: &str) -> Result<bool, ApiError> {
-    match client.get(&format!("pulls/{}/{}", percent::encode_segment(base), percent::encode_segment(head))) {
+    match client.get(&format!(
+        "pulls/{}/{}",
+        percent::encode_segment(base),
+        percent::encode_segment(head)
+    )) {
         Ok(_) => Ok(true),
         Err(error) if error.kind == ApiErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),
@@ -87,7 +121,10 @@ fn has_any_pull(client: &ProjectClient, head: &str, base: &str) -> Result<bool, 
 fn parse_labels(items: &[Value]) -> Result<Vec<Label>, ApiError> {
     let mut labels = Vec::new();
     for item in items {
-        labels.push(Label { name: string_field(item, "name"), id: number_field(item, "id")? });
+        labels.push(Label {
+            name: string_field(item, "name"),
+            id: number_field(item, "id")?,
+        });
     }
     labels.sort_by_key(|label| label.id);
     Ok(labels)
@@ -107,10 +144,17 @@ fn list_labels(client: &ProjectClient) -> Result<Vec<Label>, ApiError> {
 
 /// Returns the ids of labels, after creating those that do not exist.
 fn label_ids(client: &ProjectClient, wanted: &[String]) -> Result<Vec<u64>, ApiError> {
-    let existing = if wanted.is_empty() { Vec::new() } else { list_labels(client)? };
+    let existing = if wanted.is_empty() {
+        Vec::new()
+    } else {
+        list_labels(client)?
+    };
     let mut ids = Vec::new();
     for name in wanted {
-        match existing.iter().find(|label| label.name.eq_ignore_ascii_case(name)) {
+        match existing
+            .iter()
+            .find(|label| label.name.eq_ignore_ascii_case(name))
+        {
             Some(label) => ids.push(label.id),
             None => ids.push(create_label(client, name)?),
         }
@@ -122,10 +166,16 @@ fn label_ids(client: &ProjectClient, wanted: &[String]) -> Result<Vec<u64>, ApiE
 fn create_label(client: &ProjectClient, label: &str) -> Result<u64, ApiError> {
     let body = json!({"name": label, "color": format!("#{LABEL_COLOR}"), "description": LABEL_DESCRIPTION});
     let created_id = number_field(&client.create("labels", &body)?, "id")?;
-    let oldest_id =
-        list_labels(client)?.iter().find(|existing| existing.name == label).map_or(created_id, |existing| existing.id);
+    let oldest_id = list_labels(client)?
+        .iter()
+        .find(|existing| existing.name == label)
+        .map_or(created_id, |existing| existing.id);
     if oldest_id != created_id {
-        client.send(Method::DELETE, &format!("labels/{created_id}"), &Value::Null)?;
+        client.send(
+            Method::DELETE,
+            &format!("labels/{created_id}"),
+            &Value::Null,
+        )?;
     }
     Ok(oldest_id)
 }

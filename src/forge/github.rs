@@ -10,34 +10,70 @@ use crate::model::percent;
 pub(super) struct GitHub;
 
 impl Api for GitHub {
-    fn list_pulls(&self, client: &ProjectClient, head: &str, _base: &str) -> Result<Vec<PullRequest>, ApiError> {
+    fn list_pulls(
+        &self,
+        client: &ProjectClient,
+        head: &str,
+        _base: &str,
+    ) -> Result<Vec<PullRequest>, ApiError> {
         let qualified_head = format!("{}:{head}", client.owner());
-        let query = [("head", qualified_head.as_str()), ("state", "all"), ("sort", "created"), ("direction", "desc")];
+        let query = [
+            ("head", qualified_head.as_str()),
+            ("state", "all"),
+            ("sort", "created"),
+            ("direction", "desc"),
+        ];
         let items = client.list("pulls", &query)?;
 
         // A fork can have a branch with the same name.
         let is_from_branch = |item: &&Value| {
             item["head"]["ref"] == head
-                && string_field(&item["head"]["repo"], "full_name").eq_ignore_ascii_case(&client.name)
+                && string_field(&item["head"]["repo"], "full_name")
+                    .eq_ignore_ascii_case(&client.name)
         };
-        items.iter().filter(is_from_branch).map(|item| parse_pull(item, &[])).collect()
+        items
+            .iter()
+            .filter(is_from_branch)
+            .map(|item| parse_pull(item, &[]))
+            .collect()
     }
 
-    fn create(&self, client: &ProjectClient, spec: &PullRequestSpec) -> Result<PullRequest, ApiError> {
+    fn create(
+        &self,
+        client: &ProjectClient,
+        spec: &PullRequestSpec,
+    ) -> Result<PullRequest, ApiError> {
         let body = json!({
             "title": spec.title, "head": spec.head, "base": spec.base, "body": spec.body, "draft": spec.is_draft,
         });
         match client.create("pulls", &body) {
-            Err(error) if error.kind == ApiErrorKind::Rejected && error.failure.message.contains("already exists") => {
-                Err(ApiError { kind: ApiErrorKind::Conflict, ..error })
+            Err(error)
+                if error.kind == ApiErrorKind::Rejected
+                    && error.failure.message.contains("already exists") =>
+            {
+                Err(ApiError {
+                    kind: ApiErrorKind::Conflict,
+                    ..error
+                })
             }
             response => parse_pull(&response?, &[]),
         }
     }
 
-    fn add_labels(&self, client: &ProjectClient, number: u64, labels: &[String]) -> Result<(), ApiError> {
-        labels.iter().try_for_each(|label| create_label_if_missing(client, label))?;
-        client.send(reqwest::Method::POST, &format!("issues/{number}/labels"), &json!({"labels": labels}))
+    fn add_labels(
+        &self,
+        client: &ProjectClient,
+        number: u64,
+        labels: &[String],
+    ) -> Result<(), ApiError> {
+        labels
+            .iter()
+            .try_for_each(|label| create_label_if_missing(client, label))?;
+        client.send(
+            reqwest::Method::POST,
+            &format!("issues/{number}/labels"),
+            &json!({"labels": labels}),
+        )
     }
 }
 
@@ -46,9 +82,15 @@ fn create_label_if_missing(client: &ProjectClient, label: &str) -> Result<(), Ap
         Err(error) if error.kind == ApiErrorKind::NotFound => {}
         response => return response.map(drop),
     }
-    match client.create("labels", &json!({"name": label, "color": LABEL_COLOR, "description": LABEL_DESCRIPTION})) {
+    match client.create(
+        "labels",
+        &json!({"name": label, "color": LABEL_COLOR, "description": LABEL_DESCRIPTION}),
+    ) {
         // A concurrent run has just created it.
-        Err(error) if error.kind == ApiErrorKind::Rejected && error.failure.message.contains("already_exists") => {
+        Err(error)
+            if error.kind == ApiErrorKind::Rejected
+                && error.failure.message.contains("already_exists") =>
+        {
             Ok(())
         }
         response => response.map(drop),

@@ -6,7 +6,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::api::{
-    Api, ProjectClient, json_object, number_field, parse_author, string_field, string_fields, strip_draft_prefix,
+    Api, ProjectClient, json_object, number_field, parse_author, string_field, string_fields,
+    strip_draft_prefix,
 };
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
@@ -24,15 +25,34 @@ impl Api for GitLab {
         escape_quick_actions(text)
     }
 
-    fn list_pulls(&self, client: &ProjectClient, head: &str, _base: &str) -> Result<Vec<PullRequest>, ApiError> {
-        let query = [("source_branch", head), ("state", "all"), ("order_by", "created_at"), ("sort", "desc")];
+    fn list_pulls(
+        &self,
+        client: &ProjectClient,
+        head: &str,
+        _base: &str,
+    ) -> Result<Vec<PullRequest>, ApiError> {
+        let query = [
+            ("source_branch", head),
+            ("state", "all"),
+            ("order_by", "created_at"),
+            ("sort", "desc"),
+        ];
         let found = client.list("merge_requests", &query)?;
-        let is_from_branch =
-            |item: &&Value| item["source_branch"] == head && item["source_project_id"] == item["target_project_id"];
-        found.iter().filter(is_from_branch).map(parse_merge_request).collect()
+        let is_from_branch = |item: &&Value| {
+            item["source_branch"] == head && item["source_project_id"] == item["target_project_id"]
+        };
+        found
+            .iter()
+            .filter(is_from_branch)
+            .map(parse_merge_request)
+            .collect()
     }
 
-    fn create(&self, client: &ProjectClient, spec: &PullRequestSpec) -> Result<PullRequest, ApiError> {
+    fn create(
+        &self,
+        client: &ProjectClient,
+        spec: &PullRequestSpec,
+    ) -> Result<PullRequest, ApiError> {
         let body = json!({
             "source_branch": spec.head, "target_branch": spec.base, "title": spec.title,
             "description": spec.body, "labels": spec.labels.join(","),
@@ -40,7 +60,12 @@ impl Api for GitLab {
         parse_merge_request(&client.create("merge_requests", &body)?)
     }
 
-    fn add_labels(&self, client: &ProjectClient, number: u64, labels: &[String]) -> Result<(), ApiError> {
+    fn add_labels(
+        &self,
+        client: &ProjectClient,
+        number: u64,
+        labels: &[String],
+    ) -> Result<(), ApiError> {
         update_merge_request(client, number, &json!({"add_labels": labels.join(",")}))
     }
 
@@ -51,11 +76,19 @@ impl Api for GitLab {
         title: Option<String>,
         body: Option<&str>,
     ) -> Result<(), ApiError> {
-        update_merge_request(client, number, &json_object([("title", title.as_deref()), ("description", body)]))
+        update_merge_request(
+            client,
+            number,
+            &json_object([("title", title.as_deref()), ("description", body)]),
+        )
     }
 
     fn set_open(&self, client: &ProjectClient, number: u64, is_open: bool) -> Result<(), ApiError> {
-        update_merge_request(client, number, &json!({"state_event": if is_open { "reopen" } else { "close" }}))
+        update_merge_request(
+            client,
+            number,
+            &json!({"state_event": if is_open { "reopen" } else { "close" }}),
+        )
     }
 
     fn request_reviewers(
@@ -71,11 +104,20 @@ impl Api for GitLab {
                 &Value::Null,
                 true,
             )?;
-            let unknown =
-                || ApiError::new(ApiErrorKind::Rejected, format!("there is no user `{name}` to ask for a review"));
+            let unknown = || {
+                ApiError::new(
+                    ApiErrorKind::Rejected,
+                    format!("there is no user `{name}` to ask for a review"),
+                )
+            };
             number_field(found.get(0).ok_or_else(unknown)?, "id")
         };
-        let ids: Vec<u64> = pull.reviewers.iter().chain(reviewers).map(user_id).collect::<Result<_, ApiError>>()?;
+        let ids: Vec<u64> = pull
+            .reviewers
+            .iter()
+            .chain(reviewers)
+            .map(user_id)
+            .collect::<Result<_, ApiError>>()?;
         update_merge_request(client, pull.number, &json!({"reviewer_ids": ids}))
     }
 
@@ -84,7 +126,10 @@ impl Api for GitLab {
     }
 
     fn comment_endpoint(&self, pull: u64, comment: u64) -> (Method, String) {
-        (Method::PUT, format!("merge_requests/{pull}/notes/{comment}"))
+        (
+            Method::PUT,
+            format!("merge_requests/{pull}/notes/{comment}"),
+        )
     }
 }
 
@@ -101,26 +146,40 @@ fn escape_quick_actions(text: &str) -> String {
     let mut fence = None;
     let mut lines = Vec::new();
     for line in text.split('\n') {
-        let delimiter = ["```", "~~~"].into_iter().find(|delimiter| line.trim_start().starts_with(delimiter));
+        let delimiter = ["```", "~~~"]
+            .into_iter()
+            .find(|delimiter| line.trim_start().starts_with(delimiter));
         match (fence, delimiter) {
             (None, Some(_)) => fence = delimiter,
             (Some(open), Some(delimiter)) if open == delimiter => fence = None,
             _ => {}
         }
         let needs_escape = fence.is_none() && is_quick_action(line);
-        lines.push(if needs_escape { line.replacen('/', "\\/", 1) } else { line.to_owned() });
+        lines.push(if needs_escape {
+            line.replacen('/', "\\/", 1)
+        } else {
+            line.to_owned()
+        });
     }
     lines.join("\n")
 }
 
 fn parse_merge_request(item: &Value) -> Result<PullRequest, ApiError> {
-    let commit = ["merge_commit_sha", "squash_commit_sha", "sha"].into_iter().find_map(|field| item[field].as_str());
-    let (title, has_draft_prefix) =
-        strip_draft_prefix(&string_field(item, "title"), ForgeKind::GitLab.profile().draft_prefixes);
+    let commit = ["merge_commit_sha", "squash_commit_sha", "sha"]
+        .into_iter()
+        .find_map(|field| item[field].as_str());
+    let (title, has_draft_prefix) = strip_draft_prefix(
+        &string_field(item, "title"),
+        ForgeKind::GitLab.profile().draft_prefixes,
+    );
     let state = match string_field(item, "state").as_str() {
-        "merged" => PullRequestState::Merged { commit: commit.map(str::to_owned) },
+        "merged" => PullRequestState::Merged {
+            commit: commit.map(str::to_owned),
+        },
         // A merge request is `locked` while it is being merged.
-        "opened" | "locked" if item["draft"].as_bool().unwrap_or(has_draft_prefix) => PullRequestState::Draft,
+        "opened" | "locked" if item["draft"].as_bool().unwrap_or(has_draft_prefix) => {
+            PullRequestState::Draft
+        }
         "opened" | "locked" => PullRequestState::Open,
         _ => PullRequestState::Closed,
     };
@@ -132,7 +191,13 @@ fn parse_merge_request(item: &Value) -> Result<PullRequest, ApiError> {
         state,
         head: string_field(item, "source_branch"),
         base: string_field(item, "target_branch"),
-        labels: item["labels"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect(),
+        labels: item["labels"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+            .map(str::to_owned)
+            .collect(),
         reviewers: string_fields(&item["reviewers"], "username"),
         author: parse_author(&item["author"]),
         is_ours: false,

@@ -69,18 +69,32 @@ pub(super) struct ApiResponse {
 
 impl HttpClient {
     /// Creates the client without sending a request.
-    pub(super) fn new(project: &Project, token: &Token, request_timeout: Duration) -> Result<Self, Failure> {
-        let api = Url::parse(&format!("{}/", project.api))
-            .map_err(|error| refused(format!("`{}` is not the address of an API: {error}", project.api)))?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    pub(super) fn new(
+        project: &Project,
+        token: &Token,
+        request_timeout: Duration,
+    ) -> Result<Self, Failure> {
+        let api = Url::parse(&format!("{}/", project.api)).map_err(|error| {
+            refused(format!(
+                "`{}` is not the address of an API: {error}",
+                project.api
+            ))
+        })?;
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build();
         let started = Instant::now();
         Ok(Self {
-            runtime: Some(runtime.map_err(|error| external(format!("no runtime for the forge: {error}")))?),
+            runtime: Some(
+                runtime.map_err(|error| external(format!("no runtime for the forge: {error}")))?,
+            ),
             client: build_client(&api, default_headers(project, token)?, request_timeout)?,
             host: project.host().to_owned(),
             api,
             redactor: Redactor::new([token.secret.expose_secret()]),
-            deadline: started.checked_add(request_timeout.saturating_mul(TOTAL_TIMEOUT_FACTOR)).unwrap_or(started),
+            deadline: started
+                .checked_add(request_timeout.saturating_mul(TOTAL_TIMEOUT_FACTOR))
+                .unwrap_or(started),
             request_timeout,
             has_succeeded: Cell::new(false),
             page_size: project.kind.profile().page_size,
@@ -95,7 +109,12 @@ impl HttpClient {
         body: &Value,
         is_idempotent: bool,
     ) -> Result<Value, ApiError> {
-        let request = Request { method, url: self.url(path), body, is_idempotent };
+        let request = Request {
+            method,
+            url: self.url(path),
+            body,
+            is_idempotent,
+        };
         error::parse_response(
             &self.send_with_retries(&request)?,
             &self.describe_request(&request.method, &request.url),
@@ -111,11 +130,23 @@ impl HttpClient {
             let mut url = self.url(path);
 
             // Count pages instead of following the `Link` header, which could point to another host.
-            url.query_pairs_mut().extend_pairs(query).extend_pairs([self.page_size, ("page", &page.to_string())]);
-            let request = Request { method: Method::GET, url, body: &Value::Null, is_idempotent: true };
+            url.query_pairs_mut()
+                .extend_pairs(query)
+                .extend_pairs([self.page_size, ("page", &page.to_string())]);
+            let request = Request {
+                method: Method::GET,
+                url,
+                body: &Value::Null,
+                is_idempotent: true,
+            };
             let response = self.send_with_retries(&request)?;
-            let Value::Array(items) = error::parse_response(&response, &description, &self.redactor)? else {
-                return Err(ApiError::new(ApiErrorKind::InvalidResponse, format!("{description} returned no list")));
+            let Value::Array(items) =
+                error::parse_response(&response, &description, &self.redactor)?
+            else {
+                return Err(ApiError::new(
+                    ApiErrorKind::InvalidResponse,
+                    format!("{description} returned no list"),
+                ));
             };
             let is_empty = items.is_empty();
             all_items.extend(items);
@@ -125,29 +156,43 @@ impl HttpClient {
                 return Ok(all_items);
             }
         }
-        Err(ApiError::new(ApiErrorKind::InvalidResponse, format!("{description} has more than {MAX_PAGES} pages")))
+        Err(ApiError::new(
+            ApiErrorKind::InvalidResponse,
+            format!("{description} has more than {MAX_PAGES} pages"),
+        ))
     }
 
     /// Sends a request, and retries it while that is safe and the deadline allows.
     fn send_with_retries(&self, request: &Request<'_>) -> Result<ApiResponse, ApiError> {
-        self.runtime.as_ref().expect("the runtime is there until the drop").block_on(async {
-            let mut retries = 0;
-            loop {
-                let outcome = self.send_once(request).await;
+        self.runtime
+            .as_ref()
+            .expect("the runtime is there until the drop")
+            .block_on(async {
+                let mut retries = 0;
+                loop {
+                    let outcome = self.send_once(request).await;
 
-                // A forge that has responded before may be restarting, so it gets more retries.
-                let max_retries =
-                    if self.has_succeeded.get() { retry::MAX_RETRIES } else { retry::MAX_INITIAL_RETRIES };
-                let delay =
-                    retry::retry_delay(&outcome, request.is_idempotent, retries).filter(|_| retries < max_retries);
-                let is_in_time =
-                    |delay: &Duration| Instant::now().checked_add(*delay).is_some_and(|then| then < self.deadline);
-                let Some(delay) = delay.filter(is_in_time) else { break outcome };
-                let _wait = tracing::info_span!("wait before the forge is asked again");
-                sleep(delay).await;
-                retries += 1;
-            }
-        })
+                    // A forge that has responded before may be restarting, so it gets more retries.
+                    let max_retries = if self.has_succeeded.get() {
+                        retry::MAX_RETRIES
+                    } else {
+                        retry::MAX_INITIAL_RETRIES
+                    };
+                    let delay = retry::retry_delay(&outcome, request.is_idempotent, retries)
+                        .filter(|_| retries < max_retries);
+                    let is_in_time = |delay: &Duration| {
+                        Instant::now()
+                            .checked_add(*delay)
+                            .is_some_and(|then| then < self.deadline)
+                    };
+                    let Some(delay) = delay.filter(is_in_time) else {
+                        break outcome;
+                    };
+                    let _wait = tracing::info_span!("wait before the forge is asked again");
+                    sleep(delay).await;
+                    retries += 1;
+                }
+            })
     }
 
     async fn send_once(&self, request: &Request<'_>) -> Result<ApiResponse, ApiError> {
@@ -156,47 +201,101 @@ impl HttpClient {
             .checked_add(self.request_timeout)
             .map_or(self.deadline, |deadline| deadline.min(self.deadline));
         let exchange = async {
-            let mut builder = self.client.request(request.method.clone(), request.url.clone());
+            let mut builder = self
+                .client
+                .request(request.method.clone(), request.url.clone());
             if !request.body.is_null() {
-                builder = builder.header("content-type", "application/json").body(request.body.to_string());
+                builder = builder
+                    .header("content-type", "application/json")
+                    .body(request.body.to_string());
             }
-            self.read_response(builder.send().await.map_err(|error| transport::connection_error(&error, &self.host))?)
-                .await
+            self.read_response(
+                builder
+                    .send()
+                    .await
+                    .map_err(|error| transport::connection_error(&error, &self.host))?,
+            )
+            .await
         };
-        timeout_at(deadline.into(), exchange).await.unwrap_or_else(|_| Err(self.timeout_error(request)))
+        timeout_at(deadline.into(), exchange)
+            .await
+            .unwrap_or_else(|_| Err(self.timeout_error(request)))
     }
 
-    async fn read_response(&self, mut response: reqwest::Response) -> Result<ApiResponse, ApiError> {
-        let header = |name: &str| response.headers().get(name).and_then(|value| value.to_str().ok());
-        let media_type =
-            header("content-type").and_then(|media_type| media_type.split(';').next()).unwrap_or_default().trim();
+    async fn read_response(
+        &self,
+        mut response: reqwest::Response,
+    ) -> Result<ApiResponse, ApiError> {
+        let header = |name: &str| {
+            response
+                .headers()
+                .get(name)
+                .and_then(|value| value.to_str().ok())
+        };
+        let media_type = header("content-type")
+            .and_then(|media_type| media_type.split(';').next())
+            .unwrap_or_default()
+            .trim();
         let has_next_page = header("link").is_some_and(|link| link.contains("rel=\"next\""));
-        let total = header("x-total-count").and_then(|count| count.parse().ok()).unwrap_or_default();
+        let total = header("x-total-count")
+            .and_then(|count| count.parse().ok())
+            .unwrap_or_default();
         let code = response.status().as_u16();
         let media_type = media_type.to_ascii_lowercase();
         let wait = retry::requested_wait(header);
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|_| transport::interrupted_response_error(&self.host))? {
+        while let Some(chunk) = response
+            .chunk()
+            .await
+            .map_err(|_| transport::interrupted_response_error(&self.host))?
+        {
             if body.len() + chunk.len() > MAX_RESPONSE_MIB << 20 {
-                let message = format!("an answer of `{}` is larger than {MAX_RESPONSE_MIB} MiB", self.host);
+                let message = format!(
+                    "an answer of `{}` is larger than {MAX_RESPONSE_MIB} MiB",
+                    self.host
+                );
                 return Err(ApiError::new(ApiErrorKind::InvalidResponse, message));
             }
             body.extend_from_slice(&chunk);
         }
         let (is_rate_limited, wait) = retry::detect_rate_limit(code, wait, &body);
-        let token_worked_before = self.has_succeeded.replace(self.has_succeeded.get() || (200..300).contains(&code));
-        Ok(ApiResponse { code, media_type, wait, is_rate_limited, token_worked_before, has_next_page, total, body })
+        let token_worked_before = self
+            .has_succeeded
+            .replace(self.has_succeeded.get() || (200..300).contains(&code));
+        Ok(ApiResponse {
+            code,
+            media_type,
+            wait,
+            is_rate_limited,
+            token_worked_before,
+            has_next_page,
+            total,
+            body,
+        })
     }
 
     /// Returns the error for reaching the request timeout or the overall deadline.
     fn timeout_error(&self, request: &Request<'_>) -> ApiError {
         let message = if Instant::now() >= self.deadline {
-            let seconds = self.request_timeout.saturating_mul(TOTAL_TIMEOUT_FACTOR).as_secs_f64();
-            format!("{} got no answer within {seconds} s", self.describe_request(&request.method, &request.url))
+            let seconds = self
+                .request_timeout
+                .saturating_mul(TOTAL_TIMEOUT_FACTOR)
+                .as_secs_f64();
+            format!(
+                "{} got no answer within {seconds} s",
+                self.describe_request(&request.method, &request.url)
+            )
         } else {
-            format!("`{}` did not answer completely within {} s", self.host, self.request_timeout.as_secs_f64())
+            format!(
+                "`{}` did not answer completely within {} s",
+                self.host,
+                self.request_timeout.as_secs_f64()
+            )
         };
-        ApiError { retry: Retry::IfIdempotent, ..ApiError::new(ApiErrorKind::TimedOut, message) }
+        ApiError {
+            retry: Retry::IfIdempotent,
+            ..ApiError::new(ApiErrorKind::TimedOut, message)
+        }
     }
 
     fn url(&self, path: &str) -> Url {
@@ -205,7 +304,12 @@ impl HttpClient {
 
     /// Formats a request for messages, without its query string.
     fn describe_request(&self, method: &Method, url: &Url) -> String {
-        format!("`{} {}` on `{}`", method, self.redactor.redact(url.path()), self.host)
+        format!(
+            "`{} {}` on `{}`",
+            method,
+            self.redactor.redact(url.path()),
+            self.host
+        )
     }
 }
 
@@ -218,15 +322,27 @@ impl Drop for HttpClient {
     }
 }
 
-fn build_client(api: &Url, headers: HeaderMap, request_timeout: Duration) -> Result<Client, Failure> {
+fn build_client(
+    api: &Url,
+    headers: HeaderMap,
+    request_timeout: Duration,
+) -> Result<Client, Failure> {
     let builder = http_client::builder()
         .default_headers(headers)
         .referer(false)
         .connect_timeout(CONNECT_TIMEOUT.min(request_timeout));
 
     // Loopback addresses bypass the proxy, and plain HTTP has to work without CA certificates.
-    let builder = if api.host_str().is_some_and(is_loopback) { builder.no_proxy() } else { builder };
-    let builder = if api.scheme() == "http" { builder.tls_certs_only([]) } else { builder };
+    let builder = if api.host_str().is_some_and(is_loopback) {
+        builder.no_proxy()
+    } else {
+        builder
+    };
+    let builder = if api.scheme() == "http" {
+        builder.tls_certs_only([])
+    } else {
+        builder
+    };
     builder.build().map_err(|_| {
         external("this machine has no CA certificates, so it cannot verify any forge")
             .hint("apt-get install ca-certificates")
@@ -237,8 +353,19 @@ fn default_headers(project: &Project, token: &Token) -> Result<HeaderMap, Failur
     let profile = project.kind.profile();
     let (name, prefix) = profile.token_header;
     let mut value = HeaderValue::from_str(&format!("{prefix}{}", token.secret.expose_secret()))
-        .map_err(|_| refused(format!("`{}` has characters that no token has", token.variable)))?;
+        .map_err(|_| {
+            refused(format!(
+                "`{}` has characters that no token has",
+                token.variable
+            ))
+        })?;
     value.set_sensitive(true);
-    let fixed = profile.headers.iter().map(|(name, value)| (*name, HeaderValue::from_static(value)));
-    Ok(fixed.chain([(name, value)]).map(|(name, value)| (HeaderName::from_static(name), value)).collect())
+    let fixed = profile
+        .headers
+        .iter()
+        .map(|(name, value)| (*name, HeaderValue::from_static(value)));
+    Ok(fixed
+        .chain([(name, value)])
+        .map(|(name, value)| (HeaderName::from_static(name), value))
+        .collect())
 }

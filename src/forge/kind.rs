@@ -53,7 +53,10 @@ static GITHUB: ForgeProfile = ForgeProfile {
     text_limit: 65_536,
     page_size: ("per_page", "100"),
     token_header: ("authorization", "Bearer "),
-    headers: &[("accept", "application/vnd.github+json"), ("x-github-api-version", "2022-11-28")],
+    headers: &[
+        ("accept", "application/vnd.github+json"),
+        ("x-github-api-version", "2022-11-28"),
+    ],
     permissions: "permissions: {contents: write, pull-requests: write}",
     draft_prefixes: &[],
     api: &GitHub,

@@ -36,8 +36,8 @@ use http::HttpClient;
 pub use kind::ForgeKind;
 pub use token::Token;
 pub use types::{
-    Author, CommentCounts, Marker, PullRequest, PullRequestAction, PullRequestOutcome, PullRequestSpec,
-    PullRequestState, ReopenPolicy,
+    Author, CommentCounts, Marker, PullRequest, PullRequestAction, PullRequestOutcome,
+    PullRequestSpec, PullRequestState, ReopenPolicy,
 };
 
 /// The number of bytes reserved for the hidden markers in a pull request description.
@@ -53,11 +53,20 @@ pub struct Forge {
 
 impl Forge {
     /// Creates the client without sending a request.
-    pub fn connect(project: Project, token: Token, request_timeout: Duration) -> Result<Self, Failure> {
+    pub fn connect(
+        project: Project,
+        token: Token,
+        request_timeout: Duration,
+    ) -> Result<Self, Failure> {
         let http = HttpClient::new(&project, &token, request_timeout)?;
         let name = project.path.clone();
         let path = project.kind.profile().api.project_path(&project.path);
-        Ok(Self { project, token, client: ProjectClient { http, name, path }, token_user: OnceCell::new() })
+        Ok(Self {
+            project,
+            token,
+            client: ProjectClient { http, name, path },
+            token_user: OnceCell::new(),
+        })
     }
 
     /// Returns the maximum size of the generated part of a description, in bytes.
@@ -71,13 +80,23 @@ impl Forge {
 
     /// Converts an API error into a failure, and adds the default hint if it has none.
     fn to_failure(&self, error: ApiError) -> Failure {
-        let hint = error.failure.hint.clone().or_else(|| default_hint(&error, &self.project, &self.token.variable));
-        Failure { hint, ..error.failure }
+        let hint = error
+            .failure
+            .hint
+            .clone()
+            .or_else(|| default_hint(&error, &self.project, &self.token.variable));
+        Failure {
+            hint,
+            ..error.failure
+        }
     }
 }
 
 impl std::fmt::Debug for Forge {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Forge").field("project", &self.project).field("token", &self.token).finish_non_exhaustive()
+        f.debug_struct("Forge")
+            .field("project", &self.project)
+            .field("token", &self.token)
+            .finish_non_exhaustive()
     }
 }

@@ -9,7 +9,8 @@ use super::body;
 use super::error::{ApiError, ApiErrorKind};
 use super::find::missing_names;
 use super::types::{
-    Marker, PullRequest, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState, ReopenPolicy,
+    Marker, PullRequest, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState,
+    ReopenPolicy,
 };
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Hint, placeholder};
@@ -27,8 +28,15 @@ impl Forge {
         marker: &Marker,
         policy: ReopenPolicy,
     ) -> anyhow::Result<PullRequestOutcome> {
-        let result = self.try_open_or_update(spec, marker, policy).map_err(|error| self.to_failure(error));
-        result.with_context(|| format!("failed to open or update the pull request of `{}`", spec.head))
+        let result = self
+            .try_open_or_update(spec, marker, policy)
+            .map_err(|error| self.to_failure(error));
+        result.with_context(|| {
+            format!(
+                "failed to open or update the pull request of `{}`",
+                spec.head
+            )
+        })
     }
 
     fn try_open_or_update(
@@ -38,8 +46,11 @@ impl Forge {
         policy: ReopenPolicy,
     ) -> Result<PullRequestOutcome, ApiError> {
         let api = self.api();
-        let spec =
-            &PullRequestSpec { title: normalize_title(&spec.title), body: api.sanitize(&spec.body), ..spec.clone() };
+        let spec = &PullRequestSpec {
+            title: normalize_title(&spec.title),
+            body: api.sanitize(&spec.body),
+            ..spec.clone()
+        };
         self.check_length(&body::new_description(spec, marker), &spec.head)?;
         match self.find_current(&spec.head, &spec.base, marker)? {
             Some(pull) if pull.state.is_open() => {
@@ -47,10 +58,14 @@ impl Forge {
                 let pull = self.wait_for_labels(pull, spec, marker)?;
                 self.update(pull, spec, marker, PullRequestAction::Nothing)
             }
-            Some(pull) if !policy.allows_proposal(&pull.state) => {
-                Ok(PullRequestOutcome { pull, action: PullRequestAction::Nothing, warnings: Vec::new() })
+            Some(pull) if !policy.allows_proposal(&pull.state) => Ok(PullRequestOutcome {
+                pull,
+                action: PullRequestAction::Nothing,
+                warnings: Vec::new(),
+            }),
+            Some(pull) if pull.state == PullRequestState::Closed && pull.is_ours => {
+                self.reopen(pull, spec, marker)
             }
-            Some(pull) if pull.state == PullRequestState::Closed && pull.is_ours => self.reopen(pull, spec, marker),
             // An earlier run opened the finished pull request, so there is no concurrent run to wait for.
             Some(_) => self.open(spec, marker),
             None => match self.wait_for_other_run(spec, marker)? {
@@ -71,7 +86,10 @@ impl Forge {
     ) -> Result<PullRequestOutcome, ApiError> {
         match self.api().set_open(&self.client, pull.number, true) {
             Ok(()) => self.update(
-                PullRequest { state: PullRequestState::Open, ..pull },
+                PullRequest {
+                    state: PullRequestState::Open,
+                    ..pull
+                },
                 spec,
                 marker,
                 PullRequestAction::Reopened,
@@ -84,9 +102,17 @@ impl Forge {
     }
 
     /// Opens a pull request, or adopts the one that a concurrent run opened first.
-    fn open(&self, spec: &PullRequestSpec, marker: &Marker) -> Result<PullRequestOutcome, ApiError> {
+    fn open(
+        &self,
+        spec: &PullRequestSpec,
+        marker: &Marker,
+    ) -> Result<PullRequestOutcome, ApiError> {
         let title = self.format_title(&spec.title, spec.is_draft);
-        let rendered = PullRequestSpec { title, body: body::new_description(spec, marker), ..spec.clone() };
+        let rendered = PullRequestSpec {
+            title,
+            body: body::new_description(spec, marker),
+            ..spec.clone()
+        };
         let mut attempts = 0;
         let mut pull = loop {
             let error = match self.api().create(&self.client, &rendered) {
@@ -104,16 +130,25 @@ impl Forge {
                 .find_current(&spec.head, &spec.base, marker)
                 .map(|found| found.filter(|pull| pull.state.is_open()))
             {
-                Ok(Some(pull)) if already_exists => return self.update(pull, spec, marker, PullRequestAction::Nothing),
+                Ok(Some(pull)) if already_exists => {
+                    return self.update(pull, spec, marker, PullRequestAction::Nothing);
+                }
                 Ok(Some(pull)) => break pull,
                 // The request had no effect, so a retry cannot create a duplicate.
                 Ok(None) if !already_exists && attempts < MAX_CREATE_ATTEMPTS => {}
                 _ => return Err(error),
             }
         };
-        let warnings =
-            self.add_labels(&mut pull, spec).into_iter().chain(self.request_reviewers(&mut pull, spec)).collect();
-        Ok(PullRequestOutcome { pull, action: PullRequestAction::Created, warnings })
+        let warnings = self
+            .add_labels(&mut pull, spec)
+            .into_iter()
+            .chain(self.request_reviewers(&mut pull, spec))
+            .collect();
+        Ok(PullRequestOutcome {
+            pull,
+            action: PullRequestAction::Created,
+            warnings,
+        })
     }
 
     /// Closes `created` if leeward has an older open pull request for the same branches. Returns the one that stays.
@@ -124,13 +159,18 @@ impl Forge {
         marker: &Marker,
     ) -> Result<PullRequest, ApiError> {
         let pulls = self.list_pulls(&spec.head, &spec.base, marker)?.into_iter();
-        let oldest = pulls.filter(|pull| pull.is_ours && pull.state.is_open()).min_by_key(|pull| pull.number);
+        let oldest = pulls
+            .filter(|pull| pull.is_ours && pull.state.is_open())
+            .min_by_key(|pull| pull.number);
         match oldest {
             Some(oldest) if oldest.number < created.number && oldest.base == created.base => {
                 self.api().set_open(&self.client, created.number, false)?;
                 Ok(oldest)
             }
-            _ => Ok(PullRequest { is_ours: true, ..created }),
+            _ => Ok(PullRequest {
+                is_ours: true,
+                ..created
+            }),
         }
     }
 
@@ -144,15 +184,22 @@ impl Forge {
     ) -> Result<PullRequestOutcome, ApiError> {
         let mut warnings = Vec::new();
         if !pull.is_ours {
-            return Ok(PullRequestOutcome { pull, action, warnings });
+            return Ok(PullRequestOutcome {
+                pull,
+                action,
+                warnings,
+            });
         }
         let edit = body::plan_edit(&pull.title, &pull.body, spec, marker);
         let mut is_changed = edit.title.is_some() || edit.body.is_some();
         if is_changed {
             self.check_length(edit.body.as_deref().unwrap_or_default(), &pull.url)?;
-            let title =
-                edit.title.as_ref().map(|title| self.format_title(title, pull.state == PullRequestState::Draft));
-            self.api().edit(&self.client, pull.number, title, edit.body.as_deref())?;
+            let title = edit
+                .title
+                .as_ref()
+                .map(|title| self.format_title(title, pull.state == PullRequestState::Draft));
+            self.api()
+                .edit(&self.client, pull.number, title, edit.body.as_deref())?;
         }
         if !missing_names(&spec.labels, &pull.labels).is_empty() {
             warnings.extend(self.add_labels(&mut pull, spec));
@@ -163,9 +210,16 @@ impl Forge {
         }
         pull.title = edit.title.unwrap_or(pull.title);
         pull.body = edit.body.unwrap_or(pull.body);
-        let action =
-            if action == PullRequestAction::Nothing && is_changed { PullRequestAction::Updated } else { action };
-        Ok(PullRequestOutcome { pull, action, warnings })
+        let action = if action == PullRequestAction::Nothing && is_changed {
+            PullRequestAction::Updated
+        } else {
+            action
+        };
+        Ok(PullRequestOutcome {
+            pull,
+            action,
+            warnings,
+        })
     }
 
     /// Adds the missing labels. Returns a warning if that fails.
@@ -216,8 +270,10 @@ impl Forge {
         let length = text.len();
         let limit = profile.text_limit;
         let name = profile.name;
-        Err(refused(format!("the text of `{subject}` would have {length} bytes, but {name} allows {limit}"))
-            .hint("shorten the text that people added to it"))
+        Err(refused(format!(
+            "the text of `{subject}` would have {length} bytes, but {name} allows {limit}"
+        ))
+        .hint("shorten the text that people added to it"))
     }
 }
 
@@ -226,14 +282,18 @@ fn check_same_base(pull: &PullRequest, base: &str) -> Result<(), Failure> {
     if !pull.is_ours || pull.base == base {
         return Ok(());
     }
-    let message =
-        format!("pull request {} of this branch is open and goes to `{}`, not to `{base}`", pull.number, pull.base);
+    let message = format!(
+        "pull request {} of this branch is open and goes to `{}`, not to `{base}`",
+        pull.number, pull.base
+    );
     Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))))
 }
 
 /// Collapses a title into one line, and truncates it if it is too long.
 fn normalize_title(title: &str) -> String {
-    let line = title.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty());
+    let line = title
+        .split(|c: char| c.is_whitespace() || c.is_control())
+        .filter(|word| !word.is_empty());
     let line = line.collect::<Vec<_>>().join(" ");
     match line.char_indices().nth(MAX_TITLE_CHARS) {
         Some((end, _)) => format!("{}…", line[..end].trim_end()),

@@ -42,7 +42,9 @@ pub(super) fn retry_delay(
             let should_retry = match error.retry {
                 Retry::Always => true,
                 // A timeout is retried only if it was the first attempt.
-                Retry::IfIdempotent => is_idempotent && (error.kind != ApiErrorKind::TimedOut || retries == 0),
+                Retry::IfIdempotent => {
+                    is_idempotent && (error.kind != ApiErrorKind::TimedOut || retries == 0)
+                }
                 Retry::Never => false,
             };
             (should_retry, Duration::ZERO)
@@ -54,33 +56,50 @@ pub(super) fn retry_delay(
 /// Returns the wait that the `Retry-After` or rate limit headers request.
 pub(super) fn requested_wait<'a>(header: impl Fn(&str) -> Option<&'a str>) -> Option<Duration> {
     let date = header("date").and_then(parse_http_date);
-    let until = |then: Timestamp| date.map(|now| Duration::try_from(then.duration_since(now)).unwrap_or_default());
-    let retry_after = header("retry-after").map(str::trim).and_then(|text| match text.parse() {
-        Ok(seconds) => Some(Duration::from_secs(seconds)),
-        Err(_) => until(parse_http_date(text)?),
-    });
+    let until = |then: Timestamp| {
+        date.map(|now| Duration::try_from(then.duration_since(now)).unwrap_or_default())
+    };
+    let retry_after = header("retry-after")
+        .map(str::trim)
+        .and_then(|text| match text.parse() {
+            Ok(seconds) => Some(Duration::from_secs(seconds)),
+            Err(_) => until(parse_http_date(text)?),
+        });
     let first_header = |names: [&str; 2]| names.into_iter().find_map(&header);
     let is_exhausted = first_header(["x-ratelimit-remaining", "ratelimit-remaining"]) == Some("0");
     let reset = first_header(["x-ratelimit-reset", "ratelimit-reset"]).filter(|_| is_exhausted);
-    let reset = reset.and_then(|text| Timestamp::from_second(text.trim().parse().ok()?).ok()).and_then(until);
+    let reset = reset
+        .and_then(|text| Timestamp::from_second(text.trim().parse().ok()?).ok())
+        .and_then(until);
 
     // Add a second, because the timestamps are only precise to the second.
     retry_after.or(reset.map(|wait| wait.saturating_add(Duration::from_secs(1))))
 }
 
 /// Returns whether a response reports a rate limit, and how long to wait. GitHub also uses 403 for rate limits.
-pub(super) fn detect_rate_limit(code: u16, wait: Option<Duration>, body: &[u8]) -> (bool, Option<Duration>) {
+pub(super) fn detect_rate_limit(
+    code: u16,
+    wait: Option<Duration>,
+    body: &[u8],
+) -> (bool, Option<Duration>) {
     if code != 403 {
         return (code == 429, wait);
     }
     let body_text = String::from_utf8_lossy(&body[..body.len().min(4096)]).to_ascii_lowercase();
-    let is_secondary = body_text.contains("secondary rate limit") || body_text.contains("abuse detection");
-    let is_rate_limited = wait.is_some() || is_secondary || body_text.contains("rate limit exceeded");
-    (is_rate_limited, wait.or(is_secondary.then_some(SECONDARY_LIMIT_WAIT)))
+    let is_secondary =
+        body_text.contains("secondary rate limit") || body_text.contains("abuse detection");
+    let is_rate_limited =
+        wait.is_some() || is_secondary || body_text.contains("rate limit exceeded");
+    (
+        is_rate_limited,
+        wait.or(is_secondary.then_some(SECONDARY_LIMIT_WAIT)),
+    )
 }
 
 fn parse_http_date(text: &str) -> Option<Timestamp> {
-    jiff::fmt::rfc2822::parse(text).ok().map(|zoned| zoned.timestamp())
+    jiff::fmt::rfc2822::parse(text)
+        .ok()
+        .map(|zoned| zoned.timestamp())
 }
 
 #[cfg(test)]

@@ -22,9 +22,14 @@ impl Token {
     /// Returns the first token that is set among those allowed for the project's host.
     pub fn choose(project: &Project, environment: &ForgeEnvironment) -> Result<Self, Failure> {
         let names = token_variables(project, environment);
-        let found = names.iter().find_map(|name| Some((*name, environment.token(name)?)));
+        let found = names
+            .iter()
+            .find_map(|name| Some((*name, environment.token(name)?)));
         match found {
-            Some((name, secret)) => Ok(Self { secret: secret.clone(), variable: name.to_owned() }),
+            Some((name, secret)) => Ok(Self {
+                secret: secret.clone(),
+                variable: name.to_owned(),
+            }),
             None => Err(missing_token_error(project, &names, environment)),
         }
     }
@@ -39,17 +44,32 @@ impl fmt::Debug for Token {
 /// Returns the variables that can hold a token for the project's host, in order of precedence.
 fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'static str> {
     let host = project.web_host();
-    let names_this_host = |name: &&str| environment.url(name).is_some_and(|url| url.host_str() == Some(&*host));
-    let name_only_other_hosts =
-        |names: &[&str]| names.iter().any(|name| environment.url(name).is_some()) && !names.iter().any(names_this_host);
+    let names_this_host = |name: &&str| {
+        environment
+            .url(name)
+            .is_some_and(|url| url.host_str() == Some(&*host))
+    };
+    let name_only_other_hosts = |names: &[&str]| {
+        names.iter().any(|name| environment.url(name).is_some())
+            && !names.iter().any(names_this_host)
+    };
     let is_ci_host = names_this_host(&"GITHUB_SERVER_URL");
     match project.kind {
         ForgeKind::GitHub if is_github_cloud(&host) => vec!["GH_TOKEN", "GITHUB_TOKEN"],
         ForgeKind::GitHub if is_ci_host || names_this_host(&"GH_HOST") => {
-            vec!["GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN", "GH_TOKEN", "GITHUB_TOKEN"]
+            vec![
+                "GH_ENTERPRISE_TOKEN",
+                "GITHUB_ENTERPRISE_TOKEN",
+                "GH_TOKEN",
+                "GITHUB_TOKEN",
+            ]
         }
         ForgeKind::GitHub => vec!["GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN"],
-        ForgeKind::GitLab if name_only_other_hosts(&["GITLAB_HOST", "CI_SERVER_URL", "CI_API_V4_URL"]) => vec![],
+        ForgeKind::GitLab
+            if name_only_other_hosts(&["GITLAB_HOST", "CI_SERVER_URL", "CI_API_V4_URL"]) =>
+        {
+            vec![]
+        }
         ForgeKind::GitLab => vec!["GITLAB_TOKEN"],
         ForgeKind::Gitea if name_only_other_hosts(&["GITEA_SERVER_URL"]) => vec![],
         ForgeKind::Gitea if is_ci_host => vec!["GITEA_TOKEN", "FORGEJO_TOKEN", "GITHUB_TOKEN"],
@@ -57,21 +77,30 @@ fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'s
     }
 }
 
-fn missing_token_error(project: &Project, names: &[&str], environment: &ForgeEnvironment) -> Failure {
+fn missing_token_error(
+    project: &Project,
+    names: &[&str],
+    environment: &ForgeEnvironment,
+) -> Failure {
     let host = project.web_host();
     let Some(first) = names.first() else {
         let name = project.kind.profile().name;
-        let variable = if project.kind == ForgeKind::GitLab { "GITLAB_HOST" } else { "GITEA_SERVER_URL" };
+        let variable = if project.kind == ForgeKind::GitLab {
+            "GITLAB_HOST"
+        } else {
+            "GITEA_SERVER_URL"
+        };
         return external(format!(
             "the token in the environment is for another {name} than `{host}`, so it is not sent there"
         ))
         .hint(format!("export {variable}=https://{host}"));
     };
-    let message = if project.kind == ForgeKind::GitLab && environment.token("CI_JOB_TOKEN").is_some() {
-        "`CI_JOB_TOKEN` cannot open merge requests, and `GITLAB_TOKEN` is not set".to_owned()
-    } else {
-        format!("no token for `{host}`: `{}` not set", names.join("`, `"))
-    };
+    let message =
+        if project.kind == ForgeKind::GitLab && environment.token("CI_JOB_TOKEN").is_some() {
+            "`CI_JOB_TOKEN` cannot open merge requests, and `GITLAB_TOKEN` is not set".to_owned()
+        } else {
+            format!("no token for `{host}`: `{}` not set", names.join("`, `"))
+        };
     external(message).hint(project.export_token_command(first))
 }
 

@@ -4,14 +4,25 @@ use super::error::{ApiError, ApiErrorKind, Retry};
 use crate::http_client::{self, ConnectionError};
 
 pub(super) fn connection_error(error: &reqwest::Error, host: &str) -> ApiError {
-    let (cause, message) = http_client::classify_connection_error(error, host, "this machine does not know");
+    let (cause, message) =
+        http_client::classify_connection_error(error, host, "this machine does not know");
     let error = ApiError::new(ApiErrorKind::Unreachable, message);
     match cause {
         ConnectionError::Certificate => error.hint("export SSL_CERT_FILE=FILE"),
         ConnectionError::Proxy => error.hint(format!("export NO_PROXY={host}")),
-        ConnectionError::Refused => ApiError { retry: Retry::Always, ..error },
-        ConnectionError::TimedOut => ApiError { kind: ApiErrorKind::TimedOut, retry: Retry::Always, ..error },
-        ConnectionError::Interrupted => ApiError { retry: Retry::IfIdempotent, ..error },
+        ConnectionError::Refused => ApiError {
+            retry: Retry::Always,
+            ..error
+        },
+        ConnectionError::TimedOut => ApiError {
+            kind: ApiErrorKind::TimedOut,
+            retry: Retry::Always,
+            ..error
+        },
+        ConnectionError::Interrupted => ApiError {
+            retry: Retry::IfIdempotent,
+            ..error
+        },
         ConnectionError::Handshake | ConnectionError::Permanent => error,
     }
 }
@@ -19,6 +30,9 @@ pub(super) fn connection_error(error: &reqwest::Error, host: &str) -> ApiError {
 pub(super) fn interrupted_response_error(host: &str) -> ApiError {
     ApiError {
         retry: Retry::IfIdempotent,
-        ..ApiError::new(ApiErrorKind::Unreachable, http_client::interrupted_message(host))
+        ..ApiError::new(
+            ApiErrorKind::Unreachable,
+            http_client::interrupted_message(host),
+        )
     }
 }

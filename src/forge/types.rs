@@ -91,7 +91,11 @@ pub struct ReopenPolicy {
 
 impl ReopenPolicy {
     pub(super) fn allows_proposal(self, state: &PullRequestState) -> bool {
-        if *state == PullRequestState::Closed { self.reopen } else { self.open_another }
+        if *state == PullRequestState::Closed {
+            self.reopen
+        } else {
+            self.open_another
+        }
     }
 }
 
@@ -137,8 +141,16 @@ impl CommentCounts {
     /// Summarizes the counts as the value of a CI step output.
     pub fn as_str(self) -> &'static str {
         match self {
-            Self { created: 0, updated: 0, removed: 0 } => "none",
-            Self { created: 1.., updated: 0, removed: 0 } => "created",
+            Self {
+                created: 0,
+                updated: 0,
+                removed: 0,
+            } => "none",
+            Self {
+                created: 1..,
+                updated: 0,
+                removed: 0,
+            } => "created",
             _ => "updated",
         }
     }

@@ -8,7 +8,9 @@ const INITIAL_DELAY: Duration = Duration::from_millis(200);
 ///
 /// Up to 50% of random jitter is added, so that competing processes do not collide again.
 pub(super) fn retry_delay(attempt: u32) -> Duration {
-    let Some(doublings) = attempt.checked_sub(1) else { return Duration::ZERO };
+    let Some(doublings) = attempt.checked_sub(1) else {
+        return Duration::ZERO;
+    };
     let delay = INITIAL_DELAY * 2_u32.pow(doublings.min(6));
     let jitter = delay * (getrandom::u32().unwrap_or(0) % 64) / 128;
 

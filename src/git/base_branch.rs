@@ -23,24 +23,48 @@ pub struct BaseBranch {
 impl Repository {
     pub fn base_branch(&self, base: &Base) -> anyhow::Result<BaseBranch> {
         let remotes = self.remotes()?;
-        let branch = self.branch_name(&base.name, &remotes).context("failed to read the branch of the base")?;
-        let main_remote =
-            if let [only] = &*remotes { Some(only) } else { remotes.iter().find(|name| *name == "origin") };
-        let default = main_remote.map(|remote| self.default_branch(remote)).transpose()?.flatten();
-        let is_default = branch.as_ref().zip(default).map(|(branch, default)| *branch == default);
-        Ok(BaseBranch { branch, is_default, addresses: remote_addresses(&self.raw)? })
+        let branch = self
+            .branch_name(&base.name, &remotes)
+            .context("failed to read the branch of the base")?;
+        let main_remote = if let [only] = &*remotes {
+            Some(only)
+        } else {
+            remotes.iter().find(|name| *name == "origin")
+        };
+        let default = main_remote
+            .map(|remote| self.default_branch(remote))
+            .transpose()?
+            .flatten();
+        let is_default = branch
+            .as_ref()
+            .zip(default)
+            .map(|(branch, default)| *branch == default);
+        Ok(BaseBranch {
+            branch,
+            is_default,
+            addresses: remote_addresses(&self.raw)?,
+        })
     }
 
     /// Returns the plain branch name if `name` refers to a local or remote-tracking branch.
     fn branch_name(&self, name: &str, remotes: &[String]) -> anyhow::Result<Option<String>> {
         let short = name.strip_prefix("refs/heads/").unwrap_or(name);
-        if self.reference(&format!("refs/heads/{short}")).is_ok_and(|found| found.is_some()) {
+        if self
+            .reference(&format!("refs/heads/{short}"))
+            .is_ok_and(|found| found.is_some())
+        {
             return Ok(Some(short.to_owned()));
         }
         let short = name.strip_prefix("refs/remotes/").unwrap_or(name);
         for remote in remotes {
-            let Some(branch) = short.strip_prefix(&format!("{remote}/")) else { continue };
-            if branch != "HEAD" && self.reference(&format!("refs/remotes/{short}")).is_ok_and(|found| found.is_some()) {
+            let Some(branch) = short.strip_prefix(&format!("{remote}/")) else {
+                continue;
+            };
+            if branch != "HEAD"
+                && self
+                    .reference(&format!("refs/remotes/{short}"))
+                    .is_ok_and(|found| found.is_some())
+            {
                 return Ok(Some(branch.to_owned()));
             }
             if branch == "HEAD" {
@@ -62,13 +86,26 @@ impl Tree<'_> {
 fn remote_addresses(repository: &git2::Repository) -> anyhow::Result<Vec<String>> {
     let context = "failed to read the addresses of the remotes";
     let names = repository.remotes().map_err(git_error).context(context)?;
-    let config = repository.config().and_then(|mut config| config.snapshot()).map_err(git_error).context(context)?;
+    let config = repository
+        .config()
+        .and_then(|mut config| config.snapshot())
+        .map_err(git_error)
+        .context(context)?;
     let mut addresses = Vec::new();
     for name in names.iter_bytes().map(String::from_utf8_lossy) {
-        let configured = ["url", "pushurl"].map(|key| config.get_string(&format!("remote.{name}.{key}")).ok());
-        let rewritten = repository.find_remote(&name).ok().and_then(|remote| remote.url().ok().map(str::to_owned));
-        addresses
-            .extend(configured.into_iter().chain([rewritten]).flatten().map(|url| without_user(&url).into_owned()));
+        let configured =
+            ["url", "pushurl"].map(|key| config.get_string(&format!("remote.{name}.{key}")).ok());
+        let rewritten = repository
+            .find_remote(&name)
+            .ok()
+            .and_then(|remote| remote.url().ok().map(str::to_owned));
+        addresses.extend(
+            configured
+                .into_iter()
+                .chain([rewritten])
+                .flatten()
+                .map(|url| without_user(&url).into_owned()),
+        );
     }
     addresses.sort();
     addresses.dedup();

@@ -45,7 +45,11 @@ impl Repository {
     /// Returns the local and remote-tracking proposal branches with their tips, sorted by name.
     pub fn leeward_branches(&self) -> anyhow::Result<Vec<(String, Commit)>> {
         let mut prefixes = vec!["refs/heads/".to_owned()];
-        prefixes.extend(self.remotes()?.iter().map(|remote| format!("refs/remotes/{remote}/")));
+        prefixes.extend(
+            self.remotes()?
+                .iter()
+                .map(|remote| format!("refs/remotes/{remote}/")),
+        );
         let mut tips: BTreeMap<String, Commit> = BTreeMap::new();
         for prefix in prefixes {
             for name in self.reference_names(&format!("{prefix}leeward/*"))? {
@@ -90,19 +94,28 @@ impl Repository {
         let mut published: Option<NamedTip> = None;
         for remote in self.remotes()? {
             let name = format!("{remote}/{branch}");
-            let Some(tip) = self.unmerged_tip(&format!("refs/remotes/{name}"), base)? else { continue };
+            let Some(tip) = self.unmerged_tip(&format!("refs/remotes/{name}"), base)? else {
+                continue;
+            };
             let found = NamedTip { name, id: tip };
             published = Some(match published {
                 None => found,
-                Some(other) => self.descendant_tip(&other, &found)?.ok_or_else(|| diverged_error(&other, &found))?,
+                Some(other) => self
+                    .descendant_tip(&other, &found)?
+                    .ok_or_else(|| diverged_error(&other, &found))?,
             });
         }
         let local_tip = self
             .unmerged_tip(&format!("refs/heads/{branch}"), base)?
-            .map(|id| NamedTip { name: branch.to_owned(), id });
+            .map(|id| NamedTip {
+                name: branch.to_owned(),
+                id,
+            });
         let unmerged = match (local_tip, published) {
             // Do not bring back commits that a user removed with a force push.
-            (Some(local), Some(published)) if self.has_dropped_commits(branch, local.id, published.id)? => {
+            (Some(local), Some(published))
+                if self.has_dropped_commits(branch, local.id, published.id)? =>
+            {
                 Some(published)
             }
             (Some(local), Some(published)) => match self.descendant_tip(&local, &published)? {
@@ -116,33 +129,62 @@ impl Repository {
                 {
                     Some(published)
                 }
-                None => return Err(diverged_error(&local, &published).hint(hints::rename_branch(branch)).into()),
+                None => {
+                    return Err(diverged_error(&local, &published)
+                        .hint(hints::rename_branch(branch))
+                        .into());
+                }
             },
             (local, published) => local.or(published),
         };
-        Ok(BranchHeads { local, unmerged: unmerged.map(|tip| tip.id) })
+        Ok(BranchHeads {
+            local,
+            unmerged: unmerged.map(|tip| tip.id),
+        })
     }
 
     /// Returns the commit of a reference, unless `base` already contains it.
     fn unmerged_tip(&self, name: &str, base: Oid) -> anyhow::Result<Option<Oid>> {
-        let Some(tip) = self.tip(name)? else { return Ok(None) };
-        Ok(if self.history_contains(base, tip)? { None } else { Some(tip) })
+        let Some(tip) = self.tip(name)? else {
+            return Ok(None);
+        };
+        Ok(if self.history_contains(base, tip)? {
+            None
+        } else {
+            Some(tip)
+        })
     }
 
     /// Returns the tip that contains the other one: `first` if they are equal, `None` if they have diverged.
-    fn descendant_tip(&self, first: &NamedTip, second: &NamedTip) -> anyhow::Result<Option<NamedTip>> {
+    fn descendant_tip(
+        &self,
+        first: &NamedTip,
+        second: &NamedTip,
+    ) -> anyhow::Result<Option<NamedTip>> {
         if self.history_contains(first.id, second.id)? {
             return Ok(Some(first.clone()));
         }
-        Ok(if self.history_contains(second.id, first.id)? { Some(second.clone()) } else { None })
+        Ok(if self.history_contains(second.id, first.id)? {
+            Some(second.clone())
+        } else {
+            None
+        })
     }
 
     /// Refuses an invalid proposal branch name, or one that conflicts with a branch: Git cannot have both `a` and `a/b`.
     pub(super) fn refuse_invalid_branch(&self, branch: &str) -> anyhow::Result<()> {
-        if !branch.starts_with("leeward/") || !git2::Reference::is_valid_name(&format!("refs/heads/{branch}")) {
-            return Err(refused(format!("`{}` is not a branch of leeward", branch.escape_debug())).into());
+        if !branch.starts_with("leeward/")
+            || !git2::Reference::is_valid_name(&format!("refs/heads/{branch}"))
+        {
+            return Err(refused(format!(
+                "`{}` is not a branch of leeward",
+                branch.escape_debug()
+            ))
+            .into());
         }
-        let parents = branch.match_indices('/').map(|(end, _)| format!("refs/heads/{}", &branch[..end]));
+        let parents = branch
+            .match_indices('/')
+            .map(|(end, _)| format!("refs/heads/{}", &branch[..end]));
         let children = self.reference_names(&format!("refs/heads/{branch}/*"))?;
         for name in parents.chain(children) {
             if self.reference(&name)?.is_some() {
@@ -158,15 +200,26 @@ impl Repository {
     pub(super) fn refuse_checked_out(&self, branch: &str) -> anyhow::Result<()> {
         let name = format!("refs/heads/{branch}");
         let refers_to_branch = |path: PathBuf| -> anyhow::Result<bool> {
-            Ok(read_if_exists(&path)?.is_some_and(|text| text.trim_start_matches("ref:").trim() == name))
+            Ok(read_if_exists(&path)?
+                .is_some_and(|text| text.trim_start_matches("ref:").trim() == name))
         };
-        for WorkTree { git_folder, path: work_tree } in self.work_trees()? {
+        for WorkTree {
+            git_folder,
+            path: work_tree,
+        } in self.work_trees()?
+        {
             let (state, hint) = if refers_to_branch(git_folder.join("HEAD"))? {
-                ("checked out", SuggestedCommand::git("switch").switch("--detach"))
+                (
+                    "checked out",
+                    SuggestedCommand::git("switch").switch("--detach"),
+                )
             } else if refers_to_branch(git_folder.join("rebase-merge/head-name"))?
                 || refers_to_branch(git_folder.join("rebase-apply/head-name"))?
             {
-                ("being rebased", SuggestedCommand::git("rebase").switch("--continue"))
+                (
+                    "being rebased",
+                    SuggestedCommand::git("rebase").switch("--continue"),
+                )
             } else {
                 continue;
             };
@@ -175,15 +228,22 @@ impl Repository {
             } else {
                 SuggestedCommand::git("worktree").operand("prune")
             };
-            return Err(refused(format!("branch `{branch}` is {state} in `{}`", work_tree.display()))
-                .hint(hint)
-                .into());
+            return Err(refused(format!(
+                "branch `{branch}` is {state} in `{}`",
+                work_tree.display()
+            ))
+            .hint(hint)
+            .into());
         }
         Ok(())
     }
 
     pub(super) fn refuse_locked(&self, branch: &str) -> anyhow::Result<()> {
-        if self.lock_path(branch).exists() { Err(self.locked_error(branch)) } else { Ok(()) }
+        if self.lock_path(branch).exists() {
+            Err(self.locked_error(branch))
+        } else {
+            Ok(())
+        }
     }
 
     /// Moves the branch to `commit` if it still points to `expected`. `None` expects that the branch does not exist.
@@ -196,12 +256,18 @@ impl Repository {
     ) -> anyhow::Result<()> {
         let name = format!("refs/heads/{branch}");
         let old = expected.unwrap_or(Oid::ZERO_SHA1);
-        let Err(error) = self.raw.reference_matching(&name, commit, true, old, reflog_message) else { return Ok(()) };
+        let Err(error) = self
+            .raw
+            .reference_matching(&name, commit, true, old, reflog_message)
+        else {
+            return Ok(());
+        };
         match error.code() {
             ErrorCode::Locked => Err(self.locked_error(branch)),
             ErrorCode::Modified | ErrorCode::NotFound | ErrorCode::Exists => {
-                let failure = external("somebody moved it in the meantime; nothing was overwritten")
-                    .hint("run the command again");
+                let failure =
+                    external("somebody moved it in the meantime; nothing was overwritten")
+                        .hint("run the command again");
                 Err(failure).context(BranchContention(branch.to_owned()))
             }
             _ => Err(git_error(error)).with_context(|| format!("failed to move branch `{branch}`")),
@@ -211,25 +277,41 @@ impl Repository {
     /// Returns the error for a lock file, which belongs to a running process or was left by a crashed one.
     fn locked_error(&self, branch: &str) -> anyhow::Error {
         let lock = self.lock_path(branch);
-        let failure = external(format!("branch `{branch}` is locked by `{}`", lock.display()));
+        let failure = external(format!(
+            "branch `{branch}` is locked by `{}`",
+            lock.display()
+        ));
         anyhow::Error::new(failure.hint(format!("rm {}", quoted(&lock.to_string_lossy()))))
             .context(BranchContention(branch.to_owned()))
     }
 
     fn lock_path(&self, branch: &str) -> PathBuf {
-        self.raw.commondir().join(format!("refs/heads/{branch}.lock"))
+        self.raw
+            .commondir()
+            .join(format!("refs/heads/{branch}.lock"))
     }
 
     fn reference_commit(&self, name: &str) -> anyhow::Result<Commit> {
-        let commit = self.raw.find_reference(name).and_then(|reference| reference.peel_to_commit());
-        Ok(Commit::from_raw(&commit.map_err(git_error).with_context(|| format!("failed to read `{name}`"))?))
+        let commit = self
+            .raw
+            .find_reference(name)
+            .and_then(|reference| reference.peel_to_commit());
+        Ok(Commit::from_raw(
+            &commit
+                .map_err(git_error)
+                .with_context(|| format!("failed to read `{name}`"))?,
+        ))
     }
 
     /// Returns the commit id of a reference, or `None` if the reference does not exist.
     pub(super) fn tip(&self, name: &str) -> anyhow::Result<Option<Oid>> {
-        let Some(reference) = self.reference(name)? else { return Ok(None) };
-        let commit =
-            reference.peel_to_commit().map_err(git_error).with_context(|| format!("failed to read `{name}`"))?;
+        let Some(reference) = self.reference(name)? else {
+            return Ok(None);
+        };
+        let commit = reference
+            .peel_to_commit()
+            .map_err(git_error)
+            .with_context(|| format!("failed to read `{name}`"))?;
         Ok(Some(commit.id()))
     }
 
@@ -238,7 +320,10 @@ impl Repository {
         let common = self.raw.commondir();
         let mut found = Vec::new();
         if let Some(path) = self.raw.workdir() {
-            found.push(WorkTree { git_folder: common.to_owned(), path: path.components().collect() });
+            found.push(WorkTree {
+                git_folder: common.to_owned(),
+                path: path.components().collect(),
+            });
         }
         let linked = common.join("worktrees");
         let context = || format!("failed to list `{}`", linked.display());
@@ -249,8 +334,14 @@ impl Repository {
         for entry in entries {
             let git_folder = entry.with_context(context)?.path();
             let link = read_if_exists(&git_folder.join("gitdir"))?.unwrap_or_default();
-            let work_tree = git_folder.join(link.trim_end()).parent().map(Path::to_owned);
-            found.push(WorkTree { git_folder, path: work_tree.unwrap_or_default() });
+            let work_tree = git_folder
+                .join(link.trim_end())
+                .parent()
+                .map(Path::to_owned);
+            found.push(WorkTree {
+                git_folder,
+                path: work_tree.unwrap_or_default(),
+            });
         }
         Ok(found)
     }
@@ -270,5 +361,8 @@ fn read_if_exists(path: &Path) -> anyhow::Result<Option<String>> {
 }
 
 fn diverged_error(first: &NamedTip, second: &NamedTip) -> Failure {
-    refused(format!("`{}` (`{:.7}`) and `{}` (`{:.7}`) have diverged", first.name, first.id, second.name, second.id))
+    refused(format!(
+        "`{}` (`{:.7}`) and `{}` (`{:.7}`) have diverged",
+        first.name, first.id, second.name, second.id
+    ))
 }

@@ -73,7 +73,10 @@ impl Repository {
         let is_present = self.commit_has_change(history.commits[0], file, contains_change)?;
         let mut change_index = 0;
         loop {
-            let next_change = history.changes.get(file.as_bytes()).and_then(|positions| positions.get(change_index));
+            let next_change = history
+                .changes
+                .get(file.as_bytes())
+                .and_then(|positions| positions.get(change_index));
             let Some(&position) = next_change else {
                 if self.extend_history(history)? {
                     continue;
@@ -105,7 +108,10 @@ impl Repository {
         let mut history = self.history_cache.borrow_mut();
         let base = base.oid()?;
         if history.commits.first() != Some(&base) {
-            *history = FirstParentHistory { commits: vec![base], ..FirstParentHistory::default() };
+            *history = FirstParentHistory {
+                commits: vec![base],
+                ..FirstParentHistory::default()
+            };
         }
         Ok(history)
     }
@@ -114,7 +120,9 @@ impl Repository {
     fn extend_history(&self, history: &mut FirstParentHistory) -> anyhow::Result<bool> {
         let position = history.commits.len() - 1;
         let last = history.commits[position];
-        let Some(parent) = self.first_parent(last)? else { return Ok(false) };
+        let Some(parent) = self.first_parent(last)? else {
+            return Ok(false);
+        };
         if position >= MAX_SEARCH_DEPTH {
             return Ok(false);
         }
@@ -129,19 +137,29 @@ impl Repository {
 
     /// Returns whether a commit has leeward's trailer for `incident`.
     pub fn is_incident_commit(&self, commit: &Commit, incident: &str) -> anyhow::Result<bool> {
-        Ok(belongs_to_incident(&self.read_commit(commit.oid()?)?, incident))
+        Ok(belongs_to_incident(
+            &self.read_commit(commit.oid()?)?,
+            incident,
+        ))
     }
 
     /// Returns whether a file differs between a commit and its first parent.
     pub fn is_changed_by(&self, commit: &Commit, file: &str) -> anyhow::Result<bool> {
-        let item =
-            |id: Oid| Ok::<_, anyhow::Error>(Tree::new(&self.raw, self.read_commit(id)?.tree_id()).find_item(file)?);
+        let item = |id: Oid| {
+            Ok::<_, anyhow::Error>(
+                Tree::new(&self.raw, self.read_commit(id)?.tree_id()).find_item(file)?,
+            )
+        };
         let parent = self.first_parent(commit.oid()?)?;
         Ok(parent.map(item).transpose()?.flatten() != item(commit.oid()?)?)
     }
 
     /// Returns the result for a change that is in all of the searched commits, or in none.
-    fn describe_unchanged(&self, is_present: bool, history: &[Oid]) -> anyhow::Result<ChangeStatus> {
+    fn describe_unchanged(
+        &self,
+        is_present: bool,
+        history: &[Oid],
+    ) -> anyhow::Result<ChangeStatus> {
         if !is_present {
             return Ok(ChangeStatus::NeverMerged);
         }
@@ -150,7 +168,10 @@ impl Repository {
             Some(root) if is_complete => Some(Commit::from_raw(&self.read_commit(*root)?)),
             _ => None,
         };
-        Ok(ChangeStatus::Merged { commit, merge: None })
+        Ok(ChangeStatus::Merged {
+            commit,
+            merge: None,
+        })
     }
 
     /// Returns the result for commit `id`, which added the change if `is_present`, and otherwise removed it.
@@ -166,54 +187,90 @@ impl Repository {
             return Ok(ChangeStatus::Reverted(Commit::from_raw(&commit)));
         }
         if commit.parent_count() < 2 {
-            return Ok(ChangeStatus::Merged { commit: Some(Commit::from_raw(&commit)), merge: None });
+            return Ok(ChangeStatus::Merged {
+                commit: Some(Commit::from_raw(&commit)),
+                merge: None,
+            });
         }
         let merge = Some(Commit::from_raw(&commit));
         for candidate in self.walk_commits(id, &[parent])? {
             let candidate = candidate?;
             if belongs_to_incident(&candidate, incident) {
-                return Ok(ChangeStatus::Merged { commit: Some(Commit::from_raw(&candidate)), merge });
+                return Ok(ChangeStatus::Merged {
+                    commit: Some(Commit::from_raw(&candidate)),
+                    merge,
+                });
             }
         }
-        Ok(ChangeStatus::Merged { commit: None, merge })
+        Ok(ChangeStatus::Merged {
+            commit: None,
+            merge,
+        })
     }
 
     /// Returns the files called `name` that were deleted from subfolders of the base since `since`, newest first.
-    pub fn deleted_files(&self, base: &Commit, name: &str, since: Timestamp) -> anyhow::Result<Vec<DeletedFile>> {
+    pub fn deleted_files(
+        &self,
+        base: &Commit,
+        name: &str,
+        since: Timestamp,
+    ) -> anyhow::Result<Vec<DeletedFile>> {
         let mut found = Vec::new();
         let mut last = base.oid()?;
         for _ in 0..MAX_DELETION_SEARCH_DEPTH {
             let commit = self.read_commit(last)?;
-            let Some(parent) = self.first_parent(last)? else { break };
+            let Some(parent) = self.first_parent(last)? else {
+                break;
+            };
             if commit.time().seconds() < since.as_second() {
                 break;
             }
             let before = self.read_commit(parent)?.tree_id();
             for (path, change) in diff_trees(&self.raw, Some(before), Some(commit.tree_id()))? {
                 let path = path_text(&path);
-                let (Some(deleted), None) = (change.before, change.after) else { continue };
-                if !path.ends_with(&format!("/{name}")) || [LINK, SUBMODULE].contains(&deleted.mode) {
+                let (Some(deleted), None) = (change.before, change.after) else {
+                    continue;
+                };
+                if !path.ends_with(&format!("/{name}")) || [LINK, SUBMODULE].contains(&deleted.mode)
+                {
                     continue;
                 }
                 let blob = self.raw.find_blob(deleted.id).map_err(git_error);
-                let bytes =
-                    blob.with_context(|| format!("failed to read `{path}` of commit `{parent}`"))?.content().to_vec();
-                found.push(DeletedFile { commit: Commit::from_raw(&commit), path, bytes });
+                let bytes = blob
+                    .with_context(|| format!("failed to read `{path}` of commit `{parent}`"))?
+                    .content()
+                    .to_vec();
+                found.push(DeletedFile {
+                    commit: Commit::from_raw(&commit),
+                    path,
+                    bytes,
+                });
             }
             last = parent;
         }
         Ok(found)
     }
 
-    fn commit_has_change(&self, id: Oid, file: &str, contains_change: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<bool> {
+    fn commit_has_change(
+        &self,
+        id: Oid,
+        file: &str,
+        contains_change: &dyn Fn(&[u8]) -> bool,
+    ) -> anyhow::Result<bool> {
         let context = || format!("failed to read `{file}` of commit `{id}`");
-        let tree = self.read_commit(id)?.tree().map_err(git_error).with_context(context)?;
+        let tree = self
+            .read_commit(id)?
+            .tree()
+            .map_err(git_error)
+            .with_context(context)?;
         let blob = match tree.get_path(Path::new(file)) {
             Ok(entry) => self.raw.find_blob(entry.id()),
             Err(error) if error.code() == ErrorCode::NotFound => return Ok(false),
             Err(error) => Err(error),
         };
-        Ok(contains_change(blob.map_err(git_error).with_context(context)?.content()))
+        Ok(contains_change(
+            blob.map_err(git_error).with_context(context)?.content(),
+        ))
     }
 
     /// Returns the first parent of a commit, or `None` at the start of the available history.
@@ -226,7 +283,11 @@ impl Repository {
     }
 
     /// Returns the newest commit of leeward for an incident in the history of a base.
-    pub fn latest_incident_commit(&self, base: &Commit, incident: &str) -> anyhow::Result<Option<Commit>> {
+    pub fn latest_incident_commit(
+        &self,
+        base: &Commit,
+        incident: &str,
+    ) -> anyhow::Result<Option<Commit>> {
         for commit in self.walk_commits(base.oid()?, &[])?.take(MAX_SEARCH_DEPTH) {
             let commit = commit?;
             if belongs_to_incident(&commit, incident) {

@@ -30,7 +30,9 @@ impl Repository {
         now: jiff::Timestamp,
         signing: Signing,
     ) -> anyhow::Result<Commit> {
-        let PreparedCommit { branch, expected, .. } = &prepared;
+        let PreparedCommit {
+            branch, expected, ..
+        } = &prepared;
         if let BranchUpdate::AlreadyProposed(commit) = prepared.outcome {
             return Ok(commit);
         }
@@ -45,15 +47,26 @@ impl Repository {
             .write_commit(&prepared, message, now, signing)
             .with_context(|| format!("failed to commit on `{branch}`"))?;
         let commit = Commit::from_raw(&self.read_commit(id)?);
-        self.move_branch(branch, *expected, id, &format!("leeward: {}", commit.summary))?;
+        self.move_branch(
+            branch,
+            *expected,
+            id,
+            &format!("leeward: {}", commit.summary),
+        )?;
         Ok(commit)
     }
 
     /// Fails if the commit differs from the base outside the allowed paths.
     fn check_changed_paths(&self, prepared: &PreparedCommit<'_>) -> anyhow::Result<()> {
         let diff = diff_trees(&self.raw, Some(prepared.base_tree), Some(prepared.tree.top))?;
-        match diff.keys().find(|path| !prepared.allowed_paths.contains(*path)) {
-            Some(path) => Err(anyhow!("internal error: the commit would change `{}`", path_text(path))),
+        match diff
+            .keys()
+            .find(|path| !prepared.allowed_paths.contains(*path))
+        {
+            Some(path) => Err(anyhow!(
+                "internal error: the commit would change `{}`",
+                path_text(path)
+            )),
             None => Ok(()),
         }
     }
@@ -72,9 +85,17 @@ impl Repository {
             return self.write_signed_commit(prepared, message, &author, &committer);
         }
         let tree = self.raw.find_tree(prepared.tree.top).map_err(git_error)?;
-        let parents = prepared.parents.iter().map(|id| self.read_commit(*id)).collect::<anyhow::Result<Vec<_>>>()?;
+        let parents = prepared
+            .parents
+            .iter()
+            .map(|id| self.read_commit(*id))
+            .collect::<anyhow::Result<Vec<_>>>()?;
         let parents: Vec<&git2::Commit<'_>> = parents.iter().collect();
-        let written = self.raw.commit(None, &author, &committer, message, &tree, &parents);
-        written.map_err(git_error).context("failed to write the commit object")
+        let written = self
+            .raw
+            .commit(None, &author, &committer, message, &tree, &parents);
+        written
+            .map_err(git_error)
+            .context("failed to write the commit object")
     }
 }

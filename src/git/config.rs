@@ -16,9 +16,14 @@ pub(super) struct GitConfig {
 
 impl Repository {
     pub(super) fn config(&self) -> anyhow::Result<GitConfig> {
-        let files = self.current().config().and_then(|mut config| config.snapshot());
+        let files = self
+            .current()
+            .config()
+            .and_then(|mut config| config.snapshot());
         Ok(GitConfig {
-            files: files.map_err(git_error).context("failed to read git's settings")?,
+            files: files
+                .map_err(git_error)
+                .context("failed to read git's settings")?,
             overrides: read_overrides(),
         })
     }
@@ -47,8 +52,12 @@ impl GitConfig {
             let key = key.to_ascii_lowercase();
             key.starts_with("http.") && key.ends_with(".extraheader")
         };
-        let mut headers: Vec<String> =
-            self.overrides.iter().filter(|(key, _)| is_header(key)).map(|(_, value)| value.clone()).collect();
+        let mut headers: Vec<String> = self
+            .overrides
+            .iter()
+            .filter(|(key, _)| is_header(key))
+            .map(|(_, value)| value.clone())
+            .collect();
         let read_from_files = || -> Result<Vec<String>, git2::Error> {
             let mut found = Vec::new();
             let mut entries = self.files.entries(Some(r"^http\..*"))?;
@@ -60,12 +69,20 @@ impl GitConfig {
             }
             Ok(found)
         };
-        headers.extend(read_from_files().map_err(git_error).context("failed to read git's settings")?);
+        headers.extend(
+            read_from_files()
+                .map_err(git_error)
+                .context("failed to read git's settings")?,
+        );
         Ok(headers)
     }
 
     fn override_for(&self, key: &str) -> Option<&str> {
-        let pair = self.overrides.iter().rev().find(|(name, _)| name.eq_ignore_ascii_case(key));
+        let pair = self
+            .overrides
+            .iter()
+            .rev()
+            .find(|(name, _)| name.eq_ignore_ascii_case(key));
         pair.map(|(_, value)| value.as_str())
     }
 }
@@ -75,19 +92,30 @@ fn optional_value<T>(key: &str, value: Result<T, git2::Error>) -> anyhow::Result
     match value {
         Ok(value) => Ok(Some(value)),
         Err(error) if error.code() == ErrorCode::NotFound => Ok(None),
-        Err(error) => Err(git_error(error)).with_context(|| format!("failed to read git setting `{key}`")),
+        Err(error) => {
+            Err(git_error(error)).with_context(|| format!("failed to read git setting `{key}`"))
+        }
     }
 }
 
 /// Returns an environment variable, unless it is unset or empty.
-#[expect(clippy::disallowed_methods, reason = "git's own variables, which clap does not know")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "git's own variables, which clap does not know"
+)]
 pub(super) fn env_variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
 fn read_overrides() -> Vec<(String, String)> {
-    let count = env_variable("GIT_CONFIG_COUNT").and_then(|count| count.parse::<u32>().ok()).unwrap_or(0);
-    let pair =
-        |n: u32| Some((env_variable(&format!("GIT_CONFIG_KEY_{n}"))?, env_variable(&format!("GIT_CONFIG_VALUE_{n}"))?));
+    let count = env_variable("GIT_CONFIG_COUNT")
+        .and_then(|count| count.parse::<u32>().ok())
+        .unwrap_or(0);
+    let pair = |n: u32| {
+        Some((
+            env_variable(&format!("GIT_CONFIG_KEY_{n}"))?,
+            env_variable(&format!("GIT_CONFIG_VALUE_{n}"))?,
+        ))
+    };
     (0..count).filter_map(pair).collect()
 }

@@ -18,12 +18,15 @@ impl Repository {
         now: jiff::Timestamp,
     ) -> anyhow::Result<()> {
         let context = || format!("failed to create a repository in `{}`", dir.display());
-        let repository = git2::Repository::init_opts(dir, RepositoryInitOptions::new().initial_head("main"))
-            .with_context(context)?;
+        let repository =
+            git2::Repository::init_opts(dir, RepositoryInitOptions::new().initial_head("main"))
+                .with_context(context)?;
         let mut config = repository.config().with_context(context)?;
         config.set_str("user.name", name).with_context(context)?;
         config.set_str("user.email", email).with_context(context)?;
-        config.set_bool("commit.gpgsign", false).with_context(context)?;
+        config
+            .set_bool("commit.gpgsign", false)
+            .with_context(context)?;
         let mut index = repository.index().with_context(context)?;
         for (path, text) in files {
             let file = dir.join(path);
@@ -31,11 +34,22 @@ impl Repository {
             std::fs::write(&file, text).with_context(context)?;
             index.add_path(Path::new(path)).with_context(context)?;
         }
-        let tree = index.write().and_then(|()| index.write_tree()).with_context(context)?;
+        let tree = index
+            .write()
+            .and_then(|()| index.write_tree())
+            .with_context(context)?;
         let tree = repository.find_tree(tree).with_context(context)?;
-        let author = Signature::new(name, email, &Time::new(now.as_second(), 0)).with_context(context)?;
+        let author =
+            Signature::new(name, email, &Time::new(now.as_second(), 0)).with_context(context)?;
         repository
-            .commit(Some("HEAD"), &author, &author, "The GitOps repository of two clusters\n", &tree, &[])
+            .commit(
+                Some("HEAD"),
+                &author,
+                &author,
+                "The GitOps repository of two clusters\n",
+                &tree,
+                &[],
+            )
             .with_context(context)?;
         Ok(())
     }
@@ -43,12 +57,17 @@ impl Repository {
     /// Fast-forwards the checked-out branch and the work tree to `branch`, which must descend from it.
     pub fn fast_forward(&self, branch: &str) -> anyhow::Result<()> {
         let context = || format!("failed to merge `{branch}`");
-        let tip =
-            self.raw.find_branch(branch, git2::BranchType::Local).and_then(|tip| tip.into_reference().peel_to_commit());
+        let tip = self
+            .raw
+            .find_branch(branch, git2::BranchType::Local)
+            .and_then(|tip| tip.into_reference().peel_to_commit());
         let tip = tip.with_context(context)?;
-        self.raw.checkout_tree(tip.as_object(), None).with_context(context)?;
+        self.raw
+            .checkout_tree(tip.as_object(), None)
+            .with_context(context)?;
         let mut head = self.raw.head().with_context(context)?;
-        head.set_target(tip.id(), "merge: fast-forward").with_context(context)?;
+        head.set_target(tip.id(), "merge: fast-forward")
+            .with_context(context)?;
         Ok(())
     }
 }

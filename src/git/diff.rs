@@ -27,16 +27,23 @@ pub(super) type TreeDiff = BTreeMap<TreePath, EntryChange>;
 impl Repository {
     /// Returns the paths that differ between the files of two commits, sorted.
     pub fn changed_paths(&self, before: &Commit, after: &Commit) -> anyhow::Result<Vec<String>> {
-        let tree = |commit: &Commit| Ok::<_, anyhow::Error>(self.read_commit(commit.oid()?)?.tree_id());
+        let tree =
+            |commit: &Commit| Ok::<_, anyhow::Error>(self.read_commit(commit.oid()?)?.tree_id());
         let diff = diff_trees(&self.raw, Some(tree(before)?), Some(tree(after)?))?;
         Ok(diff.keys().map(|path| path_text(path)).collect())
     }
 }
 
 /// Compares two trees. `None` stands for the empty tree.
-pub(super) fn diff_trees(raw: &git2::Repository, before: Option<Oid>, after: Option<Oid>) -> anyhow::Result<TreeDiff> {
+pub(super) fn diff_trees(
+    raw: &git2::Repository,
+    before: Option<Oid>,
+    after: Option<Oid>,
+) -> anyhow::Result<TreeDiff> {
     let mut diff = TreeDiff::new();
-    compare_folders(raw, b"", before, after, &mut diff).map_err(git_error).context("failed to compare two trees")?;
+    compare_folders(raw, b"", before, after, &mut diff)
+        .map_err(git_error)
+        .context("failed to compare two trees")?;
     Ok(diff)
 }
 
@@ -68,11 +75,19 @@ fn compare_folders(
         let new_entry = new.next_if(|_| order.is_ge());
         let before = old_entry.as_ref().map(TreeItem::from_entry);
         let after = new_entry.as_ref().map(TreeItem::from_entry);
-        let Some(entry) = old_entry.or(new_entry).filter(|_| before != after) else { continue };
+        let Some(entry) = old_entry.or(new_entry).filter(|_| before != after) else {
+            continue;
+        };
         let path = [prefix, entry.name_bytes()].concat();
         if TreeItem::from_entry(&entry).is_folder() {
             let prefix = [&path, &b"/"[..]].concat();
-            compare_folders(raw, &prefix, before.map(|item| item.id), after.map(|item| item.id), diff)?;
+            compare_folders(
+                raw,
+                &prefix,
+                before.map(|item| item.id),
+                after.map(|item| item.id),
+                diff,
+            )?;
         } else {
             // Git sorts a file and a folder of the same name apart, so neither side is a folder here.
             diff.insert(path, EntryChange { before, after });
@@ -86,6 +101,11 @@ pub(super) fn path_text(path: &[u8]) -> String {
 
 /// Returns whether the paths are equal or one is inside the other.
 pub(super) fn paths_overlap(first: &[u8], second: &[u8]) -> bool {
-    let (short, long) = if first.len() <= second.len() { (first, second) } else { (second, first) };
-    long.strip_prefix(short).is_some_and(|rest| rest.is_empty() || rest.starts_with(b"/"))
+    let (short, long) = if first.len() <= second.len() {
+        (first, second)
+    } else {
+        (second, first)
+    };
+    long.strip_prefix(short)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with(b"/"))
 }

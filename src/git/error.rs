@@ -13,7 +13,10 @@ pub(super) fn git_error(error: git2::Error) -> Failure {
         return external(format!("{reason}: cannot write to `{folder}`"))
             .hint(format!("chmod -R u+w {}", quoted(folder)));
     }
-    if let Some(id) = message.split_once("no match for id (").and_then(|(_, rest)| rest.split(')').next()) {
+    if let Some(id) = message
+        .split_once("no match for id (")
+        .and_then(|(_, rest)| rest.split(')').next())
+    {
         return external(format!("object `{id}` is not in the repository"))
             .hint(SuggestedCommand::git("fsck").switch("--full"));
     }
@@ -48,15 +51,26 @@ mod tests {
         let failure = git_error(git2::Error::from_str(
             "failed to create temporary file '/r/.git/objects/tmp_1f': Permission denied",
         ));
-        assert_eq!(failure.message, "permission denied: cannot write to `/r/.git/objects`");
-        assert_eq!(failure.hint_text().as_deref(), Some("chmod -R u+w /r/.git/objects"));
-        let failure = git_error(git2::Error::from_str("object not found - no match for id (3f30d)"));
+        assert_eq!(
+            failure.message,
+            "permission denied: cannot write to `/r/.git/objects`"
+        );
+        assert_eq!(
+            failure.hint_text().as_deref(),
+            Some("chmod -R u+w /r/.git/objects")
+        );
+        let failure = git_error(git2::Error::from_str(
+            "object not found - no match for id (3f30d)",
+        ));
         assert_eq!(failure.message, "object `3f30d` is not in the repository");
     }
 
     #[test]
     fn normalizes_messages() {
-        assert_eq!(normalize_message("Signature cannot be empty. "), "signature cannot be empty");
+        assert_eq!(
+            normalize_message("Signature cannot be empty. "),
+            "signature cannot be empty"
+        );
         assert_eq!(normalize_message(" "), "git gave no reason");
     }
 }

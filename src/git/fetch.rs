@@ -37,19 +37,31 @@ impl Remote<'_> {
     /// Also fails if the default branch is unknown or `git` cannot be run.
     pub fn fetch_proposal_base(&self, requested: Option<&str>) -> anyhow::Result<String> {
         // `REMOTE/HEAD` means the default branch. A plain `HEAD` means the local checkout.
-        let requested =
-            requested.filter(|requested| self.short_branch_name(requested) != "HEAD" || *requested == "HEAD");
-        let branch =
-            requested.map(|requested| self.short_branch_name(requested)).filter(|branch| is_branch_name(branch));
+        let requested = requested.filter(|requested| {
+            self.short_branch_name(requested) != "HEAD" || *requested == "HEAD"
+        });
+        let branch = requested
+            .map(|requested| self.short_branch_name(requested))
+            .filter(|branch| is_branch_name(branch));
         let base_branch = self.fetch_base_and_proposals(branch)?;
-        let candidate = if requested.is_some() { branch } else { base_branch.as_deref() };
+        let candidate = if requested.is_some() {
+            branch
+        } else {
+            base_branch.as_deref()
+        };
         if let Some(name) = candidate
-            && self.repository.reference(&format!("refs/remotes/{}/{name}", self.name))?.is_some()
+            && self
+                .repository
+                .reference(&format!("refs/remotes/{}/{name}", self.name))?
+                .is_some()
         {
             return Ok(format!("{}/{name}", self.name));
         }
         let Some(requested) = requested else {
-            let default = self.repository.remote_base(&self.name).context("failed to choose the base")?;
+            let default = self
+                .repository
+                .remote_base(&self.name)
+                .context("failed to choose the base")?;
             return Ok(default.name);
         };
         let base = self.repository.base(Some(requested))?;
@@ -62,14 +74,25 @@ impl Remote<'_> {
 
     /// Strips `refs/heads/`, `refs/remotes/` and the name of this remote from a branch name.
     pub fn short_branch_name<'a>(&self, name: &'a str) -> &'a str {
-        let name = name.strip_prefix("refs/heads/").or(name.strip_prefix("refs/remotes/")).unwrap_or(name);
-        name.strip_prefix(&self.name).and_then(|rest| rest.strip_prefix('/')).unwrap_or(name)
+        let name = name
+            .strip_prefix("refs/heads/")
+            .or(name.strip_prefix("refs/remotes/"))
+            .unwrap_or(name);
+        name.strip_prefix(&self.name)
+            .and_then(|rest| rest.strip_prefix('/'))
+            .unwrap_or(name)
     }
 
     /// Returns whether any tracking branch of this remote contains the base commit.
     fn is_published(&self, base: &Base) -> anyhow::Result<bool> {
-        for name in self.repository.reference_names(&format!("refs/remotes/{}/*", self.name))? {
-            let tip = self.repository.reference(&name)?.and_then(|reference| reference.target());
+        for name in self
+            .repository
+            .reference_names(&format!("refs/remotes/{}/*", self.name))?
+        {
+            let tip = self
+                .repository
+                .reference(&name)?
+                .and_then(|reference| reference.target());
             if let Some(tip) = tip
                 && self.repository.history_contains(tip, base.commit.oid()?)?
             {
@@ -85,18 +108,37 @@ impl Remote<'_> {
             Err(_) => SuggestedCommand::git("fetch").operand(&self.name).into(),
         };
         let requested = requested.escape_debug();
-        refused(format!("`{requested}` is not on `{}`; pushing would publish it too", self.name)).hint(hint)
+        refused(format!(
+            "`{requested}` is not on `{}`; pushing would publish it too",
+            self.name
+        ))
+        .hint(hint)
     }
 
     /// Fetches the base (`None` for the default branch) and all proposal branches, which identify the open incidents.
     ///
     /// Returns the name of the base branch if it is known. An unreachable remote is ignored: the push reports it later.
     pub fn fetch_base_and_proposals(&self, base: Option<&str>) -> anyhow::Result<Option<String>> {
-        let base = base.map(str::to_owned).or(self.repository.default_branch(&self.name)?);
+        let base = base
+            .map(str::to_owned)
+            .or(self.repository.default_branch(&self.name)?);
         let listing = RemoteError::catch(self.fetch_changed(&self.name, &[base.as_deref()]))?;
-        let Ok(RemoteRefs { head, .. }) = listing else { return Ok(base) };
-        let refspec = format!("+refs/heads/leeward/*:{}", self.tracking_ref(&self.push_remote, "leeward/*"));
-        let mut args = vec!["fetch", "--quiet", "--no-tags", "--no-write-fetch-head", "--refmap=", "--prune", "--"];
+        let Ok(RemoteRefs { head, .. }) = listing else {
+            return Ok(base);
+        };
+        let refspec = format!(
+            "+refs/heads/leeward/*:{}",
+            self.tracking_ref(&self.push_remote, "leeward/*")
+        );
+        let mut args = vec![
+            "fetch",
+            "--quiet",
+            "--no-tags",
+            "--no-write-fetch-head",
+            "--refmap=",
+            "--prune",
+            "--",
+        ];
         args.extend([self.push_remote.as_str(), refspec.as_str()]);
 
         // This can collide with another process. The branch to push is fetched again before the push.
@@ -121,7 +163,13 @@ impl Remote<'_> {
         let mut result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
         for attempt in 1..FETCH_ATTEMPTS {
             // Retry if another process locked or moved a tracking reference, or deleted the branch after it was listed.
-            let Err(RemoteError { kind: RemoteErrorKind::Broken, .. }) = result else { break };
+            let Err(RemoteError {
+                kind: RemoteErrorKind::Broken,
+                ..
+            }) = result
+            else {
+                break;
+            };
             sleep(retry_delay(attempt) / 4);
             result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
         }
@@ -130,34 +178,69 @@ impl Remote<'_> {
 
     /// Fetches the branch from the push URL and the base from the fetch URL.
     fn fetch_branch_once(&self, branch: &str, base: Option<&str>) -> anyhow::Result<FetchedBranch> {
-        let base = base.map(str::to_owned).or(self.repository.default_branch(&self.name)?);
+        let base = base
+            .map(str::to_owned)
+            .or(self.repository.default_branch(&self.name)?);
         let has_single_url = self.push_remote == self.name;
         if !has_single_url {
             self.fetch_changed(&self.name, &[base.as_deref()])?;
         }
         let branches = [Some(branch), base.as_deref()];
-        let refs = self.fetch_changed(&self.push_remote, if has_single_url { &branches } else { &branches[..1] })?.refs;
-        let branch_exists = refs.iter().any(|(name, _)| *name == format!("refs/heads/{branch}"));
+        let refs = self
+            .fetch_changed(
+                &self.push_remote,
+                if has_single_url {
+                    &branches
+                } else {
+                    &branches[..1]
+                },
+            )?
+            .refs;
+        let branch_exists = refs
+            .iter()
+            .any(|(name, _)| *name == format!("refs/heads/{branch}"));
         if !branch_exists {
-            self.repository.delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
+            self.repository
+                .delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
         }
         // The branch may have moved since it was listed, so read the fetched reference.
-        let tip = if branch_exists { self.tracked_tip(&self.tracking_ref(&self.push_remote, branch))? } else { None };
+        let tip = if branch_exists {
+            self.tracked_tip(&self.tracking_ref(&self.push_remote, branch))?
+        } else {
+            None
+        };
         let may_be_empty = tip.is_none() && refs.is_empty();
         let heads = ["ls-remote", "--heads", "--", self.push_remote.as_str()];
-        Ok(FetchedBranch { tip, is_empty: may_be_empty && self.query(&heads)?.trim().is_empty() })
+        Ok(FetchedBranch {
+            tip,
+            is_empty: may_be_empty && self.query(&heads)?.trim().is_empty(),
+        })
     }
 
     /// Lists `branches` (`None` for the default branch), fetches those that changed, and returns the listing.
-    fn fetch_changed(&self, remote_name: &str, branches: &[Option<&str>]) -> anyhow::Result<RemoteRefs> {
-        let names: Vec<String> = branches.iter().flatten().map(|branch| format!("refs/heads/{branch}")).collect();
+    fn fetch_changed(
+        &self,
+        remote_name: &str,
+        branches: &[Option<&str>],
+    ) -> anyhow::Result<RemoteRefs> {
+        let names: Vec<String> = branches
+            .iter()
+            .flatten()
+            .map(|branch| format!("refs/heads/{branch}"))
+            .collect();
         let RemoteRefs { refs, head } = self.list(remote_name, &names)?;
         let mut refspecs = Vec::new();
-        for branch in branches.iter().filter_map(|branch| branch.or(head.as_deref())) {
+        for branch in branches
+            .iter()
+            .filter_map(|branch| branch.or(head.as_deref()))
+        {
             let is_this_branch = |name: &str| {
-                name == format!("refs/heads/{branch}") || (name == "HEAD" && head.as_deref() == Some(branch))
+                name == format!("refs/heads/{branch}")
+                    || (name == "HEAD" && head.as_deref() == Some(branch))
             };
-            let Some((_, tip)) = refs.iter().find(|(name, _)| is_this_branch(name)) else { continue };
+            let Some((_, tip)) = refs.iter().find(|(name, _)| is_this_branch(name)) else {
+                continue;
+            };
             let tracking_ref = self.tracking_ref(remote_name, branch);
             if self.tracked_tip(&tracking_ref)? != Some(*tip) {
                 refspecs.push(format!("+refs/heads/{branch}:{tracking_ref}"));
@@ -174,13 +257,24 @@ impl Remote<'_> {
             return Ok(());
         }
         // An empty `--refmap` stops the configured refspecs from updating other references.
-        let mut args = vec!["fetch", "--quiet", "--no-tags", "--no-write-fetch-head", "--refmap=", "--", remote_name];
+        let mut args = vec![
+            "fetch",
+            "--quiet",
+            "--no-tags",
+            "--no-write-fetch-head",
+            "--refmap=",
+            "--",
+            remote_name,
+        ];
         args.extend(refspecs.iter().map(String::as_str));
         self.query(&args).map(drop)
     }
 
     fn tracked_tip(&self, tracking_ref: &str) -> anyhow::Result<Option<Oid>> {
-        Ok(self.repository.reference(tracking_ref)?.and_then(|reference| reference.target()))
+        Ok(self
+            .repository
+            .reference(tracking_ref)?
+            .and_then(|reference| reference.target()))
     }
 }
 

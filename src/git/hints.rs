@@ -16,7 +16,11 @@ pub(super) fn fetch_full_history() -> Hint {
 
 /// Suggests renaming a local branch, which frees its name and keeps its commits.
 pub(super) fn rename_branch(branch: &str) -> Hint {
-    SuggestedCommand::git("branch").switch("-m").operand(branch).operand(kept_branch_name(branch)).into()
+    SuggestedCommand::git("branch")
+        .switch("-m")
+        .operand(branch)
+        .operand(kept_branch_name(branch))
+        .into()
 }
 
 /// Returns the suggested new name for a branch whose commits have to be kept.
@@ -26,5 +30,7 @@ pub(super) fn kept_branch_name(branch: &str) -> String {
 
 /// Returns `git config --global`, to which the caller adds a key and a value.
 pub(super) fn global_config() -> SuggestedCommand {
-    SuggestedCommand::program("git").operand("config").switch("--global")
+    SuggestedCommand::program("git")
+        .operand("config")
+        .switch("--global")
 }

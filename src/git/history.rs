@@ -39,14 +39,19 @@ pub(super) struct BranchHistory {
 impl BranchHistory {
     /// Returns each path that a user changed, with the commit that changed it.
     pub(super) fn user_edits(&self) -> impl Iterator<Item = (&Commit, &TreePath)> {
-        self.user_commits.iter().flat_map(|(commit, paths)| paths.iter().map(move |path| (commit, path)))
+        self.user_commits
+            .iter()
+            .flat_map(|(commit, paths)| paths.iter().map(move |path| (commit, path)))
     }
 }
 
 pub(super) fn has_incident_trailer(message: &str, incident: &str) -> bool {
     let trailers = git2::message_trailers_strs(message);
-    trailers
-        .is_ok_and(|trailers| trailers.iter().any(|(key, value)| key == INCIDENT_TRAILER && value.trim() == incident))
+    trailers.is_ok_and(|trailers| {
+        trailers
+            .iter()
+            .any(|(key, value)| key == INCIDENT_TRAILER && value.trim() == incident)
+    })
 }
 
 /// Returns whether a commit carries the trailer of an incident.
@@ -58,7 +63,8 @@ pub(super) fn belongs_to_incident(commit: &git2::Commit<'_>, incident: &str) -> 
 ///
 /// Amending or rebasing keeps the trailer and the author date, but changes the committer date.
 pub(super) fn is_unmodified_leeward_commit(commit: &git2::Commit<'_>, incident: &str) -> bool {
-    belongs_to_incident(commit, incident) && commit.author().when().seconds() == commit.committer().when().seconds()
+    belongs_to_incident(commit, incident)
+        && commit.author().when().seconds() == commit.committer().when().seconds()
 }
 
 impl Repository {
@@ -78,24 +84,33 @@ impl Repository {
     /// Returns the committer date.
     pub fn commit_time(&self, commit: &Commit) -> anyhow::Result<Timestamp> {
         let seconds = self.read_commit(commit.oid()?)?.time().seconds();
-        Timestamp::from_second(seconds).with_context(|| format!("failed to read the time of commit `{}`", commit.id))
+        Timestamp::from_second(seconds)
+            .with_context(|| format!("failed to read the time of commit `{}`", commit.id))
     }
 
     /// Returns the best common ancestor, or `None` if the histories are unrelated.
     pub fn merge_base(&self, first: &Commit, second: &Commit) -> anyhow::Result<Option<Commit>> {
         let ancestor = self.merge_base_id(first.oid()?, second.oid()?)?;
-        ancestor.map(|id| Ok(Commit::from_raw(&self.read_commit(id)?))).transpose()
+        ancestor
+            .map(|id| Ok(Commit::from_raw(&self.read_commit(id)?)))
+            .transpose()
     }
 
     /// Returns the commits in the range `known..tip`.
     pub fn commits_since(&self, known: &Commit, tip: &Commit) -> anyhow::Result<Vec<Commit>> {
-        self.walk_commits(tip.oid()?, &[known.oid()?])?.map(|commit| Ok(Commit::from_raw(&commit?))).collect()
+        self.walk_commits(tip.oid()?, &[known.oid()?])?
+            .map(|commit| Ok(Commit::from_raw(&commit?)))
+            .collect()
     }
 
     /// Returns whether the history of `tip` contains `id`.
     pub(super) fn history_contains(&self, tip: Oid, id: Oid) -> anyhow::Result<bool> {
         let found = tip == id
-            || self.raw.graph_descendant_of(tip, id).map_err(git_error).with_context(|| history_error_context(tip))?;
+            || self
+                .raw
+                .graph_descendant_of(tip, id)
+                .map_err(git_error)
+                .with_context(|| history_error_context(tip))?;
         Ok(found)
     }
 
@@ -108,7 +123,12 @@ impl Repository {
     }
 
     /// Summarizes the commits in the range `base..tip`.
-    pub(super) fn branch_history(&self, base: Oid, tip: Oid, incident: &str) -> anyhow::Result<BranchHistory> {
+    pub(super) fn branch_history(
+        &self,
+        base: Oid,
+        tip: Oid,
+        incident: &str,
+    ) -> anyhow::Result<BranchHistory> {
         let mut history = BranchHistory {
             last_with_trailer: None,
             last_generated: None,
@@ -124,23 +144,38 @@ impl Repository {
             }
             if is_unmodified_leeward_commit(&commit, incident) {
                 history.last_generated.get_or_insert(commit.id());
-                history.generated_paths.extend(self.paths_changed_by(&commit)?);
+                history
+                    .generated_paths
+                    .extend(self.paths_changed_by(&commit)?);
             } else {
-                history.user_commits.push((Commit::from_raw(&commit), self.paths_changed_by(&commit)?));
+                history
+                    .user_commits
+                    .push((Commit::from_raw(&commit), self.paths_changed_by(&commit)?));
             }
         }
         Ok(history)
     }
 
     /// Returns whether `base` contains the commit for which the branch was last planned, or `true` if that is unknown.
-    pub(super) fn was_planned_on(&self, base: Oid, history: &BranchHistory) -> anyhow::Result<bool> {
-        let Some(newest) = history.last_with_trailer else { return Ok(true) };
-        let message = String::from_utf8_lossy(self.read_commit(newest)?.message_bytes()).into_owned();
+    pub(super) fn was_planned_on(
+        &self,
+        base: Oid,
+        history: &BranchHistory,
+    ) -> anyhow::Result<bool> {
+        let Some(newest) = history.last_with_trailer else {
+            return Ok(true);
+        };
+        let message =
+            String::from_utf8_lossy(self.read_commit(newest)?.message_bytes()).into_owned();
         let trailers = git2::message_trailers_strs(&message).map_err(git_error)?;
-        let planned =
-            trailers.iter().find(|(key, _)| *key == BASE_TRAILER).map(|(_, value)| Oid::from_str(value.trim()));
+        let planned = trailers
+            .iter()
+            .find(|(key, _)| *key == BASE_TRAILER)
+            .map(|(_, value)| Oid::from_str(value.trim()));
         match planned {
-            Some(Ok(planned)) if self.raw.find_commit(planned).is_ok() => self.history_contains(base, planned),
+            Some(Ok(planned)) if self.raw.find_commit(planned).is_ok() => {
+                self.history_contains(base, planned)
+            }
             _ => Ok(true),
         }
     }
@@ -155,13 +190,24 @@ impl Repository {
             let mut walk = self.raw.revwalk()?;
 
             // A topological sort would read the whole history before it yields the first commit.
-            walk.set_sorting(if excluded.is_empty() { Sort::NONE } else { Sort::TOPOLOGICAL })?;
+            walk.set_sorting(if excluded.is_empty() {
+                Sort::NONE
+            } else {
+                Sort::TOPOLOGICAL
+            })?;
             walk.push(tip)?;
             excluded.iter().try_for_each(|id| walk.hide(*id))?;
             Ok(walk)
         };
-        let walk = walk().map_err(git_error).with_context(|| history_error_context(tip))?;
-        Ok(walk.map(move |id| self.read_commit(id.map_err(git_error).with_context(|| history_error_context(tip))?)))
+        let walk = walk()
+            .map_err(git_error)
+            .with_context(|| history_error_context(tip))?;
+        Ok(walk.map(move |id| {
+            self.read_commit(
+                id.map_err(git_error)
+                    .with_context(|| history_error_context(tip))?,
+            )
+        }))
     }
 
     /// Returns the paths that a commit changed. For a merge, these are the paths that differ from an automatic merge.
@@ -173,7 +219,8 @@ impl Repository {
         let first_tree = parents.first().map(git2::Commit::tree_id);
         let mut diff = diff_trees(&self.raw, first_tree, Some(commit.tree_id()))?;
         for parent in parents.iter().skip(1) {
-            let parent_delta = diff_trees(&self.raw, Some(parent.tree_id()), Some(commit.tree_id()))?;
+            let parent_delta =
+                diff_trees(&self.raw, Some(parent.tree_id()), Some(commit.tree_id()))?;
             diff.retain(|path, _| parent_delta.contains_key(path));
         }
         if let [first, second] = parents.as_slice()
@@ -211,7 +258,9 @@ mod tests {
     #[test]
     fn recognizes_only_a_real_trailer_of_the_same_incident() {
         let message = "recovery: move the backups\n\nWhy.\n\nLeeward-Incident: minio-a\nLeeward-Stage: protect\n";
-        assert!(has_incident_trailer(message, "minio-a") && !has_incident_trailer(message, "minio-b"));
+        assert!(
+            has_incident_trailer(message, "minio-a") && !has_incident_trailer(message, "minio-b")
+        );
         assert!(!has_incident_trailer(
             "Revert \"recovery\"\n\nThis was Leeward-Incident: minio-a of yesterday\n",
             "minio-a"

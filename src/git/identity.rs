@@ -37,22 +37,38 @@ pub(super) fn configured_identity(
 }
 
 fn read_field(config: &GitConfig, role: &str, field: &str) -> anyhow::Result<Option<String>> {
-    if let Some(value) = env_variable(&format!("GIT_{}_{}", role.to_uppercase(), field.to_uppercase())) {
+    if let Some(value) = env_variable(&format!(
+        "GIT_{}_{}",
+        role.to_uppercase(),
+        field.to_uppercase()
+    )) {
         return Ok(Some(value));
     }
-    let role_value = config.get_string(&format!("{role}.{field}"))?.filter(|value| !value.is_empty());
+    let role_value = config
+        .get_string(&format!("{role}.{field}"))?
+        .filter(|value| !value.is_empty());
     match role_value {
-        None => Ok(config.get_string(&format!("user.{field}"))?.filter(|value| !value.trim().is_empty())),
+        None => Ok(config
+            .get_string(&format!("user.{field}"))?
+            .filter(|value| !value.trim().is_empty())),
         role_value => Ok(role_value),
     }
 }
 
 /// Removes the characters that a signature cannot contain, as Git does.
 fn sanitize(text: &str) -> String {
-    text.chars().filter(|c| !matches!(c, '<' | '>' | '\n' | '\0')).collect()
+    text.chars()
+        .filter(|c| !matches!(c, '<' | '>' | '\n' | '\0'))
+        .collect()
 }
 
 fn missing_field_error(field: &str, example: &str) -> anyhow::Error {
-    let hint = hints::global_config().operand(format!("user.{field}")).operand(example);
-    refused(format!("git does not know who commits: `user.{field}` is not set")).hint(hint).into()
+    let hint = hints::global_config()
+        .operand(format!("user.{field}"))
+        .operand(example);
+    refused(format!(
+        "git does not know who commits: `user.{field}` is not set"
+    ))
+    .hint(hint)
+    .into()
 }

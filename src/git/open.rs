@@ -33,7 +33,8 @@ impl Repository {
     /// # Errors
     /// Refuses a folder outside any repository, a repository of another user, and unsupported formats.
     pub fn open(dir: &Path) -> anyhow::Result<Self> {
-        Self::discover(dir).with_context(|| format!("failed to open repository `{}`", dir.display()))
+        Self::discover(dir)
+            .with_context(|| format!("failed to open repository `{}`", dir.display()))
     }
 
     /// Returns whether `dir` is inside a repository, even an unsupported one.
@@ -48,14 +49,19 @@ impl Repository {
         let git_folder = git2::Repository::discover_path(&folder, [""; 0]).ok()?;
 
         // Git may support a repository that libgit2 cannot open, so assume that the file could be committed.
-        let Ok(repository) = git2::Repository::open(&git_folder) else { return Some(folder) };
+        let Ok(repository) = git2::Repository::open(&git_folder) else {
+            return Some(folder);
+        };
         let top = repository.workdir()?;
-        let is_ignored = repository.is_path_ignored(folder.join(file.file_name()?)).unwrap_or(false);
+        let is_ignored = repository
+            .is_path_ignored(folder.join(file.file_name()?))
+            .unwrap_or(false);
         (!is_ignored && !folder.starts_with(repository.path())).then(|| top.to_owned())
     }
 
     fn discover(dir: &Path) -> anyhow::Result<Self> {
-        let git_folder = git2::Repository::discover_path(dir, [""; 0]).map_err(|error| discovery_error(dir, error))?;
+        let git_folder = git2::Repository::discover_path(dir, [""; 0])
+            .map_err(|error| discovery_error(dir, error))?;
         let common = common_folder(&git_folder)?;
         refuse_unsupported(&common.join("config"))?;
         let current = open_git_folder(&git_folder)?;
@@ -103,7 +109,9 @@ impl Repository {
 
     /// Returns whether a file of the work tree has changes that are not committed.
     pub fn has_uncommitted_changes(&self, path: &str) -> bool {
-        self.current().status_file(Path::new(path)).is_ok_and(|status| !status.is_empty())
+        self.current()
+            .status_file(Path::new(path))
+            .is_ok_and(|status| !status.is_empty())
     }
 
     /// Returns the working directory for subprocesses: the top of the work tree, or the Git folder if there is none.
@@ -114,11 +122,18 @@ impl Repository {
 
 /// Opens the Git folder `dir`. Git's environment variables select the configuration files.
 fn open_git_folder(dir: &Path) -> Result<git2::Repository, Failure> {
-    let flags = RepositoryOpenFlags::FROM_ENV | RepositoryOpenFlags::NO_SEARCH | RepositoryOpenFlags::CROSS_FS;
+    let flags = RepositoryOpenFlags::FROM_ENV
+        | RepositoryOpenFlags::NO_SEARCH
+        | RepositoryOpenFlags::CROSS_FS;
     git2::Repository::open_ext(dir, flags, [""; 0]).map_err(|error| match error.code() {
-        ErrorCode::Owner => refused("the repository belongs to another user, so git does not read it either").hint(
-            hints::global_config().switch("--add").operand("safe.directory").operand(safe_directory(dir).display()),
-        ),
+        ErrorCode::Owner => {
+            refused("the repository belongs to another user, so git does not read it either").hint(
+                hints::global_config()
+                    .switch("--add")
+                    .operand("safe.directory")
+                    .operand(safe_directory(dir).display()),
+            )
+        }
         // Extensions and versions of the format that libgit2 does not know.
         _ if error.message().starts_with("unsupported") => refused(git_error(error).message),
         _ => git_error(error),
@@ -128,7 +143,10 @@ fn open_git_folder(dir: &Path) -> Result<git2::Repository, Failure> {
 /// Returns the folder that git's `safe.directory` names for a git folder.
 fn safe_directory(git_folder: &Path) -> &Path {
     let is_in_work_tree = git_folder.file_name().is_some_and(|name| name == ".git");
-    git_folder.parent().filter(|_| is_in_work_tree).unwrap_or(git_folder)
+    git_folder
+        .parent()
+        .filter(|_| is_in_work_tree)
+        .unwrap_or(git_folder)
 }
 
 fn discovery_error(dir: &Path, error: git2::Error) -> Failure {
@@ -136,7 +154,9 @@ fn discovery_error(dir: &Path, error: git2::Error) -> Failure {
         ErrorCode::NotFound if !dir.exists() => {
             refused("no such folder").hint(Hint::flag("--repo", placeholder("DIR")))
         }
-        ErrorCode::NotFound => refused("not inside a git repository").hint(Hint::flag("--repo", placeholder("DIR"))),
+        ErrorCode::NotFound => {
+            refused("not inside a git repository").hint(Hint::flag("--repo", placeholder("DIR")))
+        }
         _ => git_error(error),
     }
 }
@@ -152,18 +172,32 @@ fn common_folder(git_folder: &Path) -> anyhow::Result<PathBuf> {
 }
 
 fn refuse_unsupported(path: &Path) -> anyhow::Result<()> {
-    let config =
-        Config::open(path).map_err(git_error).with_context(|| format!("failed to read `{}`", path.display()))?;
-    let is_set_to = |key: &str, value: &str| config.get_string(key).is_ok_and(|text| text.eq_ignore_ascii_case(value));
+    let config = Config::open(path)
+        .map_err(git_error)
+        .with_context(|| format!("failed to read `{}`", path.display()))?;
+    let is_set_to = |key: &str, value: &str| {
+        config
+            .get_string(key)
+            .is_ok_and(|text| text.eq_ignore_ascii_case(value))
+    };
     if is_set_to("extensions.objectformat", "sha256") {
         let hint = "git init --object-format=sha1 -b \"$(git branch --show-current)\" ../sha1 && git fast-export --all | git -C ../sha1 fast-import";
         let hint = Hint::RepositoryScript(hint.to_owned());
-        return Err(refused("the repository uses SHA-256 objects, but leeward reads only SHA-1").hint(hint).into());
+        return Err(
+            refused("the repository uses SHA-256 objects, but leeward reads only SHA-1")
+                .hint(hint)
+                .into(),
+        );
     }
     if is_set_to("extensions.refstorage", "reftable") {
-        let message = "the repository stores its branches as a reftable, but leeward reads only files";
+        let message =
+            "the repository stores its branches as a reftable, but leeward reads only files";
         return Err(refused(message)
-            .hint(SuggestedCommand::git("refs").operand("migrate").switch("--ref-format=files"))
+            .hint(
+                SuggestedCommand::git("refs")
+                    .operand("migrate")
+                    .switch("--ref-format=files"),
+            )
             .into());
     }
     match promisor_remote(&config).map_err(git_error)? {
@@ -178,8 +212,14 @@ fn promisor_remote(config: &Config) -> Result<Option<String>, git2::Error> {
     while let Some(entry) = entries.next() {
         let entry = entry?;
         let name = entry.name()?;
-        let name = name.strip_prefix("remote.").and_then(|name| name.strip_suffix(".promisor")).unwrap_or(name);
-        if entry.value().is_ok_and(|value| Config::parse_bool(value).unwrap_or(true)) {
+        let name = name
+            .strip_prefix("remote.")
+            .and_then(|name| name.strip_suffix(".promisor"))
+            .unwrap_or(name);
+        if entry
+            .value()
+            .is_ok_and(|value| Config::parse_bool(value).unwrap_or(true))
+        {
             return Ok(Some(name.to_owned()));
         }
     }
@@ -193,11 +233,22 @@ fn partial_clone_error(config: &Config, remote: &str) -> Failure {
         format!("remote.{remote}.partialclonefilter"),
         "extensions.partialclone".to_owned(),
     ];
-    let mut commands =
-        vec![SuggestedCommand::git("fetch").switch("--refetch").switch("--no-filter").operand(remote).to_string()];
+    let mut commands = vec![
+        SuggestedCommand::git("fetch")
+            .switch("--refetch")
+            .switch("--no-filter")
+            .operand(remote)
+            .to_string(),
+    ];
     for key in keys.iter().filter(|key| config.get_string(key).is_ok()) {
-        commands.push(SuggestedCommand::git("config").flag("--unset", key).to_string());
+        commands.push(
+            SuggestedCommand::git("config")
+                .flag("--unset", key)
+                .to_string(),
+        );
     }
-    refused(format!("the repository is a partial clone: some objects are only at `{remote}`"))
-        .hint(Hint::RepositoryScript(commands.join(" && ")))
+    refused(format!(
+        "the repository is a partial clone: some objects are only at `{remote}`"
+    ))
+    .hint(Hint::RepositoryScript(commands.join(" && ")))
 }

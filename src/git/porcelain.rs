@@ -14,7 +14,9 @@ pub(super) enum RefStatus {
 
 /// Returns the status of `reference`, which is a full name such as `refs/heads/main`.
 pub(super) fn parse_ref_status(output: &str, reference: &str) -> RefStatus {
-    let mut statuses = output.lines().filter_map(|line| parse_line(line, reference));
+    let mut statuses = output
+        .lines()
+        .filter_map(|line| parse_line(line, reference));
     match (statuses.next(), statuses.next()) {
         (Some(status), None) => status,
         _ => RefStatus::Unknown,
@@ -42,7 +44,9 @@ fn parse_line(line: &str, reference: &str) -> Option<RefStatus> {
 
 /// Returns the text in the trailing parentheses of a summary, or the whole summary if there are none.
 fn rejection_reason(summary: &str) -> &str {
-    let inner = summary.split_once('(').and_then(|(_, rest)| rest.trim_end().strip_suffix(')'));
+    let inner = summary
+        .split_once('(')
+        .and_then(|(_, rest)| rest.trim_end().strip_suffix(')'));
     inner.unwrap_or(summary)
 }
 
@@ -54,18 +58,36 @@ mod tests {
     fn parses_the_status_of_the_requested_reference_only() {
         let name = "refs/heads/leeward/a/protect";
         let parse = |flag: &str, summary: &str| {
-            parse_ref_status(&format!("To x\n{flag}\t1234:{name}\t{summary}\nDone\n"), name)
+            parse_ref_status(
+                &format!("To x\n{flag}\t1234:{name}\t{summary}\nDone\n"),
+                name,
+            )
         };
         assert_eq!(parse("*", "[new reference]"), RefStatus::Updated);
         assert_eq!(parse(" ", "1..2"), RefStatus::Updated);
         assert_eq!(parse("=", "[up to date]"), RefStatus::UpToDate);
-        assert_eq!(parse_ref_status(&format!("-\t:{name}\t[deleted]\n"), name), RefStatus::Updated);
-        assert_eq!(parse("!", "[rejected] (stale info)"), RefStatus::Rejected("stale info".to_owned()));
+        assert_eq!(
+            parse_ref_status(&format!("-\t:{name}\t[deleted]\n"), name),
+            RefStatus::Updated
+        );
+        assert_eq!(
+            parse("!", "[rejected] (stale info)"),
+            RefStatus::Rejected("stale info".to_owned())
+        );
         let nested = "[remote rejected] (cannot lock ref 'x': is at 1 (2))";
-        assert_eq!(parse("!", nested), RefStatus::Rejected("cannot lock ref 'x': is at 1 (2)".to_owned()));
-        assert_eq!(parse("!", "[remote failure] (remote failed to report status)"), RefStatus::Unknown);
+        assert_eq!(
+            parse("!", nested),
+            RefStatus::Rejected("cannot lock ref 'x': is at 1 (2)".to_owned())
+        );
+        assert_eq!(
+            parse("!", "[remote failure] (remote failed to report status)"),
+            RefStatus::Unknown
+        );
         assert_eq!(parse("+", "1...2 (forced update)"), RefStatus::Unknown);
-        assert_eq!(parse_ref_status("*\t1:refs/heads/main\t[new branch]\n", name), RefStatus::Unknown);
+        assert_eq!(
+            parse_ref_status("*\t1:refs/heads/main\t[new branch]\n", name),
+            RefStatus::Unknown
+        );
         assert_eq!(parse_ref_status("", name), RefStatus::Unknown);
     }
 }

@@ -114,8 +114,13 @@ impl Repository {
             if let Some(tip) = local
                 && !self.has_only_leeward_commits(tip, &[base.id()], draft.incident)?
             {
-                let message = format!("branch `{}` has commits that are not from leeward", draft.branch);
-                return Err(refused(message).hint(hints::rename_branch(draft.branch)).into());
+                let message = format!(
+                    "branch `{}` has commits that are not from leeward",
+                    draft.branch
+                );
+                return Err(refused(message)
+                    .hint(hints::rename_branch(draft.branch))
+                    .into());
             }
             Ok((self.plan_on_base(base, changes)?, local))
         })
@@ -143,16 +148,28 @@ impl Repository {
             expected,
             base_tree: base.tree_id(),
             has_user_changes: !plan.user_changes.is_empty(),
-            allowed_paths: changes.into_keys().chain(plan.user_changes.into_keys()).collect(),
+            allowed_paths: changes
+                .into_keys()
+                .chain(plan.user_changes.into_keys())
+                .collect(),
         })
     }
 
-    fn plan_on_base(&self, base: &git2::Commit<'_>, changes: &TreeChanges) -> anyhow::Result<CommitPlan> {
+    fn plan_on_base(
+        &self,
+        base: &git2::Commit<'_>,
+        changes: &TreeChanges,
+    ) -> anyhow::Result<CommitPlan> {
         let tree = self.write_tree(base.tree_id(), changes)?;
         if tree == base.tree_id() {
             return Ok(already_proposed(base));
         }
-        Ok(CommitPlan { outcome: BranchUpdate::New, parents: vec![base.id()], tree, user_changes: TreeChanges::new() })
+        Ok(CommitPlan {
+            outcome: BranchUpdate::New,
+            parents: vec![base.id()],
+            tree,
+            user_changes: TreeChanges::new(),
+        })
     }
 
     /// Plans a commit on top of `tip`, the tip of an existing proposal branch.
@@ -180,10 +197,17 @@ impl Repository {
             .merge_base_id(base.id(), tip.id())?
             .filter(|_| !history.has_parentless_commit || !self.raw.is_shallow());
         let Some(ancestor) = ancestor else {
-            return if is_up_to_date { Ok(already_proposed(tip)) } else { Err(self.unrelated_history_error(draft)) };
+            return if is_up_to_date {
+                Ok(already_proposed(tip))
+            } else {
+                Err(self.unrelated_history_error(draft))
+            };
         };
-        let trees =
-            MergeTrees { ancestor: self.read_commit(ancestor)?.tree_id(), base: base.tree_id(), tip: tip.tree_id() };
+        let trees = MergeTrees {
+            ancestor: self.read_commit(ancestor)?.tree_id(),
+            base: base.tree_id(),
+            tip: tip.tree_id(),
+        };
         if is_up_to_date && !self.has_stale_files(trees, &history, changes)? {
             return self.plan_unchanged(tip, trees, &history, changes);
         }
@@ -203,8 +227,16 @@ impl Repository {
         if user_changes.is_empty() {
             return Ok(already_proposed(tip));
         }
-        let all_changes = changes.iter().chain(&user_changes).map(|(path, item)| (path.clone(), *item)).collect();
-        Ok(CommitPlan { tree: self.write_tree(trees.base, &all_changes)?, user_changes, ..already_proposed(tip) })
+        let all_changes = changes
+            .iter()
+            .chain(&user_changes)
+            .map(|(path, item)| (path.clone(), *item))
+            .collect();
+        Ok(CommitPlan {
+            tree: self.write_tree(trees.base, &all_changes)?,
+            user_changes,
+            ..already_proposed(tip)
+        })
     }
 
     /// Plans a commit with the new changes and those of users. It is a merge if the base has moved.
@@ -217,17 +249,34 @@ impl Repository {
         changes: &TreeChanges,
     ) -> anyhow::Result<CommitPlan> {
         let user_changes = self.rebase_user_changes(trees, history, changes)?;
-        let all_changes = changes.iter().chain(&user_changes).map(|(path, item)| (path.clone(), *item)).collect();
+        let all_changes = changes
+            .iter()
+            .chain(&user_changes)
+            .map(|(path, item)| (path.clone(), *item))
+            .collect();
         let tree = self.write_tree(trees.base, &all_changes)?;
         if !self.history_contains(tip.id(), base.id())? {
-            let outcome = BranchUpdate::Merge { tip: Commit::from_raw(tip), base: Commit::from_raw(base) };
-            return Ok(CommitPlan { outcome, parents: vec![tip.id(), base.id()], tree, user_changes });
+            let outcome = BranchUpdate::Merge {
+                tip: Commit::from_raw(tip),
+                base: Commit::from_raw(base),
+            };
+            return Ok(CommitPlan {
+                outcome,
+                parents: vec![tip.id(), base.id()],
+                tree,
+                user_changes,
+            });
         }
         if tree == tip.tree_id() {
-            return Ok(CommitPlan { user_changes, ..already_proposed(tip) });
+            return Ok(CommitPlan {
+                user_changes,
+                ..already_proposed(tip)
+            });
         }
         Ok(CommitPlan {
-            outcome: BranchUpdate::FastForward { tip: Commit::from_raw(tip) },
+            outcome: BranchUpdate::FastForward {
+                tip: Commit::from_raw(tip),
+            },
             parents: vec![tip.id()],
             tree,
             user_changes,
@@ -235,13 +284,19 @@ impl Repository {
     }
 
     /// Returns whether a commit already has all the changes. File permissions are ignored.
-    fn has_changes(&self, commit: &git2::Commit<'_>, changes: &TreeChanges) -> anyhow::Result<bool> {
+    fn has_changes(
+        &self,
+        commit: &git2::Commit<'_>,
+        changes: &TreeChanges,
+    ) -> anyhow::Result<bool> {
         let tree = Tree::new(&self.raw, commit.tree_id());
         for (path, item) in changes {
             let found = tree.find_item(&path_text(path))?;
             let is_same = match (found, item) {
                 (None, None) => true,
-                (Some(found), Some(item)) => found.id == item.id && found.file_type() == item.file_type(),
+                (Some(found), Some(item)) => {
+                    found.id == item.id && found.file_type() == item.file_type()
+                }
                 _ => false,
             };
             if !is_same {
@@ -260,7 +315,11 @@ impl Repository {
     ) -> anyhow::Result<bool> {
         let ancestor = Tree::new(&self.raw, trees.ancestor);
         let tip = Tree::new(&self.raw, trees.tip);
-        for path in history.generated_paths.iter().filter(|path| !changes.contains_key(*path)) {
+        for path in history
+            .generated_paths
+            .iter()
+            .filter(|path| !changes.contains_key(*path))
+        {
             let path = path_text(path);
             if ancestor.find_item(&path)? != tip.find_item(&path)? {
                 return Ok(true);
@@ -271,28 +330,44 @@ impl Repository {
 
     fn unrelated_history_error(&self, draft: &CommitRequest<'_>) -> anyhow::Error {
         if self.raw.is_shallow() {
-            let message =
-                format!("this shallow clone does not have the commit where branch `{}` left the base", draft.branch);
+            let message = format!(
+                "this shallow clone does not have the commit where branch `{}` left the base",
+                draft.branch
+            );
             return refused(message).hint(hints::fetch_full_history()).into();
         }
-        refused(format!("branch `{}` and the base have no commit in common", draft.branch))
-            .hint(hints::choose_base())
-            .into()
+        refused(format!(
+            "branch `{}` and the base have no commit in common",
+            draft.branch
+        ))
+        .hint(hints::choose_base())
+        .into()
     }
 }
 
 fn foreign_branch_error(draft: &CommitRequest<'_>) -> Failure {
-    let message = format!("branch `{}` exists, but has no commit from leeward", draft.branch);
+    let message = format!(
+        "branch `{}` exists, but has no commit from leeward",
+        draft.branch
+    );
     refused(message).hint(hints::rename_branch(draft.branch))
 }
 
 /// Returns the error for a branch that was proposed for another base. Updating it would mix the two bases.
 fn other_base_error(draft: &CommitRequest<'_>) -> Failure {
-    refused(format!("branch `{}` starts from a commit that the base does not have", draft.branch))
-        .hint(Hint::flag("--incident", placeholder("ID")))
+    refused(format!(
+        "branch `{}` starts from a commit that the base does not have",
+        draft.branch
+    ))
+    .hint(Hint::flag("--incident", placeholder("ID")))
 }
 
 fn already_proposed(commit: &git2::Commit<'_>) -> CommitPlan {
     let outcome = BranchUpdate::AlreadyProposed(Commit::from_raw(commit));
-    CommitPlan { outcome, parents: Vec::new(), tree: commit.tree_id(), user_changes: TreeChanges::new() }
+    CommitPlan {
+        outcome,
+        parents: Vec::new(),
+        tree: commit.tree_id(),
+        user_changes: TreeChanges::new(),
+    }
 }

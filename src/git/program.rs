@@ -41,8 +41,15 @@ const CONFIG_OVERRIDES: [&str; 16] = [
     "color.ui=false",
 ];
 /// Variables that would point Git at another repository or make it print credentials.
-const REMOVED_VARIABLES: [&str; 7] =
-    ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR", "GIT_PREFIX", "GIT_CONFIG", "GIT_CURL_VERBOSE"];
+const REMOVED_VARIABLES: [&str; 7] = [
+    "GIT_DIR",
+    "GIT_WORK_TREE",
+    "GIT_INDEX_FILE",
+    "GIT_COMMON_DIR",
+    "GIT_PREFIX",
+    "GIT_CONFIG",
+    "GIT_CURL_VERBOSE",
+];
 
 /// The `git` executable, set up for one repository.
 pub(super) struct GitProgram {
@@ -66,7 +73,9 @@ impl GitProgram {
             .map(|folder| folder.join(format!("git{}", env::consts::EXE_SUFFIX)))
             .find(|path| path.is_file());
         let hint = "install git 2.31 or newer";
-        let Some(path) = found else { return Err(external("program `git` is not in PATH").hint(hint).into()) };
+        let Some(path) = found else {
+            return Err(external("program `git` is not in PATH").hint(hint).into());
+        };
         let program = Self {
             path,
             search_path: env::join_paths(&folders).unwrap_or_default(),
@@ -78,7 +87,9 @@ impl GitProgram {
         let version_text = program.run_local(&["version"])?;
         match parse_version(&version_text) {
             Some(version) if version < MIN_VERSION => {
-                Err(external(format!("`{}` is too old", version_text.trim())).hint(hint).into())
+                Err(external(format!("`{}` is too old", version_text.trim()))
+                    .hint(hint)
+                    .into())
             }
             _ => Ok(program),
         }
@@ -86,12 +97,22 @@ impl GitProgram {
 
     /// Adds a configuration value. It may contain a credential, so it is passed in the environment, not as an argument.
     pub(super) fn set_config(&mut self, key: &str, value: &str) {
-        let own_count = self.variables.iter().rfind(|(name, _)| name == "GIT_CONFIG_COUNT");
-        let count = own_count.map(|(_, value)| value.clone()).or_else(|| env_variable("GIT_CONFIG_COUNT"));
-        let count = count.and_then(|count| count.parse::<u32>().ok()).unwrap_or(0);
-        self.variables.push((format!("GIT_CONFIG_KEY_{count}"), key.to_owned()));
-        self.variables.push((format!("GIT_CONFIG_VALUE_{count}"), value.to_owned()));
-        self.variables.push(("GIT_CONFIG_COUNT".to_owned(), (count + 1).to_string()));
+        let own_count = self
+            .variables
+            .iter()
+            .rfind(|(name, _)| name == "GIT_CONFIG_COUNT");
+        let count = own_count
+            .map(|(_, value)| value.clone())
+            .or_else(|| env_variable("GIT_CONFIG_COUNT"));
+        let count = count
+            .and_then(|count| count.parse::<u32>().ok())
+            .unwrap_or(0);
+        self.variables
+            .push((format!("GIT_CONFIG_KEY_{count}"), key.to_owned()));
+        self.variables
+            .push((format!("GIT_CONFIG_VALUE_{count}"), value.to_owned()));
+        self.variables
+            .push(("GIT_CONFIG_COUNT".to_owned(), (count + 1).to_string()));
     }
 
     /// Runs a command that does not use the network, and returns its stdout.
@@ -100,9 +121,18 @@ impl GitProgram {
         if result.exit == ExitReason::Success {
             return Ok(result.stdout);
         }
-        let reason = result.stderr.lines().next().unwrap_or("it gave no reason").to_owned();
-        Err(external(reason.trim_start_matches("error: ").trim_start_matches("fatal: ")))
-            .with_context(|| format!("failed to run `git {}`", args.join(" ")))
+        let reason = result
+            .stderr
+            .lines()
+            .next()
+            .unwrap_or("it gave no reason")
+            .to_owned();
+        Err(external(
+            reason
+                .trim_start_matches("error: ")
+                .trim_start_matches("fatal: "),
+        ))
+        .with_context(|| format!("failed to run `git {}`", args.join(" ")))
     }
 
     /// Runs a command that uses the network. The caller checks the exit status.
@@ -110,19 +140,29 @@ impl GitProgram {
         self.run_without_prompts(args, self.timeout)
     }
 
-    fn run_without_prompts(&self, args: &[&str], timeout: Duration) -> anyhow::Result<ProcessOutput> {
+    fn run_without_prompts(
+        &self,
+        args: &[&str],
+        timeout: Duration,
+    ) -> anyhow::Result<ProcessOutput> {
         let _call = tracing::info_span!("git", args = %args.join(" "));
         let mut command = self.command(args);
         command.envs(self.variables.iter().map(|(name, value)| (name, value)));
-        run(command, timeout, MAX_OUTPUT_BYTES).with_context(|| format!("failed to run `{}`", self.path.display()))
+        run(command, timeout, MAX_OUTPUT_BYTES)
+            .with_context(|| format!("failed to run `{}`", self.path.display()))
     }
 
     /// Builds a command with the configuration overrides and a cleaned environment. Prompts are still enabled.
     pub(super) fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(&self.path);
-        command.current_dir(&self.folder).arg("--no-pager").arg("--no-replace-objects");
+        command
+            .current_dir(&self.folder)
+            .arg("--no-pager")
+            .arg("--no-replace-objects");
         command.arg(path_option("--git-dir=", &self.git_folder));
-        command.args(CONFIG_OVERRIDES.iter().flat_map(|setting| ["-c", setting])).args(args);
+        command
+            .args(CONFIG_OVERRIDES.iter().flat_map(|setting| ["-c", setting]))
+            .args(args);
         let is_traced = |name: &OsString| name.to_string_lossy().starts_with("GIT_TRACE");
         for (name, _) in env::vars_os().filter(|(name, _)| is_traced(name)) {
             command.env_remove(name);
@@ -137,7 +177,9 @@ impl GitProgram {
 
 /// Returns the absolute folders in `PATH`. A relative one could resolve to a `git` inside the work tree.
 fn absolute_folders(path: Option<String>) -> Vec<PathBuf> {
-    env::split_paths(&path.unwrap_or_default()).filter(|folder| folder.is_absolute()).collect()
+    env::split_paths(&path.unwrap_or_default())
+        .filter(|folder| folder.is_absolute())
+        .collect()
 }
 
 fn path_option(option: &str, path: &Path) -> OsString {
@@ -164,16 +206,22 @@ fn no_prompt_variables(config: &GitConfig) -> anyhow::Result<Vec<(String, String
     if env_variable("SSH_ASKPASS_REQUIRE").is_none() {
         variables.extend([("SSH_ASKPASS_REQUIRE", "force"), ("SSH_ASKPASS", "false")]);
     }
-    let has_ssh_command = env_variable("GIT_SSH_COMMAND").is_some() || env_variable("GIT_SSH").is_some();
+    let has_ssh_command =
+        env_variable("GIT_SSH_COMMAND").is_some() || env_variable("GIT_SSH").is_some();
     if !has_ssh_command && config.get_string("core.sshcommand")?.is_none() {
         variables.push(("GIT_SSH_COMMAND", "ssh -oBatchMode=yes"));
     }
-    Ok(variables.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+    Ok(variables
+        .into_iter()
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect())
 }
 
 /// Parses the major and minor version from text such as `git version 2.39.5`.
 fn parse_version(text: &str) -> Option<(u32, u32)> {
-    let mut parts = text.strip_prefix("git version ")?.split(|c: char| !c.is_ascii_digit());
+    let mut parts = text
+        .strip_prefix("git version ")?
+        .split(|c: char| !c.is_ascii_digit());
     Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
 }
 
@@ -184,8 +232,14 @@ mod tests {
     #[test]
     fn parses_git_versions() {
         assert_eq!(parse_version("git version 2.39.5\n"), Some((2, 39)));
-        assert_eq!(parse_version("git version 2.30.1 (Apple Git-130)\n"), Some((2, 30)));
-        assert_eq!(parse_version("git version 3.0.rc1.windows.1\n"), Some((3, 0)));
+        assert_eq!(
+            parse_version("git version 2.30.1 (Apple Git-130)\n"),
+            Some((2, 30))
+        );
+        assert_eq!(
+            parse_version("git version 3.0.rc1.windows.1\n"),
+            Some((3, 0))
+        );
         assert_eq!(parse_version("jit 1\n"), None);
     }
 

@@ -61,7 +61,10 @@ impl Remote<'_> {
         destination: &PushDestination<'_>,
         mut create_commit: impl FnMut(u32) -> anyhow::Result<Option<PushCandidate>>,
     ) -> anyhow::Result<Option<Publication>> {
-        for branch in [Some(destination.branch), destination.base].into_iter().flatten() {
+        for branch in [Some(destination.branch), destination.base]
+            .into_iter()
+            .flatten()
+        {
             check_branch_name(branch)?;
         }
         let mut first_inputs: Option<BTreeMap<String, String>> = None;
@@ -73,15 +76,21 @@ impl Remote<'_> {
             let fetched = self.fetch_branch(destination.branch, destination.base)?;
             let candidate = match create_commit(attempt) {
                 // Another process in this repository updated the same branch.
-                Err(error) if error.is::<BranchContention>() && attempt + 1 < max_attempts => continue,
+                Err(error) if error.is::<BranchContention>() && attempt + 1 < max_attempts => {
+                    continue;
+                }
                 candidate => candidate?,
             };
-            let Some(candidate) = candidate else { return Ok(None) };
+            let Some(candidate) = candidate else {
+                return Ok(None);
+            };
             if let Some(first_inputs) = &first_inputs
                 && let Some(name) = changed_input(first_inputs, &candidate.inputs)
             {
-                let message =
-                    format!("`{name}` changed at `{}` while leeward was running; nothing was pushed", self.name);
+                let message = format!(
+                    "`{name}` changed at `{}` while leeward was running; nothing was pushed",
+                    self.name
+                );
                 return Err(refused(message).hint("run the command again").into());
             }
             first_inputs = first_inputs.or(Some(candidate.inputs));
@@ -104,8 +113,11 @@ impl Remote<'_> {
                 break;
             }
         }
-        let Some((commit, push, attempts)) = last else { return Ok(None) };
-        self.finish_publication(destination.branch, commit, push, attempts).map(Some)
+        let Some((commit, push, attempts)) = last else {
+            return Ok(None);
+        };
+        self.finish_publication(destination.branch, commit, push, attempts)
+            .map(Some)
     }
 
     fn push_if_fast_forward(
@@ -117,16 +129,24 @@ impl Remote<'_> {
         max_attempts: u32,
     ) -> anyhow::Result<PushOutcome> {
         let id = commit.oid()?;
-        let attempt_kind = if attempt + 1 < max_attempts { Attempt::WillRetry } else { Attempt::Last };
+        let attempt_kind = if attempt + 1 < max_attempts {
+            Attempt::WillRetry
+        } else {
+            Attempt::Last
+        };
         match tip {
             Some(tip) if !self.repository.history_contains(id, tip)? => {
                 if attempt == 0 {
                     // The branch may have moved between reading it and making the commit.
                     return Ok(PushOutcome::Moved { to: None });
                 }
-                let message =
-                    format!("branch `{branch}` on `{}` has commits that the proposal does not include", self.name);
-                Err(refused(message).hint(Hint::flag("--base", format!("{}/{branch}", self.name))).into())
+                let message = format!(
+                    "branch `{branch}` on `{}` has commits that the proposal does not include",
+                    self.name
+                );
+                Err(refused(message)
+                    .hint(Hint::flag("--base", format!("{}/{branch}", self.name)))
+                    .into())
             }
             tip => self.push(Some(id), branch, tip, attempt_kind),
         }
@@ -141,37 +161,68 @@ impl Remote<'_> {
         attempts: u32,
     ) -> anyhow::Result<Publication> {
         if push.is_success() {
-            self.repository.update_tracking_ref(&self.tracking_ref(&self.push_remote, branch), commit.oid()?)?;
+            self.repository.update_tracking_ref(
+                &self.tracking_ref(&self.push_remote, branch),
+                commit.oid()?,
+            )?;
             if branch.starts_with("leeward/") {
                 self.repository.sync_local_branch(branch, commit.oid()?)?;
             }
         }
         if let PushOutcome::Moved { to } = &mut push {
-            *to = RemoteError::catch(self.tip(branch))?.ok().flatten().map(|id| id.to_string());
+            *to = RemoteError::catch(self.tip(branch))?
+                .ok()
+                .flatten()
+                .map(|id| id.to_string());
         }
         let failure = self.push_failure(&push, branch, &commit);
-        Ok(Publication { commit, push, attempts, failure })
+        Ok(Publication {
+            commit,
+            push,
+            attempts,
+            failure,
+        })
     }
 
     fn empty_remote_error(&self) -> Failure {
-        let message =
-            format!("remote `{}` is empty: the first branch that is pushed would become its default", self.name);
-        refused(message).hint(SuggestedCommand::git("push").operand(&self.name).operand("HEAD"))
+        let message = format!(
+            "remote `{}` is empty: the first branch that is pushed would become its default",
+            self.name
+        );
+        refused(message).hint(
+            SuggestedCommand::git("push")
+                .operand(&self.name)
+                .operand("HEAD"),
+        )
     }
 }
 
 /// Refuses an invalid branch name, which Git could interpret as an option or a refspec.
 fn check_branch_name(text: &str) -> Result<(), Failure> {
-    if git2::Reference::is_valid_name(&format!("refs/heads/{text}")) && !text.starts_with(['-', '+']) {
+    if git2::Reference::is_valid_name(&format!("refs/heads/{text}"))
+        && !text.starts_with(['-', '+'])
+    {
         return Ok(());
     }
-    Err(refused(format!("`{}` is not a valid branch name", text.escape_debug())).hint(hints::choose_target_branch()))
+    Err(refused(format!(
+        "`{}` is not a valid branch name",
+        text.escape_debug()
+    ))
+    .hint(hints::choose_target_branch()))
 }
 
 /// Returns the name of an input that was changed, removed or added.
-fn changed_input<'a>(before: &'a BTreeMap<String, String>, now: &'a BTreeMap<String, String>) -> Option<&'a String> {
-    let changed_or_removed = before.iter().filter(|(name, value)| now.get(*name) != Some(value)).map(|(name, _)| name);
-    changed_or_removed.chain(now.keys().filter(|name| !before.contains_key(*name))).next()
+fn changed_input<'a>(
+    before: &'a BTreeMap<String, String>,
+    now: &'a BTreeMap<String, String>,
+) -> Option<&'a String> {
+    let changed_or_removed = before
+        .iter()
+        .filter(|(name, value)| now.get(*name) != Some(value))
+        .map(|(name, _)| name);
+    changed_or_removed
+        .chain(now.keys().filter(|name| !before.contains_key(*name)))
+        .next()
 }
 
 #[cfg(test)]
@@ -181,12 +232,24 @@ mod tests {
     #[test]
     fn names_the_input_that_changed() {
         let inputs = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
-            pairs.iter().map(|(name, id)| ((*name).to_owned(), (*id).to_owned())).collect()
+            pairs
+                .iter()
+                .map(|(name, id)| ((*name).to_owned(), (*id).to_owned()))
+                .collect()
         };
         let before = inputs(&[("a", "1"), ("b", "2")]);
-        assert_eq!(changed_input(&before, &inputs(&[("a", "1"), ("b", "2")])), None);
-        assert_eq!(changed_input(&before, &inputs(&[("a", "1"), ("b", "3")])).unwrap(), "b");
+        assert_eq!(
+            changed_input(&before, &inputs(&[("a", "1"), ("b", "2")])),
+            None
+        );
+        assert_eq!(
+            changed_input(&before, &inputs(&[("a", "1"), ("b", "3")])).unwrap(),
+            "b"
+        );
         assert_eq!(changed_input(&before, &inputs(&[("a", "1")])).unwrap(), "b");
-        assert_eq!(changed_input(&before, &inputs(&[("a", "1"), ("b", "2"), ("c", "3")])).unwrap(), "c");
+        assert_eq!(
+            changed_input(&before, &inputs(&[("a", "1"), ("b", "2"), ("c", "3")])).unwrap(),
+            "c"
+        );
     }
 }

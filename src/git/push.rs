@@ -93,11 +93,15 @@ impl Remote<'_> {
                 messages.extend(self.redacted_lines(&reason));
                 let is_race = is_race(&reason, &messages);
                 if is_race
-                    && (attempt_kind == Attempt::WillRetry || RemoteError::catch(self.tip(branch))? != Ok(expected))
+                    && (attempt_kind == Attempt::WillRetry
+                        || RemoteError::catch(self.tip(branch))? != Ok(expected))
                 {
                     return Ok(PushOutcome::Moved { to: None });
                 }
-                PushOutcome::Refused { reason: PushRejection::from_messages(&reason, &messages), messages }
+                PushOutcome::Refused {
+                    reason: PushRejection::from_messages(&reason, &messages),
+                    messages,
+                }
             }
             RefStatus::Unknown => {
                 self.check_unconfirmed_push(commit, branch, expected, self.classify_error(&result))?
@@ -113,7 +117,10 @@ impl Remote<'_> {
         expected: Option<Oid>,
         error: RemoteError,
     ) -> anyhow::Result<PushOutcome> {
-        if matches!(error.kind, RemoteErrorKind::Denied | RemoteErrorKind::Missing | RemoteErrorKind::Down) {
+        if matches!(
+            error.kind,
+            RemoteErrorKind::Denied | RemoteErrorKind::Missing | RemoteErrorKind::Down
+        ) {
             return Ok(PushOutcome::from_error(error));
         }
         sleep(retry_delay(1));
@@ -121,7 +128,9 @@ impl Remote<'_> {
             Ok(tip) if tip == commit => PushOutcome::Pushed,
             Ok(tip) if tip == expected => PushOutcome::from_error(error),
             Ok(_) => PushOutcome::Moved { to: None },
-            Err(read_error) => PushOutcome::Unconfirmed { messages: [error.messages, read_error.messages].concat() },
+            Err(read_error) => PushOutcome::Unconfirmed {
+                messages: [error.messages, read_error.messages].concat(),
+            },
         })
     }
 }
@@ -130,8 +139,12 @@ impl PushOutcome {
     /// Returns the result for a remote that failed before it received the commit.
     pub(super) fn from_error(error: RemoteError) -> Self {
         match error.kind {
-            RemoteErrorKind::Denied => Self::AuthFailed { messages: error.messages },
-            _ => Self::Unreachable { messages: error.messages },
+            RemoteErrorKind::Denied => Self::AuthFailed {
+                messages: error.messages,
+            },
+            _ => Self::Unreachable {
+                messages: error.messages,
+            },
         }
     }
 
@@ -143,22 +156,39 @@ impl PushOutcome {
 
 impl Remote<'_> {
     /// Returns the error to report for a push, or `None` if it succeeded.
-    pub(super) fn push_failure(&self, push: &PushOutcome, branch: &str, commit: &Commit) -> Option<Failure> {
+    pub(super) fn push_failure(
+        &self,
+        push: &PushOutcome,
+        branch: &str,
+        commit: &Commit,
+    ) -> Option<Failure> {
         let remote = &self.name;
 
         // Collecting the components removes the trailing slash.
         let folder: PathBuf = self.repository.folder().components().collect();
-        let git = |subcommand| SuggestedCommand::git(subcommand).in_repository(&folder, None).operand(remote);
+        let git = |subcommand| {
+            SuggestedCommand::git(subcommand)
+                .in_repository(&folder, None)
+                .operand(remote)
+        };
         let manual_push = git("push").operand(format!("{}:refs/heads/{branch}", commit.id));
         Some(match push {
             PushOutcome::Pushed | PushOutcome::AlreadyThere => return None,
             PushOutcome::Moved { to } => {
-                let now = to.as_ref().map(|to| format!(" (now at `{to:.7}`)")).unwrap_or_default();
-                let message = format!("gave up: `{branch}` on `{remote}` kept changing{now}; nothing was overwritten");
+                let now = to
+                    .as_ref()
+                    .map(|to| format!(" (now at `{to:.7}`)"))
+                    .unwrap_or_default();
+                let message = format!(
+                    "gave up: `{branch}` on `{remote}` kept changing{now}; nothing was overwritten"
+                );
                 external(message).hint("run the command again")
             }
             PushOutcome::Refused { reason, messages } => {
-                let message = format!("`{remote}` rejected branch `{branch}`: {}", join_messages(messages));
+                let message = format!(
+                    "`{remote}` rejected branch `{branch}`: {}",
+                    join_messages(messages)
+                );
                 external(message).hint(reason.hint(branch).unwrap_or_else(|| manual_push.into()))
             }
             PushOutcome::Unreachable { messages } => external(format!(
@@ -166,9 +196,11 @@ impl Remote<'_> {
                 join_messages(messages)
             ))
             .hint(manual_push),
-            PushOutcome::AuthFailed { messages } => {
-                external(format!("authentication to `{remote}` failed: {}", join_messages(messages))).hint(manual_push)
-            }
+            PushOutcome::AuthFailed { messages } => external(format!(
+                "authentication to `{remote}` failed: {}",
+                join_messages(messages)
+            ))
+            .hint(manual_push),
             PushOutcome::Unconfirmed { messages } => external(format!(
                 "whether `{remote}` accepted branch `{branch}` is not known: {}",
                 join_messages(messages)
@@ -180,10 +212,21 @@ impl Remote<'_> {
 
 /// Returns the lines of stderr that came from the server, or all of it if there are none.
 fn server_lines(stderr: &str) -> String {
-    let lines: Vec<&str> = stderr.lines().filter(|line| line.starts_with("remote:")).collect();
-    if lines.is_empty() { stderr.to_owned() } else { lines.join("\n") }
+    let lines: Vec<&str> = stderr
+        .lines()
+        .filter(|line| line.starts_with("remote:"))
+        .collect();
+    if lines.is_empty() {
+        stderr.to_owned()
+    } else {
+        lines.join("\n")
+    }
 }
 
 pub(super) fn join_messages(messages: &[String]) -> String {
-    if messages.is_empty() { "git gave no reason".to_owned() } else { messages.join("; ") }
+    if messages.is_empty() {
+        "git gave no reason".to_owned()
+    } else {
+        messages.join("; ")
+    }
 }

@@ -47,16 +47,31 @@ const REJECTION_PHRASES: [(PushRejection, &str); 9] = [
         PushRejection::Unsigned,
         "verified signature|must be signed|commits must have verified|unsigned commit|not signed",
     ),
-    (PushRejection::Author, "gh007|author's email|committer's email|author email|committer email|committer is not"),
+    (
+        PushRejection::Author,
+        "gh007|author's email|committer's email|author email|committer email|committer is not",
+    ),
     (PushRejection::Author, "is not a member of team"),
-    (PushRejection::BranchName, "exists; cannot create|does not follow the pattern|branch name"),
-    (PushRejection::Protected, "gh006|tf402455|protected branch|is protected|protected_branch|branch restrictions"),
+    (
+        PushRejection::BranchName,
+        "exists; cannot create|does not follow the pattern|branch name",
+    ),
+    (
+        PushRejection::Protected,
+        "gh006|tf402455|protected branch|is protected|protected_branch|branch restrictions",
+    ),
     (
         PushRejection::Protected,
         "through pull requests|through a pull request|must use a pull request|changes must be made through",
     ),
-    (PushRejection::Permission, "tf401027|genericcontribute|not allowed to push|permission denied|read-only|archived"),
-    (PushRejection::Size, "gh001|quota|size limit|file size|exceeds|exceeded|no space left"),
+    (
+        PushRejection::Permission,
+        "tf401027|genericcontribute|not allowed to push|permission denied|read-only|archived",
+    ),
+    (
+        PushRejection::Size,
+        "gh001|quota|size limit|file size|exceeds|exceeded|no space left",
+    ),
 ];
 /// Marks a permanent conflict between branch names, which Git reports together with a phrase for a race.
 const NAME_CONFLICT: &str = "exists; cannot create";
@@ -65,13 +80,17 @@ const NAME_CONFLICT: &str = "exists; cannot create";
 pub(super) fn is_race(reason: &str, messages: &[String]) -> bool {
     let reason = reason.to_lowercase();
     let has_name_conflict = messages.iter().any(|line| line.contains(NAME_CONFLICT));
-    !has_name_conflict && !reason.contains(NAME_CONFLICT) && RACE_PHRASES.iter().any(|phrase| reason.contains(phrase))
+    !has_name_conflict
+        && !reason.contains(NAME_CONFLICT)
+        && RACE_PHRASES.iter().any(|phrase| reason.contains(phrase))
 }
 
 /// Returns the category of the first row with a phrase that occurs in `text`. Phrases are separated by `|`.
 pub(super) fn classify<T: Copy>(text: &str, rows: &[(T, &str)]) -> Option<T> {
     let occurs = |phrases: &str| phrases.split('|').any(|phrase| text.contains(phrase));
-    rows.iter().find(|(_, phrases)| occurs(phrases)).map(|(category, _)| *category)
+    rows.iter()
+        .find(|(_, phrases)| occurs(phrases))
+        .map(|(category, _)| *category)
 }
 
 impl PushRejection {
@@ -88,9 +107,12 @@ impl PushRejection {
             }
             Self::Protected | Self::BranchName => Some(hints::choose_target_branch()),
             Self::Unsigned => Some(Hint::switch("--sign")),
-            Self::Author => {
-                Some(SuggestedCommand::git("config").operand("user.email").operand(placeholder("ADDRESS")).into())
-            }
+            Self::Author => Some(
+                SuggestedCommand::git("config")
+                    .operand("user.email")
+                    .operand(placeholder("ADDRESS"))
+                    .into(),
+            ),
             Self::Shallow => Some(hints::fetch_full_history()),
             Self::Permission | Self::Size | Self::Other => None,
         }
@@ -104,7 +126,10 @@ mod tests {
     #[test]
     fn classifies_the_rejections_of_each_forge() {
         for (message, expected) in [
-            ("error: GH006: Protected branch update failed for refs/heads/main.", PushRejection::Protected),
+            (
+                "error: GH006: Protected branch update failed for refs/heads/main.",
+                PushRejection::Protected,
+            ),
             (
                 "error: GH013: Repository rule violations found\nChanges must be made through a pull request.",
                 PushRejection::Protected,
@@ -113,20 +138,50 @@ mod tests {
                 "GitLab: You are not allowed to push code to protected branches on this project.",
                 PushRejection::Protected,
             ),
-            ("Gitea: Not allowed to push to protected branch main", PushRejection::Protected),
-            ("error: branch is protected from push", PushRejection::Protected),
-            ("Branch refs/heads/main can only be modified through pull requests.", PushRejection::Protected),
+            (
+                "Gitea: Not allowed to push to protected branch main",
+                PushRejection::Protected,
+            ),
+            (
+                "error: branch is protected from push",
+                PushRejection::Protected,
+            ),
+            (
+                "Branch refs/heads/main can only be modified through pull requests.",
+                PushRejection::Protected,
+            ),
             (
                 "TF402455: Pushes to this branch are not permitted; you must use a pull request",
                 PushRejection::Protected,
             ),
-            ("TF401027: You need the Git 'GenericContribute' permission", PushRejection::Permission),
-            ("GitLab: You are not allowed to push code to this project.", PushRejection::Permission),
-            ("Commits must have verified signatures.", PushRejection::Unsigned),
-            ("GitLab: Commit must be signed with a GPG key", PushRejection::Unsigned),
-            ("error: GH007: Your push would publish a private email address.", PushRejection::Author),
-            ("GitLab: Committer's email 'a@b' does not follow the pattern '@c$'", PushRejection::Author),
-            ("GitLab: Branch name 'leeward/a/b' does not follow the pattern '^x'", PushRejection::BranchName),
+            (
+                "TF401027: You need the Git 'GenericContribute' permission",
+                PushRejection::Permission,
+            ),
+            (
+                "GitLab: You are not allowed to push code to this project.",
+                PushRejection::Permission,
+            ),
+            (
+                "Commits must have verified signatures.",
+                PushRejection::Unsigned,
+            ),
+            (
+                "GitLab: Commit must be signed with a GPG key",
+                PushRejection::Unsigned,
+            ),
+            (
+                "error: GH007: Your push would publish a private email address.",
+                PushRejection::Author,
+            ),
+            (
+                "GitLab: Committer's email 'a@b' does not follow the pattern '@c$'",
+                PushRejection::Author,
+            ),
+            (
+                "GitLab: Branch name 'leeward/a/b' does not follow the pattern '^x'",
+                PushRejection::BranchName,
+            ),
             ("error: GH001: Large files detected.", PushRejection::Size),
             ("remote: Gitea: quota exceeded", PushRejection::Size),
             ("the moon is in the wrong house", PushRejection::Other),
@@ -137,19 +192,30 @@ mod tests {
                 "{message}"
             );
         }
-        assert_eq!(PushRejection::from_messages("shallow update not allowed", &[]), PushRejection::Shallow);
+        assert_eq!(
+            PushRejection::from_messages("shallow update not allowed", &[]),
+            PushRejection::Shallow
+        );
     }
 
     #[test]
     fn distinguishes_races_from_rejections() {
-        for race in
-            ["stale info", "fetch first", "incorrect old value provided", "Cannot lock ref 'refs/heads/x': is at 1"]
-        {
+        for race in [
+            "stale info",
+            "fetch first",
+            "incorrect old value provided",
+            "Cannot lock ref 'refs/heads/x': is at 1",
+        ] {
             assert!(is_race(race, &[]), "{race}");
-            let messages = ["error: 'refs/heads/x' exists; cannot create 'refs/heads/x/y'".to_owned()];
+            let messages =
+                ["error: 'refs/heads/x' exists; cannot create 'refs/heads/x/y'".to_owned()];
             assert!(!is_race(race, &messages), "{race}");
         }
-        for refusal in ["pre-receive hook declined", "protected branch hook declined", "shallow update not allowed"] {
+        for refusal in [
+            "pre-receive hook declined",
+            "protected branch hook declined",
+            "shallow update not allowed",
+        ] {
             assert!(!is_race(refusal, &[]), "{refusal}");
         }
     }

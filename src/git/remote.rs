@@ -78,18 +78,30 @@ const MAX_MESSAGE_LINES: usize = 12;
 const MAX_LINE_CHARS: usize = 300;
 /// The phrases that Git and SSH use for each kind of error, in the format of [`classify`].
 const ERROR_PHRASES: [(RemoteErrorKind, &str); 6] = [
-    (RemoteErrorKind::Denied, "authentication failed|could not read username|could not read password|prompts disabled"),
+    (
+        RemoteErrorKind::Denied,
+        "authentication failed|could not read username|could not read password|prompts disabled",
+    ),
     (
         RemoteErrorKind::Denied,
         "permission denied|access denied|access to this repository|invalid credentials|error: 401|error: 403",
     ),
-    (RemoteErrorKind::Denied, "host key verification failed|too many authentication failures"),
-    (RemoteErrorKind::Missing, "repository not found|' not found|error: 404|a git repository|does not exist"),
+    (
+        RemoteErrorKind::Denied,
+        "host key verification failed|too many authentication failures",
+    ),
+    (
+        RemoteErrorKind::Missing,
+        "repository not found|' not found|error: 404|a git repository|does not exist",
+    ),
     (
         RemoteErrorKind::Down,
         "could not resolve|failed to connect|couldn't connect|connection refused|connection timed out",
     ),
-    (RemoteErrorKind::Down, "no route to host|network is unreachable|certificate"),
+    (
+        RemoteErrorKind::Down,
+        "no route to host|network is unreachable|certificate",
+    ),
 ];
 
 impl Repository {
@@ -100,18 +112,33 @@ impl Repository {
     /// Refuses an unknown name, an ambiguous default, and a remote with several push URLs.
     /// Fails if the `git` program is missing or too old.
     pub fn open_remote(&self, name: Option<&str>, timeout: Duration) -> anyhow::Result<Remote<'_>> {
-        let name = self.remote_name(name).context("failed to choose the remote")?;
+        let name = self
+            .remote_name(name)
+            .context("failed to choose the remote")?;
         let mut program = GitProgram::find(self, timeout)?;
         let context = || format!("failed to read the address of remote `{name}`");
-        let fetch_urls = read_urls(&program, &["remote", "get-url", "--all", "--", &name]).with_context(context)?;
-        let push_urls =
-            read_urls(&program, &["remote", "get-url", "--push", "--all", "--", &name]).with_context(context)?;
-        let redactor = Redactor::new(credentials(&self.config()?, fetch_urls.iter().chain(&push_urls))?);
-        let [url] = push_urls.as_slice() else { return Err(multiple_push_urls_error(&name, push_urls.len()).into()) };
+        let fetch_urls = read_urls(&program, &["remote", "get-url", "--all", "--", &name])
+            .with_context(context)?;
+        let push_urls = read_urls(
+            &program,
+            &["remote", "get-url", "--push", "--all", "--", &name],
+        )
+        .with_context(context)?;
+        let redactor = Redactor::new(credentials(
+            &self.config()?,
+            fetch_urls.iter().chain(&push_urls),
+        )?);
+        let [url] = push_urls.as_slice() else {
+            return Err(multiple_push_urls_error(&name, push_urls.len()).into());
+        };
 
         // Git refuses to push a single branch to a remote that is configured as a mirror.
         program.set_config(&format!("remote.{name}.mirror"), "false");
-        let remote_name = if fetch_urls.first() == Some(url) { name.clone() } else { format!("leeward-{name}") };
+        let remote_name = if fetch_urls.first() == Some(url) {
+            name.clone()
+        } else {
+            format!("leeward-{name}")
+        };
         if remote_name != name {
             program.set_config(&format!("remote.{remote_name}.url"), url);
         }
@@ -128,10 +155,20 @@ impl Repository {
     /// Returns the push URL of the default remote, after `insteadOf` and without credentials.
     /// This needs neither the `git` program nor the network.
     pub fn remote_url(&self) -> anyhow::Result<Option<String>> {
-        let Ok(name) = self.remote_name(None) else { return Ok(None) };
+        let Ok(name) = self.remote_name(None) else {
+            return Ok(None);
+        };
         let context = || format!("failed to read the address of remote `{name}`");
-        let remote = self.raw.find_remote(&name).map_err(git_error).with_context(context)?;
-        let url = remote.pushurl().map_err(git_error).with_context(context)?.or(remote.url().ok());
+        let remote = self
+            .raw
+            .find_remote(&name)
+            .map_err(git_error)
+            .with_context(context)?;
+        let url = remote
+            .pushurl()
+            .map_err(git_error)
+            .with_context(context)?
+            .or(remote.url().ok());
         Ok(url.map(|url| without_user(url).into_owned()))
     }
 
@@ -142,27 +179,41 @@ impl Repository {
                 return Ok(name.to_owned());
             }
             let message = format!("there is no remote `{}`", name.escape_debug());
-            return Err(
-                match closest_name(name, names.iter().map(String::as_str)).or(names.first().map(String::as_str)) {
-                    Some(nearest) => refused(message).hint(Hint::flag("--remote", nearest)),
-                    None => refused(message)
-                        .hint(SuggestedCommand::git("remote").operand("add").operand(name).operand(placeholder("URL"))),
-                }
-                .into(),
-            );
+            return Err(match closest_name(name, names.iter().map(String::as_str))
+                .or(names.first().map(String::as_str))
+            {
+                Some(nearest) => refused(message).hint(Hint::flag("--remote", nearest)),
+                None => refused(message).hint(
+                    SuggestedCommand::git("remote")
+                        .operand("add")
+                        .operand(name)
+                        .operand(placeholder("URL")),
+                ),
+            }
+            .into());
         }
         let hint = || match names.first() {
             Some(first) => Hint::flag("--remote", first),
-            None => SuggestedCommand::git("remote").operand("add").operand("origin").operand(placeholder("URL")).into(),
+            None => SuggestedCommand::git("remote")
+                .operand("add")
+                .operand("origin")
+                .operand(placeholder("URL"))
+                .into(),
         };
-        let chosen = self.default_remote().map_err(|error| match error.downcast::<Failure>() {
-            Ok(failure) => failure.hint(hint()).into(),
-            Err(error) => error,
-        })?;
+        let chosen = self
+            .default_remote()
+            .map_err(|error| match error.downcast::<Failure>() {
+                Ok(failure) => failure.hint(hint()).into(),
+                Err(error) => error,
+            })?;
         match chosen {
             Some(name) => Ok(name),
-            None if names.is_empty() => Err(refused("the repository has no remote").hint(hint()).into()),
-            None => Err(refused("a bare mirror follows no remote by itself").hint(hint()).into()),
+            None if names.is_empty() => {
+                Err(refused("the repository has no remote").hint(hint()).into())
+            }
+            None => Err(refused("a bare mirror follows no remote by itself")
+                .hint(hint())
+                .into()),
         }
     }
 }
@@ -182,14 +233,22 @@ impl Remote<'_> {
     /// Ordinary branches of a separate push URL go under `refs/leeward`, apart from those of the fetch URL.
     pub(super) fn tracking_ref(&self, remote_name: &str, branch: &str) -> String {
         let is_fetched = remote_name == self.name || branch.starts_with("leeward/");
-        let folder = if is_fetched { "refs/remotes" } else { "refs/leeward" };
+        let folder = if is_fetched {
+            "refs/remotes"
+        } else {
+            "refs/leeward"
+        };
         format!("{folder}/{}/{branch}", self.name)
     }
 
     /// Runs a Git command that reads from the remote, and returns its stdout.
     pub(super) fn query(&self, args: &[&str]) -> anyhow::Result<String> {
         let result = self.program.run_remote(args)?;
-        if result.exit == ExitReason::Success { Ok(result.stdout) } else { Err(self.classify_error(&result).into()) }
+        if result.exit == ExitReason::Success {
+            Ok(result.stdout)
+        } else {
+            Err(self.classify_error(&result).into())
+        }
     }
 
     /// Lists `HEAD` and the references with these full names.
@@ -202,12 +261,16 @@ impl Remote<'_> {
         for (id, name) in output.lines().filter_map(|line| line.split_once('\t')) {
             if let Some(target) = id.strip_prefix("ref: ").filter(|_| name == "HEAD") {
                 // The name comes from the server and becomes part of a refspec, so validate it.
-                let target = target.strip_prefix("refs/heads/").filter(|_| git2::Reference::is_valid_name(target));
+                let target = target
+                    .strip_prefix("refs/heads/")
+                    .filter(|_| git2::Reference::is_valid_name(target));
                 head = target.map(str::to_owned);
             } else if name == "HEAD" || names.iter().any(|requested| requested == name) {
                 refs.push((
                     name.to_owned(),
-                    Oid::from_str(id).map_err(git_error).context("failed to read what the remote lists")?,
+                    Oid::from_str(id)
+                        .map_err(git_error)
+                        .context("failed to read what the remote lists")?,
                 ));
             }
         }
@@ -217,25 +280,42 @@ impl Remote<'_> {
     /// Queries the remote for the current tip of a branch.
     pub(super) fn tip(&self, branch: &str) -> anyhow::Result<Option<Oid>> {
         let name = format!("refs/heads/{branch}");
-        let refs = self.list(&self.push_remote, std::slice::from_ref(&name))?.refs;
-        Ok(refs.into_iter().find(|(refs, _)| *refs == name).map(|(_, id)| id))
+        let refs = self
+            .list(&self.push_remote, std::slice::from_ref(&name))?
+            .refs;
+        Ok(refs
+            .into_iter()
+            .find(|(refs, _)| *refs == name)
+            .map(|(_, id)| id))
     }
 
     pub(super) fn classify_error(&self, result: &ProcessOutput) -> RemoteError {
         let mut messages = self.redacted_lines(&result.stderr);
         if result.exit == ExitReason::TimedOut {
-            messages.push(format!("no answer within {} s", self.program.timeout.as_secs_f32()));
-            return RemoteError { kind: RemoteErrorKind::TimedOut, messages };
+            messages.push(format!(
+                "no answer within {} s",
+                self.program.timeout.as_secs_f32()
+            ));
+            return RemoteError {
+                kind: RemoteErrorKind::TimedOut,
+                messages,
+            };
         }
         let text = result.stderr.to_lowercase();
-        RemoteError { kind: classify(&text, &ERROR_PHRASES).unwrap_or(RemoteErrorKind::Broken), messages }
+        RemoteError {
+            kind: classify(&text, &ERROR_PHRASES).unwrap_or(RemoteErrorKind::Broken),
+            messages,
+        }
     }
 
     /// Returns the informative lines of Git's output, redacted and shortened.
     pub(super) fn redacted_lines(&self, text: &str) -> Vec<String> {
-        let lines = text.split(['\n', '\r']).map(|line| line.trim_start_matches("remote:").trim());
-        let is_informative =
-            |line: &&str| !line.is_empty() && !line.starts_with("hint:") && !line.chars().all(|c| c == '=');
+        let lines = text
+            .split(['\n', '\r'])
+            .map(|line| line.trim_start_matches("remote:").trim());
+        let is_informative = |line: &&str| {
+            !line.is_empty() && !line.starts_with("hint:") && !line.chars().all(|c| c == '=')
+        };
         lines
             .filter(is_informative)
             .take(MAX_MESSAGE_LINES)
@@ -245,19 +325,29 @@ impl Remote<'_> {
 }
 
 /// Returns the secrets to redact, from remote URLs, configured HTTP headers and token variables.
-fn credentials<'a>(config: &GitConfig, urls: impl Iterator<Item = &'a String>) -> anyhow::Result<Vec<String>> {
+fn credentials<'a>(
+    config: &GitConfig,
+    urls: impl Iterator<Item = &'a String>,
+) -> anyhow::Result<Vec<String>> {
     let mut secrets = Vec::new();
     for user in urls.filter_map(|url| user_info(url)) {
         let secret = match user.split_once(':') {
             Some((_, password)) if !["", "x-oauth-basic"].contains(&password) => password,
             // Without a real password, the user name may be a token.
-            _ => user.trim_end_matches(":x-oauth-basic").trim_end_matches(':'),
+            _ => user
+                .trim_end_matches(":x-oauth-basic")
+                .trim_end_matches(':'),
         };
         secrets.extend([secret.to_owned(), percent_decode(secret)]);
     }
     secrets.retain(|secret| secret != "git");
     let headers = config.headers()?;
-    secrets.extend(headers.iter().flat_map(|header| header.split_whitespace().skip(1)).map(str::to_owned));
+    secrets.extend(
+        headers
+            .iter()
+            .flat_map(|header| header.split_whitespace().skip(1))
+            .map(str::to_owned),
+    );
     secrets.extend(FORGE_TOKENS.iter().filter_map(|name| env_variable(name)));
     Ok(secrets)
 }
@@ -270,10 +360,15 @@ fn user_info(url: &str) -> Option<&str> {
 }
 
 fn read_urls(program: &GitProgram, args: &[&str]) -> anyhow::Result<Vec<String>> {
-    Ok(program.run_local(args)?.lines().map(str::to_owned).collect())
+    Ok(program
+        .run_local(args)?
+        .lines()
+        .map(str::to_owned)
+        .collect())
 }
 
 fn multiple_push_urls_error(name: &str, count: usize) -> Failure {
-    let message = format!("remote `{name}` has {count} push addresses, which cannot be updated together");
+    let message =
+        format!("remote `{name}` has {count} push addresses, which cannot be updated together");
     refused(message).hint(Hint::flag("--remote", placeholder("NAME")))
 }

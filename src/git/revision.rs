@@ -26,12 +26,20 @@ impl Commit {
     }
 
     pub(super) fn from_raw(raw: &git2::Commit<'_>) -> Self {
-        let summary = raw.summary_bytes().map(String::from_utf8_lossy).unwrap_or_default();
-        Self { id: raw.id().to_string(), summary: summary.into_owned() }
+        let summary = raw
+            .summary_bytes()
+            .map(String::from_utf8_lossy)
+            .unwrap_or_default();
+        Self {
+            id: raw.id().to_string(),
+            summary: summary.into_owned(),
+        }
     }
 
     pub(super) fn oid(&self) -> anyhow::Result<Oid> {
-        Oid::from_str(&self.id).map_err(git_error).with_context(|| format!("failed to read commit id `{}`", self.id))
+        Oid::from_str(&self.id)
+            .map_err(git_error)
+            .with_context(|| format!("failed to read commit id `{}`", self.id))
     }
 }
 
@@ -65,11 +73,16 @@ impl Repository {
     /// Refuses a revision that is missing.
     pub fn head(&self, rev: Option<&str>) -> anyhow::Result<Base> {
         let name = rev.unwrap_or("HEAD");
-        let head = self.resolve_local(name).map_err(|error| match error.downcast::<Failure>() {
-            Ok(failure) => failure.hint(Hint::flag("--head", placeholder("REV"))).into(),
-            Err(error) => error,
-        });
-        let mut head = head.with_context(|| format!("failed to resolve revision `{}`", name.escape_debug()))?;
+        let head = self
+            .resolve_local(name)
+            .map_err(|error| match error.downcast::<Failure>() {
+                Ok(failure) => failure
+                    .hint(Hint::flag("--head", placeholder("REV")))
+                    .into(),
+                Err(error) => error,
+            });
+        let mut head =
+            head.with_context(|| format!("failed to resolve revision `{}`", name.escape_debug()))?;
         if let (None, Some(branch)) = (rev, self.head_branch()?) {
             head.name = branch;
         }
@@ -77,7 +90,10 @@ impl Repository {
     }
 
     pub(super) fn read_commit(&self, id: Oid) -> anyhow::Result<git2::Commit<'_>> {
-        self.raw.find_commit(id).map_err(git_error).with_context(|| format!("failed to read commit `{id}`"))
+        self.raw
+            .find_commit(id)
+            .map_err(git_error)
+            .with_context(|| format!("failed to read commit `{id}`"))
     }
 
     fn resolve_local_or_remote(&self, rev: &str) -> anyhow::Result<Base> {
@@ -87,26 +103,47 @@ impl Repository {
         if !is_missing || !git2::Reference::is_valid_name(&name) {
             return local;
         }
-        let Ok(Some(remote)) = self.default_remote() else { return local };
-        self.base_from_reference(&format!("refs/remotes/{remote}/{rev}"))?.map_or(local, Ok)
+        let Ok(Some(remote)) = self.default_remote() else {
+            return local;
+        };
+        self.base_from_reference(&format!("refs/remotes/{remote}/{rev}"))?
+            .map_or(local, Ok)
     }
 
     /// Resolves a revision as `git rev-parse` does.
     fn resolve_local(&self, rev: &str) -> anyhow::Result<Base> {
         let depends_on_work_tree = rev.contains("HEAD") || rev.starts_with('@');
-        let repository = if depends_on_work_tree { self.current() } else { &self.raw };
-        let object = repository.revparse_single(rev).map_err(|error| self.revision_error(error))?;
-        let commit = object.peel_to_commit().map_err(|error| match object.kind() {
-            Some(ObjectType::Blob | ObjectType::Tree) => refused("it is not a commit").hint(hints::choose_base()),
-            _ => git_error(error),
-        })?;
-        Ok(Base { commit: Commit::from_raw(&commit), name: rev.to_owned() })
+        let repository = if depends_on_work_tree {
+            self.current()
+        } else {
+            &self.raw
+        };
+        let object = repository
+            .revparse_single(rev)
+            .map_err(|error| self.revision_error(error))?;
+        let commit = object
+            .peel_to_commit()
+            .map_err(|error| match object.kind() {
+                Some(ObjectType::Blob | ObjectType::Tree) => {
+                    refused("it is not a commit").hint(hints::choose_base())
+                }
+                _ => git_error(error),
+            })?;
+        Ok(Base {
+            commit: Commit::from_raw(&commit),
+            name: rev.to_owned(),
+        })
     }
 
     fn revision_error(&self, error: git2::Error) -> Failure {
-        let is_absent = matches!(error.class(), ErrorClass::Reference | ErrorClass::Invalid | ErrorClass::Config);
+        let is_absent = matches!(
+            error.class(),
+            ErrorClass::Reference | ErrorClass::Invalid | ErrorClass::Config
+        );
         match error.code() {
-            ErrorCode::Ambiguous => refused("several objects start with these characters").hint(hints::choose_base()),
+            ErrorCode::Ambiguous => {
+                refused("several objects start with these characters").hint(hints::choose_base())
+            }
             ErrorCode::InvalidSpec => refused("it is not a revision").hint(self.base_hint()),
             ErrorCode::NotFound if is_absent && self.raw.is_shallow() => {
                 refused("no such revision in this shallow clone").hint(hints::fetch_full_history())
@@ -118,7 +155,10 @@ impl Repository {
 
     /// Suggests `--base` with the default base, if there is one.
     fn base_hint(&self) -> Hint {
-        self.default_base().map_or_else(|_| hints::choose_base(), |base| Hint::flag("--base", base.name))
+        self.default_base().map_or_else(
+            |_| hints::choose_base(),
+            |base| Hint::flag("--base", base.name),
+        )
     }
 
     fn default_base(&self) -> anyhow::Result<Base> {
@@ -133,7 +173,9 @@ impl Repository {
     /// Returns `None` for a bare clone without remote-tracking branches, whose own branches mirror the remote.
     pub(super) fn default_remote(&self) -> anyhow::Result<Option<String>> {
         let names = self.remotes()?;
-        let upstream = self.upstream_remote()?.filter(|remote| names.contains(remote));
+        let upstream = self
+            .upstream_remote()?
+            .filter(|remote| names.contains(remote));
         let origin = names.iter().find(|name| *name == "origin");
         let chosen = match (upstream, origin, names.as_slice()) {
             (_, _, []) => return Ok(None),
@@ -142,18 +184,29 @@ impl Repository {
             (None, None, [only]) => only.clone(),
             (None, None, [first, ..]) => {
                 let message = format!("no remote of `{}` is the default", names.join("`, `"));
-                return Err(refused(message).hint(Hint::flag("--base", format!("{first}/main"))).into());
+                return Err(refused(message)
+                    .hint(Hint::flag("--base", format!("{first}/main")))
+                    .into());
             }
         };
-        let is_mirror = self.raw.is_bare() && self.reference_names(&format!("refs/remotes/{chosen}/*"))?.is_empty();
+        let is_mirror = self.raw.is_bare()
+            && self
+                .reference_names(&format!("refs/remotes/{chosen}/*"))?
+                .is_empty();
         Ok(if is_mirror { None } else { Some(chosen) })
     }
 
     /// Returns the names of the remotes, sorted.
     pub fn remotes(&self) -> anyhow::Result<Vec<String>> {
-        let names = self.raw.remotes().map_err(git_error).context("failed to list remotes")?;
-        let mut names: Vec<String> =
-            names.iter_bytes().map(|name| String::from_utf8_lossy(name).into_owned()).collect();
+        let names = self
+            .raw
+            .remotes()
+            .map_err(git_error)
+            .context("failed to list remotes")?;
+        let mut names: Vec<String> = names
+            .iter_bytes()
+            .map(|name| String::from_utf8_lossy(name).into_owned())
+            .collect();
         names.sort();
         Ok(names)
     }
@@ -161,29 +214,39 @@ impl Repository {
     /// Returns the full names of the references that match.
     pub(super) fn reference_names(&self, glob: &str) -> anyhow::Result<Vec<String>> {
         let mut references = self.raw.references_glob(glob).map_err(git_error)?;
-        let names =
-            references.names().map(|name| Ok(name.map_err(git_error)?.to_owned())).collect::<anyhow::Result<_>>();
+        let names = references
+            .names()
+            .map(|name| Ok(name.map_err(git_error)?.to_owned()))
+            .collect::<anyhow::Result<_>>();
         names.with_context(|| format!("failed to list references `{glob}`"))
     }
 
     /// Returns the remote that the checked-out branch tracks.
     fn upstream_remote(&self) -> anyhow::Result<Option<String>> {
         match self.head_branch()? {
-            Some(branch) => self.config()?.get_string(&format!("branch.{branch}.remote")),
+            Some(branch) => self
+                .config()?
+                .get_string(&format!("branch.{branch}.remote")),
             None => Ok(None),
         }
     }
 
     /// Returns the checked-out branch, even if it has no commit yet, or `None` if `HEAD` is detached.
     fn head_branch(&self) -> anyhow::Result<Option<String>> {
-        let head = self.current().find_reference("HEAD").map_err(git_error).context("failed to read `HEAD`")?;
+        let head = self
+            .current()
+            .find_reference("HEAD")
+            .map_err(git_error)
+            .context("failed to read `HEAD`")?;
         Ok(symbolic_target(&head, "refs/heads/"))
     }
 
     /// Returns the branch that a remote's `HEAD` named when it was last fetched.
     pub(super) fn default_branch(&self, remote: &str) -> anyhow::Result<Option<String>> {
         let prefix = format!("refs/remotes/{remote}/");
-        Ok(self.reference(&format!("{prefix}HEAD"))?.and_then(|head| symbolic_target(&head, &prefix)))
+        Ok(self
+            .reference(&format!("{prefix}HEAD"))?
+            .and_then(|head| symbolic_target(&head, &prefix)))
     }
 
     /// Returns a remote's default branch as last fetched: its `HEAD`, or else whichever of `main` and `master` exists.
@@ -194,21 +257,26 @@ impl Repository {
         {
             return Ok(base);
         }
-        let [main, master] = ["main", "master"].map(|name| self.base_from_reference(&format!("{prefix}{name}")));
+        let [main, master] =
+            ["main", "master"].map(|name| self.base_from_reference(&format!("{prefix}{name}")));
         match (main?, master?) {
             (Some(base), None) | (None, Some(base)) => Ok(base),
             (Some(_), Some(_)) => {
-                let message = format!("remote `{remote}` has both `main` and `master`, and no default branch");
-                Err(refused(message).hint(Hint::flag("--base", format!("{remote}/main"))).into())
-            }
-            (None, None) if self.reference_names(&format!("{prefix}*"))?.is_empty() => {
-                Err(refused(format!("nothing was fetched from remote `{remote}` yet"))
-                    .hint(SuggestedCommand::git("fetch").operand(remote))
+                let message = format!(
+                    "remote `{remote}` has both `main` and `master`, and no default branch"
+                );
+                Err(refused(message)
+                    .hint(Hint::flag("--base", format!("{remote}/main")))
                     .into())
             }
-            (None, None) => {
-                Err(refused(format!("remote `{remote}` has no default branch")).hint(hints::choose_base()).into())
-            }
+            (None, None) if self.reference_names(&format!("{prefix}*"))?.is_empty() => Err(
+                refused(format!("nothing was fetched from remote `{remote}` yet"))
+                    .hint(SuggestedCommand::git("fetch").operand(remote))
+                    .into(),
+            ),
+            (None, None) => Err(refused(format!("remote `{remote}` has no default branch"))
+                .hint(hints::choose_base())
+                .into()),
         }
     }
 
@@ -217,22 +285,41 @@ impl Repository {
     /// Uses `main` or `master` if `HEAD` is detached or on a proposal branch. Otherwise, checking out a proposal
     /// would make it look merged.
     fn local_base(&self) -> anyhow::Result<Base> {
-        let Some(branch) = self.head_branch()?.filter(|branch| !branch.starts_with("leeward/")) else {
-            let [main, master] = ["main", "master"].map(|name| self.base_from_reference(&format!("refs/heads/{name}")));
+        let Some(branch) = self
+            .head_branch()?
+            .filter(|branch| !branch.starts_with("leeward/"))
+        else {
+            let [main, master] = ["main", "master"]
+                .map(|name| self.base_from_reference(&format!("refs/heads/{name}")));
             let message = "there is no remote, and no branch of yours is checked out";
-            return main?.xor(master?).ok_or_else(|| refused(message).hint(hints::choose_base()).into());
+            return main?
+                .xor(master?)
+                .ok_or_else(|| refused(message).hint(hints::choose_base()).into());
         };
         let base = self.base_from_reference(&format!("refs/heads/{branch}"))?;
-        base.ok_or_else(|| refused(format!("branch `{branch}` has no commit yet")).hint(hints::choose_base()).into())
+        base.ok_or_else(|| {
+            refused(format!("branch `{branch}` has no commit yet"))
+                .hint(hints::choose_base())
+                .into()
+        })
     }
 
     /// Returns the commit and the short name of a reference, if it exists.
     fn base_from_reference(&self, name: &str) -> anyhow::Result<Option<Base>> {
-        let Some(reference) = self.reference(name)? else { return Ok(None) };
-        let commit =
-            reference.peel_to_commit().map_err(git_error).with_context(|| format!("failed to read `{name}`"))?;
-        let short = name.trim_start_matches("refs/heads/").trim_start_matches("refs/remotes/");
-        Ok(Some(Base { commit: Commit::from_raw(&commit), name: short.to_owned() }))
+        let Some(reference) = self.reference(name)? else {
+            return Ok(None);
+        };
+        let commit = reference
+            .peel_to_commit()
+            .map_err(git_error)
+            .with_context(|| format!("failed to read `{name}`"))?;
+        let short = name
+            .trim_start_matches("refs/heads/")
+            .trim_start_matches("refs/remotes/");
+        Ok(Some(Base {
+            commit: Commit::from_raw(&commit),
+            name: short.to_owned(),
+        }))
     }
 
     pub(super) fn reference(&self, name: &str) -> anyhow::Result<Option<git2::Reference<'_>>> {

@@ -46,19 +46,35 @@ impl Repository {
             let failure = refused("`user.signingkey` is not set");
 
             // A shell has to expand the `~`.
-            let failure =
-                failure.hint(Hint::RepositoryScript("git config user.signingkey ~/.ssh/id_ed25519.pub".to_owned()));
+            let failure = failure.hint(Hint::RepositoryScript(
+                "git config user.signingkey ~/.ssh/id_ed25519.pub".to_owned(),
+            ));
             return Err(failure).context("failed to sign the commit");
         }
         let tree = prepared.tree.top.to_string();
-        let mut command = GitProgram::find(self, LOCAL_TIMEOUT)?.command(&["commit-tree", "-S", "-m", message, &tree]);
+        let mut command = GitProgram::find(self, LOCAL_TIMEOUT)?.command(&[
+            "commit-tree",
+            "-S",
+            "-m",
+            message,
+            &tree,
+        ]);
         for parent in &prepared.parents {
             command.args(["-p", &parent.to_string()]);
         }
         for (role, signature) in [("AUTHOR", author), ("COMMITTER", committer)] {
-            command.env(format!("GIT_{role}_NAME"), &*String::from_utf8_lossy(signature.name_bytes()));
-            command.env(format!("GIT_{role}_EMAIL"), &*String::from_utf8_lossy(signature.email_bytes()));
-            command.env(format!("GIT_{role}_DATE"), format!("@{} +0000", signature.when().seconds()));
+            command.env(
+                format!("GIT_{role}_NAME"),
+                &*String::from_utf8_lossy(signature.name_bytes()),
+            );
+            command.env(
+                format!("GIT_{role}_EMAIL"),
+                &*String::from_utf8_lossy(signature.email_bytes()),
+            );
+            command.env(
+                format!("GIT_{role}_DATE"),
+                format!("@{} +0000", signature.when().seconds()),
+            );
         }
         // The signing program has no need for forge tokens.
         for name in FORGE_TOKENS {
@@ -67,9 +83,14 @@ impl Repository {
         let _call = tracing::info_span!("sign the commit");
         let output = command.output().context("failed to run `git`")?;
         if output.status.success() {
-            return Ok(Oid::from_str(String::from_utf8_lossy(&output.stdout).trim()).map_err(git_error)?);
+            return Ok(
+                Oid::from_str(String::from_utf8_lossy(&output.stdout).trim()).map_err(git_error)?,
+            );
         }
-        let stderr = String::from_utf8_lossy(&output.stderr).lines().collect::<Vec<_>>().join("; ");
+        let stderr = String::from_utf8_lossy(&output.stderr)
+            .lines()
+            .collect::<Vec<_>>()
+            .join("; ");
         Err(external(stderr).hint(Hint::switch("--no-sign"))).context("failed to sign the commit")
     }
 }

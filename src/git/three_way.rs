@@ -33,30 +33,57 @@ impl Repository {
         let (Some(ancestor), Some(ours), Some(theirs)) = (ancestor, ours, theirs) else {
             return Ok(FileMerge::Conflict);
         };
-        if [ancestor, ours, theirs].iter().any(|item| item.file_type() != REGULAR_FILE) {
+        if [ancestor, ours, theirs]
+            .iter()
+            .any(|item| item.file_type() != REGULAR_FILE)
+        {
             return Ok(FileMerge::Conflict);
         }
-        let mode = if ours.mode == ancestor.mode { theirs.mode } else { ours.mode };
+        let mode = if ours.mode == ancestor.mode {
+            theirs.mode
+        } else {
+            ours.mode
+        };
         let text = self.merge_text(ancestor, ours, theirs).map_err(git_error);
         match text.with_context(|| format!("failed to merge `{path}`"))? {
-            Some(bytes) => Ok(FileMerge::Clean(Some(TreeItem { id: self.write_blob(path, &bytes)?, mode }))),
+            Some(bytes) => Ok(FileMerge::Clean(Some(TreeItem {
+                id: self.write_blob(path, &bytes)?,
+                mode,
+            }))),
             None => Ok(FileMerge::Conflict),
         }
     }
 
     /// Returns the merged content, or `None` for a binary file or a conflict.
-    fn merge_text(&self, ancestor: TreeItem, ours: TreeItem, theirs: TreeItem) -> Result<Option<Vec<u8>>, git2::Error> {
+    fn merge_text(
+        &self,
+        ancestor: TreeItem,
+        ours: TreeItem,
+        theirs: TreeItem,
+    ) -> Result<Option<Vec<u8>>, git2::Error> {
         let ancestor = self.raw.find_blob(ancestor.id)?;
         let ours = self.raw.find_blob(ours.id)?;
         let theirs = self.raw.find_blob(theirs.id)?;
-        if [&ancestor, &ours, &theirs].iter().any(|blob| blob.is_binary()) {
+        if [&ancestor, &ours, &theirs]
+            .iter()
+            .any(|blob| blob.is_binary())
+        {
             return Ok(None);
         }
-        let mut inputs = [MergeFileInput::new(), MergeFileInput::new(), MergeFileInput::new()];
+        let mut inputs = [
+            MergeFileInput::new(),
+            MergeFileInput::new(),
+            MergeFileInput::new(),
+        ];
         for (input, blob) in inputs.iter_mut().zip([&ancestor, &ours, &theirs]) {
             input.content(blob.content());
         }
-        let result = git2::merge_file(&inputs[0], &inputs[1], &inputs[2], Some(&mut MergeFileOptions::new()))?;
+        let result = git2::merge_file(
+            &inputs[0],
+            &inputs[1],
+            &inputs[2],
+            Some(&mut MergeFileOptions::new()),
+        )?;
         Ok(result.is_automergeable().then(|| result.content().to_vec()))
     }
 }

@@ -14,7 +14,12 @@ use super::open::Repository;
 
 impl Repository {
     /// Returns whether all commits in `tip` but not in `excluded` are unmodified commits of leeward for `incident`.
-    pub(super) fn has_only_leeward_commits(&self, tip: Oid, excluded: &[Oid], incident: &str) -> anyhow::Result<bool> {
+    pub(super) fn has_only_leeward_commits(
+        &self,
+        tip: Oid,
+        excluded: &[Oid],
+        incident: &str,
+    ) -> anyhow::Result<bool> {
         for commit in self.walk_commits(tip, excluded)? {
             if !is_unmodified_leeward_commit(&commit?, incident) {
                 return Ok(false);
@@ -25,11 +30,17 @@ impl Repository {
 
     /// Points a tracking reference at `tip`. A concurrent update by another process wins.
     pub(super) fn update_tracking_ref(&self, name: &str, tip: Oid) -> anyhow::Result<()> {
-        let before = self.reference(name)?.and_then(|reference| reference.target()).unwrap_or(Oid::ZERO_SHA1);
+        let before = self
+            .reference(name)?
+            .and_then(|reference| reference.target())
+            .unwrap_or(Oid::ZERO_SHA1);
         if before == tip {
             return Ok(());
         }
-        match self.raw.reference_matching(name, tip, true, before, "leeward: pushed") {
+        match self
+            .raw
+            .reference_matching(name, tip, true, before, "leeward: pushed")
+        {
             Ok(_) => Ok(()),
             Err(error) if is_race(&error) => Ok(()),
             Err(error) => Err(git_error(error)).with_context(|| format!("failed to note `{name}`")),
@@ -37,18 +48,26 @@ impl Repository {
     }
 
     pub(super) fn delete_tracking_ref(&self, name: &str) -> anyhow::Result<()> {
-        let Some(mut reference) = self.reference(name)? else { return Ok(()) };
+        let Some(mut reference) = self.reference(name)? else {
+            return Ok(());
+        };
         match reference.delete() {
             Ok(()) => Ok(()),
             Err(error) if is_race(&error) => Ok(()),
-            Err(error) => Err(git_error(error)).with_context(|| format!("failed to forget `{name}`")),
+            Err(error) => {
+                Err(git_error(error)).with_context(|| format!("failed to forget `{name}`"))
+            }
         }
     }
 
     /// Moves the local branch to the published commit, unless it is checked out or a user's work would be lost.
     pub(super) fn sync_local_branch(&self, branch: &str, published: Oid) -> anyhow::Result<()> {
-        let Some(reference) = self.reference(&format!("refs/heads/{branch}"))? else { return Ok(()) };
-        let Some(local) = reference.target().filter(|local| *local != published) else { return Ok(()) };
+        let Some(reference) = self.reference(&format!("refs/heads/{branch}"))? else {
+            return Ok(());
+        };
+        let Some(local) = reference.target().filter(|local| *local != published) else {
+            return Ok(());
+        };
         let can_move = self.history_contains(published, local)?
             || self.has_only_leeward_commits(local, &[published], incident_from_branch(branch))?
             || self.has_dropped_commits(branch, local, published)?;
@@ -61,14 +80,23 @@ impl Repository {
 
     /// Returns whether the local branch has commits that a force push removed from the remote, and otherwise only
     /// commits of leeward. This relies on the reflog of the remote-tracking branches.
-    pub(super) fn has_dropped_commits(&self, branch: &str, local: Oid, published: Oid) -> anyhow::Result<bool> {
+    pub(super) fn has_dropped_commits(
+        &self,
+        branch: &str,
+        local: Oid,
+        published: Oid,
+    ) -> anyhow::Result<bool> {
         for former_tip in self.former_remote_tips(branch)? {
             let was_dropped = match self.merge_base_id(former_tip, local)? {
                 Some(shared) => !self.history_contains(published, shared)?,
                 None => false,
             };
             if was_dropped
-                && self.has_only_leeward_commits(local, &[published, former_tip], incident_from_branch(branch))?
+                && self.has_only_leeward_commits(
+                    local,
+                    &[published, former_tip],
+                    incident_from_branch(branch),
+                )?
             {
                 return Ok(true);
             }
@@ -84,11 +112,23 @@ impl Repository {
             let context = || format!("failed to read the log of `{name}`");
 
             // libgit2 creates a missing reflog when it is read.
-            if !self.raw.reference_has_log(&name).map_err(git_error).with_context(context)? {
+            if !self
+                .raw
+                .reference_has_log(&name)
+                .map_err(git_error)
+                .with_context(context)?
+            {
                 continue;
             }
-            let log = self.raw.reflog(&name).map_err(git_error).with_context(context)?;
-            tips.extend(log.iter().flat_map(|entry| [entry.id_old(), entry.id_new()]));
+            let log = self
+                .raw
+                .reflog(&name)
+                .map_err(git_error)
+                .with_context(context)?;
+            tips.extend(
+                log.iter()
+                    .flat_map(|entry| [entry.id_old(), entry.id_new()]),
+            );
         }
         tips.retain(|id| self.raw.find_commit(*id).is_ok());
         Ok(tips)
@@ -97,5 +137,8 @@ impl Repository {
 
 /// Returns whether another process locked or changed the reference.
 fn is_race(error: &git2::Error) -> bool {
-    matches!(error.code(), ErrorCode::Locked | ErrorCode::Modified | ErrorCode::NotFound | ErrorCode::Exists)
+    matches!(
+        error.code(),
+        ErrorCode::Locked | ErrorCode::Modified | ErrorCode::NotFound | ErrorCode::Exists
+    )
 }

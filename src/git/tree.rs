@@ -35,7 +35,10 @@ pub(super) struct TreeItem {
 
 impl TreeItem {
     pub(super) fn from_entry(entry: &git2::TreeEntry<'_>) -> Self {
-        Self { id: entry.id(), mode: entry.filemode_raw() }
+        Self {
+            id: entry.id(),
+            mode: entry.filemode_raw(),
+        }
     }
 
     /// Returns the mode without the permission bits.
@@ -62,7 +65,10 @@ impl Repository {
     /// Returns the files of a commit.
     pub fn tree(&self, commit: &Commit) -> anyhow::Result<Tree<'_>> {
         let top = self.read_commit(commit.oid()?)?.tree_id();
-        let tree = Tree { blobs: self.blobs.clone(), ..Tree::new(&self.raw, top) };
+        let tree = Tree {
+            blobs: self.blobs.clone(),
+            ..Tree::new(&self.raw, top)
+        };
         tree.read_folder(top, "")
             .with_context(|| format!("failed to read the files of commit `{}`", commit.short()))?;
         Ok(tree)
@@ -71,7 +77,12 @@ impl Repository {
 
 impl<'repo> Tree<'repo> {
     pub(super) fn new(raw: &'repo git2::Repository, top: Oid) -> Self {
-        Self { raw, top, blobs: BlobCache::default(), folders: RefCell::default() }
+        Self {
+            raw,
+            top,
+            blobs: BlobCache::default(),
+            folders: RefCell::default(),
+        }
     }
 
     /// Returns every file, link and submodule with its path, folder by folder, in git's order.
@@ -81,8 +92,16 @@ impl<'repo> Tree<'repo> {
         Ok(entries)
     }
 
-    fn walk_folder(&self, id: Oid, prefix: &str, entries: &mut Vec<(String, Entry)>) -> Result<(), ReadError> {
-        let folder = self.raw.find_tree(id).map_err(|error| read_error(prefix, error))?;
+    fn walk_folder(
+        &self,
+        id: Oid,
+        prefix: &str,
+        entries: &mut Vec<(String, Entry)>,
+    ) -> Result<(), ReadError> {
+        let folder = self
+            .raw
+            .find_tree(id)
+            .map_err(|error| read_error(prefix, error))?;
         for entry in &folder {
             let item = TreeItem::from_entry(&entry);
             let path = join_path(prefix, &String::from_utf8_lossy(entry.name_bytes()));
@@ -98,7 +117,10 @@ impl<'repo> Tree<'repo> {
 
     /// Returns the entry at `path`, if there is one.
     pub(super) fn find_item(&self, path: &str) -> Result<Option<TreeItem>, ReadError> {
-        let mut current = TreeItem { id: self.top, mode: FOLDER };
+        let mut current = TreeItem {
+            id: self.top,
+            mode: FOLDER,
+        };
         let mut walked = String::new();
         for name in path.split('/').filter(|name| !name.is_empty()) {
             match current.file_type() {
@@ -106,7 +128,9 @@ impl<'repo> Tree<'repo> {
                 SUBMODULE => return Err(submodule_error(path, &walked)),
                 _ => return Ok(None),
             }
-            let Some(next) = find_in_folder(&*self.read_folder(current.id, &walked)?, name) else { return Ok(None) };
+            let Some(next) = find_in_folder(&*self.read_folder(current.id, &walked)?, name) else {
+                return Ok(None);
+            };
             current = next;
             walked = join_path(&walked, name);
         }
@@ -118,7 +142,11 @@ impl<'repo> Tree<'repo> {
         if let Some(folder) = self.folders.borrow().get(&id) {
             return Ok(Rc::clone(folder));
         }
-        let folder = Rc::new(self.raw.find_tree(id).map_err(|error| read_error(path, error))?);
+        let folder = Rc::new(
+            self.raw
+                .find_tree(id)
+                .map_err(|error| read_error(path, error))?,
+        );
         self.folders.borrow_mut().insert(id, Rc::clone(&folder));
         Ok(folder)
     }
@@ -129,10 +157,17 @@ impl<'repo> Tree<'repo> {
             SUBMODULE => Ok(Entry::Submodule),
             LINK if self.blob_size(item.id, path)? > MAX_LINK_BYTES => {
                 let reason = format!("it is a symbolic link of more than {MAX_LINK_BYTES} bytes");
-                Err(ReadError { path: path.to_owned(), reason })
+                Err(ReadError {
+                    path: path.to_owned(),
+                    reason,
+                })
             }
-            LINK => Ok(Entry::Link { target: String::from_utf8_lossy(&self.read_blob(item.id, path)?).into_owned() }),
-            _ => Ok(Entry::File { id: item.id.as_bytes().try_into().ok() }),
+            LINK => Ok(Entry::Link {
+                target: String::from_utf8_lossy(&self.read_blob(item.id, path)?).into_owned(),
+            }),
+            _ => Ok(Entry::File {
+                id: item.id.as_bytes().try_into().ok(),
+            }),
         }
     }
 
@@ -142,14 +177,19 @@ impl<'repo> Tree<'repo> {
             return Ok(cached.len());
         }
         let header = self.raw.odb().and_then(|objects| objects.read_header(id));
-        header.map(|(length, _)| length).map_err(|error| read_error(path, error))
+        header
+            .map(|(length, _)| length)
+            .map_err(|error| read_error(path, error))
     }
 
     fn read_blob(&self, id: Oid, path: &str) -> Result<Arc<[u8]>, ReadError> {
         if let Some(cached) = self.blobs.get(id) {
             return Ok(cached);
         }
-        let blob = self.raw.find_blob(id).map_err(|error| read_error(path, error))?;
+        let blob = self
+            .raw
+            .find_blob(id)
+            .map_err(|error| read_error(path, error))?;
         let bytes = Arc::from(blob.content());
         self.blobs.insert(id, &bytes);
         Ok(bytes)
@@ -158,11 +198,18 @@ impl<'repo> Tree<'repo> {
 
 impl Files for Tree<'_> {
     fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
-        self.find_item(path)?.map(|item| self.describe_entry(item, path)).transpose()
+        self.find_item(path)?
+            .map(|item| self.describe_entry(item, path))
+            .transpose()
     }
 
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
-        let error = |reason: &str| Err(ReadError { path: path.to_owned(), reason: reason.to_owned() });
+        let error = |reason: &str| {
+            Err(ReadError {
+                path: path.to_owned(),
+                reason: reason.to_owned(),
+            })
+        };
         match self.find_item(path)? {
             None => error("no such file"),
             Some(item) => match item.file_type() {
@@ -175,15 +222,21 @@ impl Files for Tree<'_> {
     }
 
     fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError> {
-        let error = |reason: &str| ReadError { path: path.to_owned(), reason: reason.to_owned() };
-        let item = self.find_item(path)?.ok_or_else(|| error("no such folder"))?;
+        let error = |reason: &str| ReadError {
+            path: path.to_owned(),
+            reason: reason.to_owned(),
+        };
+        let item = self
+            .find_item(path)?
+            .ok_or_else(|| error("no such folder"))?;
         if !item.is_folder() {
             return Err(error("it is not a folder"));
         }
         let mut names = Vec::new();
         for entry in &*self.read_folder(item.id, path)? {
             let name = String::from_utf8_lossy(entry.name_bytes()).into_owned();
-            let entry = self.describe_entry(TreeItem::from_entry(&entry), &join_path(path, &name))?;
+            let entry =
+                self.describe_entry(TreeItem::from_entry(&entry), &join_path(path, &name))?;
             names.push((name, entry));
         }
         names.sort_by(|a, b| a.0.cmp(&b.0));
@@ -191,8 +244,11 @@ impl Files for Tree<'_> {
     }
 
     fn size(&self, path: &str) -> Result<Option<u64>, ReadError> {
-        let file = self.find_item(path)?.filter(|item| !item.is_folder() && item.file_type() != SUBMODULE);
-        file.map(|item| self.blob_size(item.id, path).map(|length| length as u64)).transpose()
+        let file = self
+            .find_item(path)?
+            .filter(|item| !item.is_folder() && item.file_type() != SUBMODULE);
+        file.map(|item| self.blob_size(item.id, path).map(|length| length as u64))
+            .transpose()
     }
 }
 
@@ -211,14 +267,24 @@ fn find_in_folder(folder: &git2::Tree<'_>, name: &str) -> Option<TreeItem> {
 }
 
 fn join_path(folder: &str, name: &str) -> String {
-    if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") }
+    if folder.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{folder}/{name}")
+    }
 }
 
 fn read_error(path: &str, error: git2::Error) -> ReadError {
-    ReadError { path: if path.is_empty() { "." } else { path }.to_owned(), reason: git_error(error).message }
+    ReadError {
+        path: if path.is_empty() { "." } else { path }.to_owned(),
+        reason: git_error(error).message,
+    }
 }
 
 fn submodule_error(path: &str, submodule: &str) -> ReadError {
     let reason = format!("`{submodule}` is a submodule: its files are in another repository");
-    ReadError { path: path.to_owned(), reason }
+    ReadError {
+        path: path.to_owned(),
+        reason,
+    }
 }

@@ -37,13 +37,22 @@ impl Repository {
         history: &BranchHistory,
         changes: &TreeChanges,
     ) -> anyhow::Result<()> {
-        let last_generated = history.last_generated.map(|id| self.read_commit(id)).transpose()?;
-        let last_generated = Tree::new(&self.raw, last_generated.map_or(trees.ancestor, |commit| commit.tree_id()));
+        let last_generated = history
+            .last_generated
+            .map(|id| self.read_commit(id))
+            .transpose()?;
+        let last_generated = Tree::new(
+            &self.raw,
+            last_generated.map_or(trees.ancestor, |commit| commit.tree_id()),
+        );
         let ancestor = Tree::new(&self.raw, trees.ancestor);
         let base = Tree::new(&self.raw, trees.base);
         let tip = Tree::new(&self.raw, trees.tip);
         for (commit, path) in history.user_edits() {
-            let before = match (history.generated_paths.contains(path), changes.contains_key(path)) {
+            let before = match (
+                history.generated_paths.contains(path),
+                changes.contains_key(path),
+            ) {
                 (true, _) => &last_generated,
                 (false, true) => &ancestor,
                 (false, false) => continue,
@@ -55,7 +64,9 @@ impl Repository {
                 continue;
             }
             let planned = changes.get(path).copied().unwrap_or(in_base);
-            if self.merge_file(&name, ancestor.find_item(&name)?, in_base, on_branch)? != FileMerge::Clean(planned) {
+            if self.merge_file(&name, ancestor.find_item(&name)?, in_base, on_branch)?
+                != FileMerge::Clean(planned)
+            {
                 return Err(edited_file_error(commit, &name).into());
             }
         }
@@ -80,15 +91,22 @@ impl Repository {
             }
             let name = path_text(&path);
             let in_base = base.find_item(&name)?;
-            if planned.keys().any(|planned_path| paths_overlap(planned_path, &path)) {
-                return Err(conflict_error(history, &path, "leeward: revert it on the branch").into());
+            if planned
+                .keys()
+                .any(|planned_path| paths_overlap(planned_path, &path))
+            {
+                return Err(
+                    conflict_error(history, &path, "leeward: revert it on the branch").into(),
+                );
             }
             match self.merge_file(&name, change.before, in_base, change.after)? {
                 FileMerge::Clean(item) if item == in_base => {}
                 FileMerge::Clean(item) => {
                     user_changes.insert(path, item);
                 }
-                FileMerge::Conflict => return Err(conflict_error(history, &path, BASE_CONFLICT).into()),
+                FileMerge::Conflict => {
+                    return Err(conflict_error(history, &path, BASE_CONFLICT).into());
+                }
             }
         }
         self.refuse_path_conflicts(trees, history, &user_changes)?;
@@ -102,10 +120,17 @@ impl Repository {
         history: &BranchHistory,
         user_changes: &TreeChanges,
     ) -> anyhow::Result<()> {
-        let deletions =
-            user_changes.iter().filter(|(_, item)| item.is_none()).map(|(path, _)| (path.clone(), None)).collect();
+        let deletions = user_changes
+            .iter()
+            .filter(|(_, item)| item.is_none())
+            .map(|(path, _)| (path.clone(), None))
+            .collect();
         let remaining = Tree::new(&self.raw, self.write_tree(trees.base, &deletions)?);
-        for path in user_changes.iter().filter(|(_, item)| item.is_some()).map(|(path, _)| path) {
+        for path in user_changes
+            .iter()
+            .filter(|(_, item)| item.is_some())
+            .map(|(path, _)| path)
+        {
             if !can_hold_file(&remaining, &path_text(path))? {
                 return Err(conflict_error(history, path, BASE_CONFLICT).into());
             }
@@ -123,11 +148,23 @@ fn edited_file_error(commit: &Commit, path: &str) -> Failure {
 }
 
 fn conflict_error(history: &BranchHistory, path: &TreePath, other: &str) -> Failure {
-    let commit = history.user_commits.iter().find(|(_, paths)| paths.contains(path)).map(|(commit, _)| commit);
-    let subject = commit.map_or_else(|| "the branch".to_owned(), |commit| format!("commit `{}`", commit.short()));
-    let message = format!("{subject} changes `{}`, and so does {other}", path_text(path));
+    let commit = history
+        .user_commits
+        .iter()
+        .find(|(_, paths)| paths.contains(path))
+        .map(|(commit, _)| commit);
+    let subject = commit.map_or_else(
+        || "the branch".to_owned(),
+        |commit| format!("commit `{}`", commit.short()),
+    );
+    let message = format!(
+        "{subject} changes `{}`, and so does {other}",
+        path_text(path)
+    );
     match commit {
-        Some(commit) => refused(message).hint(SuggestedCommand::git("show").operand(commit.short())),
+        Some(commit) => {
+            refused(message).hint(SuggestedCommand::git("show").operand(commit.short()))
+        }
         None => refused(message),
     }
 }

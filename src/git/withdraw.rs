@@ -36,7 +36,12 @@ impl Repository {
     ///
     /// # Errors
     /// Refuses a branch that is checked out or has a user's commit. Nothing is changed in that case.
-    pub fn withdraw(&self, branch: &str, base: &str, remote: Option<&Remote<'_>>) -> anyhow::Result<BranchDeletion> {
+    pub fn withdraw(
+        &self,
+        branch: &str,
+        base: &str,
+        remote: Option<&Remote<'_>>,
+    ) -> anyhow::Result<BranchDeletion> {
         self.refuse_checked_out(branch)?;
         self.refuse_locked(branch)?;
         let local = match self.tip(&format!("refs/heads/{branch}"))? {
@@ -48,16 +53,27 @@ impl Repository {
             None => (None, None),
         };
         if let Some(local) = &local {
-            self.delete_local_branch(branch, local).with_context(|| format!("failed to remove branch `{branch}`"))?;
+            self.delete_local_branch(branch, local)
+                .with_context(|| format!("failed to remove branch `{branch}`"))?;
         }
-        Ok(BranchDeletion { local_tip: local, remote_tip, failure })
+        Ok(BranchDeletion {
+            local_tip: local,
+            remote_tip,
+            failure,
+        })
     }
 
     /// Returns the tip of a branch that can be deleted, or `None` if the branch is merged.
     ///
     /// # Errors
     /// Refuses a branch with a user's commit, and suggests `rename_hint` to keep it.
-    fn deletable_tip(&self, branch: &str, tip: Oid, base: &str, rename_hint: Hint) -> anyhow::Result<Option<Commit>> {
+    fn deletable_tip(
+        &self,
+        branch: &str,
+        tip: Oid,
+        base: &str,
+        rename_hint: Hint,
+    ) -> anyhow::Result<Option<Commit>> {
         let base = self.base(Some(base))?.commit.oid()?;
         if self.history_contains(base, tip)? {
             return Ok(None);
@@ -68,11 +84,17 @@ impl Repository {
                 continue;
             }
             if self.is_shallow() && self.merge_base_id(base, tip)?.is_none() {
-                let message = format!("this shallow clone does not have the commit where `{branch}` left the base");
+                let message = format!(
+                    "this shallow clone does not have the commit where `{branch}` left the base"
+                );
                 return Err(refused(message).hint(hints::fetch_full_history()).into());
             }
             let commit = Commit::from_raw(&commit);
-            let message = format!("somebody else made commit {} `{}` on `{branch}`", commit.short(), commit.summary);
+            let message = format!(
+                "somebody else made commit {} `{}` on `{branch}`",
+                commit.short(),
+                commit.summary
+            );
             return Err(refused(message).hint(rename_hint).into());
         }
         Ok(Some(Commit::from_raw(&self.read_commit(tip)?)))
@@ -80,7 +102,10 @@ impl Repository {
 
     /// Deletes a local branch and its configuration if it still points to `expected`.
     fn delete_local_branch(&self, branch: &str, expected: &Commit) -> anyhow::Result<()> {
-        let mut found = self.raw.find_branch(branch, BranchType::Local).map_err(git_error)?;
+        let mut found = self
+            .raw
+            .find_branch(branch, BranchType::Local)
+            .map_err(git_error)?;
         if found.get().target() != Some(expected.oid()?) {
             let message = "somebody moved it in the meantime; nothing was removed here";
             return Err(external(message).hint("run the command again").into());
@@ -93,32 +118,54 @@ impl Repository {
 impl Remote<'_> {
     /// Checks and deletes the remote branch, and starts again if it moves in between.
     /// Returns the deleted tip, or the reason why the branch may still exist.
-    fn delete_branch(&self, branch: &str, base: &str) -> anyhow::Result<(Option<Commit>, Option<Failure>)> {
+    fn delete_branch(
+        &self,
+        branch: &str,
+        base: &str,
+    ) -> anyhow::Result<(Option<Commit>, Option<Failure>)> {
         for attempt in 0..PUSH_ATTEMPTS {
             sleep(retry_delay(attempt));
             let tip = match self.fetch_branch(branch, Some(self.short_branch_name(base)))? {
                 Ok(fetched) => fetched.tip,
-                Err(error) => return Ok((None, self.deletion_error(&PushOutcome::from_error(error), branch, None))),
+                Err(error) => {
+                    return Ok((
+                        None,
+                        self.deletion_error(&PushOutcome::from_error(error), branch, None),
+                    ));
+                }
             };
-            let Some(id) = tip else { return Ok((None, None)) };
-            let Some(commit) = self.repository.deletable_tip(branch, id, base, self.rename_hint(branch, id))? else {
+            let Some(id) = tip else {
+                return Ok((None, None));
+            };
+            let Some(commit) =
+                self.repository
+                    .deletable_tip(branch, id, base, self.rename_hint(branch, id))?
+            else {
                 return Ok((None, None));
             };
             match self.push(
                 None,
                 branch,
                 tip,
-                if attempt + 1 < PUSH_ATTEMPTS { Attempt::WillRetry } else { Attempt::Last },
+                if attempt + 1 < PUSH_ATTEMPTS {
+                    Attempt::WillRetry
+                } else {
+                    Attempt::Last
+                },
             )? {
                 PushOutcome::Moved { .. } => {}
                 push if push.is_success() => {
-                    self.repository.delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
+                    self.repository
+                        .delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
                     return Ok((Some(commit), None));
                 }
                 push => return Ok((None, self.deletion_error(&push, branch, tip))),
             }
         }
-        let message = format!("gave up: `{branch}` on `{}` kept changing; nothing was removed", self.name);
+        let message = format!(
+            "gave up: `{branch}` on `{}` kept changing; nothing was removed",
+            self.name
+        );
         Err(external(message).hint("run the command again").into())
     }
 
@@ -128,12 +175,20 @@ impl Remote<'_> {
             .switch("--atomic")
             .switch(&format!("--force-with-lease={branch}:{tip}"))
             .operand(&self.name)
-            .operand(format!("{tip}:refs/heads/{}", hints::kept_branch_name(branch)))
+            .operand(format!(
+                "{tip}:refs/heads/{}",
+                hints::kept_branch_name(branch)
+            ))
             .operand(format!(":refs/heads/{branch}"))
             .into()
     }
 
-    fn deletion_error(&self, push: &PushOutcome, branch: &str, tip: Option<Oid>) -> Option<Failure> {
+    fn deletion_error(
+        &self,
+        push: &PushOutcome,
+        branch: &str,
+        tip: Option<Oid>,
+    ) -> Option<Failure> {
         let (messages, hint) = match push {
             PushOutcome::Refused { messages, .. } | PushOutcome::AuthFailed { messages } => {
                 let mut command = SuggestedCommand::git("push");
@@ -141,14 +196,27 @@ impl Remote<'_> {
                     // The lease protects commits that are pushed before the user runs this command.
                     command = command.switch(&format!("--force-with-lease={branch}:{tip}"));
                 }
-                (messages, Hint::from(command.operand(&self.name).operand(format!(":refs/heads/{branch}"))))
+                (
+                    messages,
+                    Hint::from(
+                        command
+                            .operand(&self.name)
+                            .operand(format!(":refs/heads/{branch}")),
+                    ),
+                )
             }
             PushOutcome::Unreachable { messages } | PushOutcome::Unconfirmed { messages } => {
                 (messages, Hint::from("run the command again"))
             }
-            PushOutcome::Pushed | PushOutcome::AlreadyThere | PushOutcome::Moved { .. } => return None,
+            PushOutcome::Pushed | PushOutcome::AlreadyThere | PushOutcome::Moved { .. } => {
+                return None;
+            }
         };
-        let message = format!("`{branch}` may still be on `{}`: {}", self.name, join_messages(messages));
+        let message = format!(
+            "`{branch}` may still be on `{}`: {}",
+            self.name,
+            join_messages(messages)
+        );
         Some(external(message).hint(hint))
     }
 }

@@ -28,9 +28,10 @@ impl Repository {
         for (path, bytes) in files {
             let mode = writable_file_mode(tree, path.as_str())?;
             let item = match bytes {
-                Some(bytes) => {
-                    Some(TreeItem { id: self.write_blob(path.as_str(), bytes)?, mode: mode.unwrap_or(NEW_FILE_MODE) })
-                }
+                Some(bytes) => Some(TreeItem {
+                    id: self.write_blob(path.as_str(), bytes)?,
+                    mode: mode.unwrap_or(NEW_FILE_MODE),
+                }),
                 None => None,
             };
             changes.insert(path.as_str().as_bytes().to_vec(), item);
@@ -39,18 +40,29 @@ impl Repository {
     }
 
     pub(super) fn write_blob(&self, path: &str, bytes: &[u8]) -> anyhow::Result<Oid> {
-        self.raw.blob(bytes).map_err(git_error).with_context(|| format!("failed to write the object of `{path}`"))
+        self.raw
+            .blob(bytes)
+            .map_err(git_error)
+            .with_context(|| format!("failed to write the object of `{path}`"))
     }
 
     /// Applies `changes` to the tree `top`, and returns the id of the new tree.
     pub(super) fn write_tree(&self, top: Oid, changes: &TreeChanges) -> anyhow::Result<Oid> {
-        let borrowed = changes.iter().map(|(path, item)| (path.as_slice(), *item)).collect();
+        let borrowed = changes
+            .iter()
+            .map(|(path, item)| (path.as_slice(), *item))
+            .collect();
         match write_folder(&self.raw, Some(top), &borrowed)
             .map_err(git_error)
             .context("failed to write the tree objects")?
         {
             Some(id) => Ok(id),
-            None => self.raw.treebuilder(None).and_then(|empty| empty.write()).map_err(git_error).context("empty tree"),
+            None => self
+                .raw
+                .treebuilder(None)
+                .and_then(|empty| empty.write())
+                .map_err(git_error)
+                .context("empty tree"),
         }
     }
 }
@@ -65,15 +77,22 @@ pub(super) fn writable_file_mode(tree: &Tree<'_>, path: &str) -> anyhow::Result<
             None => return Ok(None),
             Some(item) if item.is_folder() => {}
             Some(item) => {
-                let message =
-                    format!("`{path}` would be written through the {} `{}`", file_type_name(item), &path[..end]);
+                let message = format!(
+                    "`{path}` would be written through the {} `{}`",
+                    file_type_name(item),
+                    &path[..end]
+                );
                 return Err(refused(message).into());
             }
         }
     }
     match tree.find_item(path)? {
         Some(item) if item.is_folder() || matches!(item.file_type(), LINK | SUBMODULE) => {
-            Err(refused(format!("`{path}` is a {}, but leeward writes only plain files", file_type_name(item))).into())
+            Err(refused(format!(
+                "`{path}` is a {}, but leeward writes only plain files",
+                file_type_name(item)
+            ))
+            .into())
         }
         item => Ok(item.map(|item| item.mode)),
     }
@@ -82,7 +101,10 @@ pub(super) fn writable_file_mode(tree: &Tree<'_>, path: &str) -> anyhow::Result<
 /// Returns whether `path` is not a folder and all its existing parents are folders.
 pub(super) fn can_hold_file(tree: &Tree<'_>, path: &str) -> anyhow::Result<bool> {
     for (end, _) in path.match_indices('/') {
-        if tree.find_item(&path[..end])?.is_some_and(|item| !item.is_folder()) {
+        if tree
+            .find_item(&path[..end])?
+            .is_some_and(|item| !item.is_folder())
+        {
             return Ok(false);
         }
     }
@@ -110,23 +132,41 @@ fn write_folder(
     for (path, item) in changes {
         match path.iter().position(|byte| *byte == b'/') {
             Some(end) => {
-                by_subfolder.entry(&path[..end]).or_default().insert(&path[end + 1..], *item);
+                by_subfolder
+                    .entry(&path[..end])
+                    .or_default()
+                    .insert(&path[end + 1..], *item);
             }
             None => set_entry(&mut builder, path, *item)?,
         }
     }
     for (name, subfolder_changes) in by_subfolder {
-        let old = builder.get(name)?.map(|entry| TreeItem::from_entry(&entry)).filter(|item| item.is_folder());
+        let old = builder
+            .get(name)?
+            .map(|entry| TreeItem::from_entry(&entry))
+            .filter(|item| item.is_folder());
         let new = write_folder(raw, old.map(|item| item.id), &subfolder_changes)?;
         if new.is_some() || old.is_some() {
-            set_entry(&mut builder, name, new.map(|id| TreeItem { id, mode: FOLDER }))?;
+            set_entry(
+                &mut builder,
+                name,
+                new.map(|id| TreeItem { id, mode: FOLDER }),
+            )?;
         }
     }
-    if builder.is_empty() { Ok(None) } else { builder.write().map(Some) }
+    if builder.is_empty() {
+        Ok(None)
+    } else {
+        builder.write().map(Some)
+    }
 }
 
 /// Sets the entry `name`, or removes it if `entry` is `None`.
-fn set_entry(builder: &mut git2::TreeBuilder<'_>, name: &[u8], entry: Option<TreeItem>) -> Result<(), git2::Error> {
+fn set_entry(
+    builder: &mut git2::TreeBuilder<'_>,
+    name: &[u8],
+    entry: Option<TreeItem>,
+) -> Result<(), git2::Error> {
     match entry {
         Some(entry) => builder.insert(name, entry.id, entry.mode).map(drop),
         None if builder.get(name)?.is_some() => builder.remove(name),

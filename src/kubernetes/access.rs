@@ -50,20 +50,35 @@ impl Default for KubeOptions {
 impl KubeOptions {
     pub fn new(context: Option<&String>, kubeconfig: Option<&PathBuf>, deadline: Duration) -> Self {
         let request_timeout = deadline.min(Self::default().request_timeout);
-        Self { context: context.cloned(), kubeconfig: kubeconfig.cloned(), deadline, request_timeout }
+        Self {
+            context: context.cloned(),
+            kubeconfig: kubeconfig.cloned(),
+            deadline,
+            request_timeout,
+        }
     }
 
     /// Returns `--context` and `--kubeconfig` for a suggested command.
     pub fn to_flags(&self) -> Arguments {
         Arguments::new()
             .optional_flag("--context", self.context.as_ref())
-            .optional_flag("--kubeconfig", self.kubeconfig.as_ref().map(|path| path.display()))
+            .optional_flag(
+                "--kubeconfig",
+                self.kubeconfig.as_ref().map(|path| path.display()),
+            )
     }
 
     /// Like [`Self::to_flags`], but a cluster's context from `leeward.yaml` replaces an explicit `--context`.
     pub fn to_flags_for(&self, configured_context: Option<&str>) -> Arguments {
-        let context = self.context.as_deref().map(|flag| configured_context.unwrap_or(flag).to_owned());
-        Self { context, ..self.clone() }.to_flags()
+        let context = self
+            .context
+            .as_deref()
+            .map(|flag| configured_context.unwrap_or(flag).to_owned());
+        Self {
+            context,
+            ..self.clone()
+        }
+        .to_flags()
     }
 
     /// Returns the current context of the kubeconfig, if there is a usable one. Contacts no server.
@@ -103,19 +118,37 @@ struct ResolvedConfig {
 /// Creates the client without sending a request.
 pub(super) fn connect(access: &KubeOptions, runtime: &Runtime) -> anyhow::Result<Connection> {
     let started = Instant::now();
-    let ResolvedConfig { mut config, context, plugin } = match kubeconfig_paths(access)? {
-        None => ResolvedConfig { config: in_cluster_config()?, context: None, plugin: None },
+    let ResolvedConfig {
+        mut config,
+        context,
+        plugin,
+    } = match kubeconfig_paths(access)? {
+        None => ResolvedConfig {
+            config: in_cluster_config()?,
+            context: None,
+            plugin: None,
+        },
         Some(paths) => resolve_context(&kubeconfig::read(&paths)?, access, runtime)?,
     };
-    let context_name =
-        context.as_ref().map_or("the cluster this runs in".to_owned(), |name| format!("context `{name}`"));
+    let context_name = context
+        .as_ref()
+        .map_or("the cluster this runs in".to_owned(), |name| {
+            format!("context `{name}`")
+        });
     let uri = &config.cluster_url;
     let (Some(scheme), Some(host)) = (uri.scheme_str(), uri.host()) else {
-        return Err(refused(format!("the server of {context_name} is not a URL with a scheme and a host"))
-            .hint("server: https://HOST:PORT")
-            .into());
+        return Err(refused(format!(
+            "the server of {context_name} is not a URL with a scheme and a host"
+        ))
+        .hint("server: https://HOST:PORT")
+        .into());
     };
-    let server = format!("{scheme}://{host}{}", uri.port_u16().map(|port| format!(":{port}")).unwrap_or_default());
+    let server = format!(
+        "{scheme}://{host}{}",
+        uri.port_u16()
+            .map(|port| format!(":{port}"))
+            .unwrap_or_default()
+    );
 
     // `Transport` handles read timeouts and retries.
     config.connect_timeout = Some(CONNECT_TIMEOUT.min(access.request_timeout));
@@ -124,24 +157,37 @@ pub(super) fn connect(access: &KubeOptions, runtime: &Runtime) -> anyhow::Result
     let client = build_client(config, plugin.as_deref(), access, runtime)?;
 
     let description = format!("{context_name} at `{server}`");
-    Ok(Connection { transport: Transport::new(client, server, started, access), description, context })
+    Ok(Connection {
+        transport: Transport::new(client, server, started, access),
+        description,
+        context,
+    })
 }
 
 /// Returns the kubeconfig files to read, or `None` to use the pod's service account.
-#[expect(clippy::disallowed_methods, reason = "the variables of kubectl and of pods, which clap does not know")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the variables of kubectl and of pods, which clap does not know"
+)]
 fn kubeconfig_paths(access: &KubeOptions) -> anyhow::Result<Option<Vec<PathBuf>>> {
     if let Some(path) = &access.kubeconfig {
         return Ok(Some(vec![path.clone()]));
     }
     let listed = std::env::var_os("KUBECONFIG").unwrap_or_default();
-    let listed: Vec<PathBuf> = std::env::split_paths(&listed).filter(|path| !path.as_os_str().is_empty()).collect();
+    let listed: Vec<PathBuf> = std::env::split_paths(&listed)
+        .filter(|path| !path.as_os_str().is_empty())
+        .collect();
     if !listed.is_empty() {
         return Ok(Some(listed));
     }
-    let default_path = std::env::home_dir().map(|home| home.join(".kube/config")).filter(|path| path.exists());
+    let default_path = std::env::home_dir()
+        .map(|home| home.join(".kube/config"))
+        .filter(|path| path.exists());
     if default_path.is_none() && std::env::var_os(IN_POD_VARIABLE).is_none() {
         let message = "there is no kubeconfig, and this is not a pod";
-        return Err(refused(message).hint(Hint::flag("--kubeconfig", placeholder("FILE"))).into());
+        return Err(refused(message)
+            .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
+            .into());
     }
     Ok(default_path.map(|path| vec![path]))
 }
@@ -151,7 +197,9 @@ fn in_cluster_config() -> anyhow::Result<Config> {
         refused(format!("the pod's service account cannot be used: {error}"))
             .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
     };
-    Config::incluster().map_err(unusable_account).context("failed to use the service account of the pod")
+    Config::incluster()
+        .map_err(unusable_account)
+        .context("failed to use the service account of the pod")
 }
 
 fn resolve_context(
@@ -159,18 +207,39 @@ fn resolve_context(
     access: &KubeOptions,
     runtime: &Runtime,
 ) -> anyhow::Result<ResolvedConfig> {
-    let SelectedContext { name, plugin, has_proxy } = loaded
+    let SelectedContext {
+        name,
+        plugin,
+        has_proxy,
+    } = loaded
         .context(access.context.as_deref())
         .with_context(|| format!("failed to use kubeconfig {}", loaded.file_names))?;
-    let failed = || format!("failed to use context `{name}` of kubeconfig {}", loaded.file_names);
-    let options = KubeConfigOptions { context: Some(name.clone()), ..KubeConfigOptions::default() };
-    let config = runtime.block_on(Config::from_custom_kubeconfig(loaded.content.clone(), &options));
-    let mut config = config.map_err(|error| config_error::from_kubeconfig_error(&error)).with_context(failed)?;
+    let failed = || {
+        format!(
+            "failed to use context `{name}` of kubeconfig {}",
+            loaded.file_names
+        )
+    };
+    let options = KubeConfigOptions {
+        context: Some(name.clone()),
+        ..KubeConfigOptions::default()
+    };
+    let config = runtime.block_on(Config::from_custom_kubeconfig(
+        loaded.content.clone(),
+        &options,
+    ));
+    let mut config = config
+        .map_err(|error| config_error::from_kubeconfig_error(&error))
+        .with_context(failed)?;
     if !has_proxy {
         config.proxy_url = proxy::from_environment(&config.cluster_url).with_context(failed)?;
     }
     normalize_token(&mut config).with_context(failed)?;
-    Ok(ResolvedConfig { config, context: Some(name), plugin })
+    Ok(ResolvedConfig {
+        config,
+        context: Some(name),
+        plugin,
+    })
 }
 
 /// Trims the token, because `kube` cannot send a trailing newline, and rejects a token that would make `kube` panic.
@@ -208,16 +277,25 @@ fn build_client(
         drop(sender.send(client));
     });
     match receiver.recv_timeout(access.deadline) {
-        Ok(client) => client.map_err(|error| config_error::from_client_error(&error, plugin).into()),
+        Ok(client) => {
+            client.map_err(|error| config_error::from_client_error(&error, plugin).into())
+        }
         // `kube` panics if the plugin returns a token that is not a valid header value.
         Err(RecvTimeoutError::Disconnected) => Err(config_error::invalid_header_value().into()),
         Err(RecvTimeoutError::Timeout) => {
-            let plugin_name = plugin.map(|plugin| format!("`{plugin}` ")).unwrap_or_default();
+            let plugin_name = plugin
+                .map(|plugin| format!("`{plugin}` "))
+                .unwrap_or_default();
             let message = format!(
                 "credential plugin {plugin_name}gave no credentials within {} s",
                 access.deadline.as_secs_f64()
             );
-            Err(external(message).hint(Hint::flag("--timeout", 2 * access.deadline.as_secs().max(1))).into())
+            Err(external(message)
+                .hint(Hint::flag(
+                    "--timeout",
+                    2 * access.deadline.as_secs().max(1),
+                ))
+                .into())
         }
     }
 }

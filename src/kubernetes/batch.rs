@@ -32,9 +32,15 @@ pub(super) struct ReadBatch<'a> {
 
 impl ReadBatch<'_> {
     pub(super) fn contains(&self, object: &ObjectToRead<'_>) -> bool {
-        let Some(namespace) = object.address.namespace.as_deref() else { return false };
-        let member = self.wanted.get(&(namespace, object.wanted.id.name.as_str()));
-        member.is_some_and(|member| member.wanted == object.wanted && member.address.path == object.address.path)
+        let Some(namespace) = object.address.namespace.as_deref() else {
+            return false;
+        };
+        let member = self
+            .wanted
+            .get(&(namespace, object.wanted.id.name.as_str()));
+        member.is_some_and(|member| {
+            member.wanted == object.wanted && member.address.path == object.address.path
+        })
     }
 }
 
@@ -46,10 +52,14 @@ pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
         if wanted.detail != ReadDetail::Whole || wanted.id.is_secret() {
             continue;
         }
-        let Some(namespace) = &address.namespace else { continue };
+        let Some(namespace) = &address.namespace else {
+            continue;
+        };
         let entry = by_namespace.entry((&address.all_namespaces_path, namespace));
-        let batch =
-            entry.or_insert_with(|| ReadBatch { path: address.collection_path().to_owned(), wanted: BTreeMap::new() });
+        let batch = entry.or_insert_with(|| ReadBatch {
+            path: address.collection_path().to_owned(),
+            wanted: BTreeMap::new(),
+        });
         batch.wanted.insert((namespace, &wanted.id.name), object);
     }
     let mut batches: Vec<ReadBatch<'a>> = Vec::new();
@@ -58,27 +68,43 @@ pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
         if batch.wanted.len() >= MIN_NAMESPACE_BATCH {
             batches.push(batch);
         } else {
-            let combined = cluster_wide
-                .entry(kind)
-                .or_insert_with(|| ReadBatch { path: kind.to_owned(), wanted: BTreeMap::new() });
+            let combined = cluster_wide.entry(kind).or_insert_with(|| ReadBatch {
+                path: kind.to_owned(),
+                wanted: BTreeMap::new(),
+            });
             combined.wanted.extend(batch.wanted);
         }
     }
-    batches.extend(cluster_wide.into_values().filter(|batch| batch.wanted.len() >= MIN_CLUSTER_BATCH));
+    batches.extend(
+        cluster_wide
+            .into_values()
+            .filter(|batch| batch.wanted.len() >= MIN_CLUSTER_BATCH),
+    );
     batches
 }
 
 /// Returns the wanted objects that the batches found.
-pub(super) async fn read_all(transport: &Transport, batches: &[ReadBatch<'_>]) -> BTreeMap<ObjectId, Value> {
+pub(super) async fn read_all(
+    transport: &Transport,
+    batches: &[ReadBatch<'_>],
+) -> BTreeMap<ObjectId, Value> {
     let reads = batches.iter().map(|batch| read_batch(transport, batch));
-    run_concurrently(reads).await.into_iter().flatten().collect()
+    run_concurrently(reads)
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 async fn read_batch(transport: &Transport, batch: &ReadBatch<'_>) -> Vec<(ObjectId, Value)> {
     let mut found = Vec::new();
     let mut continue_token = String::new();
     while let Some(page) = fetch_page(transport, batch, &continue_token).await {
-        found.extend(page.items.into_iter().filter_map(|item| match_item(item, batch)));
+        found.extend(
+            page.items
+                .into_iter()
+                .filter_map(|item| match_item(item, batch)),
+        );
         let missing = batch.wanted.len().saturating_sub(found.len());
         if page.continue_token.is_empty()
             || missing == 0
@@ -92,15 +118,27 @@ async fn read_batch(transport: &Transport, batch: &ReadBatch<'_>) -> Vec<(Object
 }
 
 /// Returns `None` after any error. There are no retries, because reading by name is the fallback.
-async fn fetch_page(transport: &Transport, batch: &ReadBatch<'_>, continue_token: &str) -> Option<ListPage> {
+async fn fetch_page(
+    transport: &Transport,
+    batch: &ReadBatch<'_>,
+    continue_token: &str,
+) -> Option<ListPage> {
     let ObjectToRead { wanted, address } = batch.wanted.values().next()?;
-    let continuation =
-        if continue_token.is_empty() { String::new() } else { format!("&continue={}", encode_segment(continue_token)) };
+    let continuation = if continue_token.is_empty() {
+        String::new()
+    } else {
+        format!("&continue={}", encode_segment(continue_token))
+    };
     let request = ApiRequest {
         allows_retry: false,
         ..ApiRequest::get(format!("{}?limit={PAGE_SIZE}{continuation}", batch.path))
     };
-    let response = transport.execute(&request, &address.label("list", &wanted.id, Redactor::default())).await;
+    let response = transport
+        .execute(
+            &request,
+            &address.label("list", &wanted.id, Redactor::default()),
+        )
+        .await;
     listing::parse_page(response, &wanted.id.kind, &wanted.id.api_version()).ok()
 }
 
@@ -112,8 +150,12 @@ fn match_item(mut item: Value, batch: &ReadBatch<'_>) -> Option<(ObjectId, Value
 
     let fields = item.as_object_mut()?;
     // Items of built-in kinds omit these fields.
-    fields.entry("apiVersion").or_insert_with(|| id.api_version().into());
-    fields.entry("kind").or_insert_with(|| id.kind.as_str().into());
+    fields
+        .entry("apiVersion")
+        .or_insert_with(|| id.api_version().into());
+    fields
+        .entry("kind")
+        .or_insert_with(|| id.kind.as_str().into());
 
     let object = address.validate_object(item, &id, ReadDetail::Whole).ok()?;
     Some((id, object))

@@ -15,22 +15,31 @@ use crate::suggestion::{SuggestedCommand, placeholder};
 pub(super) fn from_kubeconfig_error(error: &KubeconfigError) -> Failure {
     match error {
         KubeconfigError::Parse(error) => {
-            let line = error.location().map(|position| format!("line {}: ", position.line())).unwrap_or_default();
+            let line = error
+                .location()
+                .map(|position| format!("line {}: ", position.line()))
+                .unwrap_or_default();
             refused(format!("{line}this is not a kubeconfig"))
                 .hint(view_config().flag("--kubeconfig", placeholder("FILE")))
         }
-        KubeconfigError::LoadCertificateAuthority(error) => from_data_error("certificate-authority", error),
-        KubeconfigError::LoadClientCertificate(error) => from_data_error("client-certificate", error),
+        KubeconfigError::LoadCertificateAuthority(error) => {
+            from_data_error("certificate-authority", error)
+        }
+        KubeconfigError::LoadClientCertificate(error) => {
+            from_data_error("client-certificate", error)
+        }
         KubeconfigError::LoadClientKey(error) => from_data_error("client-key", error),
         KubeconfigError::ParseCertificates(_) => {
-            refused("`certificate-authority` has no PEM certificates").hint("certificate-authority: FILE")
+            refused("`certificate-authority` has no PEM certificates")
+                .hint("certificate-authority: FILE")
         }
         KubeconfigError::ParseClusterUrl(error) => {
             refused(format!("`server` is not a URL: {error}")).hint("server: https://HOST:PORT")
         }
-        KubeconfigError::ParseProxyUrl(error) => {
-            refused(format!("`proxy-url` or `HTTPS_PROXY` is not a URL: {error}")).hint("proxy-url: http://HOST:PORT")
-        }
+        KubeconfigError::ParseProxyUrl(error) => refused(format!(
+            "`proxy-url` or `HTTPS_PROXY` is not a URL: {error}"
+        ))
+        .hint("proxy-url: http://HOST:PORT"),
         error => refused(error.to_string()).hint(view_config()),
     }
 }
@@ -46,7 +55,12 @@ fn from_data_error(field: &str, error: &LoadDataError) -> Failure {
 }
 
 pub(super) fn unreadable_file(field: &str, path: &Path, error: &std::io::Error) -> Failure {
-    refused(format!("`{field}` `{}`: {}", path.display(), describe_io_error(error))).hint(view_config())
+    refused(format!(
+        "`{field}` `{}`: {}",
+        path.display(),
+        describe_io_error(error)
+    ))
+    .hint(view_config())
 }
 
 pub(super) fn describe_io_error(error: &std::io::Error) -> String {
@@ -63,11 +77,11 @@ pub(super) fn from_client_error(error: &Error, plugin: Option<&str>) -> Failure 
     match error {
         Error::Auth(error) => from_auth_error(error, plugin),
         Error::InferKubeconfig(error) => from_kubeconfig_error(error),
-        Error::RustlsTls(_) => {
-            refused("the certificates of the kubeconfig cannot be used").hint(view_config().switch("--raw"))
-        }
+        Error::RustlsTls(_) => refused("the certificates of the kubeconfig cannot be used")
+            .hint(view_config().switch("--raw")),
         Error::ProxyProtocolUnsupported { .. } | Error::ProxyProtocolDisabled { .. } => {
-            refused("the proxy is neither `http`, `https` nor `socks5`").hint("proxy-url: http://HOST:PORT")
+            refused("the proxy is neither `http`, `https` nor `socks5`")
+                .hint("proxy-url: http://HOST:PORT")
         }
         _ => refused("the settings of the kubeconfig cannot be used").hint(view_config()),
     }
@@ -76,18 +90,27 @@ pub(super) fn from_client_error(error: &Error, plugin: Option<&str>) -> Failure 
 pub(super) fn from_auth_error(error: &AuthError, plugin: Option<&str>) -> Failure {
     let plugin = plugin.unwrap_or("exec");
     match error {
-        AuthError::AuthExecStart(error) => {
-            external(format!("credential plugin `{plugin}` does not start: {}", describe_io_error(error)))
-                .hint(format!("install `{plugin}`, or pass --kubeconfig FILE"))
-        }
+        AuthError::AuthExecStart(error) => external(format!(
+            "credential plugin `{plugin}` does not start: {}",
+            describe_io_error(error)
+        ))
+        .hint(format!("install `{plugin}`, or pass --kubeconfig FILE")),
         AuthError::AuthExecRun { out, .. } => {
-            let exit = out.status.code().map_or_else(|| "was ended".to_owned(), |code| format!("ended with {code}"));
+            let exit = out.status.code().map_or_else(
+                || "was ended".to_owned(),
+                |code| format!("ended with {code}"),
+            );
             external(format!("credential plugin `{plugin}` {exit}")).hint(whoami())
         }
-        AuthError::AuthExecParse(_) | AuthError::ExecPluginFailed | AuthError::MalformedTokenExpirationDate(_) => {
-            external(format!("credential plugin `{plugin}` printed no `ExecCredential`")).hint(whoami())
+        AuthError::AuthExecParse(_)
+        | AuthError::ExecPluginFailed
+        | AuthError::MalformedTokenExpirationDate(_) => external(format!(
+            "credential plugin `{plugin}` printed no `ExecCredential`"
+        ))
+        .hint(whoami()),
+        AuthError::MissingCommand => {
+            refused("`exec` of the user names no `command`").hint(view_config())
         }
-        AuthError::MissingCommand => refused("`exec` of the user names no `command`").hint(view_config()),
         AuthError::ReadTokenFile(error, path) => unreadable_file("tokenFile", path, error),
         AuthError::InvalidBearerToken(_) | AuthError::InvalidBasicAuth(_) => invalid_header_value(),
         _ => external("the user of the context gave no credentials").hint(whoami()),

@@ -38,14 +38,33 @@ pub(super) struct DiscoveryCache {
 
 impl DiscoveryCache {
     /// Runs discovery for the objects whose kind is not in `known_kinds`.
-    pub(super) async fn fetch_unknown(&self, transport: &Transport, ids: impl Iterator<Item = &ObjectId>) {
-        self.fetch(transport, ids.filter(|id| known_kinds::resource(id).is_none()).map(ObjectId::api_version)).await;
+    pub(super) async fn fetch_unknown(
+        &self,
+        transport: &Transport,
+        ids: impl Iterator<Item = &ObjectId>,
+    ) {
+        self.fetch(
+            transport,
+            ids.filter(|id| known_kinds::resource(id).is_none())
+                .map(ObjectId::api_version),
+        )
+        .await;
     }
 
     /// Runs discovery for the versions that are not cached yet.
-    pub(super) async fn fetch(&self, transport: &Transport, versions: impl Iterator<Item = String>) {
+    pub(super) async fn fetch(
+        &self,
+        transport: &Transport,
+        versions: impl Iterator<Item = String>,
+    ) {
         let mut versions: BTreeSet<String> = versions.collect();
-        versions.retain(|version| !self.versions.borrow().get(version).is_some_and(Result::is_ok));
+        versions.retain(|version| {
+            !self
+                .versions
+                .borrow()
+                .get(version)
+                .is_some_and(Result::is_ok)
+        });
         let reads = versions.into_iter().map(|version| async move {
             let kinds = fetch_kinds(transport, &version).await;
             (version, kinds)
@@ -56,31 +75,47 @@ impl DiscoveryCache {
 
     /// Looks up an object's kind in the cache, then in `known_kinds`. Returns `None` if the kind is not served.
     pub(super) fn resource(&self, id: &ObjectId) -> Result<Option<ServedResource>, RequestError> {
-        match (self.versions.borrow().get(&id.api_version()), known_kinds::resource(id)) {
-            (Some(Ok(kinds)), _) => Ok(kinds.as_ref().and_then(|kinds| kinds.get(&id.kind)).cloned()),
+        match (
+            self.versions.borrow().get(&id.api_version()),
+            known_kinds::resource(id),
+        ) {
+            (Some(Ok(kinds)), _) => Ok(kinds
+                .as_ref()
+                .and_then(|kinds| kinds.get(&id.kind))
+                .cloned()),
             (_, Some(assumed)) => Ok(Some(assumed)),
             (Some(Err(error)), None) => Err(error.clone()),
-            (None, None) => {
-                Err(RequestError::new(ErrorReason::CannotTell, "the kinds of its API version were not read"))
-            }
+            (None, None) => Err(RequestError::new(
+                ErrorReason::CannotTell,
+                "the kinds of its API version were not read",
+            )),
         }
     }
 }
 
 async fn fetch_kinds(transport: &Transport, version: &str) -> Result<ServedKinds, RequestError> {
-    let api_root = if version.contains('/') { "/apis" } else { "/api" };
+    let api_root = if version.contains('/') {
+        "/apis"
+    } else {
+        "/api"
+    };
     match transport.get(&format!("{api_root}/{version}")).await {
         ApiResponse::Value(list) => parse_kinds(&list, version).map(Some),
         ApiResponse::Error(error) => Err(error),
         // The API server returns a plain-text 404 here, just as a proxy would, so it needs confirmation.
         ApiResponse::NotFound(_) | ApiResponse::Bare404 => {
-            confirm_not_served(transport, api_root, version).await.map(|()| None)
+            confirm_not_served(transport, api_root, version)
+                .await
+                .map(|()| None)
         }
     }
 }
 
 /// Parses an `APIResourceList`, skipping subresources.
-fn parse_kinds(list: &Value, version: &str) -> Result<BTreeMap<String, ServedResource>, RequestError> {
+fn parse_kinds(
+    list: &Value,
+    version: &str,
+) -> Result<BTreeMap<String, ServedResource>, RequestError> {
     let is_list = list["kind"] == "APIResourceList" && list["groupVersion"] == version;
     let Some(resources) = list["resources"].as_array().filter(|_| is_list) else {
         return Err(RequestError::new(
@@ -89,17 +124,42 @@ fn parse_kinds(list: &Value, version: &str) -> Result<BTreeMap<String, ServedRes
         ));
     };
     let parse_resource = |resource: &Value| {
-        let plural = resource["name"].as_str().filter(|name| !name.contains('/'))?.to_owned();
-        let scope = if resource["namespaced"].as_bool()? { ResourceScope::Namespaced } else { ResourceScope::Cluster };
-        Some((resource["kind"].as_str()?.to_owned(), ServedResource { plural, scope, is_assumed: false }))
+        let plural = resource["name"]
+            .as_str()
+            .filter(|name| !name.contains('/'))?
+            .to_owned();
+        let scope = if resource["namespaced"].as_bool()? {
+            ResourceScope::Namespaced
+        } else {
+            ResourceScope::Cluster
+        };
+        Some((
+            resource["kind"].as_str()?.to_owned(),
+            ServedResource {
+                plural,
+                scope,
+                is_assumed: false,
+            },
+        ))
     };
     Ok(resources.iter().filter_map(parse_resource).collect())
 }
 
 /// Succeeds if the index at `api_root` (`/api` or `/apis`) does not list `version` either.
-async fn confirm_not_served(transport: &Transport, api_root: &str, version: &str) -> Result<(), RequestError> {
-    let (kind, field) = if api_root == "/api" { ("APIVersions", "versions") } else { ("APIGroupList", "groups") };
-    let list = transport.get(api_root).await.into_value("the answer is not from an API server")?;
+async fn confirm_not_served(
+    transport: &Transport,
+    api_root: &str,
+    version: &str,
+) -> Result<(), RequestError> {
+    let (kind, field) = if api_root == "/api" {
+        ("APIVersions", "versions")
+    } else {
+        ("APIGroupList", "groups")
+    };
+    let list = transport
+        .get(api_root)
+        .await
+        .into_value("the answer is not from an API server")?;
     let is_served = |entry: &Value| {
         let mut versions = entry["versions"].as_array().into_iter().flatten();
         entry == version || versions.any(|listed| listed["groupVersion"] == version)
@@ -107,27 +167,48 @@ async fn confirm_not_served(transport: &Transport, api_root: &str, version: &str
     match list[field].as_array().filter(|_| list["kind"] == kind) {
         Some(entries) if !entries.iter().any(is_served) => Ok(()),
         _ => {
-            let message = format!("the server says both that it serves `{version}` and that it does not");
+            let message =
+                format!("the server says both that it serves `{version}` and that it does not");
             Err(RequestError::new(ErrorReason::CannotTell, message))
         }
     }
 }
 
-pub(super) async fn fetch_openapi_documents(transport: &Transport, versions: &[String]) -> OpenApiDocuments {
-    let reads =
-        versions.iter().map(|version| async { (version.clone(), fetch_openapi_document(transport, version).await) });
+pub(super) async fn fetch_openapi_documents(
+    transport: &Transport,
+    versions: &[String],
+) -> OpenApiDocuments {
+    let reads = versions.iter().map(|version| async {
+        (
+            version.clone(),
+            fetch_openapi_document(transport, version).await,
+        )
+    });
     run_concurrently(reads).await.into_iter().collect()
 }
 
-async fn fetch_openapi_document(transport: &Transport, version: &str) -> Result<Value, RequestError> {
+async fn fetch_openapi_document(
+    transport: &Transport,
+    version: &str,
+) -> Result<Value, RequestError> {
     let path = match version.split_once('/') {
-        Some((group, version)) => format!("/openapi/v3/apis/{}/{}", encode_segment(group), encode_segment(version)),
+        Some((group, version)) => format!(
+            "/openapi/v3/apis/{}/{}",
+            encode_segment(group),
+            encode_segment(version)
+        ),
         None => format!("/openapi/v3/api/{}", encode_segment(version)),
     };
     let missing = format!("the API server publishes no schema of `{version}`");
     let document = transport.get(&path).await.into_value(&missing)?;
-    if document["openapi"].as_str().is_some_and(|version| version.starts_with("3.")) {
+    if document["openapi"]
+        .as_str()
+        .is_some_and(|version| version.starts_with("3."))
+    {
         return Ok(document);
     }
-    Err(RequestError::new(ErrorReason::CannotTell, format!("the schema of `{version}` is not an OpenAPI v3 document")))
+    Err(RequestError::new(
+        ErrorReason::CannotTell,
+        format!("the schema of `{version}` is not an OpenAPI v3 document"),
+    ))
 }

@@ -35,54 +35,122 @@ pub(super) async fn apply_all(
     client: &KubeClient,
     requests: &[DryRunRequest],
 ) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
-    client.discovery.fetch_unknown(&client.transport, requests.iter().map(|request| &request.id)).await;
-    let outcomes = run_concurrently(requests.iter().map(|request| locate_and_apply(client, request))).await;
-    let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) =
-        outcomes.into_iter().partition(|outcome| outcome.needs_discovery);
+    client
+        .discovery
+        .fetch_unknown(
+            &client.transport,
+            requests.iter().map(|request| &request.id),
+        )
+        .await;
+    let outcomes = run_concurrently(
+        requests
+            .iter()
+            .map(|request| locate_and_apply(client, request)),
+    )
+    .await;
+    let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) = outcomes
+        .into_iter()
+        .partition(|outcome| outcome.needs_discovery);
 
     // A dry run stores nothing, so it is safe to repeat after discovery.
-    let versions = unconfirmed.iter().map(|outcome| outcome.request.id.api_version());
+    let versions = unconfirmed
+        .iter()
+        .map(|outcome| outcome.request.id.api_version());
     client.discovery.fetch(&client.transport, versions).await;
-    let retries = unconfirmed.into_iter().map(|outcome| locate_and_apply(client, outcome.request));
+    let retries = unconfirmed
+        .into_iter()
+        .map(|outcome| locate_and_apply(client, outcome.request));
     outcomes.extend(run_concurrently(retries).await);
 
-    outcomes.into_iter().map(|outcome| (outcome.request.id.clone(), outcome.result)).collect()
+    outcomes
+        .into_iter()
+        .map(|outcome| (outcome.request.id.clone(), outcome.result))
+        .collect()
 }
 
-async fn locate_and_apply<'a>(client: &KubeClient, request: &'a DryRunRequest) -> DryRunOutcome<'a> {
+async fn locate_and_apply<'a>(
+    client: &KubeClient,
+    request: &'a DryRunRequest,
+) -> DryRunOutcome<'a> {
     let error = match locate::object(client, &request.id) {
         Ok(Some(address)) => return apply(&client.transport, request, &address).await,
-        Ok(None) => RequestError { reason: ErrorReason::Rejected, ..locate::not_served(&request.id) }
-            .hint("apply its CustomResourceDefinition first"),
+        Ok(None) => RequestError {
+            reason: ErrorReason::Rejected,
+            ..locate::not_served(&request.id)
+        }
+        .hint("apply its CustomResourceDefinition first"),
         Err(error) => error,
     };
-    DryRunOutcome { request, result: Err(error), needs_discovery: false }
+    DryRunOutcome {
+        request,
+        result: Err(error),
+        needs_discovery: false,
+    }
 }
 
-async fn apply<'a>(transport: &Transport, request: &'a DryRunRequest, address: &ObjectAddress) -> DryRunOutcome<'a> {
-    let path = format!("{}?dryRun=All&fieldManager={}&force=true", address.path, encode_segment(&request.manager));
-    let patch = ApiRequest::with_body("PATCH", path, "application/apply-patch+yaml", &apply_body(request, address));
+async fn apply<'a>(
+    transport: &Transport,
+    request: &'a DryRunRequest,
+    address: &ObjectAddress,
+) -> DryRunOutcome<'a> {
+    let path = format!(
+        "{}?dryRun=All&fieldManager={}&force=true",
+        address.path,
+        encode_segment(&request.manager)
+    );
+    let patch = ApiRequest::with_body(
+        "PATCH",
+        path,
+        "application/apply-patch+yaml",
+        &apply_body(request, address),
+    );
     let label = address.label("patch", &request.id, Redactor::for_request(&request.object));
-    let unexplained_404 = |error| DryRunOutcome { request, result: Err(error), needs_discovery: address.is_assumed };
+    let unexplained_404 = |error| DryRunOutcome {
+        request,
+        result: Err(error),
+        needs_discovery: address.is_assumed,
+    };
 
     let result = match transport.execute(&patch, &label).await {
         ApiResponse::Value(value) => address.validate_object(value, &request.id, ReadDetail::Whole),
         ApiResponse::Error(error) => Err(error),
-        ApiResponse::Bare404 => return unexplained_404(RequestError { hint: None, ..not_an_api_server() }),
-        ApiResponse::NotFound(details) => match classify_not_found(&details, &request.id, address) {
-            Err(error) => return unexplained_404(error),
-            Ok(Absence::Namespace) => Err(missing_namespace(address.namespace.as_deref().unwrap_or_default())),
-            Ok(_) => Err(RequestError::new(ErrorReason::CannotTell, "the object was deleted during the request")),
-        },
+        ApiResponse::Bare404 => {
+            return unexplained_404(RequestError {
+                hint: None,
+                ..not_an_api_server()
+            });
+        }
+        ApiResponse::NotFound(details) => {
+            match classify_not_found(&details, &request.id, address) {
+                Err(error) => return unexplained_404(error),
+                Ok(Absence::Namespace) => Err(missing_namespace(
+                    address.namespace.as_deref().unwrap_or_default(),
+                )),
+                Ok(_) => Err(RequestError::new(
+                    ErrorReason::CannotTell,
+                    "the object was deleted during the request",
+                )),
+            }
+        }
     };
-    DryRunOutcome { request, result, needs_discovery: false }
+    DryRunOutcome {
+        request,
+        result,
+        needs_discovery: false,
+    }
 }
 
 /// Returns the object with the namespace of `address` and without the metadata that the server sets.
 fn apply_body(request: &DryRunRequest, address: &ObjectAddress) -> Value {
     let mut object = request.object.clone();
     if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
-        for field in ["managedFields", "resourceVersion", "uid", "generation", "creationTimestamp"] {
+        for field in [
+            "managedFields",
+            "resourceVersion",
+            "uid",
+            "generation",
+            "creationTimestamp",
+        ] {
             metadata.remove(field);
         }
         match &address.namespace {
@@ -94,7 +162,10 @@ fn apply_body(request: &DryRunRequest, address: &ObjectAddress) -> Value {
 }
 
 pub(super) fn missing_namespace(namespace: &str) -> RequestError {
-    let error = RequestError::new(ErrorReason::Rejected, format!("namespace `{namespace}` does not exist"));
+    let error = RequestError::new(
+        ErrorReason::Rejected,
+        format!("namespace `{namespace}` does not exist"),
+    );
     error.optional_hint(kubectl_command("create", "namespace", namespace, None))
 }
 
@@ -106,7 +177,10 @@ mod tests {
     fn a_namespace_cannot_inject_commands_or_flags_into_the_hint() {
         let hint = |namespace: &str| missing_namespace(namespace).hint_text();
         assert_eq!(hint("pxc").as_deref(), Some("kubectl create namespace pxc"));
-        assert_eq!(hint("a; reboot").as_deref(), Some("kubectl create namespace 'a; reboot'"));
+        assert_eq!(
+            hint("a; reboot").as_deref(),
+            Some("kubectl create namespace 'a; reboot'")
+        );
         assert_eq!(hint("--server=http://evil"), None);
     }
 }

@@ -28,11 +28,18 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
     let verb = capture(2);
     let group = capture(4);
     if user == ANONYMOUS_USER {
-        return RequestError::new(ErrorReason::Unauthorized, "the API server does not accept these credentials")
-            .hint("log in again, then: kubectl auth whoami");
+        return RequestError::new(
+            ErrorReason::Unauthorized,
+            "the API server does not accept these credentials",
+        )
+        .hint("log in again, then: kubectl auth whoami");
     }
     let is_name_char = |c: char| c.is_ascii_alphanumeric() || ":._@/+=-#|".contains(c);
-    let user = if user.len() <= 253 && user.chars().all(is_name_char) { user } else { "***" };
+    let user = if user.len() <= 253 && user.chars().all(is_name_char) {
+        user
+    } else {
+        "***"
+    };
 
     // For a Secret, take the resource name from the request instead of the server's message.
     let resource = match group {
@@ -45,22 +52,49 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
         None if resource.starts_with('/') => String::new(),
         None => " in the whole cluster".to_owned(),
     };
-    let subject_kind = if user.starts_with("system:serviceaccount:") { "service account" } else { "user" };
-    RequestError::new(ErrorReason::Forbidden, format!("{subject_kind} `{user}` may not `{verb}` `{resource}`{scope}"))
-        .hint(format!("grant verb `{verb}` on `{resource}`{scope}"))
+    let subject_kind = if user.starts_with("system:serviceaccount:") {
+        "service account"
+    } else {
+        "user"
+    };
+    RequestError::new(
+        ErrorReason::Forbidden,
+        format!("{subject_kind} `{user}` may not `{verb}` `{resource}`{scope}"),
+    )
+    .hint(format!("grant verb `{verb}` on `{resource}`{scope}"))
 }
 
 /// Handles a 403 from an admission policy, a quota, or an authorizer with another message format.
-fn explain_other_denial(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
+fn explain_other_denial(
+    status: &Status,
+    server_message: &str,
+    label: &RequestLabel,
+) -> RequestError {
     let RequestLabel { verb, resource, .. } = label;
-    let admission_phrases = ["denied request", "denied the request", "exceeded quota", "is being terminated"];
-    if ["create", "patch"].contains(verb) && admission_phrases.iter().any(|phrase| status.message.contains(phrase)) {
+    let admission_phrases = [
+        "denied request",
+        "denied the request",
+        "exceeded quota",
+        "is being terminated",
+    ];
+    if ["create", "patch"].contains(verb)
+        && admission_phrases
+            .iter()
+            .any(|phrase| status.message.contains(phrase))
+    {
         return RequestError::new(
             ErrorReason::Rejected,
             format!("an admission rule rejects the object{server_message}"),
         );
     }
-    let scope = label.namespace.as_ref().map(|namespace| format!(" in namespace `{namespace}`")).unwrap_or_default();
-    RequestError::new(ErrorReason::Forbidden, format!("`{verb}` of `{resource}`{scope} is forbidden{server_message}"))
-        .hint(format!("grant verb `{verb}` on `{resource}`{scope}"))
+    let scope = label
+        .namespace
+        .as_ref()
+        .map(|namespace| format!(" in namespace `{namespace}`"))
+        .unwrap_or_default();
+    RequestError::new(
+        ErrorReason::Forbidden,
+        format!("`{verb}` of `{resource}`{scope} is forbidden{server_message}"),
+    )
+    .hint(format!("grant verb `{verb}` on `{resource}`{scope}"))
 }

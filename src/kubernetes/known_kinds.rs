@@ -11,14 +11,20 @@ use crate::model::object::ObjectId;
 
 /// Pairs of an API version and its kinds, separated by spaces.
 const NAMESPACED: [(&str, &str); 14] = [
-    ("v1", "ConfigMap Event LimitRange PersistentVolumeClaim Pod ResourceQuota Secret Service ServiceAccount"),
+    (
+        "v1",
+        "ConfigMap Event LimitRange PersistentVolumeClaim Pod ResourceQuota Secret Service ServiceAccount",
+    ),
     ("apps/v1", "DaemonSet Deployment StatefulSet"),
     ("batch/v1", "CronJob Job"),
     ("coordination.k8s.io/v1", "Lease"),
     ("networking.k8s.io/v1", "Ingress NetworkPolicy"),
     ("policy/v1", "PodDisruptionBudget"),
     ("rbac.authorization.k8s.io/v1", "Role RoleBinding"),
-    ("pxc.percona.com/v1", "PerconaXtraDBCluster PerconaXtraDBClusterBackup PerconaXtraDBClusterRestore"),
+    (
+        "pxc.percona.com/v1",
+        "PerconaXtraDBCluster PerconaXtraDBClusterBackup PerconaXtraDBClusterRestore",
+    ),
     ("kustomize.toolkit.fluxcd.io/v1", "Kustomization"),
     ("source.toolkit.fluxcd.io/v1", "GitRepository"),
     ("argoproj.io/v1alpha1", "Application"),
@@ -28,7 +34,10 @@ const NAMESPACED: [(&str, &str); 14] = [
 ];
 const CLUSTER_SCOPED: [(&str, &str); 3] = [
     ("v1", "Namespace PersistentVolume"),
-    ("rbac.authorization.k8s.io/v1", "ClusterRole ClusterRoleBinding"),
+    (
+        "rbac.authorization.k8s.io/v1",
+        "ClusterRole ClusterRoleBinding",
+    ),
     ("storage.k8s.io/v1", "StorageClass"),
 ];
 
@@ -36,12 +45,21 @@ const CLUSTER_SCOPED: [(&str, &str); 3] = [
 pub(super) fn resource(id: &ObjectId) -> Option<ServedResource> {
     let version = id.api_version();
     let is_listed_in = |table: &[(&str, &str)]| {
-        table
-            .iter()
-            .any(|(listed_version, kinds)| *listed_version == version && kinds.split(' ').any(|kind| kind == id.kind))
+        table.iter().any(|(listed_version, kinds)| {
+            *listed_version == version && kinds.split(' ').any(|kind| kind == id.kind)
+        })
     };
     let is_namespaced = is_listed_in(&NAMESPACED);
-    let plural = ApiResource::from_gvk(&GroupVersionKind::gvk(&id.group, &id.version, &id.kind)).plural;
-    let scope = if is_namespaced { ResourceScope::Namespaced } else { ResourceScope::Cluster };
-    (is_namespaced || is_listed_in(&CLUSTER_SCOPED)).then_some(ServedResource { plural, scope, is_assumed: true })
+    let plural =
+        ApiResource::from_gvk(&GroupVersionKind::gvk(&id.group, &id.version, &id.kind)).plural;
+    let scope = if is_namespaced {
+        ResourceScope::Namespaced
+    } else {
+        ResourceScope::Cluster
+    };
+    (is_namespaced || is_listed_in(&CLUSTER_SCOPED)).then_some(ServedResource {
+        plural,
+        scope,
+        is_assumed: true,
+    })
 }

@@ -21,19 +21,40 @@ pub(super) struct LoadedKubeconfig {
 
 /// Merges the files as kubectl does: the first value wins, and missing files are skipped if several are given.
 pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
-    let names =
-        |paths: &[&PathBuf]| paths.iter().map(|path| format!("`{}`", path.display())).collect::<Vec<_>>().join(", ");
-    let existing: Vec<&PathBuf> = paths.iter().filter(|path| paths.len() == 1 || path.exists()).collect();
+    let names = |paths: &[&PathBuf]| {
+        paths
+            .iter()
+            .map(|path| format!("`{}`", path.display()))
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let existing: Vec<&PathBuf> = paths
+        .iter()
+        .filter(|path| paths.len() == 1 || path.exists())
+        .collect();
     if existing.is_empty() {
-        let message = format!("none of {} exists", names(&paths.iter().collect::<Vec<_>>()));
-        return Err(refused(message).hint(Hint::flag("--kubeconfig", placeholder("FILE"))).into());
+        let message = format!(
+            "none of {} exists",
+            names(&paths.iter().collect::<Vec<_>>())
+        );
+        return Err(refused(message)
+            .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
+            .into());
     }
     let mut content = Kubeconfig::default();
     for path in &existing {
-        let merged = read_file(path).and_then(|next| content.merge(next).map_err(|error| refused(error.to_string())));
-        content = merged.with_context(|| format!("failed to read kubeconfig `{}`", path.display()))?;
+        let merged = read_file(path).and_then(|next| {
+            content
+                .merge(next)
+                .map_err(|error| refused(error.to_string()))
+        });
+        content =
+            merged.with_context(|| format!("failed to read kubeconfig `{}`", path.display()))?;
     }
-    Ok(LoadedKubeconfig { content, file_names: names(&existing) })
+    Ok(LoadedKubeconfig {
+        content,
+        file_names: names(&existing),
+    })
 }
 
 fn read_file(path: &Path) -> Result<Kubeconfig, Failure> {
@@ -41,24 +62,39 @@ fn read_file(path: &Path) -> Result<Kubeconfig, Failure> {
         KubeconfigError::ReadConfig(error, _) if error.kind() == std::io::ErrorKind::NotFound => {
             refused("no such file").hint(Hint::flag("--kubeconfig", placeholder("FILE")))
         }
-        KubeconfigError::ReadConfig(error, _) => {
-            refused(config_error::describe_io_error(&error)).hint(Hint::flag("--kubeconfig", placeholder("FILE")))
-        }
+        KubeconfigError::ReadConfig(error, _) => refused(config_error::describe_io_error(&error))
+            .hint(Hint::flag("--kubeconfig", placeholder("FILE"))),
         error => config_error::from_kubeconfig_error(&error),
     })?;
-    content.auth_infos.iter_mut().filter_map(|user| user.auth_info.as_mut()).for_each(hide_forge_tokens);
+    content
+        .auth_infos
+        .iter_mut()
+        .filter_map(|user| user.auth_info.as_mut())
+        .for_each(hide_forge_tokens);
     Ok(content)
 }
 
 /// Removes the Git forge tokens from the environment of credential plugins, unless the kubeconfig sets them itself.
 fn hide_forge_tokens(user: &mut AuthInfo) {
     if let Some(exec) = &mut user.exec {
-        let explicit: Vec<&String> = exec.env.iter().flatten().filter_map(|variable| variable.get("name")).collect();
-        let dropped = FORGE_TOKENS.into_iter().filter(|name| !explicit.iter().any(|explicit| *explicit == name));
-        exec.drop_env.get_or_insert_default().extend(dropped.map(str::to_owned));
+        let explicit: Vec<&String> = exec
+            .env
+            .iter()
+            .flatten()
+            .filter_map(|variable| variable.get("name"))
+            .collect();
+        let dropped = FORGE_TOKENS
+            .into_iter()
+            .filter(|name| !explicit.iter().any(|explicit| *explicit == name));
+        exec.drop_env
+            .get_or_insert_default()
+            .extend(dropped.map(str::to_owned));
     }
     if let Some(provider) = &mut user.auth_provider {
-        let dropped = provider.config.entry("cmd-drop-env".to_owned()).or_default();
+        let dropped = provider
+            .config
+            .entry("cmd-drop-env".to_owned())
+            .or_default();
         dropped.extend(FORGE_TOKENS.iter().flat_map(|name| [" ", name]));
     }
 }
@@ -74,37 +110,76 @@ pub(super) struct SelectedContext {
 impl LoadedKubeconfig {
     /// Returns the requested or else the current context, after checking that its cluster and user are defined.
     pub(super) fn context(&self, requested: Option<&str>) -> Result<SelectedContext, Failure> {
-        let Kubeconfig { contexts, clusters, auth_infos, current_context, .. } = &self.content;
+        let Kubeconfig {
+            contexts,
+            clusters,
+            auth_infos,
+            current_context,
+            ..
+        } = &self.content;
         let current = current_context.as_deref().filter(|name| !name.is_empty());
-        let name = requested.or(current).ok_or_else(|| self.context_error("", "it has no current context"))?;
-        let context = contexts.iter().find(|context| context.name == name).and_then(|found| found.context.as_ref());
-        let context = context.ok_or_else(|| self.context_error(name, &format!("it has no context `{name}`")))?;
+        let name = requested
+            .or(current)
+            .ok_or_else(|| self.context_error("", "it has no current context"))?;
+        let context = contexts
+            .iter()
+            .find(|context| context.name == name)
+            .and_then(|found| found.context.as_ref());
+        let context = context
+            .ok_or_else(|| self.context_error(name, &format!("it has no context `{name}`")))?;
 
         let cluster_name = &context.cluster;
-        let cluster =
-            clusters.iter().find(|cluster| cluster.name == *cluster_name).and_then(|found| found.cluster.as_ref());
+        let cluster = clusters
+            .iter()
+            .find(|cluster| cluster.name == *cluster_name)
+            .and_then(|found| found.cluster.as_ref());
         let cluster = cluster.ok_or_else(|| {
-            self.context_error(name, &format!("context `{name}` uses cluster `{cluster_name}`, which it does not have"))
+            self.context_error(
+                name,
+                &format!("context `{name}` uses cluster `{cluster_name}`, which it does not have"),
+            )
         })?;
         if cluster.server.as_deref().unwrap_or_default().is_empty() {
-            return Err(refused(format!("cluster `{cluster_name}` has no `server`")).hint("server: https://HOST:PORT"));
+            return Err(refused(format!("cluster `{cluster_name}` has no `server`"))
+                .hint("server: https://HOST:PORT"));
         }
         let plugin = match context.user.as_deref().filter(|user| !user.is_empty()) {
             None => None,
             Some(user) => {
-                let entry = auth_infos.iter().find(|entry| entry.name == user).ok_or_else(|| {
-                    self.context_error(name, &format!("context `{name}` uses user `{user}`, which it does not have"))
-                })?;
-                entry.auth_info.as_ref().and_then(|user| user.exec.as_ref()?.command.clone())
+                let entry = auth_infos
+                    .iter()
+                    .find(|entry| entry.name == user)
+                    .ok_or_else(|| {
+                        self.context_error(
+                            name,
+                            &format!("context `{name}` uses user `{user}`, which it does not have"),
+                        )
+                    })?;
+                entry
+                    .auth_info
+                    .as_ref()
+                    .and_then(|user| user.exec.as_ref()?.command.clone())
             }
         };
-        let has_proxy = cluster.proxy_url.as_deref().is_some_and(|proxy| !proxy.is_empty());
-        Ok(SelectedContext { name: name.to_owned(), plugin, has_proxy })
+        let has_proxy = cluster
+            .proxy_url
+            .as_deref()
+            .is_some_and(|proxy| !proxy.is_empty());
+        Ok(SelectedContext {
+            name: name.to_owned(),
+            plugin,
+            has_proxy,
+        })
     }
 
     /// Reports that context `name` is unusable, lists all contexts, and suggests the most similar other one.
     fn context_error(&self, name: &str, message: &str) -> Failure {
-        let names: Vec<&str> = self.content.contexts.iter().map(|context| context.name.as_str()).collect();
+        let names: Vec<&str> = self
+            .content
+            .contexts
+            .iter()
+            .map(|context| context.name.as_str())
+            .collect();
         if names.is_empty() {
             return refused(format!("{message}; it has no contexts"))
                 .hint(Hint::flag("--kubeconfig", placeholder("FILE")));
@@ -126,10 +201,11 @@ mod tests {
     fn credential_plugins_do_not_inherit_forge_tokens() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("kubeconfig");
-        let exec =
-            "{apiVersion: client.authentication.k8s.io/v1, command: glab, env: [{name: GITLAB_TOKEN, value: own}]}";
+        let exec = "{apiVersion: client.authentication.k8s.io/v1, command: glab, env: [{name: GITLAB_TOKEN, value: own}]}";
         let provider = "{name: gcp, config: {cmd-path: gcloud, cmd-drop-env: PYTHONPATH}}";
-        let users = format!("[{{name: a, user: {{exec: {exec}}}}}, {{name: b, user: {{auth-provider: {provider}}}}}]");
+        let users = format!(
+            "[{{name: a, user: {{exec: {exec}}}}}, {{name: b, user: {{auth-provider: {provider}}}}}]"
+        );
         std::fs::write(&path, format!("users: {users}\n")).unwrap();
         let users: Vec<AuthInfo> = read(std::slice::from_ref(&path))
             .unwrap()
@@ -138,8 +214,14 @@ mod tests {
             .into_iter()
             .filter_map(|user| user.auth_info)
             .collect();
-        let others: Vec<&str> = FORGE_TOKENS.into_iter().filter(|name| *name != "GITLAB_TOKEN").collect();
-        assert_eq!(users[0].exec.as_ref().unwrap().drop_env.as_ref().unwrap(), &others);
+        let others: Vec<&str> = FORGE_TOKENS
+            .into_iter()
+            .filter(|name| *name != "GITLAB_TOKEN")
+            .collect();
+        assert_eq!(
+            users[0].exec.as_ref().unwrap().drop_env.as_ref().unwrap(),
+            &others
+        );
         let dropped = users[1].auth_provider.as_ref().unwrap().config["cmd-drop-env"].clone();
         assert_eq!(dropped, format!("PYTHONPATH {}", FORGE_TOKENS.join(" ")));
     }

@@ -64,24 +64,54 @@ impl ListRequest {
 
     /// Returns an id with an empty name, for looking up the kind.
     fn id(&self) -> ObjectId {
-        let Self { group, version, kind, namespace, .. } = self.clone();
-        ObjectId { group, version, kind, namespace, name: String::new() }
+        let Self {
+            group,
+            version,
+            kind,
+            namespace,
+            ..
+        } = self.clone();
+        ObjectId {
+            group,
+            version,
+            kind,
+            namespace,
+            name: String::new(),
+        }
     }
 }
 
 /// Runs the requests concurrently and returns their results in the same order.
 pub(super) async fn list_all(client: &KubeClient, requests: &[ListRequest]) -> Vec<ListResult> {
     let ids: Vec<ObjectId> = requests.iter().map(ListRequest::id).collect();
-    client.discovery.fetch_unknown(&client.transport, ids.iter()).await;
+    client
+        .discovery
+        .fetch_unknown(&client.transport, ids.iter())
+        .await;
 
     let limiter = ConnectionLimiter::new(requests.len());
-    let reads = requests.iter().zip(&ids).map(|(request, id)| limiter.run(list_one(client, request, id)));
+    let reads = requests
+        .iter()
+        .zip(&ids)
+        .map(|(request, id)| limiter.run(list_one(client, request, id)));
     let outcomes: Vec<ListOutcome> = stream::iter(reads).buffered(MAX_IN_FLIGHT).collect().await;
 
-    let unconfirmed = ids.iter().zip(&outcomes).filter(|(_, outcome)| outcome.needs_discovery);
-    client.discovery.fetch(&client.transport, unconfirmed.map(|(id, _)| id.api_version())).await;
+    let unconfirmed = ids
+        .iter()
+        .zip(&outcomes)
+        .filter(|(_, outcome)| outcome.needs_discovery);
+    client
+        .discovery
+        .fetch(
+            &client.transport,
+            unconfirmed.map(|(id, _)| id.api_version()),
+        )
+        .await;
 
-    ids.iter().zip(outcomes).map(|(id, outcome)| apply_discovery(client, id, outcome)).collect()
+    ids.iter()
+        .zip(outcomes)
+        .map(|(id, outcome)| apply_discovery(client, id, outcome))
+        .collect()
 }
 
 /// Reports a kind as absent only if discovery confirms that it is not served.
@@ -92,51 +122,84 @@ fn apply_discovery(client: &KubeClient, id: &ObjectId, outcome: ListOutcome) -> 
 
     match outcome.result {
         Err(_) if matches!(client.discovery.resource(id), Ok(None)) => Err(locate::not_served(id)),
-        Err(error) if error.reason == ErrorReason::Absent => {
-            Err(RequestError { reason: ErrorReason::CannotTell, ..error })
-        }
+        Err(error) if error.reason == ErrorReason::Absent => Err(RequestError {
+            reason: ErrorReason::CannotTell,
+            ..error
+        }),
         result => result,
     }
 }
 
 async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> ListOutcome {
-    let failed = |error| ListOutcome { result: Err(error), needs_discovery: false };
+    let failed = |error| ListOutcome {
+        result: Err(error),
+        needs_discovery: false,
+    };
     if id.is_secret() {
         return failed(RequestError::new(
             ErrorReason::NotAsked,
             "Secrets are never listed: each is asked for by its name",
         ));
     }
-    let ServedResource { plural, scope, is_assumed } = match client.discovery.resource(id) {
+    let ServedResource {
+        plural,
+        scope,
+        is_assumed,
+    } = match client.discovery.resource(id) {
         Ok(Some(resource)) => resource,
         Ok(None) => return failed(locate::not_served(id)),
         Err(error) => return failed(error),
     };
-    let namespace = request.namespace.clone().filter(|_| scope == ResourceScope::Namespaced);
+    let namespace = request
+        .namespace
+        .clone()
+        .filter(|_| scope == ResourceScope::Namespaced);
     let path = locate::collection_path(id, &plural, namespace.as_deref());
     let label = RequestLabel::new("list", locate::resource(id, &plural), namespace);
     let objects = fetch_all_pages(&client.transport, request, &path, &label).await;
 
     let reason = objects.as_ref().err().map(|error| error.reason);
-    let needs_discovery = reason == Some(ErrorReason::Absent) || (is_assumed && reason == Some(ErrorReason::Forbidden));
-    ListOutcome { result: objects, needs_discovery }
+    let needs_discovery = reason == Some(ErrorReason::Absent)
+        || (is_assumed && reason == Some(ErrorReason::Forbidden));
+    ListOutcome {
+        result: objects,
+        needs_discovery,
+    }
 }
 
-async fn fetch_all_pages(transport: &Transport, request: &ListRequest, path: &str, label: &RequestLabel) -> ListResult {
-    let ListRequest { kind, label_selector: selector, field_selector: fields, .. } = request;
+async fn fetch_all_pages(
+    transport: &Transport,
+    request: &ListRequest,
+    path: &str,
+    label: &RequestLabel,
+) -> ListResult {
+    let ListRequest {
+        kind,
+        label_selector: selector,
+        field_selector: fields,
+        ..
+    } = request;
     let version = api_version(&request.group, &request.version);
     let parameter = |name: &str, value: &str| format!("&{name}={}", encode_segment(value));
     let selectors = selector.iter().map(|text| parameter("labelSelector", text));
-    let selectors: String = selectors.chain(fields.iter().map(|text| parameter("fieldSelector", text))).collect();
+    let selectors: String = selectors
+        .chain(fields.iter().map(|text| parameter("fieldSelector", text)))
+        .collect();
 
     let mut objects = Vec::new();
     let mut continue_token = String::new();
     let mut attempts = 1;
     loop {
-        let continuation =
-            if continue_token.is_empty() { String::new() } else { parameter("continue", &continue_token) };
-        let response =
-            transport.send(&ApiRequest::get(format!("{path}?limit={PAGE_SIZE}{selectors}{continuation}"))).await?;
+        let continuation = if continue_token.is_empty() {
+            String::new()
+        } else {
+            parameter("continue", &continue_token)
+        };
+        let response = transport
+            .send(&ApiRequest::get(format!(
+                "{path}?limit={PAGE_SIZE}{selectors}{continuation}"
+            )))
+            .await?;
         // A continue token expires after a few minutes. The list then has to start again.
         if response.code == 410 && !continue_token.is_empty() && attempts < MAX_ATTEMPTS {
             objects.clear();
@@ -155,10 +218,17 @@ async fn fetch_all_pages(transport: &Transport, request: &ListRequest, path: &st
     }
 }
 
-pub(super) fn parse_page(response: ApiResponse, kind: &str, version: &str) -> Result<ListPage, RequestError> {
+pub(super) fn parse_page(
+    response: ApiResponse,
+    kind: &str,
+    version: &str,
+) -> Result<ListPage, RequestError> {
     let mut value = match response {
         ApiResponse::NotFound(_) | ApiResponse::Bare404 => {
-            return Err(RequestError { reason: ErrorReason::Absent, ..not_an_api_server() });
+            return Err(RequestError {
+                reason: ErrorReason::Absent,
+                ..not_an_api_server()
+            });
         }
         ApiResponse::Error(error) => return Err(error),
         ApiResponse::Value(value) => value,
@@ -171,21 +241,34 @@ pub(super) fn parse_page(response: ApiResponse, kind: &str, version: &str) -> Re
         _ => return Err(not_a_list(kind)),
     };
     let metadata = &value["metadata"];
-    let remaining =
-        metadata["remainingItemCount"].as_u64().and_then(|remaining| usize::try_from(remaining).ok()).unwrap_or(0);
-    Ok(ListPage { items, continue_token: metadata["continue"].as_str().unwrap_or_default().to_owned(), remaining })
+    let remaining = metadata["remainingItemCount"]
+        .as_u64()
+        .and_then(|remaining| usize::try_from(remaining).ok())
+        .unwrap_or(0);
+    Ok(ListPage {
+        items,
+        continue_token: metadata["continue"].as_str().unwrap_or_default().to_owned(),
+        remaining,
+    })
 }
 
 fn not_a_list(kind: &str) -> RequestError {
-    RequestError::new(ErrorReason::CannotTell, format!("the answer is not a list of `{kind}`"))
+    RequestError::new(
+        ErrorReason::CannotTell,
+        format!("the answer is not a list of `{kind}`"),
+    )
 }
 
 /// Adds `apiVersion` and `kind`, which list items may omit. Returns `None` if the item does not match the request.
 fn complete_item(mut item: Value, request: &ListRequest, version: &str) -> Option<Value> {
     let namespace = item["metadata"]["namespace"].as_str();
-    let is_in_namespace =
-        request.namespace.as_deref().is_none_or(|wanted| namespace.is_none_or(|found| found == wanted));
+    let is_in_namespace = request
+        .namespace
+        .as_deref()
+        .is_none_or(|wanted| namespace.is_none_or(|found| found == wanted));
     let fields = item.as_object_mut().filter(|_| is_in_namespace)?;
-    let mut default_and_check = |field: &str, text: &str| *fields.entry(field).or_insert_with(|| text.into()) == text;
-    (default_and_check("apiVersion", version) && default_and_check("kind", &request.kind)).then_some(item)
+    let mut default_and_check =
+        |field: &str, text: &str| *fields.entry(field).or_insert_with(|| text.into()) == text;
+    (default_and_check("apiVersion", version) && default_and_check("kind", &request.kind))
+        .then_some(item)
 }

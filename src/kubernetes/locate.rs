@@ -11,7 +11,8 @@ use crate::model::percent::encode_segment;
 use crate::redact::Redactor;
 
 /// The annotation in which `kubectl apply` and Argo CD keep what they last applied.
-const LAST_APPLIED: &str = "/metadata/annotations/kubectl.kubernetes.io~1last-applied-configuration";
+const LAST_APPLIED: &str =
+    "/metadata/annotations/kubectl.kubernetes.io~1last-applied-configuration";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ObjectAddress {
@@ -33,9 +34,18 @@ impl ObjectAddress {
     }
 
     /// Describes a request for this object, for error messages.
-    pub(super) fn label(&self, verb: &'static str, id: &ObjectId, redactor: Redactor) -> RequestLabel {
+    pub(super) fn label(
+        &self,
+        verb: &'static str,
+        id: &ObjectId,
+        redactor: Redactor,
+    ) -> RequestLabel {
         let label = RequestLabel::new(verb, self.resource.clone(), self.namespace.clone());
-        RequestLabel { may_quote_server: !id.is_secret(), redactor, ..label }
+        RequestLabel {
+            may_quote_server: !id.is_secret(),
+            redactor,
+            ..label
+        }
     }
 
     /// Checks that `value` has the kind, version, namespace and name of `id`.
@@ -47,12 +57,19 @@ impl ObjectAddress {
         id: &ObjectId,
         detail: ReadDetail,
     ) -> Result<Value, RequestError> {
-        let text = |pointer: &str| value.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
+        let text = |pointer: &str| {
+            value
+                .pointer(pointer)
+                .and_then(Value::as_str)
+                .unwrap_or_default()
+        };
         let kind = (text("/apiVersion"), text("/kind"));
         let is_kind = kind == (id.api_version().as_str(), id.kind.as_str())
-            || detail == ReadDetail::MetadataOnly && kind == ("meta.k8s.io/v1", "PartialObjectMetadata");
+            || detail == ReadDetail::MetadataOnly
+                && kind == ("meta.k8s.io/v1", "PartialObjectMetadata");
         let namespace = self.namespace.as_deref().unwrap_or_default();
-        if !is_kind || text("/metadata/name") != id.name || text("/metadata/namespace") != namespace {
+        if !is_kind || text("/metadata/name") != id.name || text("/metadata/namespace") != namespace
+        {
             let message = "the answer is another object than the requested one";
             return Err(RequestError::new(ErrorReason::CannotTell, message));
         }
@@ -68,55 +85,106 @@ impl ObjectAddress {
 
 /// Masks the values under `data` and `stringData` in a last-applied annotation.
 fn mask_secret_values(applied: &str) -> String {
-    let Ok(Value::Object(mut object)) = serde_json::from_str(applied) else { return String::new() };
+    let Ok(Value::Object(mut object)) = serde_json::from_str(applied) else {
+        return String::new();
+    };
     for field in ["data", "stringData"] {
         if let Some(Value::Object(values)) = object.get_mut(field) {
             values.values_mut().for_each(|value| *value = "***".into());
         }
     }
     // A nested last-applied annotation could contain the values again.
-    if let Some(annotations) = object.get_mut("metadata").and_then(|metadata| metadata.get_mut("annotations")) {
+    if let Some(annotations) = object
+        .get_mut("metadata")
+        .and_then(|metadata| metadata.get_mut("annotations"))
+    {
         *annotations = Value::Object(Map::new());
     }
     Value::Object(object).to_string()
 }
 
 /// Returns the address of an object, or `None` if its kind is not served.
-pub(super) fn object(client: &KubeClient, id: &ObjectId) -> Result<Option<ObjectAddress>, RequestError> {
-    if [&id.version, &id.kind, &id.name].into_iter().any(String::is_empty) {
+pub(super) fn object(
+    client: &KubeClient,
+    id: &ObjectId,
+) -> Result<Option<ObjectAddress>, RequestError> {
+    if [&id.version, &id.kind, &id.name]
+        .into_iter()
+        .any(String::is_empty)
+    {
         let message = "the object has no `apiVersion`, `kind` or `metadata.name`";
         return Err(RequestError::new(ErrorReason::Rejected, message));
     }
     if [".", ".."].contains(&id.name.as_str()) {
-        return Err(RequestError::new(ErrorReason::Rejected, format!("`{}` is not a valid object name", id.name)));
+        return Err(RequestError::new(
+            ErrorReason::Rejected,
+            format!("`{}` is not a valid object name", id.name),
+        ));
     }
-    let Some(ServedResource { plural, scope, is_assumed }) = client.discovery.resource(id)? else { return Ok(None) };
-    let namespace = id.namespace.clone().filter(|name| scope == ResourceScope::Namespaced && !name.is_empty());
+    let Some(ServedResource {
+        plural,
+        scope,
+        is_assumed,
+    }) = client.discovery.resource(id)?
+    else {
+        return Ok(None);
+    };
+    let namespace = id
+        .namespace
+        .clone()
+        .filter(|name| scope == ResourceScope::Namespaced && !name.is_empty());
     if scope == ResourceScope::Namespaced && namespace.is_none() {
         let error = RequestError::new(ErrorReason::CannotTell, "its namespace is not known");
         return Err(error.hint("`metadata.namespace` in Git"));
     }
-    let path = format!("{}/{}", collection_path(id, &plural, namespace.as_deref()), encode_segment(&id.name));
+    let path = format!(
+        "{}/{}",
+        collection_path(id, &plural, namespace.as_deref()),
+        encode_segment(&id.name)
+    );
     let all_namespaces_path = collection_path(id, &plural, None);
-    Ok(Some(ObjectAddress { resource: resource(id, &plural), namespace, path, all_namespaces_path, is_assumed }))
+    Ok(Some(ObjectAddress {
+        resource: resource(id, &plural),
+        namespace,
+        path,
+        all_namespaces_path,
+        is_assumed,
+    }))
 }
 
 pub(super) fn not_served(id: &ObjectId) -> RequestError {
     RequestError::new(
         ErrorReason::Absent,
-        format!("the API server does not know kind `{}` of `{}`", id.kind, id.api_version()),
+        format!(
+            "the API server does not know kind `{}` of `{}`",
+            id.kind,
+            id.api_version()
+        ),
     )
 }
 
 /// Returns the path that lists a kind in `namespace`, or in all namespaces.
 pub(super) fn collection_path(id: &ObjectId, plural: &str, namespace: Option<&str>) -> String {
-    let group_path =
-        if id.group.is_empty() { "/api".to_owned() } else { format!("/apis/{}", encode_segment(&id.group)) };
-    let namespace_path = namespace.map(|name| format!("/namespaces/{}", encode_segment(name))).unwrap_or_default();
-    format!("{group_path}/{}{namespace_path}/{}", encode_segment(&id.version), encode_segment(plural))
+    let group_path = if id.group.is_empty() {
+        "/api".to_owned()
+    } else {
+        format!("/apis/{}", encode_segment(&id.group))
+    };
+    let namespace_path = namespace
+        .map(|name| format!("/namespaces/{}", encode_segment(name)))
+        .unwrap_or_default();
+    format!(
+        "{group_path}/{}{namespace_path}/{}",
+        encode_segment(&id.version),
+        encode_segment(plural)
+    )
 }
 
 /// Returns the resource name with its API group, as used in RBAC messages.
 pub(super) fn resource(id: &ObjectId, plural: &str) -> String {
-    if id.group.is_empty() { plural.to_owned() } else { format!("{plural}.{}", id.group) }
+    if id.group.is_empty() {
+        plural.to_owned()
+    } else {
+        format!("{plural}.{}", id.group)
+    }
 }

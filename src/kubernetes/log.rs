@@ -39,12 +39,34 @@ pub struct LogRequest {
 
 impl LogRequest {
     fn to_api_request(&self) -> ApiRequest {
-        let Self { namespace, pod, container, .. } = self;
-        let path = format!("/api/v1/namespaces/{}/pods/{}/log", encode_segment(namespace), encode_segment(pod));
-        let previous = if self.instance == ContainerInstance::Previous { "&previous=true" } else { "" };
-        let tail = self.tail_lines.map(|lines| format!("&tailLines={lines}")).unwrap_or_default();
-        let path = format!("{path}?container={}{previous}{tail}", encode_segment(container));
-        ApiRequest { accept: ACCEPT, ..ApiRequest::get(path) }
+        let Self {
+            namespace,
+            pod,
+            container,
+            ..
+        } = self;
+        let path = format!(
+            "/api/v1/namespaces/{}/pods/{}/log",
+            encode_segment(namespace),
+            encode_segment(pod)
+        );
+        let previous = if self.instance == ContainerInstance::Previous {
+            "&previous=true"
+        } else {
+            ""
+        };
+        let tail = self
+            .tail_lines
+            .map(|lines| format!("&tailLines={lines}"))
+            .unwrap_or_default();
+        let path = format!(
+            "{path}?container={}{previous}{tail}",
+            encode_segment(container)
+        );
+        ApiRequest {
+            accept: ACCEPT,
+            ..ApiRequest::get(path)
+        }
     }
 }
 
@@ -59,14 +81,20 @@ pub(super) async fn stream_all(
     let reads = requests.iter().enumerate().map(|(index, request)| {
         let on_chunk = &on_chunk;
         limiter.run(async move {
-            stream_one(transport, request, &mut |chunk: &[u8]| on_chunk.borrow_mut()(index, chunk)).await
+            stream_one(transport, request, &mut |chunk: &[u8]| {
+                on_chunk.borrow_mut()(index, chunk)
+            })
+            .await
         })
     });
     stream::iter(reads).buffered(MAX_IN_FLIGHT).collect().await
 }
 
 /// Streams a log and returns its last `limit_bytes` bytes.
-pub(super) async fn read_tail(transport: &Transport, request: &LogRequest) -> Result<Vec<u8>, RequestError> {
+pub(super) async fn read_tail(
+    transport: &Transport,
+    request: &LogRequest,
+) -> Result<Vec<u8>, RequestError> {
     let mut tail: VecDeque<u8> = VecDeque::new();
     stream_one(transport, request, &mut |chunk: &[u8]| {
         let chunk = &chunk[chunk.len().saturating_sub(request.limit_bytes)..];
@@ -83,7 +111,9 @@ async fn stream_one(
     request: &LogRequest,
     on_chunk: &mut dyn FnMut(&[u8]),
 ) -> Result<(), RequestError> {
-    let response = transport.send_streaming(&request.to_api_request(), Some(LOG_MEDIA_TYPE), on_chunk).await?;
+    let response = transport
+        .send_streaming(&request.to_api_request(), Some(LOG_MEDIA_TYPE), on_chunk)
+        .await?;
     if response.code == 200 && response.media_type == LOG_MEDIA_TYPE {
         Ok(())
     } else {
@@ -92,16 +122,32 @@ async fn stream_one(
 }
 
 fn to_error(response: &RawResponse, request: &LogRequest) -> RequestError {
-    let label = RequestLabel::new("get", "pods/log".to_owned(), Some(request.namespace.clone()));
+    let label = RequestLabel::new(
+        "get",
+        "pods/log".to_owned(),
+        Some(request.namespace.clone()),
+    );
     let no_log = |message: String| RequestError::new(ErrorReason::Absent, message);
     match response::classify(response, &label) {
-        ApiResponse::NotFound(_) => no_log(format!("pod `{}/{}` is gone", request.namespace, request.pod)),
+        ApiResponse::NotFound(_) => no_log(format!(
+            "pod `{}/{}` is gone",
+            request.namespace, request.pod
+        )),
         ApiResponse::Bare404 => not_an_api_server(),
-        ApiResponse::Value(_) => RequestError::new(ErrorReason::CannotTell, "the answer is JSON, not a log"),
+        ApiResponse::Value(_) => {
+            RequestError::new(ErrorReason::CannotTell, "the answer is JSON, not a log")
+        }
         // The container has not started, or has no previous instance.
-        ApiResponse::Error(error) if response.code == 400 && error.reason == ErrorReason::Rejected => {
-            let status = serde_json::from_slice(&response.body).ok().as_ref().and_then(response::parse_status);
-            let server_message = status.map(|status| response::message_suffix(&status, &label)).unwrap_or_default();
+        ApiResponse::Error(error)
+            if response.code == 400 && error.reason == ErrorReason::Rejected =>
+        {
+            let status = serde_json::from_slice(&response.body)
+                .ok()
+                .as_ref()
+                .and_then(response::parse_status);
+            let server_message = status
+                .map(|status| response::message_suffix(&status, &label))
+                .unwrap_or_default();
             no_log(format!("there is no log yet{server_message}"))
         }
         ApiResponse::Error(error) => error,

@@ -74,9 +74,16 @@ impl KubeClient {
     /// Creates a client from the kubeconfig or the pod's service account. Sends no request.
     pub fn connect(access: &KubeOptions) -> anyhow::Result<Self> {
         let no_runtime = |error| external(format!("no runtime for the cluster: {error}"));
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(no_runtime)?;
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .map_err(no_runtime)?;
         match access::connect(access, &runtime) {
-            Ok(access::Connection { transport, description, context }) => Ok(Self {
+            Ok(access::Connection {
+                transport,
+                description,
+                context,
+            }) => Ok(Self {
                 runtime: Some(runtime),
                 transport,
                 discovery: DiscoveryCache::default(),
@@ -133,7 +140,10 @@ impl KubeClient {
         wanted: &[ReadRequest],
         versions: &[String],
     ) -> (BTreeMap<ObjectId, ReadResult>, OpenApiDocuments) {
-        self.block_on(join(read::read_all(self, wanted), discovery::fetch_openapi_documents(&self.transport, versions)))
+        self.block_on(join(
+            read::read_all(self, wanted),
+            discovery::fetch_openapi_documents(&self.transport, versions),
+        ))
     }
 
     /// Returns all objects of a kind in a namespace or in the cluster.
@@ -152,7 +162,10 @@ impl KubeClient {
         wanted: &[ReadRequest],
         requests: &[ListRequest],
     ) -> (BTreeMap<ObjectId, ReadResult>, Vec<ListResult>) {
-        self.block_on(join(read::read_all(self, wanted), listing::list_all(self, requests)))
+        self.block_on(join(
+            read::read_all(self, wanted),
+            listing::list_all(self, requests),
+        ))
     }
 
     /// Returns the last `limit_bytes` bytes of a log.
@@ -171,13 +184,19 @@ impl KubeClient {
     }
 
     /// Returns each object as server-side apply would store it, without changing the cluster.
-    pub fn dry_run(&self, requests: &[DryRunRequest]) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
+    pub fn dry_run(
+        &self,
+        requests: &[DryRunRequest],
+    ) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
         self.block_on(dry_run::apply_all(self, requests))
     }
 
     /// Reads the OpenAPI v3 documents of API versions (`pxc.percona.com/v1`, `v1`).
     pub fn openapi_documents(&self, versions: &[String]) -> OpenApiDocuments {
-        self.block_on(discovery::fetch_openapi_documents(&self.transport, versions))
+        self.block_on(discovery::fetch_openapi_documents(
+            &self.transport,
+            versions,
+        ))
     }
 
     /// Blocks until one of the objects changes, or for `max_wait`. Without permission to watch, it waits the full time.
@@ -207,7 +226,10 @@ impl KubeClient {
     }
 
     fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
-        self.runtime.as_ref().expect("the runtime is there until the drop").block_on(future)
+        self.runtime
+            .as_ref()
+            .expect("the runtime is there until the drop")
+            .block_on(future)
     }
 }
 

@@ -12,15 +12,30 @@ use crate::failure::{Failure, refused};
 /// Returns the proxy to use for `server`, or `None` for a direct connection.
 pub(super) fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
     let https = server.scheme_str() == Some("https");
-    let names = if https { ["HTTPS_PROXY", "https_proxy"] } else { ["HTTP_PROXY", "http_proxy"] };
-    let Some(proxy) = names.into_iter().find_map(non_empty_variable) else { return Ok(None) };
-    let no_proxy = ["NO_PROXY", "no_proxy"].into_iter().find_map(non_empty_variable).unwrap_or_default();
+    let names = if https {
+        ["HTTPS_PROXY", "https_proxy"]
+    } else {
+        ["HTTP_PROXY", "http_proxy"]
+    };
+    let Some(proxy) = names.into_iter().find_map(non_empty_variable) else {
+        return Ok(None);
+    };
+    let no_proxy = ["NO_PROXY", "no_proxy"]
+        .into_iter()
+        .find_map(non_empty_variable)
+        .unwrap_or_default();
     if bypasses_proxy(server, &no_proxy) {
         return Ok(None);
     }
-    let url = if proxy.contains("://") { proxy } else { format!("http://{proxy}") };
-    let invalid_url =
-        |_| refused(format!("`{}` is not a URL", names[0])).hint(format!("{}=http://HOST:PORT", names[0]));
+    let url = if proxy.contains("://") {
+        proxy
+    } else {
+        format!("http://{proxy}")
+    };
+    let invalid_url = |_| {
+        refused(format!("`{}` is not a URL", names[0]))
+            .hint(format!("{}=http://HOST:PORT", names[0]))
+    };
     url.parse().map(Some).map_err(invalid_url)
 }
 
@@ -29,22 +44,39 @@ pub(super) fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
     reason = "the variables that every network program reads; clap does not know them"
 )]
 fn non_empty_variable(name: &str) -> Option<String> {
-    std::env::var(name).ok().map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
+    std::env::var(name)
+        .ok()
+        .map(|value| value.trim().to_owned())
+        .filter(|value| !value.is_empty())
 }
 
 /// Returns whether the server is on loopback or is listed in `no_proxy`.
 fn bypasses_proxy(server: &Uri, no_proxy: &str) -> bool {
     let host = server.host().unwrap_or_default().trim_matches(['[', ']']);
-    let is_loopback = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
-    let port = server.port_u16().unwrap_or(if server.scheme_str() == Some("https") { 443 } else { 80 });
+    let is_loopback = host == "localhost"
+        || host
+            .parse::<IpAddr>()
+            .is_ok_and(|address| address.is_loopback());
+    let port = server
+        .port_u16()
+        .unwrap_or(if server.scheme_str() == Some("https") {
+            443
+        } else {
+            80
+        });
 
     // Go also accepts `host:port` and `*.domain`, which `Matcher` does not.
     let normalize = |entry: &str| match entry.trim().rsplit_once(':') {
-        Some((name, digits)) if !name.contains(':') && digits.parse() == Ok(port) => name.to_owned(),
+        Some((name, digits)) if !name.contains(':') && digits.parse() == Ok(port) => {
+            name.to_owned()
+        }
         _ => entry.trim().trim_start_matches("*.").to_owned(),
     };
     let no_proxy: Vec<String> = no_proxy.split(',').map(normalize).collect();
-    let matcher = Matcher::builder().all("http://proxy").no(no_proxy.join(",")).build();
+    let matcher = Matcher::builder()
+        .all("http://proxy")
+        .no(no_proxy.join(","))
+        .build();
     is_loopback || matcher.intercept(server).is_none()
 }
 
@@ -71,7 +103,11 @@ mod tests {
             ("https://127.0.0.1:6443", "", true),
             ("http://localhost:8001", "", true),
         ] {
-            assert_eq!(bypasses_proxy(&server.parse().unwrap(), no_proxy), expected, "{server} {no_proxy}");
+            assert_eq!(
+                bypasses_proxy(&server.parse().unwrap(), no_proxy),
+                expected,
+                "{server} {no_proxy}"
+            );
         }
     }
 }

@@ -35,19 +35,28 @@ struct ReadOutcome<'a> {
     needs_discovery: bool,
 }
 
-pub(super) async fn read_all(client: &KubeClient, requests: &[ReadRequest]) -> BTreeMap<ObjectId, ReadResult> {
-    client.discovery.fetch_unknown(&client.transport, requests.iter().map(|wanted| &wanted.id)).await;
+pub(super) async fn read_all(
+    client: &KubeClient,
+    requests: &[ReadRequest],
+) -> BTreeMap<ObjectId, ReadResult> {
+    client
+        .discovery
+        .fetch_unknown(&client.transport, requests.iter().map(|wanted| &wanted.id))
+        .await;
 
     let outcomes = read_once(client, requests).await;
-    let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) =
-        outcomes.into_iter().partition(|outcome| outcome.needs_discovery);
+    let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) = outcomes
+        .into_iter()
+        .partition(|outcome| outcome.needs_discovery);
     outcomes.extend(retry_after_discovery(client, unconfirmed).await);
 
     let missing = missing_namespaces(&client.transport, &outcomes).await;
     let mut results = BTreeMap::new();
     for outcome in outcomes {
         let result = match outcome.namespace_if_absent() {
-            Some(namespace) if missing.contains(namespace) => ReadResult::Absent(Absence::Namespace),
+            Some(namespace) if missing.contains(namespace) => {
+                ReadResult::Absent(Absence::Namespace)
+            }
             _ => outcome.reading,
         };
         results.insert(outcome.wanted.id.clone(), result);
@@ -62,17 +71,28 @@ async fn read_once<'a>(client: &KubeClient, requests: &'a [ReadRequest]) -> Vec<
     for wanted in requests {
         match locate::object(client, &wanted.id) {
             Ok(Some(address)) => objects.push(ObjectToRead { wanted, address }),
-            Ok(None) => outcomes.push(ReadOutcome::without_address(wanted, ReadResult::Absent(Absence::Kind))),
-            Err(error) => outcomes.push(ReadOutcome::without_address(wanted, ReadResult::Unread(error))),
+            Ok(None) => outcomes.push(ReadOutcome::without_address(
+                wanted,
+                ReadResult::Absent(Absence::Kind),
+            )),
+            Err(error) => outcomes.push(ReadOutcome::without_address(
+                wanted,
+                ReadResult::Unread(error),
+            )),
         }
     }
 
     let transport = &client.transport;
     let batches = batch::plan(&objects);
-    let (batched, single): (Vec<_>, Vec<_>) =
-        objects.iter().cloned().partition(|object| batches.iter().any(|batch| batch.contains(object)));
-    let (mut found, single_outcomes) =
-        join(batch::read_all(transport, &batches), read_by_name(transport, single)).await;
+    let (batched, single): (Vec<_>, Vec<_>) = objects
+        .iter()
+        .cloned()
+        .partition(|object| batches.iter().any(|batch| batch.contains(object)));
+    let (mut found, single_outcomes) = join(
+        batch::read_all(transport, &batches),
+        read_by_name(transport, single),
+    )
+    .await;
     outcomes.extend(single_outcomes);
 
     let mut missed = Vec::new();
@@ -91,14 +111,27 @@ async fn read_once<'a>(client: &KubeClient, requests: &'a [ReadRequest]) -> Vec<
     outcomes
 }
 
-async fn read_by_name<'a>(transport: &Transport, objects: Vec<ObjectToRead<'a>>) -> Vec<ReadOutcome<'a>> {
+async fn read_by_name<'a>(
+    transport: &Transport,
+    objects: Vec<ObjectToRead<'a>>,
+) -> Vec<ReadOutcome<'a>> {
     let limiter = ConnectionLimiter::new(objects.len());
-    run_concurrently(objects.into_iter().map(|object| limiter.run(get(transport, object)))).await
+    run_concurrently(
+        objects
+            .into_iter()
+            .map(|object| limiter.run(get(transport, object))),
+    )
+    .await
 }
 
 /// Runs discovery for the kinds of `unconfirmed`, and reads an object again if its URL turns out to be different.
-async fn retry_after_discovery<'a>(client: &KubeClient, unconfirmed: Vec<ReadOutcome<'a>>) -> Vec<ReadOutcome<'a>> {
-    let versions = unconfirmed.iter().map(|outcome| outcome.wanted.id.api_version());
+async fn retry_after_discovery<'a>(
+    client: &KubeClient,
+    unconfirmed: Vec<ReadOutcome<'a>>,
+) -> Vec<ReadOutcome<'a>> {
+    let versions = unconfirmed
+        .iter()
+        .map(|outcome| outcome.wanted.id.api_version());
     client.discovery.fetch(&client.transport, versions).await;
 
     let mut outcomes = Vec::new();
@@ -106,10 +139,18 @@ async fn retry_after_discovery<'a>(client: &KubeClient, unconfirmed: Vec<ReadOut
     for previous in unconfirmed {
         let wanted = previous.wanted;
         match locate::object(client, &wanted.id) {
-            Ok(Some(address)) if previous.address.as_ref().is_some_and(|assumed| assumed.path != address.path) => {
+            Ok(Some(address))
+                if previous
+                    .address
+                    .as_ref()
+                    .is_some_and(|assumed| assumed.path != address.path) =>
+            {
                 retries.push(ObjectToRead { wanted, address });
             }
-            Ok(None) => outcomes.push(ReadOutcome::without_address(wanted, ReadResult::Absent(Absence::Kind))),
+            Ok(None) => outcomes.push(ReadOutcome::without_address(
+                wanted,
+                ReadResult::Absent(Absence::Kind),
+            )),
             _ => outcomes.push(previous),
         }
     }
@@ -119,33 +160,59 @@ async fn retry_after_discovery<'a>(client: &KubeClient, unconfirmed: Vec<ReadOut
 
 async fn get<'a>(transport: &Transport, object: ObjectToRead<'a>) -> ReadOutcome<'a> {
     let ObjectToRead { wanted, address } = object;
-    let accept = if wanted.detail == ReadDetail::MetadataOnly { ACCEPT_METADATA } else { "application/json" };
-    let request = ApiRequest { accept, ..ApiRequest::get(address.path.as_str()) };
+    let accept = if wanted.detail == ReadDetail::MetadataOnly {
+        ACCEPT_METADATA
+    } else {
+        "application/json"
+    };
+    let request = ApiRequest {
+        accept,
+        ..ApiRequest::get(address.path.as_str())
+    };
     let unread = ReadResult::Unread;
-    let (reading, needs_discovery) =
-        match transport.execute(&request, &address.label("get", &wanted.id, Redactor::default())).await {
-            ApiResponse::Value(value) => (
-                address.validate_object(value, &wanted.id, wanted.detail).map_or_else(unread, ReadResult::Found),
-                false,
-            ),
-            ApiResponse::NotFound(details) => match classify_not_found(&details, &wanted.id, &address) {
+    let (reading, needs_discovery) = match transport
+        .execute(
+            &request,
+            &address.label("get", &wanted.id, Redactor::default()),
+        )
+        .await
+    {
+        ApiResponse::Value(value) => (
+            address
+                .validate_object(value, &wanted.id, wanted.detail)
+                .map_or_else(unread, ReadResult::Found),
+            false,
+        ),
+        ApiResponse::NotFound(details) => {
+            match classify_not_found(&details, &wanted.id, &address) {
                 Ok(absence) => (ReadResult::Absent(absence), false),
                 Err(error) => (unread(error), true),
-            },
-            ApiResponse::Bare404 => (unread(not_an_api_server()), true),
-            // Authorization comes first, so a kind that is not served can also result in a 403.
-            ApiResponse::Error(error) => {
-                let is_forbidden = error.reason == ErrorReason::Forbidden;
-                (unread(error), is_forbidden)
             }
-        };
+        }
+        ApiResponse::Bare404 => (unread(not_an_api_server()), true),
+        // Authorization comes first, so a kind that is not served can also result in a 403.
+        ApiResponse::Error(error) => {
+            let is_forbidden = error.reason == ErrorReason::Forbidden;
+            (unread(error), is_forbidden)
+        }
+    };
     let needs_discovery = needs_discovery && address.is_assumed;
-    ReadOutcome { wanted, address: Some(address), reading, needs_discovery }
+    ReadOutcome {
+        wanted,
+        address: Some(address),
+        reading,
+        needs_discovery,
+    }
 }
 
 impl<'a> ReadOutcome<'a> {
     fn without_address(wanted: &'a ReadRequest, reading: ReadResult) -> Self {
-        Self { wanted, address: None, reading, needs_discovery: false }
+        Self {
+            wanted,
+            address: None,
+            reading,
+            needs_discovery: false,
+        }
     }
 
     fn namespace_if_absent(&self) -> Option<&String> {
@@ -166,7 +233,10 @@ pub(super) fn classify_not_found(
     if details.kind == plural && details.name == id.name && details.group == id.group {
         return Ok(Absence::Object);
     }
-    if details.kind == "namespaces" && details.group.is_empty() && Some(&details.name) == address.namespace.as_ref() {
+    if details.kind == "namespaces"
+        && details.group.is_empty()
+        && Some(&details.name) == address.namespace.as_ref()
+    {
         return Ok(Absence::Namespace);
     }
     Err(RequestError::new(
@@ -176,13 +246,23 @@ pub(super) fn classify_not_found(
 }
 
 /// Returns the namespaces of absent objects that are confirmed to be missing too. Failed lookups are ignored.
-async fn missing_namespaces(transport: &Transport, outcomes: &[ReadOutcome<'_>]) -> BTreeSet<String> {
-    let names: BTreeSet<&String> = outcomes.iter().filter_map(ReadOutcome::namespace_if_absent).collect();
+async fn missing_namespaces(
+    transport: &Transport,
+    outcomes: &[ReadOutcome<'_>],
+) -> BTreeSet<String> {
+    let names: BTreeSet<&String> = outcomes
+        .iter()
+        .filter_map(ReadOutcome::namespace_if_absent)
+        .collect();
     let lookups = names.into_iter().map(|name| async move {
         let response = transport.get(&format!("/api/v1/namespaces/{}", encode_segment(name))).await;
         let is_missing =
             matches!(response, ApiResponse::NotFound(details) if details.kind == "namespaces" && details.name == *name);
         is_missing.then(|| name.clone())
     });
-    run_concurrently(lookups).await.into_iter().flatten().collect()
+    run_concurrently(lookups)
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
 }

@@ -30,7 +30,13 @@ pub(super) struct RequestLabel {
 
 impl RequestLabel {
     pub(super) fn new(verb: &'static str, resource: String, namespace: Option<String>) -> Self {
-        Self { verb, resource, namespace, may_quote_server: true, redactor: Redactor::default() }
+        Self {
+            verb,
+            resource,
+            namespace,
+            may_quote_server: true,
+            redactor: Redactor::default(),
+        }
     }
 
     /// Describes a GET of a non-resource path, such as `/apis`.
@@ -56,7 +62,10 @@ impl ApiResponse {
         match self {
             Self::Value(value) => Ok(value),
             Self::Error(error) => Err(error),
-            Self::NotFound(_) | Self::Bare404 => Err(RequestError::new(ErrorReason::CannotTell, not_found_message)),
+            Self::NotFound(_) | Self::Bare404 => Err(RequestError::new(
+                ErrorReason::CannotTell,
+                not_found_message,
+            )),
         }
     }
 }
@@ -71,13 +80,23 @@ pub(super) fn not_an_api_server() -> RequestError {
 
 pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiResponse {
     let is_json = response.media_type == "application/json";
-    let value: Option<Value> = if is_json { serde_json::from_slice(&response.body).ok() } else { None };
+    let value: Option<Value> = if is_json {
+        serde_json::from_slice(&response.body).ok()
+    } else {
+        None
+    };
     let status = value.as_ref().and_then(parse_status);
     match (response.code, value, status) {
         (200 | 201, Some(value), None) => ApiResponse::Value(value),
-        (404, _, Some(Status { details: Some(details), reason, .. })) if reason == "NotFound" => {
-            ApiResponse::NotFound(Box::new(details))
-        }
+        (
+            404,
+            _,
+            Some(Status {
+                details: Some(details),
+                reason,
+                ..
+            }),
+        ) if reason == "NotFound" => ApiResponse::NotFound(Box::new(details)),
         (404, ..) => ApiResponse::Bare404,
         (_, _, status) => ApiResponse::Error(to_error(response, status.as_ref(), label)),
     }
@@ -85,8 +104,14 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
 
 /// Returns the server's message as `: MESSAGE` for appending to an error, or nothing if it must not be quoted.
 pub(super) fn message_suffix(status: &Status, label: &RequestLabel) -> String {
-    let line = label.redactor.single_line(&status.message, MAX_MESSAGE_CHARS);
-    if label.may_quote_server && !line.is_empty() { format!(": {line}") } else { String::new() }
+    let line = label
+        .redactor
+        .single_line(&status.message, MAX_MESSAGE_CHARS);
+    if label.may_quote_server && !line.is_empty() {
+        format!(": {line}")
+    } else {
+        String::new()
+    }
 }
 
 pub(super) fn parse_status(value: &Value) -> Option<Status> {
@@ -97,28 +122,44 @@ pub(super) fn parse_status(value: &Value) -> Option<Status> {
 }
 
 fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabel) -> RequestError {
-    let server_message = status.map(|status| message_suffix(status, label)).unwrap_or_default();
+    let server_message = status
+        .map(|status| message_suffix(status, label))
+        .unwrap_or_default();
     match (response.code, status) {
-        (401, _) => {
-            RequestError::new(ErrorReason::Unauthorized, "the token or certificate is missing, wrong or expired")
-                .hint("log in again, then: kubectl auth whoami")
-        }
+        (401, _) => RequestError::new(
+            ErrorReason::Unauthorized,
+            "the token or certificate is missing, wrong or expired",
+        )
+        .hint("log in again, then: kubectl auth whoami"),
         (403, Some(status)) => forbidden::explain(status, &server_message, label),
         (409, Some(status)) => conflict(status, &server_message, label),
         (400 | 422, Some(status)) => rejected(status, &server_message, label),
         // Server-side apply reports a schema violation as an internal error.
-        (500, Some(status)) if status.message.starts_with("failed to create typed patch object") => {
+        (500, Some(status))
+            if status
+                .message
+                .starts_with("failed to create typed patch object") =>
+        {
             rejected(status, &server_message, label)
         }
         (429, _) => {
-            let wait =
-                response.retry_after.map(|wait| format!(" and asks for {} s", wait.as_secs())).unwrap_or_default();
-            RequestError::new(ErrorReason::CannotTell, format!("the API server is throttling requests (429){wait}"))
+            let wait = response
+                .retry_after
+                .map(|wait| format!(" and asks for {} s", wait.as_secs()))
+                .unwrap_or_default();
+            RequestError::new(
+                ErrorReason::CannotTell,
+                format!("the API server is throttling requests (429){wait}"),
+            )
         }
-        (200 | 201, Some(_)) => RequestError::new(ErrorReason::CannotTell, "the answer is a status, not an object"),
-        (code, Some(_)) => {
-            RequestError::new(ErrorReason::CannotTell, format!("the API server failed ({code}){server_message}"))
-        }
+        (200 | 201, Some(_)) => RequestError::new(
+            ErrorReason::CannotTell,
+            "the answer is a status, not an object",
+        ),
+        (code, Some(_)) => RequestError::new(
+            ErrorReason::CannotTell,
+            format!("the API server failed ({code}){server_message}"),
+        ),
         (code, None) => unexpected_response(code, &response.media_type),
     }
 }
@@ -126,9 +167,13 @@ fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabe
 /// Describes a response that is neither an object nor a `Status`.
 fn unexpected_response(code: u16, media_type: &str) -> RequestError {
     let message = match (code, media_type) {
-        (300..=399, _) => format!("the answer is a redirect ({code}), so it is not from an API server"),
+        (300..=399, _) => {
+            format!("the answer is a redirect ({code}), so it is not from an API server")
+        }
         (200 | 201, "application/json") => "the answer is not a complete JSON object".to_owned(),
-        (_, "") => format!("the answer ({code}) has no media type, so it is not from an API server"),
+        (_, "") => {
+            format!("the answer ({code}) has no media type, so it is not from an API server")
+        }
         _ => format!("the answer ({code}) is `{media_type}`, so it is not from an API server"),
     };
     RequestError::new(ErrorReason::CannotTell, message)
@@ -142,27 +187,50 @@ fn causes(status: &Status) -> impl Iterator<Item = &StatusCause> {
 /// Describes a 409, naming the field managers that own the conflicting fields.
 fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
     let describe_owner = |cause: &StatusCause| {
-        let manager = cause.message.strip_prefix("conflict with ").unwrap_or(&cause.message).replace('"', "`");
+        let manager = cause
+            .message
+            .strip_prefix("conflict with ")
+            .unwrap_or(&cause.message)
+            .replace('"', "`");
         format!(
             "{} owns `{}`",
             label.redactor.single_line(&manager, MAX_MESSAGE_CHARS),
             label.redactor.single_line(&cause.field, MAX_MESSAGE_CHARS)
         )
     };
-    let owners: Vec<String> =
-        causes(status).filter(|cause| cause.reason == "FieldManagerConflict").map(describe_owner).collect();
+    let owners: Vec<String> = causes(status)
+        .filter(|cause| cause.reason == "FieldManagerConflict")
+        .map(describe_owner)
+        .collect();
     let message = match owners.as_slice() {
         [] => format!("the object changed in the meantime, or already exists{server_message}"),
-        owners => format!("other field managers own what would change: {}", owners.join(", ")),
+        owners => format!(
+            "other field managers own what would change: {}",
+            owners.join(", ")
+        ),
     };
     RequestError::new(ErrorReason::Conflict, message)
 }
 
 /// Describes a failed validation. The hint lists the invalid fields.
 fn rejected(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
-    let rejected_by = if status.message.contains("admission webhook") { "a webhook" } else { "the API server" };
-    let error = RequestError::new(ErrorReason::Rejected, format!("{rejected_by} rejects the object{server_message}"));
-    let fields = causes(status).map(|cause| label.redactor.single_line(&cause.field, MAX_MESSAGE_CHARS));
-    let fields: Vec<String> = fields.filter(|field| !field.is_empty() && field != "<nil>").collect();
-    if fields.is_empty() { error } else { error.hint(format!("`{}` in Git", fields.join("`, `"))) }
+    let rejected_by = if status.message.contains("admission webhook") {
+        "a webhook"
+    } else {
+        "the API server"
+    };
+    let error = RequestError::new(
+        ErrorReason::Rejected,
+        format!("{rejected_by} rejects the object{server_message}"),
+    );
+    let fields =
+        causes(status).map(|cause| label.redactor.single_line(&cause.field, MAX_MESSAGE_CHARS));
+    let fields: Vec<String> = fields
+        .filter(|field| !field.is_empty() && field != "<nil>")
+        .collect();
+    if fields.is_empty() {
+        error
+    } else {
+        error.hint(format!("`{}` in Git", fields.join("`, `")))
+    }
 }

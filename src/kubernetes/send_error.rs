@@ -16,20 +16,38 @@ pub(super) struct SendError {
 pub(super) fn from_kube_error(error: &Error, server: &str) -> SendError {
     if let Error::Auth(error) = error {
         let failure = config_error::from_auth_error(error, None);
-        let error = RequestError { reason: ErrorReason::Unauthorized, message: failure.message, hint: failure.hint };
-        return SendError { error, is_transient: false };
+        let error = RequestError {
+            reason: ErrorReason::Unauthorized,
+            message: failure.message,
+            hint: failure.hint,
+        };
+        return SendError {
+            error,
+            is_transient: false,
+        };
     }
-    let (cause, message) = http_client::classify_connection_error(error, server, "is not in the kubeconfig");
+    let (cause, message) =
+        http_client::classify_connection_error(error, server, "is not in the kubeconfig");
     let mut error = RequestError::new(ErrorReason::Unreachable, message);
     if cause == ConnectionError::Certificate {
-        error = error.hint("`certificate-authority-data` and `server` of the cluster in the kubeconfig");
+        error = error
+            .hint("`certificate-authority-data` and `server` of the cluster in the kubeconfig");
     }
-    SendError { error, is_transient: matches!(cause, ConnectionError::Handshake | ConnectionError::Interrupted) }
+    SendError {
+        error,
+        is_transient: matches!(
+            cause,
+            ConnectionError::Handshake | ConnectionError::Interrupted
+        ),
+    }
 }
 
 pub(super) fn connection_lost(server: &str) -> SendError {
     SendError {
-        error: RequestError::new(ErrorReason::Unreachable, http_client::interrupted_message(server)),
+        error: RequestError::new(
+            ErrorReason::Unreachable,
+            http_client::interrupted_message(server),
+        ),
         is_transient: true,
     }
 }

@@ -44,11 +44,26 @@ pub(super) struct ApiRequest {
 
 impl ApiRequest {
     pub(super) fn get(path: impl Into<String>) -> Self {
-        Self { method: "GET", path: path.into(), accept: "application/json", body: None, allows_retry: true }
+        Self {
+            method: "GET",
+            path: path.into(),
+            accept: "application/json",
+            body: None,
+            allows_retry: true,
+        }
     }
 
-    pub(super) fn with_body(method: &'static str, path: String, media_type: &'static str, object: &Value) -> Self {
-        Self { method, body: Some((media_type, object.to_string().into_bytes())), ..Self::get(path) }
+    pub(super) fn with_body(
+        method: &'static str,
+        path: String,
+        media_type: &'static str,
+        object: &Value,
+    ) -> Self {
+        Self {
+            method,
+            body: Some((media_type, object.to_string().into_bytes())),
+            ..Self::get(path)
+        }
     }
 }
 
@@ -79,7 +94,12 @@ pub(super) struct Transport {
 }
 
 impl Transport {
-    pub(super) fn new(client: Client, server: String, started: Instant, access: &KubeOptions) -> Self {
+    pub(super) fn new(
+        client: Client,
+        server: String,
+        started: Instant,
+        access: &KubeOptions,
+    ) -> Self {
         let time_limit = access.deadline;
         let request_timeout = access.request_timeout;
         Self {
@@ -108,12 +128,17 @@ impl Transport {
 
     /// Fetches JSON from `path`. Errors name the path instead of a resource.
     pub(super) async fn get(&self, path: &str) -> ApiResponse {
-        self.execute(&ApiRequest::get(path), &RequestLabel::path(path)).await
+        self.execute(&ApiRequest::get(path), &RequestLabel::path(path))
+            .await
     }
 
     /// Sends a request and classifies the response.
     pub(super) async fn execute(&self, request: &ApiRequest, label: &RequestLabel) -> ApiResponse {
-        self.send(request).await.map_or_else(ApiResponse::Error, |response| response::classify(&response, label))
+        self.send(request)
+            .await
+            .map_or_else(ApiResponse::Error, |response| {
+                response::classify(&response, label)
+            })
     }
 
     /// Sends a request, and retries transient failures while time remains.
@@ -133,16 +158,27 @@ impl Transport {
         if now >= self.deadline {
             return Err(self.timeout_error());
         }
-        let request_deadline =
-            now.checked_add(self.request_timeout).map_or(self.deadline, |end| end.min(self.deadline));
+        let request_deadline = now
+            .checked_add(self.request_timeout)
+            .map_or(self.deadline, |end| end.min(self.deadline));
         let mut retries = 0;
         loop {
             self.sent.fetch_add(1, Ordering::Relaxed);
-            let attempt = timeout_at(request_deadline.into(), self.send_once(request, media_type, on_chunk)).await;
-            let Ok(outcome) = attempt else { return Err(self.timeout_error()) };
+            let attempt = timeout_at(
+                request_deadline.into(),
+                self.send_once(request, media_type, on_chunk),
+            )
+            .await;
+            let Ok(outcome) = attempt else {
+                return Err(self.timeout_error());
+            };
 
             // `Retry-After` may be large enough to overflow an `Instant`.
-            let ends_in_time = |delay| Instant::now().checked_add(delay).is_some_and(|end| end < request_deadline);
+            let ends_in_time = |delay| {
+                Instant::now()
+                    .checked_add(delay)
+                    .is_some_and(|end| end < request_deadline)
+            };
             let backoff = match retry_delay(&outcome, retries) {
                 Some(delay) if request.allows_retry && ends_in_time(delay) => delay,
                 _ => return outcome.map_err(|failure| failure.error),
@@ -162,19 +198,38 @@ impl Transport {
         let _span = self.span(request);
         let (head, mut body) = self.open(request).await?;
         if head.code != 200 || media_type != Some(head.media_type.as_str()) {
-            let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await.map_err(|error| {
-                let message = format!("the answer is larger than {} MiB", MAX_RESPONSE_BYTES >> 20);
-                let too_large =
-                    SendError { error: RequestError::new(ErrorReason::CannotTell, message), is_transient: false };
-                if error.is::<LengthLimitError>() { too_large } else { send_error::connection_lost(&self.server) }
-            })?;
-            return Ok(RawResponse { body: body.to_bytes().into(), ..head });
+            let body = Limited::new(body, MAX_RESPONSE_BYTES)
+                .collect()
+                .await
+                .map_err(|error| {
+                    let message =
+                        format!("the answer is larger than {} MiB", MAX_RESPONSE_BYTES >> 20);
+                    let too_large = SendError {
+                        error: RequestError::new(ErrorReason::CannotTell, message),
+                        is_transient: false,
+                    };
+                    if error.is::<LengthLimitError>() {
+                        too_large
+                    } else {
+                        send_error::connection_lost(&self.server)
+                    }
+                })?;
+            return Ok(RawResponse {
+                body: body.to_bytes().into(),
+                ..head
+            });
         }
         let mut has_delivered = false;
         while let Some(frame) = body.frame().await {
-            let connection_lost =
-                |_| SendError { is_transient: !has_delivered, ..send_error::connection_lost(&self.server) };
-            if let Some(chunk) = frame.map_err(connection_lost)?.data_ref().filter(|chunk| !chunk.is_empty()) {
+            let connection_lost = |_| SendError {
+                is_transient: !has_delivered,
+                ..send_error::connection_lost(&self.server)
+            };
+            if let Some(chunk) = frame
+                .map_err(connection_lost)?
+                .data_ref()
+                .filter(|chunk| !chunk.is_empty())
+            {
                 on_chunk(chunk);
                 has_delivered = true;
             }
@@ -188,38 +243,73 @@ impl Transport {
     }
 
     /// Sends a request once, without a timeout. Returns the response head and the body as a stream.
-    pub(super) async fn open(&self, request: &ApiRequest) -> Result<(RawResponse, Body), SendError> {
-        let http_request =
-            Request::builder().method(request.method).uri(&request.path).header("accept", request.accept);
+    pub(super) async fn open(
+        &self,
+        request: &ApiRequest,
+    ) -> Result<(RawResponse, Body), SendError> {
+        let http_request = Request::builder()
+            .method(request.method)
+            .uri(&request.path)
+            .header("accept", request.accept);
         let http_request = match &request.body {
             None => http_request.body(Body::empty()),
-            Some((media_type, body)) => http_request.header("content-type", *media_type).body(Body::from(body.clone())),
+            Some((media_type, body)) => http_request
+                .header("content-type", *media_type)
+                .body(Body::from(body.clone())),
         };
         let http_request = http_request.map_err(|error| {
             let message = format!("cannot create a request for `{}`: {error}", request.path);
-            SendError { error: RequestError::new(ErrorReason::CannotTell, message), is_transient: false }
+            SendError {
+                error: RequestError::new(ErrorReason::CannotTell, message),
+                is_transient: false,
+            }
         })?;
-        let response =
-            self.client.send(http_request).await.map_err(|error| send_error::from_kube_error(&error, &self.server))?;
+        let response = self
+            .client
+            .send(http_request)
+            .await
+            .map_err(|error| send_error::from_kube_error(&error, &self.server))?;
 
-        let header = |name| response.headers().get(name).and_then(|value| value.to_str().ok());
-        let media_type = header("content-type").and_then(|value| value.split(';').next()).unwrap_or_default().trim();
-        let retry_after = header("retry-after").and_then(|value| value.parse().ok()).map(Duration::from_secs);
+        let header = |name| {
+            response
+                .headers()
+                .get(name)
+                .and_then(|value| value.to_str().ok())
+        };
+        let media_type = header("content-type")
+            .and_then(|value| value.split(';').next())
+            .unwrap_or_default()
+            .trim();
+        let retry_after = header("retry-after")
+            .and_then(|value| value.parse().ok())
+            .map(Duration::from_secs);
         let code = response.status().as_u16();
         let media_type = media_type.to_ascii_lowercase();
-        Ok((RawResponse { code, media_type, retry_after, body: Vec::new() }, response.into_body()))
+        Ok((
+            RawResponse {
+                code,
+                media_type,
+                retry_after,
+                body: Vec::new(),
+            },
+            response.into_body(),
+        ))
     }
 
     /// Reports whichever limit was exceeded: the overall one or that of the request.
     fn timeout_error(&self) -> RequestError {
         if Instant::now() >= self.deadline {
             let seconds = self.time_limit.as_secs_f64();
-            let message = format!("it was not read within the time limit for all reads, {seconds} s");
+            let message =
+                format!("it was not read within the time limit for all reads, {seconds} s");
             let longer = Hint::flag("--timeout", 2 * self.time_limit.as_secs().max(1));
             return RequestError::new(ErrorReason::TimedOut, message).hint(longer);
         }
-        let message =
-            format!("`{}` did not answer completely within {} s", self.server, self.request_timeout.as_secs_f64());
+        let message = format!(
+            "`{}` did not answer completely within {} s",
+            self.server,
+            self.request_timeout.as_secs_f64()
+        );
         RequestError::new(ErrorReason::TimedOut, message)
     }
 }
@@ -238,8 +328,13 @@ fn retry_delay(outcome: &Result<RawResponse, SendError>, retries: u32) -> Option
 }
 
 /// Runs up to [`MAX_IN_FLIGHT`] requests at a time and returns the results in order of completion.
-pub(super) async fn run_concurrently<T>(requests: impl Iterator<Item = impl Future<Output = T>>) -> Vec<T> {
-    stream::iter(requests).buffer_unordered(MAX_IN_FLIGHT).collect().await
+pub(super) async fn run_concurrently<T>(
+    requests: impl Iterator<Item = impl Future<Output = T>>,
+) -> Vec<T> {
+    stream::iter(requests)
+        .buffer_unordered(MAX_IN_FLIGHT)
+        .collect()
+        .await
 }
 
 /// Queues requests briefly so that they reuse connections.

@@ -32,23 +32,34 @@ impl WatchedObject {
     /// Returns `None` if `object` has no resource version.
     pub fn from_object(id: &ObjectId, object: &Value) -> Option<Self> {
         let version = object.pointer("/metadata/resourceVersion")?.as_str()?;
-        Some(Self { id: id.clone(), version: version.to_owned() })
+        Some(Self {
+            id: id.clone(),
+            version: version.to_owned(),
+        })
     }
 }
 
 /// Returns when one of the objects changes, or after `max_wait`.
-pub(super) async fn wait_for_change(client: &KubeClient, objects: &[WatchedObject], max_wait: Duration) {
+pub(super) async fn wait_for_change(
+    client: &KubeClient,
+    objects: &[WatchedObject],
+    max_wait: Duration,
+) {
     let _wait = tracing::info_span!("wait for a change", at_most = ?max_wait);
     let watches = objects.iter().filter_map(|watched| {
         let address = locate::object(client, &watched.id).ok()??;
         let name = encode_segment(&watched.id.name);
         let seconds = max_wait.as_secs() + 1;
         // No `resourceVersion` is sent, because that of an object that rarely changes may have expired.
-        let query = format!("watch=true&fieldSelector=metadata.name%3D{name}&timeoutSeconds={seconds}");
+        let query =
+            format!("watch=true&fieldSelector=metadata.name%3D{name}&timeoutSeconds={seconds}");
         let path = format!("{}?{query}", address.collection_path());
         Some(wait_for_event(
             &client.transport,
-            ApiRequest { allows_retry: false, ..ApiRequest::get(path) },
+            ApiRequest {
+                allows_retry: false,
+                ..ApiRequest::get(path)
+            },
             &watched.version,
         ))
     });
@@ -87,8 +98,11 @@ async fn wait_for_event(transport: &Transport, request: ApiRequest, version: &st
 /// Ignores `ERROR` events and versions that were already seen, such as that in the first event of every watch.
 fn is_change(event: &Value, version: &str) -> bool {
     let number = |version: &str| version.parse::<u64>().ok();
-    let event_version = event.pointer("/object/metadata/resourceVersion").and_then(Value::as_str);
-    let is_known =
-        event_version.is_some_and(|event_version| event_version == version || number(event_version) < number(version));
+    let event_version = event
+        .pointer("/object/metadata/resourceVersion")
+        .and_then(Value::as_str);
+    let is_known = event_version.is_some_and(|event_version| {
+        event_version == version || number(event_version) < number(version)
+    });
     event["type"].is_string() && event["type"] != "ERROR" && !is_known
 }

@@ -24,30 +24,54 @@ pub enum CreateOutcome {
     AlreadyExists,
 }
 
-pub(super) async fn create(client: &KubeClient, id: &ObjectId, object: &Value) -> Result<CreateOutcome, RequestError> {
+pub(super) async fn create(
+    client: &KubeClient,
+    id: &ObjectId,
+    object: &Value,
+) -> Result<CreateOutcome, RequestError> {
     let address = discover_address(client, id).await?;
     let path = format!("{}?fieldManager={FIELD_MANAGER}", address.collection_path());
-    let request = ApiRequest { allows_retry: false, ..ApiRequest::with_body("POST", path, "application/json", object) };
+    let request = ApiRequest {
+        allows_retry: false,
+        ..ApiRequest::with_body("POST", path, "application/json", object)
+    };
     let response = client.transport.send(&request).await?;
 
-    let status: Option<Value> = serde_json::from_slice(&response.body).ok().filter(|_| response.code == 409);
-    if status.is_some_and(|status| status["kind"] == "Status" && status["reason"] == "AlreadyExists") {
+    let status: Option<Value> = serde_json::from_slice(&response.body)
+        .ok()
+        .filter(|_| response.code == 409);
+    if status
+        .is_some_and(|status| status["kind"] == "Status" && status["reason"] == "AlreadyExists")
+    {
         return Ok(CreateOutcome::AlreadyExists);
     }
-    match response::classify(&response, &address.label("create", id, Redactor::for_request(object))) {
-        ApiResponse::Value(value) => address.validate_object(value, id, ReadDetail::Whole).map(CreateOutcome::Created),
+    match response::classify(
+        &response,
+        &address.label("create", id, Redactor::for_request(object)),
+    ) {
+        ApiResponse::Value(value) => address
+            .validate_object(value, id, ReadDetail::Whole)
+            .map(CreateOutcome::Created),
         ApiResponse::Error(error) => Err(error),
         ApiResponse::Bare404 => Err(not_an_api_server()),
         ApiResponse::NotFound(details) => Err(match classify_not_found(&details, id, &address)? {
-            Absence::Namespace => missing_namespace(address.namespace.as_deref().unwrap_or_default()),
-            Absence::Object | Absence::Kind => {
-                RequestError::new(ErrorReason::CannotTell, "it was deleted while it was created")
+            Absence::Namespace => {
+                missing_namespace(address.namespace.as_deref().unwrap_or_default())
             }
+            Absence::Object | Absence::Kind => RequestError::new(
+                ErrorReason::CannotTell,
+                "it was deleted while it was created",
+            ),
         }),
     }
 }
 
-pub(super) async fn annotate(client: &KubeClient, id: &ObjectId, name: &str, value: &str) -> Result<(), RequestError> {
+pub(super) async fn annotate(
+    client: &KubeClient,
+    id: &ObjectId,
+    name: &str,
+    value: &str,
+) -> Result<(), RequestError> {
     let address = discover_address(client, id).await?;
     let path = format!("{}?fieldManager={FIELD_MANAGER}", address.path);
     let patch = json!({"metadata": {"annotations": {name: value}}});
@@ -55,16 +79,29 @@ pub(super) async fn annotate(client: &KubeClient, id: &ObjectId, name: &str, val
         allows_retry: false,
         ..ApiRequest::with_body("PATCH", path, "application/merge-patch+json", &patch)
     };
-    match client.transport.execute(&request, &address.label("patch", id, Redactor::default())).await {
+    match client
+        .transport
+        .execute(&request, &address.label("patch", id, Redactor::default()))
+        .await
+    {
         ApiResponse::Value(_) => Ok(()),
         ApiResponse::Error(error) => Err(error),
         ApiResponse::Bare404 => Err(not_an_api_server()),
-        ApiResponse::NotFound(_) => Err(RequestError::new(ErrorReason::Absent, format!("`{id}` does not exist"))),
+        ApiResponse::NotFound(_) => Err(RequestError::new(
+            ErrorReason::Absent,
+            format!("`{id}` does not exist"),
+        )),
     }
 }
 
 /// Runs discovery even for known kinds, because a write should not rely on an assumed URL.
-async fn discover_address(client: &KubeClient, id: &ObjectId) -> Result<ObjectAddress, RequestError> {
-    client.discovery.fetch(&client.transport, [id.api_version()].into_iter()).await;
+async fn discover_address(
+    client: &KubeClient,
+    id: &ObjectId,
+) -> Result<ObjectAddress, RequestError> {
+    client
+        .discovery
+        .fetch(&client.transport, [id.api_version()].into_iter())
+        .await;
     locate::object(client, id)?.ok_or_else(|| locate::not_served(id))
 }

@@ -60,16 +60,25 @@ impl<'a> MinioAdmin<'a> {
         timeout: Duration,
         now: Timestamp,
     ) -> Result<Self, RequestError> {
-        let admin = Self { location, keys, deadline: Instant::now() + timeout, now };
+        let admin = Self {
+            location,
+            keys,
+            deadline: Instant::now() + timeout,
+            now,
+        };
         let health = |signer: &RequestSigner| {
-            let url = signer.base.join("/minio/health/live").expect("the path is a constant");
+            let url = signer
+                .base
+                .join("/minio/health/live")
+                .expect("the path is a constant");
             S3Request::unsigned(RequestKind::Liveness, Method::GET, url)
         };
         match admin.send(health)?.status {
             200 => Ok(admin),
-            status @ 500.. => {
-                Err(RequestError::new(ErrorReason::CannotTell, format!("the storage is not ready ({status})")))
-            }
+            status @ 500.. => Err(RequestError::new(
+                ErrorReason::CannotTell,
+                format!("the storage is not ready ({status})"),
+            )),
             _ => Err(RequestError::new(
                 ErrorReason::NotModelled,
                 "the storage is no MinIO, so leeward cannot make keys there",
@@ -96,7 +105,9 @@ impl<'a> MinioAdmin<'a> {
         if let Some(expires) = expires {
             account["expiration"] = json!(expires);
         }
-        self.call(Method::PUT, "add-service-account", &[], Some(&account))?.into_body().map(drop)
+        self.call(Method::PUT, "add-service-account", &[], Some(&account))?
+            .into_body()
+            .map(drop)
     }
 
     /// Replaces the policy of a key.
@@ -106,21 +117,44 @@ impl<'a> MinioAdmin<'a> {
     pub fn set_policy(&self, keys: &S3Credentials, policy: &Value) -> Result<(), RequestError> {
         let fields = [("accessKey", keys.access.expose_secret())];
         let change = json!({"newPolicy": policy});
-        self.call(Method::POST, "update-service-account", &fields, Some(&change))?.into_body().map(drop)
+        self.call(
+            Method::POST,
+            "update-service-account",
+            &fields,
+            Some(&change),
+        )?
+        .into_body()
+        .map(drop)
     }
 
     /// Adds the statements of a policy to a key's own policy. The key loses no right.
     ///
     /// # Errors
     /// Fails if the key has no inline policy, or if the server rejects the new one.
-    pub fn extend_policy(&self, keys: &S3Credentials, addition: &Value) -> Result<(), RequestError> {
-        let mut policy =
-            self.service_account(keys.access.expose_secret())?.as_ref().and_then(inline_policy).unwrap_or_default();
+    pub fn extend_policy(
+        &self,
+        keys: &S3Credentials,
+        addition: &Value,
+    ) -> Result<(), RequestError> {
+        let mut policy = self
+            .service_account(keys.access.expose_secret())?
+            .as_ref()
+            .and_then(inline_policy)
+            .unwrap_or_default();
         let Some(statements) = policy.get_mut("Statement").and_then(Value::as_array_mut) else {
-            return Err(RequestError::new(ErrorReason::Rejected, "the key has no policy of its own"));
+            return Err(RequestError::new(
+                ErrorReason::Rejected,
+                "the key has no policy of its own",
+            ));
         };
 
-        statements.extend(addition["Statement"].as_array().into_iter().flatten().cloned());
+        statements.extend(
+            addition["Statement"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .cloned(),
+        );
         self.set_policy(keys, &policy)
     }
 
@@ -128,7 +162,11 @@ impl<'a> MinioAdmin<'a> {
     ///
     /// # Errors
     /// Fails if the account cannot be disabled, or if `new_key` would stop with it.
-    pub fn find_account(&self, old_key: &SecretString, new_key: &SecretString) -> Result<Account, RequestError> {
+    pub fn find_account(
+        &self,
+        old_key: &SecretString,
+        new_key: &SecretString,
+    ) -> Result<Account, RequestError> {
         let access = old_key.expose_secret();
         if !self.is_user(access)? {
             let Some(account) = self.service_account(access)? else {
@@ -136,19 +174,31 @@ impl<'a> MinioAdmin<'a> {
                 return Err(RequestError::new(ErrorReason::Rejected, message)
                     .hint("change MINIO_ROOT_PASSWORD and restart the server"));
             };
-            return Ok(Account::AccessKey { policy: inline_policy(&account) });
+            return Ok(Account::AccessKey {
+                policy: inline_policy(&account),
+            });
         }
 
         if access == self.keys.access.expose_secret() {
-            let message = "the old key is that of the admin credentials, which cannot disable themselves";
+            let message =
+                "the old key is that of the admin credentials, which cannot disable themselves";
             return Err(RequestError::new(ErrorReason::Rejected, message)
                 .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         }
 
-        let listing = self.decrypt(self.call(Method::GET, "list-service-accounts", &[("user", access)], None)?)?;
+        let listing = self.decrypt(self.call(
+            Method::GET,
+            "list-service-accounts",
+            &[("user", access)],
+            None,
+        )?)?;
         let active_keys = read_active_keys(&listing, self.now).ok_or_else(unreadable_response)?;
-        if active_keys.iter().any(|key| key.expose_secret() == new_key.expose_secret()) {
-            let message = "the new key belongs to the user that has the old one, and would stop with it";
+        if active_keys
+            .iter()
+            .any(|key| key.expose_secret() == new_key.expose_secret())
+        {
+            let message =
+                "the new key belongs to the user that has the old one, and would stop with it";
             return Err(RequestError::new(ErrorReason::Rejected, message)
                 .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         }
@@ -163,7 +213,12 @@ impl<'a> MinioAdmin<'a> {
         let name = ("accessKey", key.expose_secret());
         let Account::AccessKey { policy } = account else {
             return self
-                .call(Method::PUT, "set-user-status", &[name, ("status", "disabled")], None)?
+                .call(
+                    Method::PUT,
+                    "set-user-status",
+                    &[name, ("status", "disabled")],
+                    None,
+                )?
                 .into_body()
                 .map(drop);
         };
@@ -173,7 +228,14 @@ impl<'a> MinioAdmin<'a> {
         if let Some(policy) = policy {
             change["newPolicy"] = policy.clone();
         }
-        self.call(Method::POST, "update-service-account", &[name], Some(&change))?.into_body().map(drop)
+        self.call(
+            Method::POST,
+            "update-service-account",
+            &[name],
+            Some(&change),
+        )?
+        .into_body()
+        .map(drop)
     }
 
     /// Creates the bucket unless it exists.
@@ -182,18 +244,31 @@ impl<'a> MinioAdmin<'a> {
     /// Fails if the server rejects the request or does not respond.
     pub fn make_bucket(&self) -> Result<(), RequestError> {
         let response = self.send(RequestSigner::make_bucket)?;
-        if response.code == "BucketAlreadyOwnedByYou" { Ok(()) } else { response.into_body().map(drop) }
+        if response.code == "BucketAlreadyOwnedByYou" {
+            Ok(())
+        } else {
+            response.into_body().map(drop)
+        }
     }
 
     /// Returns whether an access key is the name of a user other than root.
     fn is_user(&self, access: &str) -> Result<bool, RequestError> {
         let response = self.call(Method::GET, "user-info", &[("accessKey", access)], None)?;
-        if NOT_A_USER_CODES.contains(&response.code.as_str()) { Ok(false) } else { response.into_body().map(|_| true) }
+        if NOT_A_USER_CODES.contains(&response.code.as_str()) {
+            Ok(false)
+        } else {
+            response.into_body().map(|_| true)
+        }
     }
 
     /// Fetches a service account. Returns `None` if the key is unknown or belongs to the root user.
     fn service_account(&self, access: &str) -> Result<Option<Value>, RequestError> {
-        let response = self.call(Method::GET, "info-service-account", &[("accessKey", access)], None)?;
+        let response = self.call(
+            Method::GET,
+            "info-service-account",
+            &[("accessKey", access)],
+            None,
+        )?;
         if response.code == "XMinioInvalidIAMCredentials" {
             return Ok(None);
         }
@@ -203,7 +278,8 @@ impl<'a> MinioAdmin<'a> {
     /// Decrypts and parses the JSON body of a response.
     fn decrypt(&self, response: AdminResponse) -> Result<Value, RequestError> {
         let text = decrypt(self.keys.secret.expose_secret(), &response.into_body()?);
-        text.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(unreadable_response)
+        text.and_then(|text| serde_json::from_slice(&text).ok())
+            .ok_or_else(unreadable_response)
     }
 
     /// Calls the admin operation `name` with the query `fields`.
@@ -214,47 +290,96 @@ impl<'a> MinioAdmin<'a> {
         fields: &[(&str, &str)],
         body: Option<&Value>,
     ) -> Result<AdminResponse, RequestError> {
-        let encrypt_body = |body: &Value| encrypt(self.keys.secret.expose_secret(), body.to_string().as_bytes());
-        let body = body.map(encrypt_body).transpose().map_err(setup_error)?.unwrap_or_default();
+        let encrypt_body = |body: &Value| {
+            encrypt(
+                self.keys.secret.expose_secret(),
+                body.to_string().as_bytes(),
+            )
+        };
+        let body = body
+            .map(encrypt_body)
+            .transpose()
+            .map_err(setup_error)?
+            .unwrap_or_default();
         self.send(|signer| {
-            let mut url: Url = signer.base.join("/minio/admin/v3/").expect("the path is a constant");
+            let mut url: Url = signer
+                .base
+                .join("/minio/admin/v3/")
+                .expect("the path is a constant");
             url.set_path(&format!("{}{name}", url.path()));
-            url.set_query(Some(&query(fields)).filter(|query| !query.is_empty()).map(String::as_str));
-            signer.sign(S3Request { body, ..S3Request::unsigned(RequestKind::Admin, method, url) })
+            url.set_query(
+                Some(&query(fields))
+                    .filter(|query| !query.is_empty())
+                    .map(String::as_str),
+            );
+            signer.sign(S3Request {
+                body,
+                ..S3Request::unsigned(RequestKind::Admin, method, url)
+            })
         })
     }
 
-    fn send(&self, request: impl FnOnce(&RequestSigner) -> S3Request) -> Result<AdminResponse, RequestError> {
+    fn send(
+        &self,
+        request: impl FnOnce(&RequestSigner) -> S3Request,
+    ) -> Result<AdminResponse, RequestError> {
         let client = build_client(self.location).map_err(setup_error)?;
-        let request = request(&RequestSigner::new(self.location, Some(self.keys), self.now).map_err(setup_error)?);
-        let (exchange, body) =
-            block_on(send_and_read(&client, request, self.deadline, MAX_RESPONSE_BYTES)).map_err(setup_error)?;
+        let request = request(
+            &RequestSigner::new(self.location, Some(self.keys), self.now).map_err(setup_error)?,
+        );
+        let (exchange, body) = block_on(send_and_read(
+            &client,
+            request,
+            self.deadline,
+            MAX_RESPONSE_BYTES,
+        ))
+        .map_err(setup_error)?;
         let reply = exchange.response.map_err(|reason| {
             RequestError::new(
                 ErrorReason::Unreachable,
-                format!("`{}` does not answer: {reason}", self.location.endpoint.url()),
+                format!(
+                    "`{}` does not answer: {reason}",
+                    self.location.endpoint.url()
+                ),
             )
         })?;
-        let json_code = || Some(serde_json::from_slice::<Value>(&body).ok()?["Code"].as_str()?.to_owned());
+        let json_code = || {
+            Some(
+                serde_json::from_slice::<Value>(&body).ok()?["Code"]
+                    .as_str()?
+                    .to_owned(),
+            )
+        };
         let code = reply.code.or_else(json_code).unwrap_or_default();
-        Ok(AdminResponse { status: reply.status, code, body })
+        Ok(AdminResponse {
+            status: reply.status,
+            code,
+            body,
+        })
     }
 }
 
 impl AdminResponse {
     /// Returns the body of a successful response, and converts any other response into an error.
     fn into_body(self) -> Result<Vec<u8>, RequestError> {
-        let code = if self.code.is_empty() { self.status.to_string() } else { self.code };
-        let error = |reason, message: &str| Err(RequestError::new(reason, format!("{message} ({code})")));
+        let code = if self.code.is_empty() {
+            self.status.to_string()
+        } else {
+            self.code
+        };
+        let error =
+            |reason, message: &str| Err(RequestError::new(reason, format!("{message} ({code})")));
         match (self.status, code.as_str()) {
             (200..=299, _) => Ok(self.body),
-            (_, "InvalidAccessKeyId" | "SignatureDoesNotMatch") => {
-                error(ErrorReason::Forbidden, "the storage refuses the admin credentials")
-            }
+            (_, "InvalidAccessKeyId" | "SignatureDoesNotMatch") => error(
+                ErrorReason::Forbidden,
+                "the storage refuses the admin credentials",
+            ),
             (403, _) => error(ErrorReason::Forbidden, "the admin credentials lack a right"),
-            (_, "XMinioIAMServiceAccountNotAllowed") => {
-                error(ErrorReason::Conflict, "the storage has this access key, but disabled or expired")
-            }
+            (_, "XMinioIAMServiceAccountNotAllowed") => error(
+                ErrorReason::Conflict,
+                "the storage has this access key, but disabled or expired",
+            ),
             (_, "XMinioIAMServiceAccountSessionPolicyTooLarge") => {
                 let message = format!("MinIO takes no policy for so many folders ({code})");
                 Err(RequestError::new(ErrorReason::Rejected, message)
@@ -288,9 +413,17 @@ pub fn is_access_key_rejected(
     };
     let client = build_client(location).map_err(setup_error)?;
     let signer = RequestSigner::new(location, Some(&keys), now).map_err(setup_error)?;
-    let request = signer.sign(S3Request::unsigned(RequestKind::Admin, Method::GET, signer.base.clone()));
-    let exchange: Exchange = block_on(send(&client, request, Instant::now() + timeout)).map_err(setup_error)?;
-    match exchange.response.map(|response| response.code.unwrap_or_default()) {
+    let request = signer.sign(S3Request::unsigned(
+        RequestKind::Admin,
+        Method::GET,
+        signer.base.clone(),
+    ));
+    let exchange: Exchange =
+        block_on(send(&client, request, Instant::now() + timeout)).map_err(setup_error)?;
+    match exchange
+        .response
+        .map(|response| response.code.unwrap_or_default())
+    {
         Ok(code) if code == "InvalidAccessKeyId" => Ok(true),
         Ok(code) if code == "SignatureDoesNotMatch" => Ok(false),
         Ok(code) => Err(RequestError::new(
@@ -306,16 +439,28 @@ pub fn is_access_key_rejected(
 
 /// Converts a local failure that prevented the request from being sent.
 fn setup_error(failure: Failure) -> RequestError {
-    RequestError { reason: ErrorReason::NotAsked, message: failure.message, hint: failure.hint }
+    RequestError {
+        reason: ErrorReason::NotAsked,
+        message: failure.message,
+        hint: failure.hint,
+    }
 }
 
 fn unreadable_response() -> RequestError {
-    RequestError::new(ErrorReason::CannotTell, "the storage's answer cannot be read")
+    RequestError::new(
+        ErrorReason::CannotTell,
+        "the storage's answer cannot be read",
+    )
 }
 
 /// Returns the policy of an access key, unless it inherits that of its user.
 fn inline_policy(account: &Value) -> Option<Value> {
-    serde_json::from_str(account["policy"].as_str().filter(|_| account["impliedPolicy"] == false)?).ok()
+    serde_json::from_str(
+        account["policy"]
+            .as_str()
+            .filter(|_| account["impliedPolicy"] == false)?,
+    )
+    .ok()
 }
 
 /// Returns the keys of a listing that are neither disabled nor expired. Older servers list only names.
@@ -327,12 +472,25 @@ fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>
 
     let is_active = |account: &&Value| {
         // MinIO writes "never" as the Unix epoch or an earlier time.
-        let expiration = account["expiration"].as_str().and_then(|text| text.parse::<Timestamp>().ok());
+        let expiration = account["expiration"]
+            .as_str()
+            .and_then(|text| text.parse::<Timestamp>().ok());
         account["accountStatus"] != "off"
-            && expiration.is_none_or(|expiration| expiration <= Timestamp::UNIX_EPOCH || expiration > now)
+            && expiration
+                .is_none_or(|expiration| expiration <= Timestamp::UNIX_EPOCH || expiration > now)
     };
-    let name = |account: &Value| account.as_str().or(account["accessKey"].as_str()).map(SecretString::from);
-    accounts.as_array()?.iter().filter(is_active).map(name).collect()
+    let name = |account: &Value| {
+        account
+            .as_str()
+            .or(account["accessKey"].as_str())
+            .map(SecretString::from)
+    };
+    accounts
+        .as_array()?
+        .iter()
+        .filter(is_active)
+        .map(name)
+        .collect()
 }
 
 #[cfg(test)]

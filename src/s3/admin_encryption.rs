@@ -30,27 +30,51 @@ impl BodyCipher {
     /// Derives the key. Returns `None` if the header names an unknown algorithm.
     fn derive(secret: &str, header: &[u8; HEADER_LEN]) -> Option<Self> {
         let salt = &header[..SALT_LEN];
-        let nonce = header[SALT_LEN + 1..].try_into().expect("the head ends with the nonce");
+        let nonce = header[SALT_LEN + 1..]
+            .try_into()
+            .expect("the head ends with the nonce");
         let mut key = [0; 32];
         let algorithm = match header[SALT_LEN] {
             0 | 1 => {
-                let params = Params::new(64 << 10, 1, 4, Some(key.len())).expect("the parameters are constant");
+                let params = Params::new(64 << 10, 1, 4, Some(key.len()))
+                    .expect("the parameters are constant");
                 let mut memory = vec![Block::new(); params.block_count()];
                 let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
-                argon2.hash_password_into_with_memory(secret.as_bytes(), salt, &mut key, &mut memory).ok()?;
-                if header[SALT_LEN] == 0 { &AES_256_GCM } else { &CHACHA20_POLY1305 }
+                argon2
+                    .hash_password_into_with_memory(secret.as_bytes(), salt, &mut key, &mut memory)
+                    .ok()?;
+                if header[SALT_LEN] == 0 {
+                    &AES_256_GCM
+                } else {
+                    &CHACHA20_POLY1305
+                }
             }
             // A server in FIPS mode.
             2 => {
                 let rounds = 8192.try_into().expect("it is not zero");
-                pbkdf2::derive(pbkdf2::PBKDF2_HMAC_SHA256, rounds, salt, secret.as_bytes(), &mut key);
+                pbkdf2::derive(
+                    pbkdf2::PBKDF2_HMAC_SHA256,
+                    rounds,
+                    salt,
+                    secret.as_bytes(),
+                    &mut key,
+                );
                 &AES_256_GCM
             }
             _ => return None,
         };
-        let key = LessSafeKey::new(UnboundKey::new(algorithm, &key).expect("the key is as long as the cipher's"));
-        let mut cipher = Self { key, nonce, initial_tag: [0; TAG_LEN] };
-        let tag = cipher.key.seal_in_place_separate_tag(cipher.block_nonce(0), Aad::empty(), &mut []).ok()?;
+        let key = LessSafeKey::new(
+            UnboundKey::new(algorithm, &key).expect("the key is as long as the cipher's"),
+        );
+        let mut cipher = Self {
+            key,
+            nonce,
+            initial_tag: [0; TAG_LEN],
+        };
+        let tag = cipher
+            .key
+            .seal_in_place_separate_tag(cipher.block_nonce(0), Aad::empty(), &mut [])
+            .ok()?;
         cipher.initial_tag.copy_from_slice(tag.as_ref());
         Some(cipher)
     }
@@ -106,7 +130,14 @@ pub(super) fn decrypt(secret: &str, body: &[u8]) -> Option<Vec<u8>> {
     for (number, block) in (1..).zip(rest.chunks(BLOCK_LEN + TAG_LEN)) {
         let associated_data = cipher.associated_data(number as usize == count);
         plaintext.extend_from_slice(
-            cipher.key.open_in_place(cipher.block_nonce(number), associated_data, &mut block.to_vec()).ok()?,
+            cipher
+                .key
+                .open_in_place(
+                    cipher.block_nonce(number),
+                    associated_data,
+                    &mut block.to_vec(),
+                )
+                .ok()?,
         );
     }
     Some(plaintext)
@@ -121,24 +152,41 @@ mod tests {
     const SECRET: &str = "only-on-loopback-1";
 
     fn from_hex(hex: &str) -> Vec<u8> {
-        let digits: Vec<u8> = hex.bytes().filter_map(|digit| char::from(digit).to_digit(16)?.try_into().ok()).collect();
-        digits.chunks(2).map(|pair| pair[0] << 4 | pair[1]).collect()
+        let digits: Vec<u8> = hex
+            .bytes()
+            .filter_map(|digit| char::from(digit).to_digit(16)?.try_into().ok())
+            .collect();
+        digits
+            .chunks(2)
+            .map(|pair| pair[0] << 4 | pair[1])
+            .collect()
     }
 
     #[test]
     fn encrypts_byte_for_byte_as_minios_python_sdk_does() {
         let header: Vec<u8> = (100..132).chain([0]).chain(0..8).collect();
-        let encrypted = |plaintext: &[u8]| encrypt_with_header(SECRET, plaintext, header.first_chunk().unwrap());
+        let encrypted = |plaintext: &[u8]| {
+            encrypt_with_header(SECRET, plaintext, header.first_chunk().unwrap())
+        };
         let short = "6465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f80818283000001020304050607\
                      bd16e3fd40ba4a4ce45935ef522724b8fd00ab031bdb95f742c32176290568";
         assert_eq!(encrypted(br#"{"status":"ok"}"#), from_hex(short));
         // The first length ends in a partial block. The second fills exactly two blocks.
         for (length, digest) in [
-            (40_000, "c33f5463bb6cf3d1f0b029bf81106efcf81760adda9a6efd6d478061592fb097"),
-            (32_768, "6b0602547b8459967017b0c82792a920019999b1102cb194db6ddf07c1d36e9a"),
+            (
+                40_000,
+                "c33f5463bb6cf3d1f0b029bf81106efcf81760adda9a6efd6d478061592fb097",
+            ),
+            (
+                32_768,
+                "6b0602547b8459967017b0c82792a920019999b1102cb194db6ddf07c1d36e9a",
+            ),
         ] {
             let plaintext: Vec<u8> = (0..=250).cycle().take(length).collect();
-            assert_eq!(Sha256::digest(encrypted(&plaintext)).to_vec(), from_hex(digest));
+            assert_eq!(
+                Sha256::digest(encrypted(&plaintext)).to_vec(),
+                from_hex(digest)
+            );
             assert_eq!(decrypt(SECRET, &encrypted(&plaintext)), Some(plaintext));
         }
     }
@@ -155,7 +203,10 @@ mod tests {
     #[test]
     fn decrypts_a_recorded_response() {
         let plaintext = String::from_utf8(decrypt(SECRET, &from_hex(RESPONSE)).unwrap()).unwrap();
-        assert!(plaintext.starts_with(r#"{"parentUser":"leeward-root","accountStatus":"on","#), "{plaintext}");
+        assert!(
+            plaintext.starts_with(r#"{"parentUser":"leeward-root","accountStatus":"on","#),
+            "{plaintext}"
+        );
         assert_eq!(decrypt("another secret", &from_hex(RESPONSE)), None);
         let mut changed = from_hex(RESPONSE);
         *changed.last_mut().unwrap() ^= 1;
@@ -172,7 +223,10 @@ mod tests {
         ] {
             let header: Vec<u8> = (100..132).collect();
             let body = [header, from_hex(rest)].concat();
-            assert_eq!(decrypt(SECRET, &body).as_deref(), Some(&br#"{"status":"ok"}"#[..]));
+            assert_eq!(
+                decrypt(SECRET, &body).as_deref(),
+                Some(&br#"{"status":"ok"}"#[..])
+            );
         }
         assert_eq!(decrypt(SECRET, &[3; HEADER_LEN]), None);
     }

@@ -31,16 +31,28 @@ pub(super) struct CertificateInfo {
 }
 
 /// Returns the server's certificate, or `None` if it cannot be read before the deadline.
-pub(super) async fn fetch(client: &Client, url: &Url, deadline: Instant) -> Option<CertificateInfo> {
+pub(super) async fn fetch(
+    client: &Client,
+    url: &Url,
+    deadline: Instant,
+) -> Option<CertificateInfo> {
     let _span = tracing::info_span!("storage HEAD", url = %without_query(url));
     let request = client.request(Method::HEAD, url.clone()).send();
-    let response = tokio::time::timeout(time_left(deadline), request).await.ok()?.ok()?;
+    let response = tokio::time::timeout(time_left(deadline), request)
+        .await
+        .ok()?
+        .ok()?;
     CertificateInfo::from_der(response.extensions().get::<TlsInfo>()?.peer_certificate()?)
 }
 
 /// Returns a client that accepts any certificate. Never send credentials with it.
 pub(super) fn insecure_client() -> Option<Client> {
-    http_client::builder().no_proxy().tls_danger_accept_invalid_certs(true).tls_info(true).build().ok()
+    http_client::builder()
+        .no_proxy()
+        .tls_danger_accept_invalid_certs(true)
+        .tls_info(true)
+        .build()
+        .ok()
 }
 
 impl CertificateInfo {
@@ -48,8 +60,14 @@ impl CertificateInfo {
         let certificate = CertificateInner::<Raw>::from_der(der).ok()?;
         let certificate = certificate.tbs_certificate();
         let names = certificate.get_extension::<SubjectAltName>().ok()?;
-        let names = names.iter().flat_map(|(_, names)| &names.0).filter_map(alt_name_text).collect();
-        let time = |time: Time| Timestamp::from_second(time.to_unix_duration().as_secs().try_into().ok()?).ok();
+        let names = names
+            .iter()
+            .flat_map(|(_, names)| &names.0)
+            .filter_map(alt_name_text)
+            .collect();
+        let time = |time: Time| {
+            Timestamp::from_second(time.to_unix_duration().as_secs().try_into().ok()?).ok()
+        };
         let validity = certificate.validity();
         Some(Self {
             subject: display_name(certificate.subject()),
@@ -61,22 +79,44 @@ impl CertificateInfo {
     }
 
     pub(super) fn describe(&self) -> String {
-        let Self { subject, issuer, from, until, .. } = self;
-        let signed = if issuer == subject { "signed by itself".to_owned() } else { format!("signed by {issuer}") };
-        format!("certificate of {subject}, {signed}, for {}, from {from} until {until}", self.name_list())
+        let Self {
+            subject,
+            issuer,
+            from,
+            until,
+            ..
+        } = self;
+        let signed = if issuer == subject {
+            "signed by itself".to_owned()
+        } else {
+            format!("signed by {issuer}")
+        };
+        format!(
+            "certificate of {subject}, {signed}, for {}, from {from} until {until}",
+            self.name_list()
+        )
     }
 
     /// Checks the validity period and the host name. Problems are worded like TLS errors, which `diagnose` recognizes.
     pub(super) fn problems(&self, host: &str, now: Timestamp) -> Vec<String> {
         let mut problems = Vec::new();
         if now > self.until {
-            problems.push(format!("certificate has expired: it was good until {}", self.until));
+            problems.push(format!(
+                "certificate has expired: it was good until {}",
+                self.until
+            ));
         }
         if now < self.from {
-            problems.push(format!("certificate is not yet valid: it is good from {}", self.from));
+            problems.push(format!(
+                "certificate is not yet valid: it is good from {}",
+                self.from
+            ));
         }
         if !self.names.iter().any(|name| matches_host(name, host)) {
-            problems.push(format!("certificate is not valid for name {host}: it is for {}", self.name_list()));
+            problems.push(format!(
+                "certificate is not valid for name {host}: it is for {}",
+                self.name_list()
+            ));
         }
         problems
     }
@@ -86,7 +126,11 @@ impl CertificateInfo {
     }
 
     fn name_list(&self) -> String {
-        if self.names.is_empty() { "no name".to_owned() } else { sanitize(&self.names.join(", ")) }
+        if self.names.is_empty() {
+            "no name".to_owned()
+        } else {
+            sanitize(&self.names.join(", "))
+        }
     }
 }
 
@@ -95,7 +139,11 @@ fn alt_name_text(name: &GeneralName) -> Option<String> {
         GeneralName::DnsName(name) => Some(sanitize(name.as_str())),
         GeneralName::IpAddress(bytes) => {
             let ipv4 = <[u8; 4]>::try_from(bytes.as_bytes()).map(IpAddr::from);
-            Some(ipv4.or_else(|_| <[u8; 16]>::try_from(bytes.as_bytes()).map(IpAddr::from)).ok()?.to_string())
+            Some(
+                ipv4.or_else(|_| <[u8; 16]>::try_from(bytes.as_bytes()).map(IpAddr::from))
+                    .ok()?
+                    .to_string(),
+            )
         }
         _ => None,
     }
@@ -104,20 +152,32 @@ fn alt_name_text(name: &GeneralName) -> Option<String> {
 /// Returns the common name, or the full distinguished name if there is none.
 fn display_name(name: &Name) -> String {
     let common = name.common_name().ok().flatten();
-    let text = common.map_or_else(|| name.to_string(), |common| format!("CN={}", common.value()));
-    if text.is_empty() { "nobody named".to_owned() } else { sanitize(&text) }
+    let text = common.map_or_else(
+        || name.to_string(),
+        |common| format!("CN={}", common.value()),
+    );
+    if text.is_empty() {
+        "nobody named".to_owned()
+    } else {
+        sanitize(&text)
+    }
 }
 
 /// Truncates untrusted text and replaces its control characters.
 fn sanitize(text: &str) -> String {
-    text.chars().take(100).map(|c| if c.is_control() { ' ' } else { c }).collect()
+    text.chars()
+        .take(100)
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .collect()
 }
 
 /// Returns whether a name in a certificate covers `host`. A leading `*.` matches one label.
 fn matches_host(name: &str, host: &str) -> bool {
     let host = host.trim_matches(['[', ']']);
     match name.strip_prefix("*.") {
-        Some(rest) => host.split_once('.').is_some_and(|(_, domain)| domain.eq_ignore_ascii_case(rest)),
+        Some(rest) => host
+            .split_once('.')
+            .is_some_and(|(_, domain)| domain.eq_ignore_ascii_case(rest)),
         None => name.eq_ignore_ascii_case(host),
     }
 }
@@ -140,9 +200,16 @@ mod tests {
     fn parses_a_der_certificate() {
         let names = ["minio.a.example", "10.0.0.1", "::1"].map(str::to_owned);
         let mut params = rcgen::CertificateParams::new(names).unwrap();
-        params.distinguished_name.push(rcgen::DnType::CommonName, "minio \u{1b}[31m");
-        (params.not_before, params.not_after) = (rcgen::date_time_ymd(2026, 1, 1), rcgen::date_time_ymd(2027, 1, 1));
-        let der = params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap();
+        params
+            .distinguished_name
+            .push(rcgen::DnType::CommonName, "minio \u{1b}[31m");
+        (params.not_before, params.not_after) = (
+            rcgen::date_time_ymd(2026, 1, 1),
+            rcgen::date_time_ymd(2027, 1, 1),
+        );
+        let der = params
+            .self_signed(&rcgen::KeyPair::generate().unwrap())
+            .unwrap();
         let line = CertificateInfo::from_der(der.der()).unwrap().describe();
         let expected = "certificate of CN=minio  [31m, signed by itself, for minio.a.example, 10.0.0.1, ::1, \
                     from 2026-01-01T00:00:00Z until 2027-01-01T00:00:00Z";
@@ -159,10 +226,19 @@ mod tests {
         assert_eq!(problems("minio.a.example", "2026-11-22T10:00:00Z"), [""; 0]);
         assert_eq!(problems("10.0.0.1", "2026-11-22T10:00:00Z"), [""; 0]);
         assert!(
-            problems("a.example", "2026-11-22T10:00:00Z")[0].starts_with("certificate is not valid for name a.example")
+            problems("a.example", "2026-11-22T10:00:00Z")[0]
+                .starts_with("certificate is not valid for name a.example")
         );
-        assert!(problems("b.c.a.example", "2026-11-22T10:00:00Z")[0].contains("is not valid for name"));
-        assert!(problems("x.a.example", "2026-11-24T10:00:00Z")[0].starts_with("certificate has expired"));
-        assert!(problems("x.a.example", "2026-11-21T10:00:00Z")[0].starts_with("certificate is not yet valid"));
+        assert!(
+            problems("b.c.a.example", "2026-11-22T10:00:00Z")[0].contains("is not valid for name")
+        );
+        assert!(
+            problems("x.a.example", "2026-11-24T10:00:00Z")[0]
+                .starts_with("certificate has expired")
+        );
+        assert!(
+            problems("x.a.example", "2026-11-21T10:00:00Z")[0]
+                .starts_with("certificate is not yet valid")
+        );
     }
 }

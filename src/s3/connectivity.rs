@@ -19,14 +19,23 @@ const MAX_ATTEMPTS: usize = 3;
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Records the results of both steps and returns whether the endpoint accepts connections.
-pub(super) async fn check(endpoint: &Endpoint, deadline: Instant, recorder: &mut ProbeRecorder) -> bool {
+pub(super) async fn check(
+    endpoint: &Endpoint,
+    deadline: Instant,
+    recorder: &mut ProbeRecorder,
+) -> bool {
     let url = endpoint.url();
     let _span = tracing::info_span!("connect to", %url);
     let lookup = timeout(time_left(deadline), lookup_host(endpoint.authority())).await;
     let reason = match lookup.map(|lookup| lookup.map(Iterator::collect::<Vec<_>>)) {
         Ok(Ok(addresses)) if !addresses.is_empty() => {
-            let ips: Vec<String> = addresses.iter().map(|address| address.ip().to_string()).collect();
-            recorder.log.push_line(format!("name: {url} is {}", ips.join(", ")));
+            let ips: Vec<String> = addresses
+                .iter()
+                .map(|address| address.ip().to_string())
+                .collect();
+            recorder
+                .log
+                .push_line(format!("name: {url} is {}", ips.join(", ")));
             recorder.add_summary(format!("name ok ({})", ips.join(", ")));
             return connect(url, &addresses, deadline, recorder).await;
         }
@@ -36,7 +45,9 @@ pub(super) async fn check(endpoint: &Endpoint, deadline: Instant, recorder: &mut
     };
     // A cluster-internal name may still resolve for the pods.
     if is_cluster_internal(endpoint.authority()) {
-        recorder.log.push_line(format!("name: {url}: not asked, only a pod can ask this name"));
+        recorder.log.push_line(format!(
+            "name: {url}: not asked, only a pod can ask this name"
+        ));
         recorder.add_summary("only a pod can ask this name, so nothing was asked");
     } else {
         recorder.log.push_line(format!("name: {url}: {reason}"));
@@ -47,36 +58,56 @@ pub(super) async fn check(endpoint: &Endpoint, deadline: Instant, recorder: &mut
 
 /// Returns whether the host is a Service name or has no dot. Only pods can resolve such names.
 fn is_cluster_internal(authority: &str) -> bool {
-    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host).trim_end_matches('.');
-    let is_service = [".svc", ".svc.cluster.local"].iter().any(|suffix| host.ends_with(suffix));
+    let host = authority
+        .rsplit_once(':')
+        .map_or(authority, |(host, _)| host)
+        .trim_end_matches('.');
+    let is_service = [".svc", ".svc.cluster.local"]
+        .iter()
+        .any(|suffix| host.ends_with(suffix));
     is_service || !host.contains(['.', ':'])
 }
 
 /// Records the connection attempts and returns whether one succeeded.
-async fn connect(url: &str, addresses: &[SocketAddr], deadline: Instant, recorder: &mut ProbeRecorder) -> bool {
-    let is_refused = |(_, error): &(SocketAddr, Error)| error.kind() == ErrorKind::ConnectionRefused;
+async fn connect(
+    url: &str,
+    addresses: &[SocketAddr],
+    deadline: Instant,
+    recorder: &mut ProbeRecorder,
+) -> bool {
+    let is_refused =
+        |(_, error): &(SocketAddr, Error)| error.kind() == ErrorKind::ConnectionRefused;
     let mut attempt = 1;
     let errors = loop {
         let errors = match connect_to_any(addresses, deadline).await {
             Ok(address) => {
-                recorder.log.push_line(format!("connection: {url} ({}) is taken", address.ip()));
+                recorder
+                    .log
+                    .push_line(format!("connection: {url} ({}) is taken", address.ip()));
                 recorder.add_summary("connection ok");
                 return true;
             }
             Err(errors) => errors,
         };
-        if attempt == MAX_ATTEMPTS || !errors.iter().all(is_refused) || time_left(deadline) <= RETRY_DELAY {
+        if attempt == MAX_ATTEMPTS
+            || !errors.iter().all(is_refused)
+            || time_left(deadline) <= RETRY_DELAY
+        {
             break errors;
         }
         sleep(RETRY_DELAY).await;
         attempt += 1;
     };
     for (address, error) in &errors {
-        recorder.log.push_line(format!("connection: {url} ({}): {error}", address.ip()));
+        recorder
+            .log
+            .push_line(format!("connection: {url} ({}): {error}", address.ip()));
     }
     let summary = match errors.first() {
         Some(error) if is_refused(error) => format!("connection refused, {attempt} times"),
-        Some((_, error)) if error.kind() == ErrorKind::TimedOut => "connection timed out".to_owned(),
+        Some((_, error)) if error.kind() == ErrorKind::TimedOut => {
+            "connection timed out".to_owned()
+        }
         _ => "no connection".to_owned(),
     };
     recorder.add_summary(format!("{summary}, so nothing more was asked"));
@@ -84,12 +115,21 @@ async fn connect(url: &str, addresses: &[SocketAddr], deadline: Instant, recorde
 }
 
 /// Connects to all addresses concurrently. Returns the first that accepts, or else the error for each.
-async fn connect_to_any(addresses: &[SocketAddr], deadline: Instant) -> Result<SocketAddr, Vec<(SocketAddr, Error)>> {
+async fn connect_to_any(
+    addresses: &[SocketAddr],
+    deadline: Instant,
+) -> Result<SocketAddr, Vec<(SocketAddr, Error)>> {
     let attempt = async |address: &SocketAddr| {
         let timed_out = |_| Err(Error::new(ErrorKind::TimedOut, "connection timed out"));
-        (*address, timeout(time_left(deadline), TcpStream::connect(address)).await.unwrap_or_else(timed_out))
+        (
+            *address,
+            timeout(time_left(deadline), TcpStream::connect(address))
+                .await
+                .unwrap_or_else(timed_out),
+        )
     };
-    let mut attempts: FuturesUnordered<_> = addresses.iter().take(MAX_ADDRESSES).map(attempt).collect();
+    let mut attempts: FuturesUnordered<_> =
+        addresses.iter().take(MAX_ADDRESSES).map(attempt).collect();
     let mut errors = Vec::new();
     while let Some((address, outcome)) = attempts.next().await {
         match outcome {
@@ -106,10 +146,20 @@ mod tests {
 
     #[test]
     fn recognizes_cluster_internal_names() {
-        for name in ["minio:9000", "minio.minio.svc:9000", "minio.minio.svc.cluster.local:80", "minio.minio.svc.:80"] {
+        for name in [
+            "minio:9000",
+            "minio.minio.svc:9000",
+            "minio.minio.svc.cluster.local:80",
+            "minio.minio.svc.:80",
+        ] {
             assert!(is_cluster_internal(name), "{name}");
         }
-        for name in ["minio.a.example:9000", "10.0.0.1:9000", "[::1]:9000", "svc.example:80"] {
+        for name in [
+            "minio.a.example:9000",
+            "10.0.0.1:9000",
+            "[::1]:9000",
+            "svc.example:80",
+        ] {
             assert!(!is_cluster_internal(name), "{name}");
         }
     }

@@ -8,7 +8,11 @@ use super::credentials_file;
 use crate::failure::Failure;
 
 /// The names of keys in the operator's Secrets and in the environment.
-const VARIABLES: [&str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
+const VARIABLES: [&str; 3] = [
+    "AWS_ACCESS_KEY_ID",
+    "AWS_SECRET_ACCESS_KEY",
+    "AWS_SESSION_TOKEN",
+];
 
 #[derive(Debug, Clone)]
 pub struct S3Credentials {
@@ -24,20 +28,44 @@ pub struct S3Credentials {
 
 impl S3Credentials {
     /// Looks up each `AWS_*` variable with `value`. Returns `None` if the access key or the secret key is missing.
-    pub fn from_variables(mut value: impl FnMut(&str) -> Option<String>, from: impl Into<String>) -> Option<Self> {
-        let mut non_empty = |name| value(name).filter(|text| !text.is_empty()).map(SecretString::from);
+    pub fn from_variables(
+        mut value: impl FnMut(&str) -> Option<String>,
+        from: impl Into<String>,
+    ) -> Option<Self> {
+        let mut non_empty = |name| {
+            value(name)
+                .filter(|text| !text.is_empty())
+                .map(SecretString::from)
+        };
         let [access, secret, token] = VARIABLES.map(&mut non_empty);
-        Some(Self { access: access?, secret: secret?, token, origin: from.into(), is_from_environment: false })
+        Some(Self {
+            access: access?,
+            secret: secret?,
+            token,
+            origin: from.into(),
+            is_from_environment: false,
+        })
     }
 
     /// Parses a credentials file. `profile` selects the account if it has several.
     ///
     /// # Errors
     /// Fails unless the file has both an access key and a secret key.
-    pub fn from_file(text: &str, profile: Option<&str>, from: impl Into<String>) -> Result<Self, Failure> {
-        let [access, secret, token] = credentials_file::parse(text, profile)?.map(SecretString::from);
+    pub fn from_file(
+        text: &str,
+        profile: Option<&str>,
+        from: impl Into<String>,
+    ) -> Result<Self, Failure> {
+        let [access, secret, token] =
+            credentials_file::parse(text, profile)?.map(SecretString::from);
         let token = Some(token).filter(|token| !token.expose_secret().is_empty());
-        Ok(Self { access, secret, token, origin: from.into(), is_from_environment: false })
+        Ok(Self {
+            access,
+            secret,
+            token,
+            origin: from.into(),
+            is_from_environment: false,
+        })
     }
 
     /// Reads the Secret that a storage's `credentialsSecret` names.
@@ -50,15 +78,20 @@ impl S3Credentials {
         let missing = VARIABLES[..2].iter().find(|name| value(name).is_none());
         match missing {
             Some(name) => Err(format!("couldn't find key {name} in {from}")),
-            None => Ok(Self::from_variables(value, format!("of {from}")).expect("the Secret has both keys")),
+            None => Ok(Self::from_variables(value, format!("of {from}"))
+                .expect("the Secret has both keys")),
         }
     }
 }
 
 /// Returns `None` unless `value` decodes to non-empty UTF-8.
 pub(super) fn decode_base64(value: &str) -> Option<String> {
-    let bytes = base64::engine::general_purpose::STANDARD.decode(value).ok()?;
-    String::from_utf8(bytes).ok().filter(|text| !text.is_empty())
+    let bytes = base64::engine::general_purpose::STANDARD
+        .decode(value)
+        .ok()?;
+    String::from_utf8(bytes)
+        .ok()
+        .filter(|text| !text.is_empty())
 }
 
 #[cfg(test)]
@@ -68,15 +101,27 @@ mod tests {
     use super::*;
 
     fn exposed(keys: &S3Credentials) -> (&str, &str, Option<&str>) {
-        (keys.access.expose_secret(), keys.secret.expose_secret(), keys.token.as_ref().map(SecretString::expose_secret))
+        (
+            keys.access.expose_secret(),
+            keys.secret.expose_secret(),
+            keys.token.as_ref().map(SecretString::expose_secret),
+        )
     }
 
     #[test]
     fn names_the_key_that_a_secret_lacks() {
-        let secret = json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SECRET_ACCESS_KEY": "Yg=="}});
-        assert_eq!(exposed(&S3Credentials::from_secret(&secret, "s").unwrap()), ("a", "b", None));
-        let lacking = json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "aws_secret_access_key": "Yg=="}});
+        let secret =
+            json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SECRET_ACCESS_KEY": "Yg=="}});
+        assert_eq!(
+            exposed(&S3Credentials::from_secret(&secret, "s").unwrap()),
+            ("a", "b", None)
+        );
+        let lacking =
+            json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "aws_secret_access_key": "Yg=="}});
         let message = S3Credentials::from_secret(&lacking, "Secret `pxc/keys`").unwrap_err();
-        assert_eq!(message, "couldn't find key AWS_SECRET_ACCESS_KEY in Secret `pxc/keys`");
+        assert_eq!(
+            message,
+            "couldn't find key AWS_SECRET_ACCESS_KEY in Secret `pxc/keys`"
+        );
     }
 }

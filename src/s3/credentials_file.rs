@@ -40,12 +40,19 @@ struct Profile {
 
 impl Profile {
     fn new(name: &str) -> Self {
-        Self { name: name.to_owned(), values: BTreeMap::new() }
+        Self {
+            name: name.to_owned(),
+            values: BTreeMap::new(),
+        }
     }
 
     /// Sets a value under its normalized name. As in a shell, the last assignment wins.
     fn add(&mut self, name: &str, value: impl Into<String>) {
-        let name: String = name.chars().filter(char::is_ascii_alphanumeric).collect::<String>().to_ascii_lowercase();
+        let name: String = name
+            .chars()
+            .filter(char::is_ascii_alphanumeric)
+            .collect::<String>()
+            .to_ascii_lowercase();
         let name = match name.as_str() {
             // s3cmd.
             "accesstoken" => "sessiontoken",
@@ -56,7 +63,9 @@ impl Profile {
     }
 
     fn name(&self) -> &str {
-        let declared_name = ["alias", "username"].iter().find_map(|name| self.values.get(*name));
+        let declared_name = ["alias", "username"]
+            .iter()
+            .find_map(|name| self.values.get(*name));
         declared_name.map_or(&self.name, String::as_str)
     }
 
@@ -90,21 +99,32 @@ pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<[String; 3]
     }
 
     let wanted_name = wanted_name.unwrap_or("default");
-    let selected: Vec<_> = profiles.iter().filter(|(_, name)| profiles.len() == 1 || name == wanted_name).collect();
+    let selected: Vec<_> = profiles
+        .iter()
+        .filter(|(_, name)| profiles.len() == 1 || name == wanted_name)
+        .collect();
     let [(keys, _)] = selected[..] else {
         if profiles.is_empty() {
             return Err(no_keys_error(text));
         }
-        let names: Vec<_> = profiles.iter().take(9).map(|(_, name)| format!("`{name}`")).collect();
-        let message = format!("it has {} accounts, and none is `{wanted_name}`: {}", profiles.len(), names.join(", "));
+        let names: Vec<_> = profiles
+            .iter()
+            .take(9)
+            .map(|(_, name)| format!("`{name}`"))
+            .collect();
+        let message = format!(
+            "it has {} accounts, and none is `{wanted_name}`: {}",
+            profiles.len(),
+            names.join(", ")
+        );
         return Err(refused(message).hint("export AWS_PROFILE=NAME"));
     };
     require_literals(keys)?;
 
     // Values copied from a Secret's `data` are base64, and the file may give no other sign of that.
-    let decoded = keys
-        .each_ref()
-        .map(|key| decode_base64(key).filter(|text| !text.contains(|c: char| c.is_control() && c != '\n')));
+    let decoded = keys.each_ref().map(|key| {
+        decode_base64(key).filter(|text| !text.contains(|c: char| c.is_control() && c != '\n'))
+    });
     Ok(match decoded {
         [Some(access), Some(secret), token] => [access, secret, token.unwrap_or_default()],
         _ => keys.clone(),
@@ -112,9 +132,14 @@ pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<[String; 3]
 }
 
 fn no_keys_error(text: &str) -> Failure {
-    if ["credential_process", "role_arn", "sso_session", "sso_start_url"]
-        .iter()
-        .any(|setting_name| text.contains(setting_name))
+    if [
+        "credential_process",
+        "role_arn",
+        "sso_session",
+        "sso_start_url",
+    ]
+    .iter()
+    .any(|setting_name| text.contains(setting_name))
     {
         let hint = "aws configure export-credentials --format env > FILE";
         return refused("it says how the aws CLI gets keys, but has none").hint(hint);
@@ -126,12 +151,19 @@ fn no_keys_error(text: &str) -> Failure {
 /// Rejects commands, variables, placeholders and encrypted values.
 fn require_literals(keys: &[String; 3]) -> Result<(), Failure> {
     static NON_LITERAL: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"\x00|^(\$[({]|\$[A-Z_]+$|\(|`|%\w+%$|\{\{|<.*>$|ENC\[|\d+ bytes$)").expect("the pattern is valid")
+        Regex::new(r"\x00|^(\$[({]|\$[A-Z_]+$|\(|`|%\w+%$|\{\{|<.*>$|ENC\[|\d+ bytes$)")
+            .expect("the pattern is valid")
     });
     let parts = ["access key", "secret key", "session token"];
-    match keys.iter().zip(parts).find(|(key, _)| NON_LITERAL.is_match(key)) {
+    match keys
+        .iter()
+        .zip(parts)
+        .find(|(key, _)| NON_LITERAL.is_match(key))
+    {
         Some((_, part)) => {
-            let message = format!("its {part} is not written out: it is a command, a variable, encrypted, or a number");
+            let message = format!(
+                "its {part} is not written out: it is a command, a variable, encrypted, or a number"
+            );
             Err(refused(message).hint("write the key itself, in single quotes"))
         }
         None => Ok(()),
@@ -142,8 +174,12 @@ fn require_literals(keys: &[String; 3]) -> Result<(), Failure> {
 fn parse_json_or_yaml(text: &str) -> Vec<Profile> {
     let mut profiles = Vec::new();
     // `mc` writes one JSON object per line, which is not valid YAML.
-    let json: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(text).into_iter().collect();
-    let documents = json.or_else(|_| yaml::parse_documents(text)).unwrap_or_default();
+    let json: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(text)
+        .into_iter()
+        .collect();
+    let documents = json
+        .or_else(|_| yaml::parse_documents(text))
+        .unwrap_or_default();
     for document in &documents {
         collect_profiles("", document, &mut profiles);
     }
@@ -152,7 +188,9 @@ fn parse_json_or_yaml(text: &str) -> Vec<Profile> {
 
 fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
     match value {
-        Value::Array(values) => values.iter().for_each(|value| collect_profiles(name, value, profiles)),
+        Value::Array(values) => values
+            .iter()
+            .for_each(|value| collect_profiles(name, value, profiles)),
         Value::Object(fields) => {
             let declared_name = value.pointer("/metadata/name").and_then(Value::as_str);
             let mut profile = Profile::new(name);
@@ -175,8 +213,11 @@ fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
 
 /// Returns one profile per row after the header.
 fn parse_csv(text: &str) -> Vec<Profile> {
-    let cells =
-        |line: &str| line.split([',', ';', '\t']).map(|cell| cell.trim_matches(['"', ' ']).to_owned()).collect();
+    let cells = |line: &str| {
+        line.split([',', ';', '\t'])
+            .map(|cell| cell.trim_matches(['"', ' ']).to_owned())
+            .collect()
+    };
     let mut rows = text.lines().map(cells);
     let header: Vec<String> = rows.next().unwrap_or_default();
     let mut profiles = Vec::new();
@@ -193,14 +234,25 @@ fn parse_csv(text: &str) -> Vec<Profile> {
 /// Returns one profile per INI section. Assignments before the first section form the profile `default`.
 fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
     let mut profiles = vec![Profile::new("default")];
-    for line in text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';'])) {
-        if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            profiles.push(Profile::new(name.strip_prefix("profile ").unwrap_or(name).trim()));
+    for line in text
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.starts_with(['#', ';']))
+    {
+        if let Some(name) = line
+            .strip_prefix('[')
+            .and_then(|rest| rest.strip_suffix(']'))
+        {
+            profiles.push(Profile::new(
+                name.strip_prefix("profile ").unwrap_or(name).trim(),
+            ));
             continue;
         }
         let is_section = profiles.len() > 1;
         let profile = profiles.last_mut().expect("the list starts with one entry");
-        let is_setting = |(name, value): &(&str, &str)| is_section || name.ends_with(' ') || value.starts_with(' ');
+        let is_setting = |(name, value): &(&str, &str)| {
+            is_section || name.ends_with(' ') || value.starts_with(' ')
+        };
         if let Some((name, value)) = line.split_once('=').filter(is_setting) {
             profile.add(name, ini_value(value.trim()));
             continue;
@@ -208,9 +260,12 @@ fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
         for words in split_shell_commands(line) {
             match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
                 // fish and csh.
-                ["set", _, name, value] | ["setenv", name, value] if !name.contains('=') => profile.add(name, *value),
+                ["set", _, name, value] | ["setenv", name, value] if !name.contains('=') => {
+                    profile.add(name, *value)
+                }
                 [first, ..]
-                    if first.contains('=') || ASSIGNMENT_COMMANDS.contains(&first.to_ascii_lowercase().as_str()) =>
+                    if first.contains('=')
+                        || ASSIGNMENT_COMMANDS.contains(&first.to_ascii_lowercase().as_str()) =>
                 {
                     add_assignments(&words, profile);
                 }
@@ -236,9 +291,23 @@ fn add_assignments(words: &[String], profile: &mut Profile) {
 
 /// Removes the quotes or the trailing comment from an INI value.
 fn ini_value(value: &str) -> &str {
-    let quoted = ['"', '\''].iter().find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote));
-    let comment = || [" #", " ;"].iter().filter_map(|mark| value.find(mark)).min().unwrap_or(value.len());
-    quoted.unwrap_or_else(|| if value.starts_with(['#', ';']) { "" } else { value[..comment()].trim_end() })
+    let quoted = ['"', '\'']
+        .iter()
+        .find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote));
+    let comment = || {
+        [" #", " ;"]
+            .iter()
+            .filter_map(|mark| value.find(mark))
+            .min()
+            .unwrap_or(value.len())
+    };
+    quoted.unwrap_or_else(|| {
+        if value.starts_with(['#', ';']) {
+            ""
+        } else {
+            value[..comment()].trim_end()
+        }
+    })
 }
 
 /// Splits a shell line into commands and their words. Expansions and escapes become [`NOT_LITERAL`].
@@ -257,15 +326,24 @@ fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
             }
             (None, '#') if word.is_none() => break,
             (None, ' ' | '\t') => command.extend(word.take()),
-            (None, ';' | '&') if rest.peek().is_none_or(|next| [' ', '\t', '&'].contains(next)) => {
+            (None, ';' | '&')
+                if rest
+                    .peek()
+                    .is_none_or(|next| [' ', '\t', '&'].contains(next)) =>
+            {
                 command.extend(word.take());
                 commands.push(Vec::new());
             }
-            (None, ';' | '&') | (None | Some('"'), '$' | '`' | '\\') => word.get_or_insert_default().push(NOT_LITERAL),
+            (None, ';' | '&') | (None | Some('"'), '$' | '`' | '\\') => {
+                word.get_or_insert_default().push(NOT_LITERAL)
+            }
             _ => word.get_or_insert_default().push(c),
         }
     }
-    commands.last_mut().expect("the list starts with one entry").extend(word);
+    commands
+        .last_mut()
+        .expect("the list starts with one entry")
+        .extend(word);
     commands
 }
 
@@ -306,7 +384,9 @@ mod tests {
         assert_eq!(read("MINIO_ROOT_USER=a\nMINIO_ROOT_PASSWORD=b\n"), "a b");
         // Two pairs are never mixed.
         assert_eq!(
-            read("AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\nMINIO_ROOT_USER=c\nMINIO_ROOT_PASSWORD=d\n"),
+            read(
+                "AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\nMINIO_ROOT_USER=c\nMINIO_ROOT_PASSWORD=d\n"
+            ),
             "a b"
         );
         // The last assignment counts, as in a shell.
@@ -332,7 +412,9 @@ mod tests {
         ] {
             let files = [
                 format!("AWS_ACCESS_KEY_ID=sesame\nexport AWS_SECRET_ACCESS_KEY={non_literal}\n"),
-                format!("[default]\naws_access_key_id = sesame\naws_secret_access_key = {non_literal}\n"),
+                format!(
+                    "[default]\naws_access_key_id = sesame\naws_secret_access_key = {non_literal}\n"
+                ),
                 format!(
                     "AWS_ACCESS_KEY_ID: sesame\nAWS_SECRET_ACCESS_KEY: {}\n",
                     serde_json::json!(non_literal.trim_matches(['"', '\'']))
@@ -352,13 +434,28 @@ mod tests {
                 "kind: SealedSecret\nspec: {encryptedData: {AWS_ACCESS_KEY_ID: sesame, AWS_SECRET_ACCESS_KEY: sesame}}",
                 "access",
             ),
-            ("AWS_ACCESS_KEY_ID:  20 bytes\nAWS_SECRET_ACCESS_KEY:  40 bytes\n", "access"),
+            (
+                "AWS_ACCESS_KEY_ID:  20 bytes\nAWS_SECRET_ACCESS_KEY:  40 bytes\n",
+                "access",
+            ),
             // A shell would take the first word.
-            ("AWS_ACCESS_KEY_ID=sesame street\nAWS_SECRET_ACCESS_KEY=sesame\n", "access"),
-            ("AWS_ACCESS_KEY_ID=sesame;street\nAWS_SECRET_ACCESS_KEY=sesame\n", "access"),
-            ("set -gx AWS_ACCESS_KEY_ID sesame\nset -gx AWS_SECRET_ACCESS_KEY (pass)\n", "secret"),
+            (
+                "AWS_ACCESS_KEY_ID=sesame street\nAWS_SECRET_ACCESS_KEY=sesame\n",
+                "access",
+            ),
+            (
+                "AWS_ACCESS_KEY_ID=sesame;street\nAWS_SECRET_ACCESS_KEY=sesame\n",
+                "access",
+            ),
+            (
+                "set -gx AWS_ACCESS_KEY_ID sesame\nset -gx AWS_SECRET_ACCESS_KEY (pass)\n",
+                "secret",
+            ),
         ] {
-            assert!(read(file).starts_with(&format!("its {part} key is not written out")), "{file}");
+            assert!(
+                read(file).starts_with(&format!("its {part} key is not written out")),
+                "{file}"
+            );
         }
         let sso = "[profile a]\nsso_start_url = https://a.example\n";
         assert_eq!(read(sso), "it says how the aws CLI gets keys, but has none");
@@ -368,7 +465,11 @@ mod tests {
             "",
             "sesame",
         ] {
-            assert_eq!(read(file), "it has no access key with a secret key", "{file}");
+            assert_eq!(
+                read(file),
+                "it has no access key with a secret key",
+                "{file}"
+            );
         }
     }
 
@@ -377,9 +478,11 @@ mod tests {
         let listed = r#"{"alias": "a", "accessKey": "1", "secretKey": "2"}
             {"alias": "default", "accessKey": "3", "secretKey": "4"}"#;
         assert_eq!(read(listed), "3 4");
-        let two =
-            "[a]\naws_access_key_id=1\naws_secret_access_key=2\n[b]\naws_access_key_id=3\naws_secret_access_key=4\n";
-        assert_eq!(read(two), "it has 2 accounts, and none is `default`: `a`, `b`");
+        let two = "[a]\naws_access_key_id=1\naws_secret_access_key=2\n[b]\naws_access_key_id=3\naws_secret_access_key=4\n";
+        assert_eq!(
+            read(two),
+            "it has 2 accounts, and none is `default`: `a`, `b`"
+        );
         assert_eq!(parse(two, Some("b")).unwrap()[0], "3");
         assert_eq!(
             read("Access key ID,Secret access key\nsesame,b\nsesame,d\n"),

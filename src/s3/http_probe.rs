@@ -13,7 +13,9 @@ use super::certificate::{self, CertificateInfo};
 use super::request::RequestSigner;
 use super::response::{Exchange, RequestKind, copy_list_error_to_head};
 use super::send::{build_client, send};
-use super::{ProbeRecorder, S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_test};
+use super::{
+    ProbeRecorder, S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_test,
+};
 use crate::failure::Failure;
 use crate::model::probe::ProbeFinding;
 
@@ -31,10 +33,17 @@ pub(super) async fn run(
     let client = build_client(location)?;
     let signer = RequestSigner::new(location, signing_keys(request), now)?;
 
-    let insecure_client = if location.uses_tls() { certificate::insecure_client() } else { None };
-    let fetch_certificate: OptionFuture<_> =
-        insecure_client.as_ref().map(|client| certificate::fetch(client, &signer.base, deadline)).into();
-    let (mut exchanges, certificate) = join(send_reads(&client, &signer, deadline), fetch_certificate).await;
+    let insecure_client = if location.uses_tls() {
+        certificate::insecure_client()
+    } else {
+        None
+    };
+    let fetch_certificate: OptionFuture<_> = insecure_client
+        .as_ref()
+        .map(|client| certificate::fetch(client, &signer.base, deadline))
+        .into();
+    let (mut exchanges, certificate) =
+        join(send_reads(&client, &signer, deadline), fetch_certificate).await;
     record_certificate(location, certificate.flatten().as_ref(), now, recorder);
     record_reads(location, &exchanges, recorder);
 
@@ -42,7 +51,8 @@ pub(super) async fn run(
         && signing_keys(request).is_some()
         && is_safe_to_write(&exchanges)
     {
-        exchanges.extend(write_test::run(&client, location, &signer, name, deadline, recorder).await);
+        exchanges
+            .extend(write_test::run(&client, location, &signer, name, deadline, recorder).await);
 
         if request.is_new_target && exchanges.iter().all(Exchange::is_ok) {
             let key = signer.key(&format!("{name}-parts"));
@@ -53,7 +63,10 @@ pub(super) async fn run(
         }
     }
 
-    if let Some(region) = exchanges.iter().find_map(|exchange| exchange.response.as_ref().ok()?.region.clone()) {
+    if let Some(region) = exchanges
+        .iter()
+        .find_map(|exchange| exchange.response.as_ref().ok()?.region.clone())
+    {
         recorder.log.region = Some(region);
     }
     record_conclusion(request, &exchanges, now, recorder);
@@ -62,11 +75,16 @@ pub(super) async fn run(
 
 /// Sends the read-only requests concurrently, then interprets each response in the light of the others.
 async fn send_reads(client: &Client, signer: &RequestSigner, deadline: Instant) -> Vec<Exchange> {
-    let reads = signer.read_only_requests().into_iter().map(|request| send(client, request, deadline));
+    let reads = signer
+        .read_only_requests()
+        .into_iter()
+        .map(|request| send(client, request, deadline));
     let mut exchanges = join_all(reads).await;
 
-    let looks_like_s3: Vec<bool> =
-        exchanges.iter().filter_map(|exchange| exchange.response.as_ref().ok()?.is_s3).collect();
+    let looks_like_s3: Vec<bool> = exchanges
+        .iter()
+        .filter_map(|exchange| exchange.response.as_ref().ok()?.is_s3)
+        .collect();
     for exchange in &mut exchanges {
         exchange.is_not_s3 = is_not_s3(&looks_like_s3);
     }
@@ -83,12 +101,17 @@ fn is_not_s3(looks_like_s3: &[bool]) -> bool {
 fn is_safe_to_write(reads: &[Exchange]) -> bool {
     let has_response = reads.iter().any(|read| read.response.is_ok());
     // SeaweedFS would create a missing bucket on the first write.
-    has_response && !reads.iter().any(|read| read.is_not_s3 || read.is_not_found())
+    has_response
+        && !reads
+            .iter()
+            .any(|read| read.is_not_s3 || read.is_not_found())
 }
 
 /// Returns the credentials, unless the server cannot be authenticated because its CA bundle was not read.
 fn signing_keys(request: &StorageProbe) -> Option<&S3Credentials> {
-    if request.location.uses_tls() && matches!(request.location.trust, TlsTrust::UnreadBundle { .. }) {
+    if request.location.uses_tls()
+        && matches!(request.location.trust, TlsTrust::UnreadBundle { .. })
+    {
         return None;
     }
     request.keys.as_ref().ok()
@@ -101,12 +124,22 @@ fn record_certificate(
     now: Timestamp,
     recorder: &mut ProbeRecorder,
 ) {
-    let Some(certificate) = certificate else { return };
-    recorder.log.push_finding(ProbeFinding::Context, &certificate.describe());
+    let Some(certificate) = certificate else {
+        return;
+    };
+    recorder
+        .log
+        .push_finding(ProbeFinding::Context, &certificate.describe());
     if matches!(location.trust, TlsTrust::UnreadBundle { .. }) {
-        let (host, _) = location.endpoint.authority().rsplit_once(':').unwrap_or_default();
+        let (host, _) = location
+            .endpoint
+            .authority()
+            .rsplit_once(':')
+            .unwrap_or_default();
         for problem in certificate.problems(host, now) {
-            recorder.log.push_line(format!("tls: {}: {problem}", location.endpoint.url()));
+            recorder
+                .log
+                .push_line(format!("tls: {}: {problem}", location.endpoint.url()));
         }
     }
     recorder.add_summary(format!("certificate until {}", certificate.expiry_date()));
@@ -116,7 +149,8 @@ fn record_certificate(
 fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut ProbeRecorder) {
     let first = &exchanges[0];
     let has_unanswered = exchanges.iter().any(|exchange| exchange.response.is_err());
-    let has_same_error = |other: &Exchange| other.response.as_ref().err() == first.response.as_ref().err();
+    let has_same_error =
+        |other: &Exchange| other.response.as_ref().err() == first.response.as_ref().err();
 
     if has_unanswered && exchanges.iter().all(has_same_error) {
         recorder.log.add_result(&first.to_result(location));
@@ -126,17 +160,29 @@ fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut Pr
             recorder.log.add_result(&exchange.to_result(location));
         }
         if first.is_not_s3 {
-            recorder.log.push_finding(ProbeFinding::NotS3, location.endpoint.url());
+            recorder
+                .log
+                .push_finding(ProbeFinding::NotS3, location.endpoint.url());
             recorder.add_summary("what answers is no server of S3");
         } else {
             recorder.log.push_finding(ProbeFinding::Responds, "");
         }
-        let status = |kind| exchanges.iter().find(|exchange| exchange.kind == kind).and_then(Exchange::status);
-        recorder.add_summary(match (status(RequestKind::Liveness), status(RequestKind::ClusterHealth)) {
-            (Some(200), Some(200)) => "MinIO ok".to_owned(),
-            (_, Some(status @ 500..)) | (Some(status @ 500..), _) => format!("MinIO {status}"),
-            _ => "no MinIO, or it does not say".to_owned(),
-        });
+        let status = |kind| {
+            exchanges
+                .iter()
+                .find(|exchange| exchange.kind == kind)
+                .and_then(Exchange::status)
+        };
+        recorder.add_summary(
+            match (
+                status(RequestKind::Liveness),
+                status(RequestKind::ClusterHealth),
+            ) {
+                (Some(200), Some(200)) => "MinIO ok".to_owned(),
+                (_, Some(status @ 500..)) | (Some(status @ 500..), _) => format!("MinIO {status}"),
+                _ => "no MinIO, or it does not say".to_owned(),
+            },
+        );
         if exchanges.iter().any(Exchange::is_server_error) {
             recorder.log.push_finding(ProbeFinding::ServerErrors, "");
         }
@@ -144,40 +190,70 @@ fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut Pr
     if has_unanswered {
         recorder.log.push_finding(ProbeFinding::Unanswered, "");
     }
-    let answered = exchanges.iter().filter(|exchange| exchange.response.is_ok());
+    let answered = exchanges
+        .iter()
+        .filter(|exchange| exchange.response.is_ok());
     for summary in answered.filter_map(Exchange::summary) {
         recorder.add_summary(summary);
     }
 }
 
 /// Records the clock skew from the `Date` header. It only counts as a problem if no signature was accepted.
-fn record_clock_skew(location: &S3Location, exchanges: &[Exchange], now: Timestamp, recorder: &mut ProbeRecorder) {
-    let Some(ahead) = exchanges.iter().find_map(|exchange| exchange.clock_offset(now)) else { return };
+fn record_clock_skew(
+    location: &S3Location,
+    exchanges: &[Exchange],
+    now: Timestamp,
+    recorder: &mut ProbeRecorder,
+) {
+    let Some(ahead) = exchanges
+        .iter()
+        .find_map(|exchange| exchange.clock_offset(now))
+    else {
+        return;
+    };
     let is_skewed = ahead.abs() > MAX_CLOCK_SKEW_SECONDS;
     let is_accepted = exchanges.iter().any(Exchange::is_signature_accepted);
     let direction = if ahead > 0 { "ahead of" } else { "behind" };
-    let skew = format!("the server's clock is {} s {direction} this machine's", ahead.abs());
-    let remark = if is_skewed && is_accepted { ", signatures taken all the same" } else { "" };
+    let skew = format!(
+        "the server's clock is {} s {direction} this machine's",
+        ahead.abs()
+    );
+    let remark = if is_skewed && is_accepted {
+        ", signatures taken all the same"
+    } else {
+        ""
+    };
     recorder.add_summary(format!("clock {ahead:+} s{remark}"));
     if is_skewed && is_accepted {
-        recorder
-            .log
-            .push_finding(ProbeFinding::Note, &format!("{skew}, and it takes signatures of this time all the same"));
+        recorder.log.push_finding(
+            ProbeFinding::Note,
+            &format!("{skew}, and it takes signatures of this time all the same"),
+        );
     } else if is_skewed {
         let url = location.endpoint.url();
-        recorder.log.push_finding(ProbeFinding::ClockDiffers, &format!("{url}: by its Date header {skew}"));
+        recorder.log.push_finding(
+            ProbeFinding::ClockDiffers,
+            &format!("{url}: by its Date header {skew}"),
+        );
     }
 }
 
 /// Records the overall result, the credentials that were used, and the latency.
-fn record_conclusion(request: &StorageProbe, exchanges: &[Exchange], now: Timestamp, recorder: &mut ProbeRecorder) {
+fn record_conclusion(
+    request: &StorageProbe,
+    exchanges: &[Exchange],
+    now: Timestamp,
+    recorder: &mut ProbeRecorder,
+) {
     record_clock_skew(&request.location, exchanges, now, recorder);
     match (signing_keys(request), &request.keys) {
         (Some(keys), _) => {
             match request.test_object {
                 _ if !exchanges.iter().all(Exchange::is_ok) => {}
                 Some(_) => recorder.log.push_finding(ProbeFinding::WritesWork, ""),
-                None => recorder.log.push_finding(ProbeFinding::ReadsWork, "; no write was tried"),
+                None => recorder
+                    .log
+                    .push_finding(ProbeFinding::ReadsWork, "; no write was tried"),
             }
             recorder.add_summary(format!("keys {}", keys.origin));
             if request.test_object.is_none() {
@@ -185,16 +261,25 @@ fn record_conclusion(request: &StorageProbe, exchanges: &[Exchange], now: Timest
             }
         }
         (None, Ok(_)) => {
-            recorder.log.push_finding(ProbeFinding::Context, "the server is not known, so no key was sent to it");
+            recorder.log.push_finding(
+                ProbeFinding::Context,
+                "the server is not known, so no key was sent to it",
+            );
             recorder.add_summary("no right tried");
         }
         (None, Err(reason)) => {
-            recorder.log.push_finding(ProbeFinding::Context, &format!("{reason}, so no right was tried"));
+            recorder.log.push_finding(
+                ProbeFinding::Context,
+                &format!("{reason}, so no right was tried"),
+            );
             recorder.add_summary(format!("{reason}, no right tried"));
         }
     }
-    if let Some(fastest) =
-        exchanges.iter().filter(|exchange| exchange.response.is_ok()).map(|exchange| exchange.duration).min()
+    if let Some(fastest) = exchanges
+        .iter()
+        .filter(|exchange| exchange.response.is_ok())
+        .map(|exchange| exchange.duration)
+        .min()
     {
         recorder.add_summary(format!("answers in {} ms", fastest.as_millis()));
     }

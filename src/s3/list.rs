@@ -52,15 +52,23 @@ pub fn list_objects(
         && location.uses_tls()
     {
         let message = format!("the certificates in key `{key}` of Secret `{secret}` were not read");
-        return Err(
-            RequestError::new(ErrorReason::NotAsked, message).hint(Hint::flag("--ca-file", placeholder("FILE")))
-        );
+        return Err(RequestError::new(ErrorReason::NotAsked, message)
+            .hint(Hint::flag("--ca-file", placeholder("FILE"))));
     }
-    let setup_error =
-        |failure: Failure| RequestError { reason: ErrorReason::Rejected, message: failure.message, hint: failure.hint };
+    let setup_error = |failure: Failure| RequestError {
+        reason: ErrorReason::Rejected,
+        message: failure.message,
+        hint: failure.hint,
+    };
     let client = build_client(location).map_err(setup_error)?;
     let signer = RequestSigner::new(location, Some(keys), now).map_err(setup_error)?;
-    block_on(fetch_all_pages(&client, &signer, prefix, Instant::now() + timeout)).map_err(setup_error)?
+    block_on(fetch_all_pages(
+        &client,
+        &signer,
+        prefix,
+        Instant::now() + timeout,
+    ))
+    .map_err(setup_error)?
 }
 
 async fn fetch_all_pages(
@@ -81,10 +89,17 @@ async fn fetch_all_pages(
             Some(token) => continuation_token = Some(token),
         }
     }
-    Err(RequestError::new(ErrorReason::CannotTell, "the storage's list does not end"))
+    Err(RequestError::new(
+        ErrorReason::CannotTell,
+        "the storage's list does not end",
+    ))
 }
 
-async fn fetch_page(client: &Client, request: S3Request, deadline: Instant) -> Result<ObjectPage, RequestError> {
+async fn fetch_page(
+    client: &Client,
+    request: S3Request,
+    deadline: Instant,
+) -> Result<ObjectPage, RequestError> {
     let (exchange, body) = send_and_read(client, request, deadline, MAX_PAGE_BYTES).await;
     let S3Response { status, code, .. } = match exchange.response {
         Ok(response) => response,
@@ -95,19 +110,41 @@ async fn fetch_page(client: &Client, request: S3Request, deadline: Instant) -> R
             ));
         }
         Err(reason) => {
-            return Err(RequestError::new(ErrorReason::Unreachable, format!("the storage did not answer: {reason}")));
+            return Err(RequestError::new(
+                ErrorReason::Unreachable,
+                format!("the storage did not answer: {reason}"),
+            ));
         }
     };
     if status == 200 {
-        let qualifier = if body.len() == MAX_PAGE_BYTES { "too large to be" } else { "not" };
-        let no_list =
-            || RequestError::new(ErrorReason::CannotTell, format!("the answer is {qualifier} the list of a bucket"));
+        let qualifier = if body.len() == MAX_PAGE_BYTES {
+            "too large to be"
+        } else {
+            "not"
+        };
+        let no_list = || {
+            RequestError::new(
+                ErrorReason::CannotTell,
+                format!("the answer is {qualifier} the list of a bucket"),
+            )
+        };
         return parse_page(&String::from_utf8_lossy(&body)).ok_or_else(no_list);
     }
     let code = code.unwrap_or_else(|| "no code".to_owned());
-    let reason = if status == 403 { ErrorReason::Forbidden } else { ErrorReason::CannotTell };
-    let error = RequestError::new(reason, format!("the storage refuses to list the objects ({status} {code})"));
-    Err(if status == 403 { error.hint("allow `s3:ListBucket` on the bucket and its prefix") } else { error })
+    let reason = if status == 403 {
+        ErrorReason::Forbidden
+    } else {
+        ErrorReason::CannotTell
+    };
+    let error = RequestError::new(
+        reason,
+        format!("the storage refuses to list the objects ({status} {code})"),
+    );
+    Err(if status == 403 {
+        error.hint("allow `s3:ListBucket` on the bucket and its prefix")
+    } else {
+        error
+    })
 }
 
 /// Parses a `ListBucketResult`. Returns `None` for any other document and for an incomplete one.
@@ -138,7 +175,10 @@ fn parse_page(text: &str) -> Option<ObjectPage> {
 
     // A truncated listing without a token cannot be completed.
     let continuation_token = if is_truncated { Some(token?) } else { None };
-    Some(ObjectPage { objects, continuation_token })
+    Some(ObjectPage {
+        objects,
+        continuation_token,
+    })
 }
 
 /// Parses the rest of a `Contents` element after its start tag.
@@ -153,7 +193,12 @@ fn parse_object(reader: &mut XmlReader<'_>) -> Option<StoredObject> {
                 "Contents" => return None,
                 _ => {}
             },
-            Event::End(tag) if tag.name().0 == "Contents" => return Some(StoredObject { key: key?, size: size? }),
+            Event::End(tag) if tag.name().0 == "Contents" => {
+                return Some(StoredObject {
+                    key: key?,
+                    size: size?,
+                });
+            }
             _ => {}
         }
     }
@@ -165,7 +210,9 @@ mod tests {
 
     /// Returns a `ListBucketResult` with `objects` and the extra elements in `more`.
     fn body(objects: &[(&str, u64)], more: &str) -> String {
-        let object = |(key, size): &(&str, u64)| format!("<Contents><Key>{key}</Key><Size>{size}</Size></Contents>");
+        let object = |(key, size): &(&str, u64)| {
+            format!("<Contents><Key>{key}</Key><Size>{size}</Size></Contents>")
+        };
         let objects = objects.iter().map(object).collect::<Vec<_>>().concat();
         format!(
             "<?xml version=\"1.0\"?><ListBucketResult xmlns=\"http://s3\"><Name>b</Name>{more}{objects}</ListBucketResult>\n"
@@ -174,22 +221,44 @@ mod tests {
 
     #[test]
     fn parses_keys_sizes_and_the_continuation_token() {
-        let text = body(&[("a&amp;b/&#x31;", 12), ("c&lt;", 0)], "<IsTruncated>false</IsTruncated>");
-        let stored = |key: &str, size| StoredObject { key: key.to_owned(), size };
+        let text = body(
+            &[("a&amp;b/&#x31;", 12), ("c&lt;", 0)],
+            "<IsTruncated>false</IsTruncated>",
+        );
+        let stored = |key: &str, size| StoredObject {
+            key: key.to_owned(),
+            size,
+        };
         assert_eq!(
             parse_page(&text),
-            Some(ObjectPage { objects: vec![stored("a&b/1", 12), stored("c<", 0)], continuation_token: None })
+            Some(ObjectPage {
+                objects: vec![stored("a&b/1", 12), stored("c<", 0)],
+                continuation_token: None
+            })
         );
-        let more = "<IsTruncated>true</IsTruncated><NextContinuationToken>t=</NextContinuationToken>";
+        let more =
+            "<IsTruncated>true</IsTruncated><NextContinuationToken>t=</NextContinuationToken>";
         let continuation_token = Some("t=".to_owned());
-        assert_eq!(parse_page(&body(&[], more)), Some(ObjectPage { objects: Vec::new(), continuation_token }));
+        assert_eq!(
+            parse_page(&body(&[], more)),
+            Some(ObjectPage {
+                objects: Vec::new(),
+                continuation_token
+            })
+        );
     }
 
     #[test]
     fn parses_objects_with_attributes_and_cdata() {
-        let text =
-            body(&[("<![CDATA[ a</Key><Contents>&amp; ]]>", 1)], "").replacen("<Contents>", "<Contents id='1'>", 1);
-        let expected = StoredObject { key: " a</Key><Contents>&amp; ".to_owned(), size: 1 };
+        let text = body(&[("<![CDATA[ a</Key><Contents>&amp; ]]>", 1)], "").replacen(
+            "<Contents>",
+            "<Contents id='1'>",
+            1,
+        );
+        let expected = StoredObject {
+            key: " a</Key><Contents>&amp; ".to_owned(),
+            size: 1,
+        };
         assert_eq!(parse_page(&text).unwrap().objects, [expected]);
     }
 
@@ -208,9 +277,17 @@ mod tests {
     #[test]
     fn rejects_incomplete_listings_and_other_documents() {
         let whole = body(&[("a", 1)], "");
-        for text in [&whole[..whole.len() - 4], "<html>", "", &body(&[], "<IsTruncated>true</IsTruncated>")] {
+        for text in [
+            &whole[..whole.len() - 4],
+            "<html>",
+            "",
+            &body(&[], "<IsTruncated>true</IsTruncated>"),
+        ] {
             assert_eq!(parse_page(text), None, "{text}");
         }
-        assert_eq!(parse_page(&whole.replace("<Size>1</Size>", "<Size>x</Size>")), None);
+        assert_eq!(
+            parse_page(&whole.replace("<Size>1</Size>", "<Size>x</Size>")),
+            None
+        );
     }
 }

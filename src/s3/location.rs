@@ -65,14 +65,23 @@ impl S3Location {
         let (scheme, rest) = url.split_once("://").unwrap_or_default();
         let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
         let (bucket, prefix) = path.split_once('/').unwrap_or((path, ""));
-        let invalid_endpoint = |error: EndpointError| refused(format!("the place to probe {error}")).hint(hint);
+        let invalid_endpoint =
+            |error: EndpointError| refused(format!("the place to probe {error}")).hint(hint);
         if scheme.is_empty() {
             return Err(invalid_endpoint(EndpointError::NoScheme));
         }
-        let endpoint = Endpoint::parse(&format!("{scheme}://{authority}")).map_err(invalid_endpoint)?;
+        let endpoint =
+            Endpoint::parse(&format!("{scheme}://{authority}")).map_err(invalid_endpoint)?;
         let bucket = target::parse_bucket(bucket).map_err(|failure| failure.hint(hint))?;
         let prefix = prefix.trim_matches('/').to_owned();
-        Ok(Self { endpoint, bucket, prefix, region: region.to_owned(), style: AddressingStyle::Path, trust })
+        Ok(Self {
+            endpoint,
+            bucket,
+            prefix,
+            region: region.to_owned(),
+            style: AddressingStyle::Path,
+            trust,
+        })
     }
 
     /// Interprets the settings of a storage as the operator does.
@@ -83,12 +92,22 @@ impl S3Location {
         if storage.kind() != "s3" {
             return Err(UnsupportedStorage::Kind(storage.kind().to_owned()));
         }
-        let region = storage.string_field("region").unwrap_or(DEFAULT_REGION).to_owned();
+        let region = storage
+            .string_field("region")
+            .unwrap_or(DEFAULT_REGION)
+            .to_owned();
         let (url, bucket_path) = storage.url_and_bucket();
         let (endpoint, style) = match url {
-            Some(url) => (parse_endpoint("endpointUrl", &mask_user_info(url), url)?, AddressingStyle::Path),
+            Some(url) => (
+                parse_endpoint("endpointUrl", &mask_user_info(url), url)?,
+                AddressingStyle::Path,
+            ),
             None => (
-                parse_endpoint("region", &region, &format!("https://s3.{region}.amazonaws.com"))?,
+                parse_endpoint(
+                    "region",
+                    &region,
+                    &format!("https://s3.{region}.amazonaws.com"),
+                )?,
                 AddressingStyle::Host,
             ),
         };
@@ -97,9 +116,14 @@ impl S3Location {
         let invalid_setting = |failure: Failure| UnsupportedStorage::Setting(failure.message);
         let parts = [
             target::parse_prefix(bucket_prefix).map_err(invalid_setting)?,
-            target::parse_prefix(storage.string_field("prefix").unwrap_or_default()).map_err(invalid_setting)?,
+            target::parse_prefix(storage.string_field("prefix").unwrap_or_default())
+                .map_err(invalid_setting)?,
         ];
-        let parts: Vec<&str> = parts.iter().map(String::as_str).filter(|part| !part.is_empty()).collect();
+        let parts: Vec<&str> = parts
+            .iter()
+            .map(String::as_str)
+            .filter(|part| !part.is_empty())
+            .collect();
         Ok(Self {
             endpoint,
             bucket: target::parse_bucket(bucket).map_err(invalid_setting)?,
@@ -130,23 +154,37 @@ impl S3Location {
                 format!("any, since key `{key}` of Secret `{secret}` was not read")
             }
         };
-        let Self { endpoint, region, .. } = self;
-        format!("place {} s3://{} in {region}; certificates: {trusted}", endpoint.url(), self.path())
+        let Self {
+            endpoint, region, ..
+        } = self;
+        format!(
+            "place {} s3://{} in {region}; certificates: {trusted}",
+            endpoint.url(),
+            self.path()
+        )
     }
 }
 
 /// Parses `url`. An error blames the setting `field` and shows `text` as its value.
 fn parse_endpoint(field: &str, text: &str, url: &str) -> Result<Endpoint, UnsupportedStorage> {
-    Endpoint::parse(url)
-        .map_err(|error| UnsupportedStorage::Setting(format!("`{field}` `{}` {error}", text.escape_debug())))
+    Endpoint::parse(url).map_err(|error| {
+        UnsupportedStorage::Setting(format!("`{field}` `{}` {error}", text.escape_debug()))
+    })
 }
 
 fn trust(storage: &Storage) -> TlsTrust {
-    let ca_bundle_field =
-        |field: &str| storage.value.pointer(&format!("/s3/caBundle/{field}")).and_then(serde_json::Value::as_str);
+    let ca_bundle_field = |field: &str| {
+        storage
+            .value
+            .pointer(&format!("/s3/caBundle/{field}"))
+            .and_then(serde_json::Value::as_str)
+    };
     match (ca_bundle_field("name"), ca_bundle_field("key")) {
         _ if !storage.verifies_tls() => TlsTrust::Any,
-        (Some(secret), Some(key)) => TlsTrust::UnreadBundle { secret: secret.to_owned(), key: key.to_owned() },
+        (Some(secret), Some(key)) => TlsTrust::UnreadBundle {
+            secret: secret.to_owned(),
+            key: key.to_owned(),
+        },
         _ => TlsTrust::System,
     }
 }
@@ -158,16 +196,32 @@ mod tests {
     use super::*;
 
     fn location_for(s3: &Value) -> Result<S3Location, UnsupportedStorage> {
-        S3Location::from_storage(&Storage { name: "minio-a".to_owned(), value: json!({"type": "s3", "s3": s3}) })
+        S3Location::from_storage(&Storage {
+            name: "minio-a".to_owned(),
+            value: json!({"type": "s3", "s3": s3}),
+        })
     }
 
     #[test]
     fn parses_a_url() {
-        let location =
-            S3Location::parse("https://minio.a.example:9000/pxc-a/c1/daily/", "r", TlsTrust::System).unwrap();
+        let location = S3Location::parse(
+            "https://minio.a.example:9000/pxc-a/c1/daily/",
+            "r",
+            TlsTrust::System,
+        )
+        .unwrap();
         assert_eq!(location.endpoint.url(), "https://minio.a.example:9000");
-        assert_eq!((location.bucket.as_str(), location.prefix.as_str()), ("pxc-a", "c1/daily"));
-        for url in ["minio:9000/b", "https://minio", "https://minio/", "https://u:p@minio/b", "ftp://minio/b"] {
+        assert_eq!(
+            (location.bucket.as_str(), location.prefix.as_str()),
+            ("pxc-a", "c1/daily")
+        );
+        for url in [
+            "minio:9000/b",
+            "https://minio",
+            "https://minio/",
+            "https://u:p@minio/b",
+            "ftp://minio/b",
+        ] {
             let failure = S3Location::parse(url, "r", TlsTrust::System).unwrap_err();
             assert!(!failure.message.contains("u:p"), "{failure}");
         }
@@ -179,34 +233,61 @@ mod tests {
             (json!({"bucket": "b"}), "s3://b in"),
             (json!({"bucket": "b/c1/daily/"}), "s3://b/c1/daily in"),
             (json!({"bucket": "b", "prefix": "c1/"}), "s3://b/c1 in"),
-            (json!({"bucket": "b/c1", "prefix": "daily"}), "s3://b/c1/daily in"),
+            (
+                json!({"bucket": "b/c1", "prefix": "daily"}),
+                "s3://b/c1/daily in",
+            ),
         ] {
             let mut s3 = s3;
             s3["endpointUrl"] = json!("https://minio:9000/");
             let line = location_for(&s3).unwrap().describe();
-            assert!(line.starts_with("place https://minio:9000 ") && line.contains(expected), "{line}");
+            assert!(
+                line.starts_with("place https://minio:9000 ") && line.contains(expected),
+                "{line}"
+            );
         }
     }
 
     #[test]
     fn derives_tls_trust_and_the_amazon_endpoint() {
         let minio = |more: Value| {
-            let mut value = json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": "https://minio"}});
+            let mut value =
+                json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": "https://minio"}});
             let fields = more.as_object().unwrap().clone();
             for (name, field) in fields {
-                if name == "verifyTLS" { value[name] = field } else { value["s3"][name] = field }
+                if name == "verifyTLS" {
+                    value[name] = field
+                } else {
+                    value["s3"][name] = field
+                }
             }
-            S3Location::from_storage(&Storage { name: "a".to_owned(), value }).unwrap()
+            S3Location::from_storage(&Storage {
+                name: "a".to_owned(),
+                value,
+            })
+            .unwrap()
         };
         let bundle = json!({"name": "minio-ca", "key": "ca.crt"});
-        let unread = TlsTrust::UnreadBundle { secret: "minio-ca".to_owned(), key: "ca.crt".to_owned() };
+        let unread = TlsTrust::UnreadBundle {
+            secret: "minio-ca".to_owned(),
+            key: "ca.crt".to_owned(),
+        };
         assert_eq!(minio(json!({"caBundle": bundle})).trust, unread);
-        assert_eq!(minio(json!({"caBundle": bundle, "verifyTLS": false})).trust, TlsTrust::Any);
-        assert_eq!(minio(json!({"verifyTLS": true, "region": "eu-1"})).region, "eu-1");
+        assert_eq!(
+            minio(json!({"caBundle": bundle, "verifyTLS": false})).trust,
+            TlsTrust::Any
+        );
+        assert_eq!(
+            minio(json!({"verifyTLS": true, "region": "eu-1"})).region,
+            "eu-1"
+        );
         let amazon = location_for(&json!({"bucket": "b", "region": "eu-central-1"})).unwrap();
         assert_eq!(
             (amazon.endpoint.url(), amazon.style),
-            ("https://s3.eu-central-1.amazonaws.com", AddressingStyle::Host)
+            (
+                "https://s3.eu-central-1.amazonaws.com",
+                AddressingStyle::Host
+            )
         );
     }
 
@@ -229,7 +310,13 @@ mod tests {
         assert!(refused(json!({"endpointUrl": "https://minio"})).starts_with("bucket is empty"));
         let slash = json!({"bucket": "b", "endpointUrl": "https://minio", "prefix": "/c1"});
         assert_eq!(refused(slash), "prefix `/c1` starts with a slash");
-        let azure = Storage { name: "a".to_owned(), value: json!({"type": "azure", "azure": {}}) };
-        assert_eq!(S3Location::from_storage(&azure), Err(UnsupportedStorage::Kind("azure".to_owned())));
+        let azure = Storage {
+            name: "a".to_owned(),
+            value: json!({"type": "azure", "azure": {}}),
+        };
+        assert_eq!(
+            S3Location::from_storage(&azure),
+            Err(UnsupportedStorage::Kind("azure".to_owned()))
+        );
     }
 }

@@ -54,14 +54,21 @@ pub struct StorageProbe {
 ///
 /// # Errors
 /// An entry is an error only if no request could be made, for example because the CA bundle is invalid.
-pub fn probe(requests: &[StorageProbe], timeout: Duration, now: Timestamp) -> Vec<Result<ProbeLog, Failure>> {
+pub fn probe(
+    requests: &[StorageProbe],
+    timeout: Duration,
+    now: Timestamp,
+) -> Vec<Result<ProbeLog, Failure>> {
     let deadline = Instant::now() + timeout;
     thread::scope(|scope| {
         let threads: Vec<_> = requests
             .iter()
             .map(|request| scope.spawn(move || block_on(probe_location(request, deadline, now))?))
             .collect();
-        threads.into_iter().map(|thread| thread.join().expect("a probe never panics")).collect()
+        threads
+            .into_iter()
+            .map(|thread| thread.join().expect("a probe never panics"))
+            .collect()
     })
 }
 
@@ -84,7 +91,8 @@ impl ProbeRecorder {
 
     /// Returns the log, with the summaries as its last line.
     fn finish(mut self) -> ProbeLog {
-        self.log.push_finding(ProbeFinding::Summary, &self.summaries.join("; "));
+        self.log
+            .push_finding(ProbeFinding::Summary, &self.summaries.join("; "));
         self.log
     }
 }
@@ -92,20 +100,35 @@ impl ProbeRecorder {
 /// Runs a future on a temporary runtime.
 fn block_on<T>(task: impl Future<Output = T>) -> Result<T, Failure> {
     let no_runtime = |error| external(format!("no runtime to ask a storage: {error}"));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(no_runtime)?;
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(no_runtime)?;
     let output = runtime.block_on(task);
     // Dropping the runtime would wait for a DNS lookup that hangs.
     runtime.shutdown_background();
     Ok(output)
 }
 
-async fn probe_location(request: &StorageProbe, deadline: Instant, now: Timestamp) -> Result<ProbeLog, Failure> {
+async fn probe_location(
+    request: &StorageProbe,
+    deadline: Instant,
+    now: Timestamp,
+) -> Result<ProbeLog, Failure> {
     let mut recorder = ProbeRecorder::default();
-    recorder.log.push_finding(ProbeFinding::Context, &request.location.describe());
+    recorder
+        .log
+        .push_finding(ProbeFinding::Context, &request.location.describe());
     match &request.keys {
-        Ok(keys) if keys.is_from_environment => recorder.log.push_finding(ProbeFinding::EnvironmentKeys, ""),
-        Ok(keys) => recorder.log.push_finding(ProbeFinding::Context, &format!("keys {}", keys.origin)),
-        Err(_) => recorder.log.push_finding(ProbeFinding::Context, "keys none"),
+        Ok(keys) if keys.is_from_environment => {
+            recorder.log.push_finding(ProbeFinding::EnvironmentKeys, "")
+        }
+        Ok(keys) => recorder
+            .log
+            .push_finding(ProbeFinding::Context, &format!("keys {}", keys.origin)),
+        Err(_) => recorder
+            .log
+            .push_finding(ProbeFinding::Context, "keys none"),
     }
     if connectivity::check(&request.location.endpoint, deadline, &mut recorder).await {
         http_probe::run(request, deadline, now, &mut recorder).await?;

@@ -13,22 +13,53 @@ use super::send::send;
 const PART_BYTES: usize = 1 << 20;
 
 /// Tests both operations, then deletes the uploaded object or aborts the upload.
-pub(super) async fn run(client: &Client, signer: &RequestSigner, key: &str, deadline: Instant) -> Vec<Exchange> {
+pub(super) async fn run(
+    client: &Client,
+    signer: &RequestSigner,
+    key: &str,
+    deadline: Instant,
+) -> Vec<Exchange> {
     let mut exchanges = vec![send(client, signer.list_v1(), deadline).await];
 
     let created = send(client, signer.create_upload(key), deadline).await;
-    let upload_id = created.response.as_ref().ok().and_then(|response| response.upload_id.clone());
+    let upload_id = created
+        .response
+        .as_ref()
+        .ok()
+        .and_then(|response| response.upload_id.clone());
     exchanges.push(created);
-    let Some(upload_id) = upload_id else { return exchanges };
+    let Some(upload_id) = upload_id else {
+        return exchanges;
+    };
 
-    let part = send(client, signer.upload_part(key, &upload_id, vec![b' '; PART_BYTES]), deadline).await;
-    let etag = part.response.as_ref().ok().and_then(|response| response.etag.clone());
+    let part = send(
+        client,
+        signer.upload_part(key, &upload_id, vec![b' '; PART_BYTES]),
+        deadline,
+    )
+    .await;
+    let etag = part
+        .response
+        .as_ref()
+        .ok()
+        .and_then(|response| response.etag.clone());
     exchanges.push(part);
     if let Some(etag) = etag {
-        exchanges.push(send(client, signer.complete_upload(key, &upload_id, &etag), deadline).await);
+        exchanges.push(
+            send(
+                client,
+                signer.complete_upload(key, &upload_id, &etag),
+                deadline,
+            )
+            .await,
+        );
     }
     let is_complete = exchanges.iter().all(Exchange::is_ok);
-    let removal = if is_complete { signer.delete(key, None) } else { signer.abort_upload(key, &upload_id) };
+    let removal = if is_complete {
+        signer.delete(key, None)
+    } else {
+        signer.abort_upload(key, &upload_id)
+    };
     exchanges.push(send(client, removal, deadline).await);
     exchanges
 }

@@ -17,7 +17,8 @@ use super::{S3Credentials, S3Location, block_on};
 use crate::failure::Failure;
 
 const MAX_CONCURRENT_LOCATIONS: usize = 8;
-const BODY: &[u8] = b"Written by `leeward key`, which removes it at once; it may be deleted at any time.\n";
+const BODY: &[u8] =
+    b"Written by `leeward key`, which removes it at once; it may be deleted at any time.\n";
 
 /// The result of trying one S3 operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,7 +31,12 @@ pub struct OperationTest {
 impl OperationTest {
     /// Returns the S3 error code if the operation was denied.
     pub fn denial_code(&self) -> Option<&str> {
-        self.result.as_ref().ok()?.as_ref().err().map(String::as_str)
+        self.result
+            .as_ref()
+            .ok()?
+            .as_ref()
+            .err()
+            .map(String::as_str)
     }
 }
 
@@ -57,21 +63,33 @@ pub fn test_permissions(
 ) -> Result<Vec<PermissionReport>, Failure> {
     let deadline = Instant::now() + timeout;
     let covers_whole_bucket = |location: &S3Location| {
-        locations.iter().any(|other| other.bucket == location.bucket && other.prefix.is_empty())
+        locations
+            .iter()
+            .any(|other| other.bucket == location.bucket && other.prefix.is_empty())
     };
     let tests = locations.iter().map(|location| async move {
         // To test access outside a whole bucket, list another, nonexistent bucket.
         let outside = if covers_whole_bucket(location) {
-            S3Location { bucket: name.to_owned(), ..location.clone() }
+            S3Location {
+                bucket: name.to_owned(),
+                ..location.clone()
+            }
         } else {
             location.clone()
         };
-        let outside = S3Location { prefix: String::new(), ..outside };
+        let outside = S3Location {
+            prefix: String::new(),
+            ..outside
+        };
         let client = build_client(location)?;
         let signer = RequestSigner::new(location, Some(keys), now)?;
         let mut report = test_location(&client, &signer, name, deadline).await;
-        let exchange =
-            send(&client, RequestSigner::new(&outside, Some(keys), now)?.list_without_prefix(), deadline).await;
+        let exchange = send(
+            &client,
+            RequestSigner::new(&outside, Some(keys), now)?.list_without_prefix(),
+            deadline,
+        )
+        .await;
         // The server only reveals that a bucket is missing to a key that may list it.
         report.has_wider_access = match exchange.status() {
             Some(403) => Some(false),
@@ -80,14 +98,33 @@ pub fn test_permissions(
         };
         Ok(report)
     });
-    block_on(iter(tests).buffered(MAX_CONCURRENT_LOCATIONS).collect::<Vec<_>>())?.into_iter().collect()
+    block_on(
+        iter(tests)
+            .buffered(MAX_CONCURRENT_LOCATIONS)
+            .collect::<Vec<_>>(),
+    )?
+    .into_iter()
+    .collect()
 }
 
-async fn test_location(client: &Client, signer: &RequestSigner, name: &str, deadline: Instant) -> PermissionReport {
+async fn test_location(
+    client: &Client,
+    signer: &RequestSigner,
+    name: &str,
+    deadline: Instant,
+) -> PermissionReport {
     let key = signer.key(name);
-    let mut report = PermissionReport { operations: Vec::new(), has_wider_access: None, leftover_key: None };
+    let mut report = PermissionReport {
+        operations: Vec::new(),
+        has_wider_access: None,
+        leftover_key: None,
+    };
     // The listings come first, because a HEAD response has no body that explains an error.
-    for request in [signer.list_v1(), signer.list(&signer.key(""), None), signer.head_bucket()] {
+    for request in [
+        signer.list_v1(),
+        signer.list(&signer.key(""), None),
+        signer.head_bucket(),
+    ] {
         let exchange = send(client, request, deadline).await;
         report.add(&exchange);
         // SeaweedFS would create a missing bucket on the first write.
@@ -107,8 +144,19 @@ async fn test_location(client: &Client, signer: &RequestSigner, name: &str, dead
 
     let created = send(client, signer.create_upload(&key), deadline).await;
     report.add(&created);
-    if let Some(upload_id) = created.response.ok().and_then(|response| response.upload_id) {
-        report.add(&send(client, signer.upload_part(&key, &upload_id, BODY.to_vec()), deadline).await);
+    if let Some(upload_id) = created
+        .response
+        .ok()
+        .and_then(|response| response.upload_id)
+    {
+        report.add(
+            &send(
+                client,
+                signer.upload_part(&key, &upload_id, BODY.to_vec()),
+                deadline,
+            )
+            .await,
+        );
         let removal = send(client, signer.abort_upload(&key, &upload_id), deadline).await;
         if !removal.is_ok() {
             report.leftover_key = Some(key);
@@ -121,16 +169,27 @@ async fn test_location(client: &Client, signer: &RequestSigner, name: &str, dead
 impl PermissionReport {
     fn add(&mut self, exchange: &Exchange) {
         // After a denied write, a 404 still shows that reading is allowed.
-        let is_ok = exchange.is_ok() || exchange.kind == RequestKind::Get && exchange.status() == Some(404);
+        let is_ok =
+            exchange.is_ok() || exchange.kind == RequestKind::Get && exchange.status() == Some(404);
         let response = match &exchange.response {
             _ if is_ok => Ok(Ok(())),
             Ok(response) => {
-                let code = response.code.clone().unwrap_or_else(|| response.status.to_string());
+                let code = response
+                    .code
+                    .clone()
+                    .unwrap_or_else(|| response.status.to_string());
                 // A server error says nothing about the key's permissions.
-                if exchange.is_refusal() { Ok(Err(code)) } else { Err(code) }
+                if exchange.is_refusal() {
+                    Ok(Err(code))
+                } else {
+                    Err(code)
+                }
             }
             Err(reason) => Err(reason.clone()),
         };
-        self.operations.push(OperationTest { operation: exchange.kind.operation(), result: response });
+        self.operations.push(OperationTest {
+            operation: exchange.kind.operation(),
+            result: response,
+        });
     }
 }

@@ -9,7 +9,12 @@ use serde_json::{Value, json};
 use super::S3Location;
 
 /// `s3:PutObject` also covers the parts of a multipart upload.
-const OBJECT_ACTIONS: [&str; 4] = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:GetObject", "s3:PutObject"];
+const OBJECT_ACTIONS: [&str; 4] = [
+    "s3:AbortMultipartUpload",
+    "s3:DeleteObject",
+    "s3:GetObject",
+    "s3:PutObject",
+];
 
 /// Returns the policy for locations on one server.
 ///
@@ -18,28 +23,48 @@ const OBJECT_ACTIONS: [&str; 4] = ["s3:AbortMultipartUpload", "s3:DeleteObject",
 pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
     let mut buckets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for location in locations {
-        buckets.entry(&location.bucket).or_default().insert(&location.prefix);
+        buckets
+            .entry(&location.bucket)
+            .or_default()
+            .insert(&location.prefix);
     }
     // MinIO limits the size of a policy, so drop prefixes that another prefix covers.
     for prefixes in buckets.values_mut() {
         let all = prefixes.clone();
         let is_below = |prefix: &str, other: &str| {
             prefix != other
-                && (other.is_empty() || prefix.strip_prefix(other).is_some_and(|rest| rest.starts_with('/')))
+                && (other.is_empty()
+                    || prefix
+                        .strip_prefix(other)
+                        .is_some_and(|rest| rest.starts_with('/')))
         };
         prefixes.retain(|prefix| !all.iter().any(|other| is_below(prefix, other)));
     }
     let bucket_arn = |name: &str| format!("arn:aws:s3:::{name}");
-    let pattern = |prefix: &str| if prefix.is_empty() { "*".to_owned() } else { format!("{prefix}/*") };
-    let allow =
-        |actions: &[&str], resources: Vec<String>| json!({"Effect": "Allow", "Action": actions, "Resource": resources});
+    let pattern = |prefix: &str| {
+        if prefix.is_empty() {
+            "*".to_owned()
+        } else {
+            format!("{prefix}/*")
+        }
+    };
+    let allow = |actions: &[&str], resources: Vec<String>| json!({"Effect": "Allow", "Action": actions, "Resource": resources});
     let object_arns = |(name, prefixes): (&&str, &BTreeSet<&str>)| {
-        prefixes.iter().map(|prefix| format!("{}/{}", bucket_arn(name), pattern(prefix))).collect::<Vec<_>>()
+        prefixes
+            .iter()
+            .map(|prefix| format!("{}/{}", bucket_arn(name), pattern(prefix)))
+            .collect::<Vec<_>>()
     };
     let mut statements = vec![
         // `HeadBucket` has no prefix, so the conditional `s3:ListBucket` below does not cover it.
-        allow(&["s3:GetBucketLocation", "s3:HeadBucket"], buckets.keys().map(|name| bucket_arn(name)).collect()),
-        allow(&OBJECT_ACTIONS, buckets.iter().flat_map(object_arns).collect()),
+        allow(
+            &["s3:GetBucketLocation", "s3:HeadBucket"],
+            buckets.keys().map(|name| bucket_arn(name)).collect(),
+        ),
+        allow(
+            &OBJECT_ACTIONS,
+            buckets.iter().flat_map(object_arns).collect(),
+        ),
     ];
     for (name, prefixes) in &buckets {
         let mut list = allow(&["s3:ListBucket"], vec![bucket_arn(name)]);
@@ -65,10 +90,17 @@ mod tests {
 
     #[test]
     fn allows_access_only_under_the_prefixes() {
-        let locations = ["a/c1/daily", "a/c10", "a/c1", "b", "b/c1"]
-            .map(|path| S3Location::parse(&format!("https://minio/{path}"), "r", TlsTrust::System).unwrap());
+        let locations = ["a/c1/daily", "a/c10", "a/c1", "b", "b/c1"].map(|path| {
+            S3Location::parse(&format!("https://minio/{path}"), "r", TlsTrust::System).unwrap()
+        });
         let arn = |path: &str| format!("arn:aws:s3:::{path}");
-        assert_eq!(backup_policy(&locations, true)["Statement"].as_array().unwrap().len(), 5);
+        assert_eq!(
+            backup_policy(&locations, true)["Statement"]
+                .as_array()
+                .unwrap()
+                .len(),
+            5
+        );
         let policy = backup_policy(&locations, false);
         assert_eq!(
             policy["Statement"],

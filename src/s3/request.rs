@@ -23,7 +23,14 @@ pub(super) struct S3Request {
 
 impl S3Request {
     pub(super) fn unsigned(kind: RequestKind, method: Method, url: Url) -> Self {
-        Self { kind, method, url, headers: HeaderMap::new(), body: Vec::new(), redactor: Redactor::default() }
+        Self {
+            kind,
+            method,
+            url,
+            headers: HeaderMap::new(),
+            body: Vec::new(),
+            redactor: Redactor::default(),
+        }
     }
 }
 
@@ -44,23 +51,54 @@ pub(super) struct RequestSigner {
 impl RequestSigner {
     /// # Errors
     /// Fails if the endpoint is not a valid URL, or if the credentials cannot be sent in a header.
-    pub(super) fn new(location: &S3Location, keys: Option<&S3Credentials>, now: Timestamp) -> Result<Self, Failure> {
-        let invalid_endpoint = || refused(format!("`{}` is no endpoint that can be asked", location.endpoint.url()));
+    pub(super) fn new(
+        location: &S3Location,
+        keys: Option<&S3Credentials>,
+        now: Timestamp,
+    ) -> Result<Self, Failure> {
+        let invalid_endpoint = || {
+            refused(format!(
+                "`{}` is no endpoint that can be asked",
+                location.endpoint.url()
+            ))
+        };
         let base = Url::parse(location.endpoint.url()).map_err(|_| invalid_endpoint())?;
-        let secrets = keys.into_iter().flat_map(|keys| [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]);
-        if secrets.flatten().any(|text| !is_header_safe(text.expose_secret())) {
+        let secrets = keys
+            .into_iter()
+            .flat_map(|keys| [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]);
+        if secrets
+            .flatten()
+            .any(|text| !is_header_safe(text.expose_secret()))
+        {
             return Err(refused("the keys hold a character that no key has"));
         }
         let mut bucket = base.clone();
         match location.style {
             AddressingStyle::Path => bucket.set_path(&format!("/{}/", location.bucket)),
             AddressingStyle::Host => {
-                let host = format!("{}.{}", location.bucket, base.host_str().unwrap_or_default());
-                bucket.set_host(Some(&host)).map_err(|_| invalid_endpoint())?;
+                let host = format!(
+                    "{}.{}",
+                    location.bucket,
+                    base.host_str().unwrap_or_default()
+                );
+                bucket
+                    .set_host(Some(&host))
+                    .map_err(|_| invalid_endpoint())?;
             }
         }
-        let prefix = if location.prefix.is_empty() { String::new() } else { format!("{}/", location.prefix) };
-        Ok(Self { base, bucket, region: location.region.clone(), prefix, keys: keys.cloned(), now })
+        let prefix = if location.prefix.is_empty() {
+            String::new()
+        } else {
+            format!("{}/", location.prefix)
+        };
+        Ok(Self {
+            base,
+            bucket,
+            region: location.region.clone(),
+            prefix,
+            keys: keys.cloned(),
+            now,
+        })
     }
 
     /// Returns the key of an object below the prefix.
@@ -71,49 +109,88 @@ impl RequestSigner {
     /// Returns MinIO's health checks and an anonymous `HeadBucket`. With credentials, adds a signed one and a listing.
     pub(super) fn read_only_requests(&self) -> Vec<S3Request> {
         let health = |kind, path: &str| {
-            S3Request::unsigned(kind, Method::GET, self.base.join(path).expect("the path is a constant"))
+            S3Request::unsigned(
+                kind,
+                Method::GET,
+                self.base.join(path).expect("the path is a constant"),
+            )
         };
         let mut requests = vec![
             health(RequestKind::Liveness, "/minio/health/live"),
             health(RequestKind::ClusterHealth, "/minio/health/cluster"),
-            S3Request::unsigned(RequestKind::AnonymousHead, Method::HEAD, self.bucket.clone()),
+            S3Request::unsigned(
+                RequestKind::AnonymousHead,
+                Method::HEAD,
+                self.bucket.clone(),
+            ),
         ];
         if self.keys.is_some() {
             requests.push(self.head_bucket());
-            let url = self.bucket_url_with(&[("list-type", "2"), ("max-keys", "1"), ("prefix", &self.prefix)]);
+            let url = self.bucket_url_with(&[
+                ("list-type", "2"),
+                ("max-keys", "1"),
+                ("prefix", &self.prefix),
+            ]);
             requests.push(self.sign(S3Request::unsigned(RequestKind::List, Method::GET, url)));
         }
         requests
     }
 
     pub(super) fn head_bucket(&self) -> S3Request {
-        self.sign(S3Request::unsigned(RequestKind::Head, Method::HEAD, self.bucket.clone()))
+        self.sign(S3Request::unsigned(
+            RequestKind::Head,
+            Method::HEAD,
+            self.bucket.clone(),
+        ))
     }
 
     pub(super) fn make_bucket(&self) -> S3Request {
-        self.sign(S3Request::unsigned(RequestKind::CreateBucket, Method::PUT, self.bucket.clone()))
+        self.sign(S3Request::unsigned(
+            RequestKind::CreateBucket,
+            Method::PUT,
+            self.bucket.clone(),
+        ))
     }
 
     /// Lists the keys that start with `prefix`. `token` is the continuation token of the previous page.
     pub(super) fn list(&self, prefix: &str, token: Option<&str>) -> S3Request {
         let mut fields = vec![("list-type", "2"), ("prefix", prefix)];
         fields.extend(token.map(|token| ("continuation-token", token)));
-        self.sign(S3Request::unsigned(RequestKind::List, Method::GET, self.bucket_url_with(&fields)))
+        self.sign(S3Request::unsigned(
+            RequestKind::List,
+            Method::GET,
+            self.bucket_url_with(&fields),
+        ))
     }
 
     pub(super) fn put(&self, key: &str, body: Vec<u8>) -> S3Request {
-        self.sign(S3Request { body, ..S3Request::unsigned(RequestKind::Put, Method::PUT, self.object_url(key)) })
+        self.sign(S3Request {
+            body,
+            ..S3Request::unsigned(RequestKind::Put, Method::PUT, self.object_url(key))
+        })
     }
 
     pub(super) fn get(&self, key: &str) -> S3Request {
-        self.sign(S3Request::unsigned(RequestKind::Get, Method::GET, self.object_url(key)))
+        self.sign(S3Request::unsigned(
+            RequestKind::Get,
+            Method::GET,
+            self.object_url(key),
+        ))
     }
 
     /// Deletes an object, or one version of it.
     pub(super) fn delete(&self, key: &str, version: Option<&str>) -> S3Request {
         let mut url = self.object_url(key);
-        url.set_query(version.map(|version| query(&[("versionId", version)])).as_deref());
-        self.sign(S3Request::unsigned(RequestKind::Delete, Method::DELETE, url))
+        url.set_query(
+            version
+                .map(|version| query(&[("versionId", version)]))
+                .as_deref(),
+        );
+        self.sign(S3Request::unsigned(
+            RequestKind::Delete,
+            Method::DELETE,
+            url,
+        ))
     }
 
     /// Lists at most one object with the original `ListObjects` API.
@@ -123,12 +200,22 @@ impl RequestSigner {
     }
 
     pub(super) fn list_without_prefix(&self) -> S3Request {
-        self.sign(S3Request::unsigned(RequestKind::List, Method::GET, self.bucket_url_with(&[("list-type", "2")])))
+        self.sign(S3Request::unsigned(
+            RequestKind::List,
+            Method::GET,
+            self.bucket_url_with(&[("list-type", "2")]),
+        ))
     }
 
     /// Starts a multipart upload.
     pub(super) fn create_upload(&self, key: &str) -> S3Request {
-        self.multipart_request(RequestKind::CreateUpload, Method::POST, key, &[("uploads", "")], Vec::new())
+        self.multipart_request(
+            RequestKind::CreateUpload,
+            Method::POST,
+            key,
+            &[("uploads", "")],
+            Vec::new(),
+        )
     }
 
     /// Uploads the first and only part.
@@ -156,7 +243,13 @@ impl RequestSigner {
     }
 
     pub(super) fn abort_upload(&self, key: &str, upload_id: &str) -> S3Request {
-        self.multipart_request(RequestKind::AbortUpload, Method::DELETE, key, &[("uploadId", upload_id)], Vec::new())
+        self.multipart_request(
+            RequestKind::AbortUpload,
+            Method::DELETE,
+            key,
+            &[("uploadId", upload_id)],
+            Vec::new(),
+        )
     }
 
     fn multipart_request(
@@ -169,7 +262,10 @@ impl RequestSigner {
     ) -> S3Request {
         let mut url = self.object_url(key);
         url.set_query(Some(&query(fields)));
-        self.sign(S3Request { body, ..S3Request::unsigned(kind, method, url) })
+        self.sign(S3Request {
+            body,
+            ..S3Request::unsigned(kind, method, url)
+        })
     }
 
     fn bucket_url_with(&self, fields: &[(&str, &str)]) -> Url {
@@ -186,14 +282,22 @@ impl RequestSigner {
 
     /// Signs the request if there are credentials.
     pub(super) fn sign(&self, request: S3Request) -> S3Request {
-        let Some(keys) = &self.keys else { return request };
+        let Some(keys) = &self.keys else {
+            return request;
+        };
         let (headers, signature) = sign_request(keys, &self.region, self.now, &request);
-        S3Request { headers, redactor: redactor(keys, &signature), ..request }
+        S3Request {
+            headers,
+            redactor: redactor(keys, &signature),
+            ..request
+        }
     }
 }
 
 fn redactor(keys: &S3Credentials, signature: &str) -> Redactor {
-    let secrets = [Some(&keys.secret), keys.token.as_ref(), Some(&keys.access)].into_iter().flatten();
+    let secrets = [Some(&keys.secret), keys.token.as_ref(), Some(&keys.access)]
+        .into_iter()
+        .flatten();
     Redactor::new(secrets.map(ExposeSecret::expose_secret).chain([signature]))
 }
 
@@ -203,7 +307,10 @@ mod tests {
 
     fn example_redactor() -> Redactor {
         let value = |name: &str| {
-            let variables = [("AWS_ACCESS_KEY_ID", "sesame-key"), ("AWS_SECRET_ACCESS_KEY", "sesame/secret+1")];
+            let variables = [
+                ("AWS_ACCESS_KEY_ID", "sesame-key"),
+                ("AWS_SECRET_ACCESS_KEY", "sesame/secret+1"),
+            ];
             Some(
                 variables
                     .iter()
@@ -212,7 +319,10 @@ mod tests {
                     .to_owned(),
             )
         };
-        redactor(&S3Credentials::from_variables(value, "x").unwrap(), "5e5a3e0123456789")
+        redactor(
+            &S3Credentials::from_variables(value, "x").unwrap(),
+            "5e5a3e0123456789",
+        )
     }
 
     #[test]
@@ -227,11 +337,16 @@ mod tests {
         ] {
             let redacted = example_redactor().external_message(text, 999);
             assert!(
-                !redacted.contains("sesame") && !redacted.contains("5e5a3e") && redacted.contains("***"),
+                !redacted.contains("sesame")
+                    && !redacted.contains("5e5a3e")
+                    && redacted.contains("***"),
                 "{redacted}"
             );
         }
-        assert_eq!(example_redactor().external_message("100% of a+b", 99), "100% of a+b");
+        assert_eq!(
+            example_redactor().external_message("100% of a+b", 99),
+            "100% of a+b"
+        );
         assert_eq!(Redactor::default().external_message("a%2Fb", 99), "a%2Fb");
     }
 }

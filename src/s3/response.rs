@@ -65,14 +65,30 @@ impl RequestKind {
             Self::Get => ("marker, read", "GetObject", Some("read")),
             Self::Delete => ("marker, removed", "DeleteObject", Some("removal")),
             Self::ListV1 => ("old list with the key", "ListObjects", Some("old list")),
-            Self::CreateUpload => ("upload in parts, begun", "CreateMultipartUpload", Some("upload in parts")),
+            Self::CreateUpload => (
+                "upload in parts, begun",
+                "CreateMultipartUpload",
+                Some("upload in parts"),
+            ),
             Self::UploadPart => ("upload in parts, a part", "UploadPart", Some("part")),
-            Self::CompleteUpload => ("upload in parts, completed", "CompleteMultipartUpload", Some("completion")),
-            Self::AbortUpload => ("upload in parts, given up", "AbortMultipartUpload", Some("removal")),
+            Self::CompleteUpload => (
+                "upload in parts, completed",
+                "CompleteMultipartUpload",
+                Some("completion"),
+            ),
+            Self::AbortUpload => (
+                "upload in parts, given up",
+                "AbortMultipartUpload",
+                Some("removal"),
+            ),
             Self::CreateBucket => ("bucket, made", "CreateBucket", Some("bucket")),
             Self::Admin => ("admin API", "", Some("admin API")),
         };
-        RequestNames { label, operation, summary }
+        RequestNames {
+            label,
+            operation,
+            summary,
+        }
     }
 
     pub(super) fn operation(self) -> &'static str {
@@ -123,11 +139,18 @@ impl Exchange {
         body: &[u8],
         redactor: &Redactor,
     ) -> Self {
-        let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
+        let header = |name: &str| {
+            headers
+                .get(name)
+                .and_then(|value| value.to_str().ok())
+                .map(str::to_owned)
+        };
         let text = String::from_utf8_lossy(body);
 
         let is_safe_code = |code: &String| is_valid_code(code) && redactor.redact(code) == *code;
-        let code = header("x-minio-error-code").or_else(|| element_text(&text, "Code")).filter(is_safe_code);
+        let code = header("x-minio-error-code")
+            .or_else(|| element_text(&text, "Code"))
+            .filter(is_safe_code);
         let message = header("x-minio-error-desc").or_else(|| element_text(&text, "Message"));
         let is_list = matches!(kind, RequestKind::List | RequestKind::ListV1);
         let is_invalid_list = is_list && status == 200 && !has_element(&text, "IsTruncated");
@@ -136,25 +159,49 @@ impl Exchange {
             (Some(state), _) => format!("server not initialized: {state}"),
             (None, Some(message)) => message,
             // Quote an error that is not in S3's format, such as the error page of a proxy.
-            _ if (status >= 400 || is_invalid_list) && kind != RequestKind::AnonymousHead => text.to_string(),
+            _ if (status >= 400 || is_invalid_list) && kind != RequestKind::AnonymousHead => {
+                text.to_string()
+            }
             _ => String::new(),
         };
 
         // MinIO only names the region in the message: `the region is wrong; expecting 'eu-lab'`.
-        let region_in_message = || Some(text.split_once("expecting '")?.1.split_once('\'')?.0.to_owned());
-        let region = header("x-amz-bucket-region").or_else(|| element_text(&text, "Region")).or_else(region_in_message);
+        let region_in_message = || {
+            Some(
+                text.split_once("expecting '")?
+                    .1
+                    .split_once('\'')?
+                    .0
+                    .to_owned(),
+            )
+        };
+        let region = header("x-amz-bucket-region")
+            .or_else(|| element_text(&text, "Region"))
+            .or_else(region_in_message);
         let response = S3Response {
             status,
-            code: if is_invalid_list { Some("Failed to parse list bucket result".to_owned()) } else { code },
+            code: if is_invalid_list {
+                Some("Failed to parse list bucket result".to_owned())
+            } else {
+                code
+            },
             message: redactor.external_message(&message, MAX_MESSAGE_CHARS),
-            date: header(DATE.as_str()).and_then(|date| rfc2822::parse(&date).ok()).map(|date| date.timestamp()),
+            date: header(DATE.as_str())
+                .and_then(|date| rfc2822::parse(&date).ok())
+                .map(|date| date.timestamp()),
             version: header("x-amz-version-id").filter(|_| kind == RequestKind::Put),
             etag: header("etag").filter(|_| kind == RequestKind::UploadPart),
-            upload_id: element_text(&text, "UploadId").filter(|_| kind == RequestKind::CreateUpload && status < 300),
+            upload_id: element_text(&text, "UploadId")
+                .filter(|_| kind == RequestKind::CreateUpload && status < 300),
             region: region.filter(|region| target::parse_region(region).is_ok()),
             is_s3: is_s3(status, headers, &text),
         };
-        Self { kind, response: Ok(response), is_not_s3: false, duration: Duration::ZERO }
+        Self {
+            kind,
+            response: Ok(response),
+            is_not_s3: false,
+            duration: Duration::ZERO,
+        }
     }
 
     /// Records a transport error, or a timeout if `error` is `None`.
@@ -167,9 +214,15 @@ impl Exchange {
         }
         causes.dedup();
         let timed_out = || "timeout awaiting response headers".to_owned();
-        let reason =
-            error.map_or_else(timed_out, |_| Redactor::default().single_line(&causes.join(": "), MAX_MESSAGE_CHARS));
-        Self { kind, response: Err(reason), is_not_s3: false, duration: Duration::ZERO }
+        let reason = error.map_or_else(timed_out, |_| {
+            Redactor::default().single_line(&causes.join(": "), MAX_MESSAGE_CHARS)
+        });
+        Self {
+            kind,
+            response: Err(reason),
+            is_not_s3: false,
+            duration: Duration::ZERO,
+        }
     }
 
     pub(super) fn status(&self) -> Option<u16> {
@@ -189,7 +242,9 @@ impl Exchange {
 
     /// Returns whether the status is a 5xx, or a redirect of anything but a health check.
     pub(super) fn is_server_error(&self) -> bool {
-        self.status().is_some_and(|status| status >= 500 || ((300..400).contains(&status) && !self.kind.is_health()))
+        self.status().is_some_and(|status| {
+            status >= 500 || ((300..400).contains(&status) && !self.kind.is_health())
+        })
     }
 
     fn is_signed(&self) -> bool {
@@ -213,12 +268,19 @@ impl Exchange {
         let outcome = match &self.response {
             Ok(response) => self.classify(response),
             // OpenSSL, which the backup tools use, accepts a trusted CA certificate as a server certificate. rustls does not.
-            Err(error) if matches!(location.trust, TlsTrust::Bundle(_)) && error.contains("CaUsedAsEndEntity") => {
+            Err(error)
+                if matches!(location.trust, TlsTrust::Bundle(_))
+                    && error.contains("CaUsedAsEndEntity") =>
+            {
                 RequestOutcome::CaAsServerCertificate
             }
             Err(error) => RequestOutcome::TransportError(error),
         };
-        RequestResult { label: self.kind.names().label, endpoint: location.endpoint.url(), outcome }
+        RequestResult {
+            label: self.kind.names().label,
+            endpoint: location.endpoint.url(),
+            outcome,
+        }
     }
 
     fn classify<'a>(&self, response: &'a S3Response) -> RequestOutcome<'a> {
@@ -229,7 +291,9 @@ impl Exchange {
 
         match status {
             200..300 if code.is_none() => RequestOutcome::Status(status),
-            503 if self.kind == RequestKind::ClusterHealth && message.is_empty() => RequestOutcome::WriteQuorumLost,
+            503 if self.kind == RequestKind::ClusterHealth && message.is_empty() => {
+                RequestOutcome::WriteQuorumLost
+            }
             400.. if is_health && message.contains("HTTP request to an HTTPS server") => {
                 RequestOutcome::TransportError(message)
             }
@@ -237,7 +301,12 @@ impl Exchange {
             _ if is_health => RequestOutcome::NoHealthEndpoint { status },
             _ if self.kind == RequestKind::AnonymousHead => RequestOutcome::Status(status),
             _ if self.is_not_s3 => RequestOutcome::NotS3 { status, message },
-            _ => RequestOutcome::S3Error { operation: self.kind.operation(), status, code, message },
+            _ => RequestOutcome::S3Error {
+                operation: self.kind.operation(),
+                status,
+                code,
+                message,
+            },
         }
     }
 
@@ -246,8 +315,12 @@ impl Exchange {
         let name = self.kind.names().summary?;
         Some(match &self.response {
             _ if self.is_ok() => format!("{name} ok"),
-            Ok(S3Response { status, .. }) if self.is_not_s3 => format!("{name} {status}, none of S3's"),
-            Ok(S3Response { code: Some(code), .. }) => format!("{name} {code}"),
+            Ok(S3Response { status, .. }) if self.is_not_s3 => {
+                format!("{name} {status}, none of S3's")
+            }
+            Ok(S3Response {
+                code: Some(code), ..
+            }) => format!("{name} {code}"),
             Ok(S3Response { status, .. }) => format!("{name} {status}"),
             Err(_) => format!("{name} not answered"),
         })
@@ -266,10 +339,19 @@ impl Exchange {
 /// Gives a failed `HeadBucket` the error of a listing that failed with the same status. HEAD responses have no body.
 pub(super) fn copy_list_error_to_head(exchanges: &mut [Exchange]) {
     let find_failed = |kind: RequestKind| {
-        exchanges.iter().position(|exchange| exchange.kind == kind && exchange.status() >= Some(400))
+        exchanges
+            .iter()
+            .position(|exchange| exchange.kind == kind && exchange.status() >= Some(400))
     };
-    let (Some(head), Some(list)) = (find_failed(RequestKind::Head), find_failed(RequestKind::List)) else { return };
-    let Ok(list_error) = exchanges[list].response.clone() else { return };
+    let (Some(head), Some(list)) = (
+        find_failed(RequestKind::Head),
+        find_failed(RequestKind::List),
+    ) else {
+        return;
+    };
+    let Ok(list_error) = exchanges[list].response.clone() else {
+        return;
+    };
     if let Ok(head_error) = &mut exchanges[head].response
         && head_error.status == list_error.status
         && head_error.code.is_none()
@@ -281,8 +363,11 @@ pub(super) fn copy_list_error_to_head(exchanges: &mut [Exchange]) {
 
 /// Distinguishes S3 from a load balancer, web console or login page. Returns `None` if the response is inconclusive.
 fn is_s3(status: u16, headers: &HeaderMap, body: &str) -> Option<bool> {
-    let has_header =
-        headers.keys().any(|name| S3_HEADER_PREFIXES.iter().any(|prefix| name.as_str().starts_with(prefix)));
+    let has_header = headers.keys().any(|name| {
+        S3_HEADER_PREFIXES
+            .iter()
+            .any(|prefix| name.as_str().starts_with(prefix))
+    });
     if has_header || S3_ELEMENTS.iter().any(|name| has_element(body, name)) {
         return Some(true);
     }
@@ -293,7 +378,10 @@ fn is_s3(status: u16, headers: &HeaderMap, body: &str) -> Option<bool> {
 }
 
 fn is_valid_code(text: &str) -> bool {
-    (1..=MAX_CODE_BYTES).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'.')
+    (1..=MAX_CODE_BYTES).contains(&text.len())
+        && text
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'.')
 }
 
 #[cfg(test)]
@@ -316,7 +404,11 @@ mod tests {
     #[test]
     fn quotes_truncated_and_non_xml_error_bodies() {
         for (body, code, looks_like_s3) in [
-            ("<Error><Code>SlowDown</Code><Message>Please red", "SlowDown", Some(true)),
+            (
+                "<Error><Code>SlowDown</Code><Message>Please red",
+                "SlowDown",
+                Some(true),
+            ),
             ("<Error><Code>SlowDown</Code><Mess", "SlowDown", Some(true)),
             ("<Error><Code>SlowDo", "503", Some(true)),
             ("<html><hr><code>Bad</code> & gone</p></html>", "503", None),
@@ -325,7 +417,10 @@ mod tests {
             ("", "503", None),
         ] {
             let expected = format!("({code}) when calling the ListObjectsV2 operation: {body}");
-            assert_eq!(line(503, body), format!("list with the key: An error occurred {expected}"));
+            assert_eq!(
+                line(503, body),
+                format!("list with the key: An error occurred {expected}")
+            );
             assert_eq!(is_s3(503, &HeaderMap::new(), body), looks_like_s3, "{body}");
         }
     }
@@ -334,30 +429,55 @@ mod tests {
     fn distinguishes_s3_from_a_web_page() {
         let page = "<html>not found</html>";
         let classify = |status, header: &'static str, body: &str| {
-            let headers = [(reqwest::header::HeaderName::from_static(header), "x".parse().unwrap())];
+            let headers = [(
+                reqwest::header::HeaderName::from_static(header),
+                "x".parse().unwrap(),
+            )];
             is_s3(status, &headers.into_iter().collect(), body)
         };
         assert_eq!(classify(404, "x-amz-request-id", page), Some(true));
-        assert_eq!(classify(404, "server", "<Error><Code>NoSuchBucket</Code></Error>"), Some(true));
-        assert_eq!(classify(200, "server", "<?xml version=\"1.0\"?><ListBucketResult/>"), Some(true));
-        assert_eq!([200, 404].map(|status| classify(status, "server", page)), [Some(false); 2]);
-        assert_eq!([302, 400, 403, 502].map(|status| classify(status, "server", page)), [None; 4]);
+        assert_eq!(
+            classify(404, "server", "<Error><Code>NoSuchBucket</Code></Error>"),
+            Some(true)
+        );
+        assert_eq!(
+            classify(200, "server", "<?xml version=\"1.0\"?><ListBucketResult/>"),
+            Some(true)
+        );
+        assert_eq!(
+            [200, 404].map(|status| classify(status, "server", page)),
+            [Some(false); 2]
+        );
+        assert_eq!(
+            [302, 400, 403, 502].map(|status| classify(status, "server", page)),
+            [None; 4]
+        );
         assert_eq!(classify(404, "server", " \n"), None);
     }
 
     #[test]
     fn ignores_an_error_code_that_is_not_a_single_word() {
-        let line_for = |code: &str| line(403, &format!("<Error><Code>{code}</Code><Message>m</Message></Error>"));
+        let line_for = |code: &str| {
+            line(
+                403,
+                &format!("<Error><Code>{code}</Code><Message>m</Message></Error>"),
+            )
+        };
         let expected_line = |code: &str| {
-            format!("list with the key: An error occurred ({code}) when calling the ListObjectsV2 operation: m")
+            format!(
+                "list with the key: An error occurred ({code}) when calling the ListObjectsV2 operation: m"
+            )
         };
         for code in ["AccessDenied", "Client.NotFound"] {
             assert_eq!(line_for(code), expected_line(code));
         }
         let long = "A".repeat(65);
-        for code in
-            ["X\nprobe: every step was answered as it should be, the marker's too\n", "Access Denied", "", &long]
-        {
+        for code in [
+            "X\nprobe: every step was answered as it should be, the marker's too\n",
+            "Access Denied",
+            "",
+            &long,
+        ] {
             assert_eq!(line_for(code), expected_line("403"));
         }
     }

@@ -23,10 +23,13 @@ pub(super) fn build_client(location: &S3Location) -> Result<Client, Failure> {
         // Plain HTTP must work on a machine without CA certificates.
         _ if !location.uses_tls() => builder.tls_certs_only([]),
         TlsTrust::System => builder,
-        TlsTrust::Any | TlsTrust::UnreadBundle { .. } => builder.tls_danger_accept_invalid_certs(true),
+        TlsTrust::Any | TlsTrust::UnreadBundle { .. } => {
+            builder.tls_danger_accept_invalid_certs(true)
+        }
         TlsTrust::Bundle(pem) => {
             let no_certificates = || {
-                refused("the CA bundle holds no certificate in PEM").hint(Hint::flag("--ca-file", placeholder("FILE")))
+                refused("the CA bundle holds no certificate in PEM")
+                    .hint(Hint::flag("--ca-file", placeholder("FILE")))
             };
             let certificates = Certificate::from_pem_bundle(pem).map_err(|_| no_certificates())?;
             if certificates.is_empty() {
@@ -43,7 +46,9 @@ pub(super) fn build_client(location: &S3Location) -> Result<Client, Failure> {
 
 /// Returns the time until `deadline`, but at least 1 ms, because sockets reject a zero timeout.
 pub(super) fn time_left(deadline: Instant) -> Duration {
-    deadline.saturating_duration_since(Instant::now()).max(Duration::from_millis(1))
+    deadline
+        .saturating_duration_since(Instant::now())
+        .max(Duration::from_millis(1))
 }
 
 /// Returns the part of a URL that `-v` logs.
@@ -52,7 +57,9 @@ pub(super) fn without_query(url: &Url) -> &str {
 }
 
 pub(super) async fn send(client: &Client, request: S3Request, deadline: Instant) -> Exchange {
-    send_and_read(client, request, deadline, MAX_BODY_BYTES).await.0
+    send_and_read(client, request, deadline, MAX_BODY_BYTES)
+        .await
+        .0
 }
 
 /// Like [`send`], but also returns up to `max_bytes` of the body.
@@ -62,11 +69,23 @@ pub(super) async fn send_and_read(
     deadline: Instant,
     max_bytes: usize,
 ) -> (Exchange, Vec<u8>) {
-    let S3Request { kind, method, url, headers, body, redactor } = request;
+    let S3Request {
+        kind,
+        method,
+        url,
+        headers,
+        body,
+        redactor,
+    } = request;
     let _span = tracing::info_span!("storage", %method, url = %without_query(&url));
     let started = Instant::now();
     let round_trip = async {
-        let mut response = client.request(method, url).headers(headers).body(body).send().await?;
+        let mut response = client
+            .request(method, url)
+            .headers(headers)
+            .body(body)
+            .send()
+            .await?;
         let status = response.status().as_u16();
         let headers = response.headers().clone();
         let mut body = Vec::new();
@@ -77,12 +96,24 @@ pub(super) async fn send_and_read(
             }
         }
         let body_start = &body[..body.len().min(MAX_BODY_BYTES)];
-        Ok::<_, reqwest::Error>((Exchange::from_response(kind, status, &headers, body_start, &redactor), body))
+        Ok::<_, reqwest::Error>((
+            Exchange::from_response(kind, status, &headers, body_start, &redactor),
+            body,
+        ))
     };
     let (exchange, body) = match tokio::time::timeout(time_left(deadline), round_trip).await {
         Ok(Ok(response)) => response,
-        Ok(Err(error)) => (Exchange::unanswered(kind, Some(&error.without_url())), Vec::new()),
+        Ok(Err(error)) => (
+            Exchange::unanswered(kind, Some(&error.without_url())),
+            Vec::new(),
+        ),
         Err(_) => (Exchange::unanswered(kind, None), Vec::new()),
     };
-    (Exchange { duration: started.elapsed(), ..exchange }, body)
+    (
+        Exchange {
+            duration: started.elapsed(),
+            ..exchange
+        },
+        body,
+    )
 }

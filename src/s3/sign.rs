@@ -15,7 +15,11 @@ use super::S3Credentials;
 use super::request::S3Request;
 
 /// Everything except the unreserved characters is percent-encoded.
-const QUERY_ESCAPES: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+const QUERY_ESCAPES: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~');
 /// Object keys keep their slashes.
 const KEY_ESCAPES: &AsciiSet = &QUERY_ESCAPES.remove(b'/');
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
@@ -27,8 +31,10 @@ pub(super) fn encode_key(key: &str) -> String {
 /// Returns the canonical query string: percent-encoded and sorted.
 pub(super) fn query(fields: &[(&str, &str)]) -> String {
     let encoded = |text: &str| utf8_percent_encode(text, QUERY_ESCAPES).to_string();
-    let mut fields: Vec<String> =
-        fields.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
+    let mut fields: Vec<String> = fields
+        .iter()
+        .map(|(name, value)| format!("{}={}", encoded(name), encoded(value)))
+        .collect();
     fields.sort();
     fields.join("&")
 }
@@ -45,28 +51,56 @@ pub(super) fn sign_request(
     let scope = format!("{day}/{region}/s3/aws4_request");
 
     let body_hash = hex(&Sha256::digest(&request.body));
-    let mut amz_headers = vec![("x-amz-content-sha256", body_hash.as_str()), ("x-amz-date", time.as_str())];
-    amz_headers.extend(keys.token.as_ref().map(|token| ("x-amz-security-token", token.expose_secret())));
+    let mut amz_headers = vec![
+        ("x-amz-content-sha256", body_hash.as_str()),
+        ("x-amz-date", time.as_str()),
+    ];
+    amz_headers.extend(
+        keys.token
+            .as_ref()
+            .map(|token| ("x-amz-security-token", token.expose_secret())),
+    );
     let host = host(&request.url);
-    let header_lines: Vec<String> =
-        [("host", host.as_str())].iter().chain(&amz_headers).map(|(name, value)| format!("{name}:{value}\n")).collect();
-    let header_names = [("host", "")].iter().chain(&amz_headers).map(|(name, _)| *name).collect::<Vec<_>>().join(";");
+    let header_lines: Vec<String> = [("host", host.as_str())]
+        .iter()
+        .chain(&amz_headers)
+        .map(|(name, value)| format!("{name}:{value}\n"))
+        .collect();
+    let header_names = [("host", "")]
+        .iter()
+        .chain(&amz_headers)
+        .map(|(name, _)| *name)
+        .collect::<Vec<_>>()
+        .join(";");
 
     let path = request.url.path();
     let query = request.url.query().unwrap_or_default();
-    let canonical_request =
-        format!("{}\n{path}\n{query}\n{}\n{header_names}\n{body_hash}", request.method, header_lines.concat());
-    let string_to_sign = format!("{ALGORITHM}\n{time}\n{scope}\n{}", hex(&Sha256::digest(canonical_request)));
+    let canonical_request = format!(
+        "{}\n{path}\n{query}\n{}\n{header_names}\n{body_hash}",
+        request.method,
+        header_lines.concat()
+    );
+    let string_to_sign = format!(
+        "{ALGORITHM}\n{time}\n{scope}\n{}",
+        hex(&Sha256::digest(canonical_request))
+    );
 
     let secret = format!("AWS4{}", keys.secret.expose_secret());
-    let signing_key = scope.split('/').fold(secret.into_bytes(), |signing_key, part| hmac_sha256(&signing_key, part));
+    let signing_key = scope
+        .split('/')
+        .fold(secret.into_bytes(), |signing_key, part| {
+            hmac_sha256(&signing_key, part)
+        });
     let signature = hex(&hmac_sha256(&signing_key, &string_to_sign));
 
     let access = keys.access.expose_secret();
-    let authorization =
-        format!("{ALGORITHM} Credential={access}/{scope},SignedHeaders={header_names},Signature={signature}");
-    let mut headers: HeaderMap =
-        amz_headers.iter().map(|(name, value)| (HeaderName::from_static(name), sensitive_header(value))).collect();
+    let authorization = format!(
+        "{ALGORITHM} Credential={access}/{scope},SignedHeaders={header_names},Signature={signature}"
+    );
+    let mut headers: HeaderMap = amz_headers
+        .iter()
+        .map(|(name, value)| (HeaderName::from_static(name), sensitive_header(value)))
+        .collect();
     headers.insert(AUTHORIZATION, sensitive_header(&authorization));
     (headers, signature)
 }
@@ -77,7 +111,8 @@ pub(super) fn is_header_safe(text: &str) -> bool {
 
 /// Returns a header value that `Debug` output hides.
 fn sensitive_header(text: &str) -> HeaderValue {
-    let mut value = HeaderValue::from_str(text).expect("keys that no header takes are refused before");
+    let mut value =
+        HeaderValue::from_str(text).expect("keys that no header takes are refused before");
     value.set_sensitive(true);
     value
 }
@@ -85,7 +120,8 @@ fn sensitive_header(text: &str) -> HeaderValue {
 /// Returns the value of the `Host` header.
 fn host(url: &Url) -> String {
     let host = url.host_str().unwrap_or_default();
-    url.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"))
+    url.port()
+        .map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"))
 }
 
 fn hmac_sha256(key: &[u8], text: &str) -> Vec<u8> {
@@ -120,17 +156,28 @@ mod tests {
         let query = query(&[("prefix", "J"), ("max-keys", "2")]);
         let url = Url::parse(&format!("https://examplebucket.s3.amazonaws.com/?{query}")).unwrap();
         let request = S3Request::unsigned(RequestKind::List, Method::GET, url);
-        sign_request(&example_keys(token), "us-east-1", "2013-05-24T00:00:00Z".parse().unwrap(), &request)
+        sign_request(
+            &example_keys(token),
+            "us-east-1",
+            "2013-05-24T00:00:00Z".parse().unwrap(),
+            &request,
+        )
     }
 
     #[test]
     fn signs_as_the_published_example_does() {
         let (headers, signature) = sign_example_list(None);
-        assert_eq!(signature, "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
+        assert_eq!(
+            signature,
+            "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"
+        );
         let authorization = "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request,\
                              SignedHeaders=host;x-amz-content-sha256;x-amz-date,Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7";
         assert_eq!(headers[AUTHORIZATION].to_str().unwrap(), authorization);
-        assert!(headers.values().all(HeaderValue::is_sensitive), "{headers:?}");
+        assert!(
+            headers.values().all(HeaderValue::is_sensitive),
+            "{headers:?}"
+        );
     }
 
     #[test]
@@ -144,7 +191,10 @@ mod tests {
 
     #[test]
     fn encodes_queries_and_keys_canonically() {
-        assert_eq!(query(&[("prefix", "c 1/+~"), ("list-type", "2")]), "list-type=2&prefix=c%201%2F%2B~");
+        assert_eq!(
+            query(&[("prefix", "c 1/+~"), ("list-type", "2")]),
+            "list-type=2&prefix=c%201%2F%2B~"
+        );
         assert_eq!(encode_key("c1/ä b"), "c1/%C3%A4%20b");
     }
 }

@@ -12,8 +12,7 @@ use super::send::{send, send_and_read, time_left};
 use super::{ProbeRecorder, S3Location};
 use crate::model::probe::ProbeFinding;
 
-const BODY: &str =
-    "Written by `leeward diagnose --write-probe`, which removes it at once; it may be deleted at any time.\n";
+const BODY: &str = "Written by `leeward diagnose --write-probe`, which removes it at once; it may be deleted at any time.\n";
 /// The marker is padded, because a disk that is too full for a backup still accepts tiny objects.
 const MARKER_BYTES: usize = 1 << 20;
 /// leeward's own error code for an object that is read back with different content.
@@ -43,25 +42,42 @@ pub(super) async fn run(
     }
     let is_written = put.is_ok();
     let has_response = put.response.is_ok();
-    let version = put.response.as_ref().ok().and_then(|put| put.version.clone()).filter(|version| version != "null");
+    let version = put
+        .response
+        .as_ref()
+        .ok()
+        .and_then(|put| put.version.clone())
+        .filter(|version| version != "null");
     let mut exchanges = vec![put];
 
     if has_response {
-        let (get, content) = send_and_read(client, signer.get(key), write_deadline, MARKER_BYTES + 1).await;
-        exchanges.push(if is_written { check_content(get, &content, &body) } else { get });
+        let (get, content) =
+            send_and_read(client, signer.get(key), write_deadline, MARKER_BYTES + 1).await;
+        exchanges.push(if is_written {
+            check_content(get, &content, &body)
+        } else {
+            get
+        });
     }
 
-    let (removal, remaining_version) = delete_marker(client, signer, key, version.as_deref(), deadline).await;
+    let (removal, remaining_version) =
+        delete_marker(client, signer, key, version.as_deref(), deadline).await;
     for exchange in exchanges.iter().chain([&removal]) {
         recorder.add_exchange(exchange, location);
     }
     match remaining_version {
-        _ if !removal.is_ok() => record_leftover(recorder, &format!("the marker `{key}` is left behind, or may be")),
-        Some(version) => {
-            record_leftover(recorder, &format!("version `{version}` of the marker `{key}` is left behind"))
-        }
+        _ if !removal.is_ok() => record_leftover(
+            recorder,
+            &format!("the marker `{key}` is left behind, or may be"),
+        ),
+        Some(version) => record_leftover(
+            recorder,
+            &format!("version `{version}` of the marker `{key}` is left behind"),
+        ),
         // A write that timed out may still complete after the deletion.
-        None if !is_written => record_leftover(recorder, &format!("the marker `{key}` may be left behind")),
+        None if !is_written => {
+            record_leftover(recorder, &format!("the marker `{key}` may be left behind"))
+        }
         None => {}
     }
     exchanges.push(removal);
@@ -70,8 +86,16 @@ pub(super) async fn run(
 
 /// Turns a successful `GetObject` into an error if the content differs. Backups would be corrupted too.
 fn check_content(mut get: Exchange, read: &[u8], written: &[u8]) -> Exchange {
-    let matching_bytes = read.iter().zip(written).take_while(|(read, written)| read == written).count();
-    let length = if read.len() > written.len() { format!("more than {MARKER_BYTES}") } else { read.len().to_string() };
+    let matching_bytes = read
+        .iter()
+        .zip(written)
+        .take_while(|(read, written)| read == written)
+        .count();
+    let length = if read.len() > written.len() {
+        format!("more than {MARKER_BYTES}")
+    } else {
+        read.len().to_string()
+    };
     if get.is_ok()
         && read != written
         && let Ok(response) = &mut get.response
@@ -100,7 +124,10 @@ async fn delete_marker<'a>(
             return (removal, None);
         }
     }
-    (send(client, signer.delete(key, None), deadline).await, version)
+    (
+        send(client, signer.delete(key, None), deadline).await,
+        version,
+    )
 }
 
 fn record_leftover(recorder: &mut ProbeRecorder, message: &str) {

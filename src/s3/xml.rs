@@ -99,22 +99,38 @@ mod tests {
     #[test]
     fn reads_text_with_attributes_cdata_and_entities() {
         for (xml, expected) in [
-            ("<Error xmlns='s3'><Code note=\"a>b\">x</Code ></Error>", "x"),
+            (
+                "<Error xmlns='s3'><Code note=\"a>b\">x</Code ></Error>",
+                "x",
+            ),
             ("<Code>a<![CDATA[</Code>&amp;]]>b</Code>", "a</Code>&amp;b"),
-            ("<Code>&lt;&gt;&quot;&apos;&#49;&#x32;&amp;lt;</Code>", "<>\"'12&lt;"),
+            (
+                "<Code>&lt;&gt;&quot;&apos;&#49;&#x32;&amp;lt;</Code>",
+                "<>\"'12&lt;",
+            ),
             ("<Code>a&amp;b & c</Code>", "a&b & c"),
             ("<Code>&nbsp;&#xD800;</Code>", "\u{fffd}\u{fffd}"),
             ("\u{feff}<Code> ä<b>c </Code>", " ä<b>c "),
             ("<!-- <Code>a</Code> --><Code>b</Code><Code>c</Code>", "b"),
             ("upstream: </p><br><Code>x</Code><Mess", "x"),
         ] {
-            assert_eq!(element_text(xml, "Code").as_deref(), Some(expected), "{xml}");
+            assert_eq!(
+                element_text(xml, "Code").as_deref(),
+                Some(expected),
+                "{xml}"
+            );
         }
     }
 
     #[test]
     fn an_unclosed_element_is_found_but_has_no_text() {
-        for xml in ["<Code>x", "<Code>x</Co", "<Code><![CDATA[x", "<Code>x&am", "\n<Code xmlns=\"ht"] {
+        for xml in [
+            "<Code>x",
+            "<Code>x</Co",
+            "<Code><![CDATA[x",
+            "<Code>x&am",
+            "\n<Code xmlns=\"ht",
+        ] {
             assert!(has_element(xml, "Code"), "{xml}");
             assert_eq!(element_text(xml, "Code"), None, "{xml}");
         }
@@ -122,7 +138,16 @@ mod tests {
 
     #[test]
     fn finds_nothing_in_other_formats() {
-        for text in ["", "Code", "<", "<!", "<code>x</code>", "<Codes>x</Codes>", "{\"Code\": 1}", "\0\u{fffd}"] {
+        for text in [
+            "",
+            "Code",
+            "<",
+            "<!",
+            "<code>x</code>",
+            "<Codes>x</Codes>",
+            "{\"Code\": 1}",
+            "\0\u{fffd}",
+        ] {
             assert!(!has_element(text, "Code"), "{text}");
             assert_eq!(element_text(text, "Code"), None, "{text}");
         }

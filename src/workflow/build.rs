@@ -38,22 +38,36 @@ pub(crate) fn run(request: &BuildRequest<'_>) -> anyhow::Result<BuildReport> {
 fn build_revision(request: &BuildRequest<'_>, revision: &str) -> anyhow::Result<BuildReport> {
     let repository = Repository::open(&request.repository.path)?;
     let tree = repository.tree(&repository.base(Some(revision))?.commit)?;
-    let root = RepoPath::parse(to_utf8(request.folder)?).with_context(|| error_context(request.folder))?;
+    let root =
+        RepoPath::parse(to_utf8(request.folder)?).with_context(|| error_context(request.folder))?;
 
     let builder = request.build.create_builder();
     let built = builder.build(&tree, &root, request.restrictor, Extent::Whole)?;
-    Ok(BuildReport { yaml: built.text, notes: builder.notes() })
+    Ok(BuildReport {
+        yaml: built.text,
+        notes: builder.notes(),
+    })
 }
 
 fn build_local_folder(request: &BuildRequest<'_>) -> anyhow::Result<BuildReport> {
     let root = resolve_folder(request.folder).with_context(|| error_context(request.folder))?;
 
-    let builder = request.build.create_builder().with_local_folder(format!("/{root}"));
+    let builder = request
+        .build
+        .create_builder()
+        .with_local_folder(format!("/{root}"));
     let built = builder
         .build(&LocalFiles, &root, request.restrictor, Extent::Whole)
         .map_err(|error| with_absolute_paths(&error, &root))?;
-    let notes = builder.notes().iter().map(|note| restore_leading_slashes(note, &root)).collect();
-    Ok(BuildReport { yaml: built.text, notes })
+    let notes = builder
+        .notes()
+        .iter()
+        .map(|note| restore_leading_slashes(note, &root))
+        .collect();
+    Ok(BuildReport {
+        yaml: built.text,
+        notes,
+    })
 }
 
 fn error_context(dir: &Path) -> String {
@@ -69,28 +83,48 @@ fn resolve_folder(dir: &Path) -> anyhow::Result<RepoPath> {
         kind => refused(kind.to_string()),
     })?;
     if !canonical.is_dir() {
-        let build_parent = SuggestedCommand::leeward(Subcommand::Build).operand(existing_parent(dir).display());
+        let build_parent =
+            SuggestedCommand::leeward(Subcommand::Build).operand(existing_parent(dir).display());
         return Err(refused("it is not a folder").hint(build_parent).into());
     }
-    Ok(RepoPath::parse(to_utf8(&canonical)?.trim_start_matches('/'))?)
+    Ok(RepoPath::parse(
+        to_utf8(&canonical)?.trim_start_matches('/'),
+    )?)
 }
 
 fn existing_parent(path: &Path) -> &Path {
-    path.ancestors().skip(1).find(|parent| parent.is_dir()).unwrap_or(Path::new("."))
+    path.ancestors()
+        .skip(1)
+        .find(|parent| parent.is_dir())
+        .unwrap_or(Path::new("."))
 }
 
 fn to_utf8(path: &Path) -> anyhow::Result<&str> {
-    let not_utf8 = || refused(format!("path `{}` is not UTF-8", path.as_os_str().as_encoded_bytes().escape_ascii()));
+    let not_utf8 = || {
+        refused(format!(
+            "path `{}` is not UTF-8",
+            path.as_os_str().as_encoded_bytes().escape_ascii()
+        ))
+    };
     Ok(path.to_str().ok_or_else(not_utf8)?)
 }
 
 /// Applies [`restore_leading_slashes`] to each message in an error chain.
 fn with_absolute_paths(error: &anyhow::Error, root: &RepoPath) -> anyhow::Error {
-    let mut causes: Vec<String> =
-        error.chain().map(|cause| restore_leading_slashes(&cause.to_string(), root)).collect();
+    let mut causes: Vec<String> = error
+        .chain()
+        .map(|cause| restore_leading_slashes(&cause.to_string(), root))
+        .collect();
     let message = causes.pop().unwrap_or_default();
-    let failure = Failure { kind: kind_of(error), message, hint: hint_of(error).cloned() };
-    causes.into_iter().rev().fold(failure.into(), anyhow::Error::context)
+    let failure = Failure {
+        kind: kind_of(error),
+        message,
+        hint: hint_of(error).cloned(),
+    };
+    causes
+        .into_iter()
+        .rev()
+        .fold(failure.into(), anyhow::Error::context)
 }
 
 /// Makes the paths in a builder's message absolute. A word counts as a path if it starts with the same folders as `root`.
@@ -119,8 +153,16 @@ mod tests {
     #[test]
     fn paths_near_the_root_get_a_leading_slash() {
         for (root, text, expected) in [
-            ("tmp/x", "failed to build `tmp/x`", "failed to build `/tmp/x`"),
-            ("tmp/x", "`tmp/base/a.yaml` is 'tmp/x/b'", "`/tmp/base/a.yaml` is '/tmp/x/b'"),
+            (
+                "tmp/x",
+                "failed to build `tmp/x`",
+                "failed to build `/tmp/x`",
+            ),
+            (
+                "tmp/x",
+                "`tmp/base/a.yaml` is 'tmp/x/b'",
+                "`/tmp/base/a.yaml` is '/tmp/x/b'",
+            ),
             (
                 "home/u/r",
                 "lstat home/u/s: home/v, ../home/u/s, /home/u/r",
@@ -129,7 +171,10 @@ mod tests {
             ("x", "failed to build `x`", "failed to build `/x`"),
             ("", "failed to build ``", "failed to build ``"),
         ] {
-            assert_eq!(restore_leading_slashes(text, &RepoPath::parse(root).unwrap()), expected);
+            assert_eq!(
+                restore_leading_slashes(text, &RepoPath::parse(root).unwrap()),
+                expected
+            );
         }
     }
 }

@@ -23,23 +23,39 @@ pub(crate) struct NamespacedName {
 pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<NamespacedName> {
     let selector = match selectors {
         [] => None,
-        [only] => Some(only.rsplit_once(':').map_or(only.as_str(), |(_, without_root)| without_root)),
-        _ => return Err(refused("only one cluster can be diagnosed at a time").hint(cluster_hint()).into()),
+        [only] => Some(
+            only.rsplit_once(':')
+                .map_or(only.as_str(), |(_, without_root)| without_root),
+        ),
+        _ => {
+            return Err(refused("only one cluster can be diagnosed at a time")
+                .hint(cluster_hint())
+                .into());
+        }
     };
     // The namespace `-` means that Git does not specify one.
     let selector = selector.map(|name| name.strip_prefix("-/").unwrap_or(name));
     if let Some((namespace, name)) = selector.and_then(|selector| selector.split_once('/')) {
-        return Ok(NamespacedName { namespace: namespace.to_owned(), name: name.to_owned() });
+        return Ok(NamespacedName {
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+        });
     }
 
     let clusters = list_clusters(client)
         .map_err(|error| external(error.message).hint(cluster_hint()))
         .context("failed to find the cluster")?;
-    let matching: Vec<_> =
-        clusters.iter().filter(|cluster| selector.is_none_or(|name| cluster.name == name)).cloned().collect();
+    let matching: Vec<_> = clusters
+        .iter()
+        .filter(|cluster| selector.is_none_or(|name| cluster.name == name))
+        .cloned()
+        .collect();
     let message = match (matching.as_slice(), selector) {
         ([only], _) => return Ok(only.clone()),
-        ([], Some(name)) => format!("there is no cluster `{name}`{}", describe_clusters(&clusters)),
+        ([], Some(name)) => format!(
+            "there is no cluster `{name}`{}",
+            describe_clusters(&clusters)
+        ),
         ([], None) => "there is no cluster".to_owned(),
         (several, _) => format!("several clusters match{}", describe_clusters(several)),
     };
@@ -53,16 +69,27 @@ pub(crate) fn read(
     name: &str,
 ) -> anyhow::Result<Option<(ClusterState, Vec<BackupObject>)>> {
     let id = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name);
-    let wanted = ReadRequest { id: id.clone(), detail: ReadDetail::Whole };
+    let wanted = ReadRequest {
+        id: id.clone(),
+        detail: ReadDetail::Whole,
+    };
     let listing = ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace);
     let (mut readings, mut lists) = client.read_and_list(&[wanted], &[listing]);
-    let to_failure = |error: RequestError| Failure { hint: error.hint, ..external(error.message) };
+    let to_failure = |error: RequestError| Failure {
+        hint: error.hint,
+        ..external(error.message)
+    };
     let state = match readings.remove(&id) {
         Some(ReadResult::Found(value)) => ClusterState::from_value(&value),
-        Some(ReadResult::Unread(error)) => return Err(to_failure(error)).context("failed to read the cluster"),
+        Some(ReadResult::Unread(error)) => {
+            return Err(to_failure(error)).context("failed to read the cluster");
+        }
         Some(ReadResult::Absent(_)) | None => return Ok(None),
     };
-    let backups = lists.remove(0).map_err(to_failure).context("failed to list the Backups")?;
+    let backups = lists
+        .remove(0)
+        .map_err(to_failure)
+        .context("failed to list the Backups")?;
     let backups = BackupObject::from_namespace_list(&backups, &state.cr_version);
     Ok(Some((state, backups)))
 }
@@ -70,7 +97,11 @@ pub(crate) fn read(
 /// Returns the error for a cluster that does not exist. It names the existing clusters, if they can be listed.
 pub(crate) fn not_found_error(client: &KubeClient, namespace: &str, name: &str) -> Failure {
     let clusters = list_clusters(client).unwrap_or_default();
-    refused(format!("there is no {PXC_KIND} `{namespace}/{name}`{}", describe_clusters(&clusters))).hint(cluster_hint())
+    refused(format!(
+        "there is no {PXC_KIND} `{namespace}/{name}`{}",
+        describe_clusters(&clusters)
+    ))
+    .hint(cluster_hint())
 }
 
 fn cluster_hint() -> Hint {
@@ -84,8 +115,12 @@ fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestErro
         kind: PXC_KIND.to_owned(),
         ..ListRequest::default()
     };
-    let metadata_field =
-        |object: &Value, field: &str| object["metadata"][field].as_str().unwrap_or_default().to_owned();
+    let metadata_field = |object: &Value, field: &str| {
+        object["metadata"][field]
+            .as_str()
+            .unwrap_or_default()
+            .to_owned()
+    };
     let objects = client.list(&listing)?;
     Ok(objects
         .iter()
@@ -98,7 +133,13 @@ fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestErro
 
 /// Formats clusters as the end of an error message.
 fn describe_clusters(clusters: &[NamespacedName]) -> String {
-    let names: Vec<String> =
-        clusters.iter().map(|cluster| format!("`{}/{}`", cluster.namespace, cluster.name)).collect();
-    if names.is_empty() { String::new() } else { format!("; there are {}", names.join(", ")) }
+    let names: Vec<String> = clusters
+        .iter()
+        .map(|cluster| format!("`{}/{}`", cluster.namespace, cluster.name))
+        .collect();
+    if names.is_empty() {
+        String::new()
+    } else {
+        format!("; there are {}", names.join(", "))
+    }
 }

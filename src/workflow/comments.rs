@@ -37,17 +37,27 @@ pub(crate) fn post_comments(
 ) -> anyhow::Result<PostedComments> {
     let remote = repository.open_remote(request.remote, request.timeout)?;
     let forge = connect(detect_project(&remote, request.forge)?, request.timeout)?;
-    let pull_request = match request.pull_request.or_else(|| ForgeEnvironment::read().pull_request(&forge.project)) {
+    let pull_request = match request
+        .pull_request
+        .or_else(|| ForgeEnvironment::read().pull_request(&forge.project))
+    {
         Some(number) => number,
         None => find_pull_request(&forge, &remote, request)?,
     };
 
     let comments = render(forge.project.kind.max_text_bytes());
     let operation = forge.sync_comments(pull_request, request.kind, &comments)?;
-    Ok(PostedComments { pull_request, operation })
+    Ok(PostedComments {
+        pull_request,
+        operation,
+    })
 }
 
-fn find_pull_request(forge: &Forge, remote: &Remote<'_>, request: &CommentRequest<'_>) -> anyhow::Result<u64> {
+fn find_pull_request(
+    forge: &Forge,
+    remote: &Remote<'_>,
+    request: &CommentRequest<'_>,
+) -> anyhow::Result<u64> {
     let branch = remote.short_branch_name(request.branch);
     if let Some(pull) = forge.find_open_pull(branch)? {
         return Ok(pull.number);
@@ -58,7 +68,13 @@ fn find_pull_request(forge: &Forge, remote: &Remote<'_>, request: &CommentReques
         return Ok(pull.number);
     }
 
-    let state = if request.closed_pull.is_some() { "known" } else { "open" };
+    let state = if request.closed_pull.is_some() {
+        "known"
+    } else {
+        "open"
+    };
     let message = format!("there is no {state} pull request of `{branch}`");
-    Err(external(message).hint(Hint::flag("--pull-request", placeholder("NUMBER"))).into())
+    Err(external(message)
+        .hint(Hint::flag("--pull-request", placeholder("NUMBER")))
+        .into())
 }

@@ -16,32 +16,57 @@ pub(crate) fn cluster_names(repository: &Repository) -> anyhow::Result<BTreeSet<
     let mut names = BTreeSet::new();
     for cluster in &clusters {
         let short_name = cluster.id.namespaced_name();
-        let is_unique = clusters.iter().filter(|other| other.id.namespaced_name() == short_name).count() == 1;
-        names.insert(if is_unique { short_name } else { cluster.id.to_string() });
+        let is_unique = clusters
+            .iter()
+            .filter(|other| other.id.namespaced_name() == short_name)
+            .count()
+            == 1;
+        names.insert(if is_unique {
+            short_name
+        } else {
+            cluster.id.to_string()
+        });
     }
     Ok(names)
 }
 
 pub(crate) fn storage_names(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
     let clusters = load_clusters(repository)?;
-    Ok(clusters.iter().flat_map(|cluster| cluster.backup.storages.keys().cloned()).collect())
+    Ok(clusters
+        .iter()
+        .flat_map(|cluster| cluster.backup.storages.keys().cloned())
+        .collect())
 }
 
 /// Returns the targets that `leeward.yaml` defines.
 pub(crate) fn target_names(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
     let config = read_committed_config(&default_tree(repository)?)?.unwrap_or_default();
-    let cluster_targets = config.clusters.values().flat_map(|entry| entry.targets.keys());
-    Ok(config.targets.keys().chain(cluster_targets).cloned().collect())
+    let cluster_targets = config
+        .clusters
+        .values()
+        .flat_map(|entry| entry.targets.keys());
+    Ok(config
+        .targets
+        .keys()
+        .chain(cluster_targets)
+        .cloned()
+        .collect())
 }
 
 /// Returns the merged incidents, and those that have a branch `leeward/INCIDENT/STAGE`.
 pub(crate) fn incident_ids(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
     let branches = repository.leeward_branches()?;
-    let proposed = branches.iter().filter_map(|(name, _)| name.split('/').nth(1).map(str::to_owned));
+    let proposed = branches
+        .iter()
+        .filter_map(|(name, _)| name.split('/').nth(1).map(str::to_owned));
 
     let tree = default_tree(repository)?;
     let merged = discovery::find_incident_files(&tree, &tree.walk()?)?;
-    Ok(merged.iter().filter_map(|file| Some(file.parse().ok()?.id)).chain(proposed).collect())
+    Ok(merged
+        .iter()
+        .filter_map(|file| Some(file.parse().ok()?.id))
+        .chain(proposed)
+        .collect())
 }
 
 /// Skips the folders that the built-in builder cannot build.
@@ -50,7 +75,11 @@ fn load_clusters(repository: &Repository) -> anyhow::Result<Vec<Cluster>> {
     let roots = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
 
     let builder = Builder::new(BuilderChoice::Builtin, None);
-    Ok(roots.iter().filter_map(|root| load_root_clusters(&tree, root, &builder).ok()).flatten().collect())
+    Ok(roots
+        .iter()
+        .filter_map(|root| load_root_clusters(&tree, root, &builder).ok())
+        .flatten()
+        .collect())
 }
 
 fn default_tree(repository: &Repository) -> anyhow::Result<Tree<'_>> {

@@ -38,7 +38,11 @@ pub(crate) struct DeclaredClusters {
 
 impl<'a> LazyRepository<'a> {
     pub(crate) fn new(repo: &'a Path, base: Option<&'a str>) -> Self {
-        Self { repo, base, cache: OnceCell::new() }
+        Self {
+            repo,
+            base,
+            cache: OnceCell::new(),
+        }
     }
 
     /// Returns the declared clusters. A successful result is cached.
@@ -75,35 +79,58 @@ impl DeclaredClusters {
                 Err(error) => unread.push((root.path.clone(), error)),
             }
         }
-        let incidents = discovered.incidents.iter().filter_map(|file| file.parse().ok()).collect();
-        Ok(Self { clusters, config: read_committed_config(&tree)?.unwrap_or_default(), incidents, unread })
+        let incidents = discovered
+            .incidents
+            .iter()
+            .filter_map(|file| file.parse().ok())
+            .collect();
+        Ok(Self {
+            clusters,
+            config: read_committed_config(&tree)?.unwrap_or_default(),
+            incidents,
+            unread,
+        })
     }
 
     /// Returns the named cluster, or the only cluster if `names` is empty. Refuses anything but exactly one match.
     pub(crate) fn select_one(&self, names: &[String]) -> Result<&Cluster, Failure> {
         match names {
             [] | [_] => select_one_cluster(&self.clusters, names.first().map(String::as_str)),
-            [first, ..] => Err(usage("only one cluster can be probed at a time").hint(Hint::flag("--cluster", first))),
+            [first, ..] => Err(usage("only one cluster can be probed at a time")
+                .hint(Hint::flag("--cluster", first))),
         }
     }
 
     /// Returns the clusters that match any of `names`, or all clusters if `names` is empty.
     pub(crate) fn select(&self, names: &[String]) -> Vec<&Cluster> {
-        let is_selected =
-            |cluster: &&Cluster| names.is_empty() || names.iter().any(|name| cluster.id.matches_selector(name));
+        let is_selected = |cluster: &&Cluster| {
+            names.is_empty() || names.iter().any(|name| cluster.id.matches_selector(name))
+        };
         self.clusters.iter().filter(is_selected).collect()
     }
 
     /// Returns `NAMESPACE/NAME`, with the root in front if that is ambiguous.
     pub(crate) fn display_name(&self, id: &ClusterId) -> String {
-        let is_unique =
-            self.clusters.iter().filter(|other| other.id.namespaced_name() == id.namespaced_name()).count() == 1;
-        if is_unique { id.namespaced_name() } else { id.to_string() }
+        let is_unique = self
+            .clusters
+            .iter()
+            .filter(|other| other.id.namespaced_name() == id.namespaced_name())
+            .count()
+            == 1;
+        if is_unique {
+            id.namespaced_name()
+        } else {
+            id.to_string()
+        }
     }
 
     /// Returns the targets of a cluster in `leeward.yaml`: its own, then the global ones that it does not override.
     pub(crate) fn targets(&self, cluster: &Cluster) -> Vec<(&str, &TargetEntry)> {
-        let cluster_targets = self.config.cluster(&cluster.id).into_iter().flat_map(|entry| &entry.targets);
+        let cluster_targets = self
+            .config
+            .cluster(&cluster.id)
+            .into_iter()
+            .flat_map(|entry| &entry.targets);
 
         let mut targets: Vec<(&str, &TargetEntry)> = Vec::new();
         for (name, entry) in cluster_targets.chain(&self.config.targets) {

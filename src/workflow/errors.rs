@@ -7,7 +7,10 @@ use crate::redact;
 pub fn error_messages(error: &anyhow::Error) -> Vec<String> {
     let mut messages: Vec<String> = Vec::new();
     for cause in error.chain().map(ToString::to_string) {
-        if messages.last().is_none_or(|parent| !parent.contains(&cause)) {
+        if messages
+            .last()
+            .is_none_or(|parent| !parent.contains(&cause))
+        {
             messages.push(redact::url_credentials(&cause));
         }
     }
@@ -17,5 +20,8 @@ pub fn error_messages(error: &anyhow::Error) -> Vec<String> {
 
 /// Converts the error of an optional step, such as posting a comment, into a failure to show beside the report.
 pub(crate) fn to_external_failure(error: &anyhow::Error) -> Failure {
-    Failure { hint: failure::hint_of(error).cloned(), ..failure::external(error_messages(error).join(": ")) }
+    Failure {
+        hint: failure::hint_of(error).cloned(),
+        ..failure::external(error_messages(error).join(": "))
+    }
 }

@@ -21,7 +21,8 @@ const MAX_CREDENTIALS_BYTES: u64 = 4 << 20;
 /// Reads a file of at most `max_bytes`. An error carries `hint`.
 pub(crate) fn read(path: &Path, max_bytes: u64, hint: impl Into<Hint>) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
-    let result = std::fs::File::open(path).and_then(|file| file.take(max_bytes + 1).read_to_end(&mut bytes));
+    let result =
+        std::fs::File::open(path).and_then(|file| file.take(max_bytes + 1).read_to_end(&mut bytes));
 
     let message = match result {
         Ok(length) if length as u64 <= max_bytes => return Ok(bytes),
@@ -36,38 +37,63 @@ pub(crate) fn read(path: &Path, max_bytes: u64, hint: impl Into<Hint>) -> Result
 }
 
 /// Reads a text file of at most `max_bytes`. An error carries `hint`.
-pub(crate) fn read_text(path: &Path, max_bytes: u64, hint: impl Into<Hint>) -> Result<String, Failure> {
+pub(crate) fn read_text(
+    path: &Path,
+    max_bytes: u64,
+    hint: impl Into<Hint>,
+) -> Result<String, Failure> {
     let hint: Hint = hint.into();
     decode_text(&read(path, max_bytes, &hint)?, hint)
 }
 
 /// Decodes UTF-8, or the UTF-16 that Windows tools write. An error carries `hint`.
 pub(crate) fn decode_text(bytes: &[u8], hint: impl Into<Hint>) -> Result<String, Failure> {
-    encoding::text(bytes).map(Cow::into_owned).map_err(|reason| refused(format!("it is {reason}")).hint(hint))
+    encoding::text(bytes)
+        .map(Cow::into_owned)
+        .map_err(|reason| refused(format!("it is {reason}")).hint(hint))
 }
 
 /// Reads the S3 keys in a `--credentials` file.
 pub(crate) fn read_keys(file: &Path) -> anyhow::Result<S3Credentials> {
-    read_text(file, MAX_CREDENTIALS_BYTES, Hint::flag("--credentials", placeholder("FILE")))
-        .and_then(|content| {
-            S3Credentials::from_file(&content, aws_profile().as_deref(), format!("of file `{}`", file.display()))
-        })
-        .with_context(|| format!("failed to read credentials `{}`", file.display()))
+    read_text(
+        file,
+        MAX_CREDENTIALS_BYTES,
+        Hint::flag("--credentials", placeholder("FILE")),
+    )
+    .and_then(|content| {
+        S3Credentials::from_file(
+            &content,
+            aws_profile().as_deref(),
+            format!("of file `{}`", file.display()),
+        )
+    })
+    .with_context(|| format!("failed to read credentials `{}`", file.display()))
 }
 
-#[expect(clippy::disallowed_methods, reason = "this variable belongs to the aws CLI")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "this variable belongs to the aws CLI"
+)]
 fn aws_profile() -> Option<String> {
-    std::env::var("AWS_PROFILE").ok().filter(|name| !name.is_empty())
+    std::env::var("AWS_PROFILE")
+        .ok()
+        .filter(|name| !name.is_empty())
 }
 
 /// Reads S3 keys from the `AWS_*` variables. They may belong to an unrelated storage.
-#[expect(clippy::disallowed_methods, reason = "secrets come from the environment or files, never from arguments")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "secrets come from the environment or files, never from arguments"
+)]
 pub(crate) fn keys_from_environment() -> Option<S3Credentials> {
     S3Credentials::from_variables(|name| std::env::var(name).ok(), "of the environment")
 }
 
 /// Reads the administrator's keys from the variables that configure a MinIO server.
-#[expect(clippy::disallowed_methods, reason = "secrets come from the environment or files, never from arguments")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "secrets come from the environment or files, never from arguments"
+)]
 pub(crate) fn minio_root_keys_from_environment() -> Option<S3Credentials> {
     let read_variable = |name: &str| match name {
         "AWS_ACCESS_KEY_ID" => std::env::var("MINIO_ROOT_USER").ok(),
@@ -81,14 +107,20 @@ pub(crate) fn minio_root_keys_from_environment() -> Option<S3Credentials> {
 pub(crate) fn read_ca_file(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>>> {
     let Some(file) = file else { return Ok(None) };
 
-    read(file, MAX_CREDENTIALS_BYTES, Hint::flag("--ca-file", placeholder("FILE")))
-        .map(Some)
-        .with_context(|| format!("failed to read CA `{}`", file.display()))
+    read(
+        file,
+        MAX_CREDENTIALS_BYTES,
+        Hint::flag("--ca-file", placeholder("FILE")),
+    )
+    .map(Some)
+    .with_context(|| format!("failed to read CA `{}`", file.display()))
 }
 
 /// Decodes one entry in the `data` of a Kubernetes Secret.
 pub(crate) fn decode_secret_entry(secret: &Value, key: &str) -> Option<Vec<u8>> {
-    base64::engine::general_purpose::STANDARD.decode(secret["data"][key].as_str()?).ok()
+    base64::engine::general_purpose::STANDARD
+        .decode(secret["data"][key].as_str()?)
+        .ok()
 }
 
 /// Checks that an output folder is empty or does not exist yet.

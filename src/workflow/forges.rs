@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use crate::failure::{Failure, usage};
 use crate::forge::{
-    Forge, ForgeEnvironment, ForgeKind, Project, PullRequest, PullRequestAction, PullRequestState, Token,
+    Forge, ForgeEnvironment, ForgeKind, Project, PullRequest, PullRequestAction, PullRequestState,
+    Token,
 };
 use crate::git::{Remote, Repository};
 use crate::report::PullRequestResult;
@@ -16,7 +17,10 @@ use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::read_committed_config;
 
 /// Returns the remote's project on its forge. `kind` overrides the detected type of forge.
-pub(crate) fn detect_project(remote: &Remote<'_>, kind: Option<ForgeKind>) -> Result<Project, Failure> {
+pub(crate) fn detect_project(
+    remote: &Remote<'_>,
+    kind: Option<ForgeKind>,
+) -> Result<Project, Failure> {
     Project::detect(remote.url(), kind, &ForgeEnvironment::read())
 }
 
@@ -27,7 +31,11 @@ pub(crate) fn connect(project: Project, timeout: Duration) -> Result<Forge, Fail
 }
 
 /// Refuses a flag that must not fall back to the current context, unless `leeward.yaml` has contexts.
-pub(crate) fn require_configured_context(flag: Option<&str>, repo: &Path, base: Option<&str>) -> anyhow::Result<()> {
+pub(crate) fn require_configured_context(
+    flag: Option<&str>,
+    repo: &Path,
+    base: Option<&str>,
+) -> anyhow::Result<()> {
     let Some(flag) = flag else { return Ok(()) };
 
     if Repository::is_inside_repository(repo) {
@@ -39,7 +47,9 @@ pub(crate) fn require_configured_context(flag: Option<&str>, repo: &Path, base: 
     }
 
     let message = format!("`{flag}` needs `--context`, or a `context` in leeward.yaml");
-    Err(usage(message).hint(Hint::flag("--context", placeholder("NAME"))).into())
+    Err(usage(message)
+        .hint(Hint::flag("--context", placeholder("NAME")))
+        .into())
 }
 
 /// Returns whether the URL of the default remote belongs to a known forge. Sends no request.

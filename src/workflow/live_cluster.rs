@@ -42,7 +42,10 @@ pub(crate) struct LiveCluster {
 impl LiveCluster {
     /// Returns `ROOT:NAMESPACE/NAME` if later commands need the root to select this cluster.
     pub(crate) fn qualified_name(&self) -> Option<String> {
-        self.id.as_ref().filter(|id| self.fleet.has_name_clash(id)).map(ToString::to_string)
+        self.id
+            .as_ref()
+            .filter(|id| self.fleet.has_name_clash(id))
+            .map(ToString::to_string)
     }
 }
 
@@ -55,7 +58,9 @@ impl ClusterSelector<'_> {
         let has_root_prefix = self.names.iter().any(|name| name.contains(':'));
         let fleet = match self.load_fleet() {
             Ok(fleet) => fleet,
-            Err(error) if has_root_prefix && Repository::is_inside_repository(self.repo) => return Err(error),
+            Err(error) if has_root_prefix && Repository::is_inside_repository(self.repo) => {
+                return Err(error);
+            }
             // Without a root, the flags select a live object and make no claim about Git.
             Err(_) => Fleet::default(),
         };
@@ -84,21 +89,40 @@ impl ClusterSelector<'_> {
                 if mismatch.is_certain() {
                     return Err(failure.into());
                 }
-                identity_note = Some(format!("{}; {}", failure.message, failure.hint_text().unwrap_or_default()));
+                identity_note = Some(format!(
+                    "{}; {}",
+                    failure.message,
+                    failure.hint_text().unwrap_or_default()
+                ));
             }
         }
 
         let id = (candidates.len() == 1).then(|| candidates[0].clone());
-        Ok(LiveCluster { client, namespace, name, fleet, id, identity_note })
+        Ok(LiveCluster {
+            client,
+            namespace,
+            name,
+            fleet,
+            id,
+            identity_note,
+        })
     }
 
     fn load_fleet(&self) -> anyhow::Result<Fleet> {
         let repository = Repository::open(self.repo)?;
         let tree = repository.tree(&repository.base(self.base)?.commit)?;
         let timeout = self.access.deadline.max(Duration::from_secs(1));
-        let builder = BuildOptions { timeout, ..BuildOptions::default() }.create_builder();
+        let builder = BuildOptions {
+            timeout,
+            ..BuildOptions::default()
+        }
+        .create_builder();
 
-        load_fleet(&tree, &builder, read_committed_config(&tree)?.unwrap_or_default())
+        load_fleet(
+            &tree,
+            &builder,
+            read_committed_config(&tree)?.unwrap_or_default(),
+        )
     }
 
     /// Returns the refusal of a mistyped or unbuildable root, which must not fall back to the current context.
@@ -106,24 +130,43 @@ impl ClusterSelector<'_> {
         let name = &self.names[0];
         let known: Vec<String> = fleet.clusters().map(ToString::to_string).collect();
         let known: Vec<&str> = known.iter().map(String::as_str).collect();
-        let suggestion = ArgumentValue::known_or(closest_cluster_name(name, &known), "NAMESPACE/NAME");
+        let suggestion =
+            ArgumentValue::known_or(closest_cluster_name(name, &known), "NAMESPACE/NAME");
 
-        refused(format!("the base builds no cluster `{}`", name.escape_debug()))
-            .hint(Hint::flag("--cluster", suggestion))
+        refused(format!(
+            "the base builds no cluster `{}`",
+            name.escape_debug()
+        ))
+        .hint(Hint::flag("--cluster", suggestion))
     }
 
     /// Chooses the API server: the requested context if a candidate may run there, or else the configured one.
-    fn choose_access(&self, fleet: &Fleet, candidates: &[&ClusterId]) -> Result<KubeOptions, Failure> {
-        let Some(first) = candidates.first() else { return Ok(self.access.clone()) };
+    fn choose_access(
+        &self,
+        fleet: &Fleet,
+        candidates: &[&ClusterId],
+    ) -> Result<KubeOptions, Failure> {
+        let Some(first) = candidates.first() else {
+            return Ok(self.access.clone());
+        };
 
         if let Some(context) = &self.access.context {
             let allows_context = |id: &&ClusterId| fleet.check_context(id, Some(context)).is_ok();
             if self.names.is_empty() || candidates.iter().any(allows_context) {
                 return Ok(self.access.clone());
             }
-        } else if candidates.iter().map(|id| fleet.config().context(id)).collect::<BTreeSet<_>>().len() > 1 {
+        } else if candidates
+            .iter()
+            .map(|id| fleet.config().context(id))
+            .collect::<BTreeSet<_>>()
+            .len()
+            > 1
+        {
             let names: Vec<String> = candidates.iter().map(ToString::to_string).collect();
-            let message = format!("clusters in several contexts match: `{}`", names.join("`, `"));
+            let message = format!(
+                "clusters in several contexts match: `{}`",
+                names.join("`, `")
+            );
             return Err(refused(message).hint(Hint::flag("--cluster", &names[0])));
         }
 

@@ -37,12 +37,18 @@ pub struct BuildOptions {
 
 impl Default for BuildOptions {
     fn default() -> Self {
-        Self { choice: BuilderChoice::Auto, timeout: Duration::from_mins(1) }
+        Self {
+            choice: BuilderChoice::Auto,
+            timeout: Duration::from_mins(1),
+        }
     }
 }
 
 impl BuildOptions {
-    #[expect(clippy::disallowed_methods, reason = "PATH is not a setting of leeward")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "PATH is not a setting of leeward"
+    )]
     pub fn create_builder(self) -> Builder {
         Builder::new(self.choice, std::env::var_os("PATH").as_deref()).with_timeout(self.timeout)
     }

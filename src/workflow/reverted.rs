@@ -29,7 +29,10 @@ pub(crate) fn revert_warnings(reverts: &[HarmfulRevert<'_>]) -> Vec<Finding> {
         } else {
             format!("recovery `{id}`")
         };
-        groups.entry((removed, &revert.harm)).or_default().push(revert);
+        groups
+            .entry((removed, &revert.harm))
+            .or_default()
+            .push(revert);
     }
 
     let mut warnings = Vec::new();

@@ -7,12 +7,23 @@ use crate::model::cluster::Cluster;
 use crate::workflow::recovery::{build_manifests, read_clusters};
 
 /// Builds a root and returns its clusters.
-pub(crate) fn load_root_clusters(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Vec<Cluster>> {
-    read_clusters(root, &build_clusters(files, root, builder)?.with_flux_changes(root))
+pub(crate) fn load_root_clusters(
+    files: &dyn Files,
+    root: &Root,
+    builder: &Builder,
+) -> anyhow::Result<Vec<Cluster>> {
+    read_clusters(
+        root,
+        &build_clusters(files, root, builder)?.with_flux_changes(root),
+    )
 }
 
 /// Builds a root in order to read its clusters. Other files of a plain folder cannot affect them, and are not read.
-pub(crate) fn build_clusters(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<BuildOutput> {
+pub(crate) fn build_clusters(
+    files: &dyn Files,
+    root: &Root,
+    builder: &Builder,
+) -> anyhow::Result<BuildOutput> {
     match root.kustomization {
         Some(_) => build_deployed_root(files, root, builder),
         None => build_manifests(files, root, &root.cluster_manifests, builder),
@@ -20,7 +31,11 @@ pub(crate) fn build_clusters(files: &dyn Files, root: &Root, builder: &Builder) 
 }
 
 /// Builds a root. For a folder of plain manifests, the result has the objects that the controller applies.
-pub(crate) fn build_deployed_root(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<BuildOutput> {
+pub(crate) fn build_deployed_root(
+    files: &dyn Files,
+    root: &Root,
+    builder: &Builder,
+) -> anyhow::Result<BuildOutput> {
     if root.kustomization.is_some() {
         return builder.build(files, &root.path, root.restrictor, Extent::Whole);
     }

@@ -12,7 +12,9 @@ use crate::kubernetes::{KubeClient, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
-use crate::s3::{S3Credentials, S3Location, StoredObject, TlsTrust, UnsupportedStorage, list_objects};
+use crate::s3::{
+    S3Credentials, S3Location, StoredObject, TlsTrust, UnsupportedStorage, list_objects,
+};
 use crate::suggestion::Hint;
 use crate::verify::BackupFileTotals;
 use crate::workflow::files;
@@ -38,17 +40,26 @@ pub(crate) struct ObjectLister<'a> {
 
 impl ObjectLister<'_> {
     /// Lists the objects of a storage whose keys start with a path.
-    pub(crate) fn list(&self, storage: &Storage, path: &str) -> Result<Vec<StoredObject>, RequestError> {
+    pub(crate) fn list(
+        &self,
+        storage: &Storage,
+        path: &str,
+    ) -> Result<Vec<StoredObject>, RequestError> {
         let mut location = S3Location::from_storage(storage).map_err(|error| match error {
-            UnsupportedStorage::Kind(kind) => {
-                RequestError::new(ErrorReason::NotModelled, format!("leeward does not read storages of type `{kind}`"))
-            }
+            UnsupportedStorage::Kind(kind) => RequestError::new(
+                ErrorReason::NotModelled,
+                format!("leeward does not read storages of type `{kind}`"),
+            ),
             UnsupportedStorage::Setting(reason) => RequestError::new(ErrorReason::Rejected, reason),
         })?;
         let secrets = self.read_secrets(storage);
         if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
             let ca_secret = secrets.get(secret).and_then(|result| result.as_ref().ok());
-            if let Some(pem) = self.ca_pem.cloned().or_else(|| files::decode_secret_entry(ca_secret?, key)) {
+            if let Some(pem) = self
+                .ca_pem
+                .cloned()
+                .or_else(|| files::decode_secret_entry(ca_secret?, key))
+            {
                 location.trust = TlsTrust::Bundle(pem);
             }
         }
@@ -57,12 +68,21 @@ impl ObjectLister<'_> {
         let keys = if let Some(keys) = self.file_keys {
             keys.clone()
         } else if let Some(secret) = secrets.get(name) {
-            S3Credentials::from_secret(secret.as_ref().map_err(Clone::clone)?, format!("Secret `{name}`"))
-                .map_err(|reason| RequestError::new(ErrorReason::Rejected, format!("Secret `{name}`: {reason}")))?
+            S3Credentials::from_secret(
+                secret.as_ref().map_err(Clone::clone)?,
+                format!("Secret `{name}`"),
+            )
+            .map_err(|reason| {
+                RequestError::new(ErrorReason::Rejected, format!("Secret `{name}`: {reason}"))
+            })?
         } else if let Some(keys) = self.environment_keys {
             keys.clone()
         } else {
-            return Err(RequestError::new(ErrorReason::NotAsked, "no key of the storage was given").hint(&self.hint));
+            return Err(RequestError::new(
+                ErrorReason::NotAsked,
+                "no key of the storage was given",
+            )
+            .hint(&self.hint));
         };
         list_objects(&location, &keys, path, LIST_TIMEOUT, self.now)
     }
@@ -75,14 +95,23 @@ impl ObjectLister<'_> {
         }
 
         let ca_secret = storage.value["s3"]["caBundle"]["name"].as_str();
-        for name in storage.credentials_secret().into_iter().chain(ca_secret).filter(|name| !name.is_empty()) {
+        for name in storage
+            .credentials_secret()
+            .into_iter()
+            .chain(ca_secret)
+            .filter(|name| !name.is_empty())
+        {
             let id = ObjectId::namespaced("", "v1", "Secret", self.namespace, name);
-            let request = ReadRequest { id: id.clone(), detail: ReadDetail::Whole };
+            let request = ReadRequest {
+                id: id.clone(),
+                detail: ReadDetail::Whole,
+            };
             let result = match self.client.read(&[request]).remove(&id) {
                 Some(ReadResult::Found(secret)) => Ok(secret),
-                Some(ReadResult::Absent(_)) => {
-                    Err(RequestError::new(ErrorReason::Absent, format!("Secret `{name}` does not exist")))
-                }
+                Some(ReadResult::Absent(_)) => Err(RequestError::new(
+                    ErrorReason::Absent,
+                    format!("Secret `{name}` does not exist"),
+                )),
                 Some(ReadResult::Unread(error)) => Err(error),
                 None => continue,
             };
@@ -97,11 +126,18 @@ pub(crate) fn count_backup_objects(objects: &[StoredObject], path: &str) -> Back
     let part_folders = [format!("{path}/"), format!("{path}.sst_info/")];
     let md5_key = format!("{path}.md5");
 
-    let mut total = BackupFileTotals { parts: 0, bytes: 0, md5_bytes: None };
+    let mut total = BackupFileTotals {
+        parts: 0,
+        bytes: 0,
+        md5_bytes: None,
+    };
     for object in objects {
         if object.key == md5_key {
             total.md5_bytes = Some(object.size);
-        } else if part_folders.iter().any(|folder| object.key.starts_with(folder)) {
+        } else if part_folders
+            .iter()
+            .any(|folder| object.key.starts_with(folder))
+        {
             total.parts += 1;
             total.bytes += object.size;
         }
@@ -115,7 +151,10 @@ mod tests {
 
     #[test]
     fn counts_only_the_objects_of_the_backup() {
-        let stored = |(key, size): (&str, u64)| StoredObject { key: key.to_owned(), size };
+        let stored = |(key, size): (&str, u64)| StoredObject {
+            key: key.to_owned(),
+            size,
+        };
         let objects = [
             ("p/c1-x-full.md5", 30_000),
             ("p/c1-x-full.sst_info/sst_info.00000000000000000000", 40),
@@ -124,6 +163,13 @@ mod tests {
             ("p/c1-x-fuller/other", 5),
         ];
         let counted = count_backup_objects(&objects.map(stored), "p/c1-x-full");
-        assert_eq!(counted, BackupFileTotals { parts: 3, bytes: 147, md5_bytes: Some(30_000) });
+        assert_eq!(
+            counted,
+            BackupFileTotals {
+                parts: 3,
+                bytes: 147,
+                md5_bytes: Some(30_000)
+            }
+        );
     }
 }

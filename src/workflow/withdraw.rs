@@ -47,17 +47,34 @@ pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutc
     let branches = read_branches(&repository, &base, None)?;
     let stages = IncidentStages::read(&repository, &base, &branches, request.incident.as_str())?;
 
-    Withdrawal { request, repository: &repository, remote, base, branches, stages }.run()
+    Withdrawal {
+        request,
+        repository: &repository,
+        remote,
+        base,
+        branches,
+        stages,
+    }
+    .run()
 }
 
 /// Fetches from the remote and returns it. Returns `None` for a repository without remotes.
-fn fetch_remote<'a>(repository: &'a Repository, request: &WithdrawRequest) -> anyhow::Result<Option<Remote<'a>>> {
+fn fetch_remote<'a>(
+    repository: &'a Repository,
+    request: &WithdrawRequest,
+) -> anyhow::Result<Option<Remote<'a>>> {
     if request.remote.is_none() && repository.remotes()?.is_empty() {
         return Ok(None);
     }
 
     let remote = repository.open_remote(request.remote.as_deref(), request.timeout)?;
-    remote.fetch_base_and_proposals(request.repository.base.as_deref().map(|base| remote.short_branch_name(base)))?;
+    remote.fetch_base_and_proposals(
+        request
+            .repository
+            .base
+            .as_deref()
+            .map(|base| remote.short_branch_name(base)),
+    )?;
     Ok(Some(remote))
 }
 
@@ -75,16 +92,22 @@ impl Withdrawal<'_> {
     fn run(&self) -> anyhow::Result<WithdrawOutcome> {
         let stage = self.select_stage()?;
         let branch = branch_name(self.request.incident.as_str(), stage);
-        let deleted = self.repository.withdraw(&branch, &self.base.name, self.remote.as_ref())?;
+        let deleted = self
+            .repository
+            .withdraw(&branch, &self.base.name, self.remote.as_ref())?;
 
         let mut notes = Vec::new();
-        let (pull_request, forge_failure) = match self.close_pull_request(&branch, stage, &deleted, &mut notes) {
-            Ok(pull_request) => (pull_request, None),
-            Err(error) => (None, Some(to_external_failure(&error))),
-        };
+        let (pull_request, forge_failure) =
+            match self.close_pull_request(&branch, stage, &deleted, &mut notes) {
+                Ok(pull_request) => (pull_request, None),
+                Err(error) => (None, Some(to_external_failure(&error))),
+            };
 
-        let was_closed = pull_request.as_ref().is_some_and(|result| result.action == PullRequestAction::Closed);
-        let was_withdrawn = deleted.local_tip.is_some() || deleted.remote_tip.is_some() || was_closed;
+        let was_closed = pull_request
+            .as_ref()
+            .is_some_and(|result| result.action == PullRequestAction::Closed);
+        let was_withdrawn =
+            deleted.local_tip.is_some() || deleted.remote_tip.is_some() || was_closed;
         if !was_withdrawn
             && self.request.stage.is_none()
             && let Some(merged) = &self.stages.latest_merged
@@ -94,16 +117,31 @@ impl Withdrawal<'_> {
 
         // Either the id is mistyped or the proposal is already gone. Listing the open incidents helps in both cases.
         let found_nothing = !was_withdrawn && deleted.failure.is_none() && forge_failure.is_none();
-        let open_ids = if found_nothing { self.open_incident_ids() } else { Vec::new() };
+        let open_ids = if found_nothing {
+            self.open_incident_ids()
+        } else {
+            Vec::new()
+        };
         let needs_new_plan = stage == Stage::Protect && was_withdrawn && forge_failure.is_none();
 
         let report = WithdrawalReport {
             incident: self.request.incident.to_string(),
             stage,
             branch,
-            commit: deleted.remote_tip.as_ref().or(deleted.local_tip.as_ref()).map(|commit| commit.id.clone()),
-            local: if deleted.local_tip.is_some() { Removal::Removed } else { Removal::Absent },
-            remote: self.remote.as_ref().map(|remote| remote_line(remote, &deleted)),
+            commit: deleted
+                .remote_tip
+                .as_ref()
+                .or(deleted.local_tip.as_ref())
+                .map(|commit| commit.id.clone()),
+            local: if deleted.local_tip.is_some() {
+                Removal::Removed
+            } else {
+                Removal::Absent
+            },
+            remote: self
+                .remote
+                .as_ref()
+                .map(|remote| remote_line(remote, &deleted)),
             pull_request: pull_request.map(|result| pull_line(&result.pull, result.action)),
             next: Some(self.suggest_next(open_ids.first(), needs_new_plan)),
             open: open_ids,
@@ -112,17 +150,27 @@ impl Withdrawal<'_> {
         let mut failures = deleted.failure.into_iter().chain(forge_failure);
         let failure = failures.next();
         notes.extend(failures.map(|failure| failure.message));
-        Ok(WithdrawOutcome { report, failure, notes })
+        Ok(WithdrawOutcome {
+            report,
+            failure,
+            notes,
+        })
     }
 
     fn select_stage(&self) -> Result<Stage, Failure> {
         match (self.request.stage, self.stages.proposed.as_slice()) {
-            (Some(stage), proposed) if proposed.contains(&stage) || !self.stages.is_merged(stage) => Ok(stage),
+            (Some(stage), proposed)
+                if proposed.contains(&stage) || !self.stages.is_merged(stage) =>
+            {
+                Ok(stage)
+            }
             (Some(stage), _) => Err(self.already_merged_error(stage)),
             (None, [only]) => Ok(*only),
             // A pull request or an unreadable branch may still exist.
             (None, []) => {
-                let first_unmerged = Stage::ALL.into_iter().find(|stage| !self.stages.is_merged(*stage));
+                let first_unmerged = Stage::ALL
+                    .into_iter()
+                    .find(|stage| !self.stages.is_merged(*stage));
                 first_unmerged.ok_or_else(|| self.already_merged_error(Stage::Cleanup))
             }
             (None, [.., latest]) => {
@@ -133,16 +181,22 @@ impl Withdrawal<'_> {
     }
 
     fn already_merged_error(&self, stage: Stage) -> Failure {
-        let message =
-            format!("stage {} of `{}` is merged into {}", stage.as_str(), self.request.incident, self.base.name);
+        let message = format!(
+            "stage {} of `{}` is merged into {}",
+            stage.as_str(),
+            self.request.incident,
+            self.base.name
+        );
         let undo = self.stages.latest_merged.as_ref().map(|incident| {
             let state = IncidentState::new(incident, incident.pitr.was_enabled);
             lifecycle::undo(state, Rollout::Merged(BackupEvidence::Unknown))
         });
 
         if let Some(Undo::Failback(_)) = undo {
-            refused(format!("{message}: only another proposal takes it back"))
-                .hint(self.command_for_incident(Subcommand::Propose).flag("--stage", Stage::Failback.as_str()))
+            refused(format!("{message}: only another proposal takes it back")).hint(
+                self.command_for_incident(Subcommand::Propose)
+                    .flag("--stage", Stage::Failback.as_str()),
+            )
         } else {
             refused(format!("{message}: there is nothing to withdraw"))
                 .hint(self.command_for_incident(Subcommand::Status))
@@ -157,28 +211,41 @@ impl Withdrawal<'_> {
         notes: &mut Vec<String>,
     ) -> anyhow::Result<Option<PullRequestOutcome>> {
         // A remote that is a local path has no pull requests.
-        let Some(remote) = self.remote.as_ref().filter(|remote| GitAddress::parse(remote.url()).is_some()) else {
+        let Some(remote) = self
+            .remote
+            .as_ref()
+            .filter(|remote| GitAddress::parse(remote.url()).is_some())
+        else {
             return Ok(None);
         };
 
         let timeout = self.request.timeout;
-        let forge = match detect_project(remote, self.request.forge).and_then(|project| connect(project, timeout)) {
+        let forge = match detect_project(remote, self.request.forge)
+            .and_then(|project| connect(project, timeout))
+        {
             Ok(forge) => forge,
             // A branch that is not on the remote usually has no pull request either.
             Err(error) if deleted.remote_tip.is_none() && deleted.failure.is_none() => {
-                notes.push(format!("pull requests of `{branch}` were not looked for: {}", error.message));
+                notes.push(format!(
+                    "pull requests of `{branch}` were not looked for: {}",
+                    error.message
+                ));
                 return Ok(None);
             }
             Err(error) => return Err(error.into()),
         };
 
         let marker = Marker::new(&self.request.incident, stage);
-        let Some(result) = forge.close(branch, remote.short_branch_name(&self.base.name), &marker)? else {
+        let Some(result) =
+            forge.close(branch, remote.short_branch_name(&self.base.name), &marker)?
+        else {
             return Ok(None);
         };
         if deleted.remote_tip.is_some() && self.was_merged_since_fetch(&result.pull.state)? {
             let message = format!("the pull request of `{branch}` was merged in the meantime");
-            return Err(refused(message).hint(self.command_for_incident(Subcommand::Status)).into());
+            return Err(refused(message)
+                .hint(self.command_for_incident(Subcommand::Status))
+                .into());
         }
 
         Ok(Some(result))
@@ -186,9 +253,9 @@ impl Withdrawal<'_> {
 
     fn was_merged_since_fetch(&self, state: &PullRequestState) -> anyhow::Result<bool> {
         Ok(match state {
-            PullRequestState::Merged { commit: Some(commit) } => {
-                !self.repository.has_ancestor_id(&self.base.commit, commit)?
-            }
+            PullRequestState::Merged {
+                commit: Some(commit),
+            } => !self.repository.has_ancestor_id(&self.base.commit, commit)?,
             PullRequestState::Merged { commit: None } => true,
             PullRequestState::Open | PullRequestState::Draft | PullRequestState::Closed => false,
         })
@@ -229,5 +296,8 @@ fn remote_line(remote: &Remote<'_>, deleted: &BranchDeletion) -> RemoteLine {
         (None, None) => Removal::Absent,
     };
 
-    RemoteLine { name: remote.name().to_owned(), branch }
+    RemoteLine {
+        name: remote.name().to_owned(),
+        branch,
+    }
 }

@@ -30,7 +30,10 @@ const CORPUS_SAMPLE: usize = 400;
 
 /// Builds and prints one root. The benchmark starts itself with `child` to measure this as a whole process.
 fn run_as_child(folder: &str, root: &str, restrictor: Restrictor) {
-    let options = Options { restrictor, ..Options::default() };
+    let options = Options {
+        restrictor,
+        ..Options::default()
+    };
     if let Ok(built) = build(&DiskTree(folder.into()), root, &options, &Cache::new()) {
         print!("{}", built.text);
     }
@@ -57,7 +60,11 @@ impl BuildProgram {
     fn command(&self, folder: &Path, root: &str, restrictor: Restrictor) -> Command {
         let mut command = Command::new(&self.program);
         if self.subcommand == "child" {
-            let mode = if restrictor == Restrictor::None { "none" } else { "root" };
+            let mode = if restrictor == Restrictor::None {
+                "none"
+            } else {
+                "root"
+            };
             command.args(["child", &folder.display().to_string(), root, mode]);
         } else {
             command.arg(self.subcommand).arg(folder.join(root));
@@ -69,10 +76,20 @@ impl BuildProgram {
     }
 
     /// Builds a root once. Returns `None` if the build fails.
-    fn measure(&self, folder: &Path, root: &str, restrictor: Restrictor) -> Option<BuildMeasurement> {
+    fn measure(
+        &self,
+        folder: &Path,
+        root: &str,
+        restrictor: Restrictor,
+    ) -> Option<BuildMeasurement> {
         let started = Instant::now();
         let mut command = self.command(folder, root, restrictor);
-        let child = command.stdout(Stdio::null()).stderr(Stdio::null()).stdin(Stdio::null()).spawn().ok()?;
+        let child = command
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .stdin(Stdio::null())
+            .spawn()
+            .ok()?;
         let used = child.wait4().ok()?;
         let cpu = used.rusage.utime + used.rusage.stime;
         used.status.success().then(|| BuildMeasurement {
@@ -86,18 +103,36 @@ impl BuildProgram {
 /// Returns the available builders. The first is the built-in one, which is the baseline.
 fn find_builders() -> Vec<BuildProgram> {
     let this_program = std::env::current_exe().expect("this program has a path");
-    let mut all = vec![BuildProgram { name: "built-in", program: this_program, subcommand: "child" }];
+    let mut all = vec![BuildProgram {
+        name: "built-in",
+        program: this_program,
+        subcommand: "child",
+    }];
 
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/tools/build.sh");
     match Command::new(script).arg("kustomize").output() {
         Ok(output) if output.status.success() => {
             let program = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
-            all.push(BuildProgram { name: "kustomize build 5.6.0", program, subcommand: "build" });
+            all.push(BuildProgram {
+                name: "kustomize build 5.6.0",
+                program,
+                subcommand: "build",
+            });
         }
         _ => println!("left out: kustomize 5.6.0, which does not build here"),
     }
-    let kubectl = BuildProgram { name: "kubectl kustomize", program: "kubectl".into(), subcommand: "kustomize" };
-    if Command::new("kubectl").arg("help").stdout(Stdio::null()).stderr(Stdio::null()).status().is_ok() {
+    let kubectl = BuildProgram {
+        name: "kubectl kustomize",
+        program: "kubectl".into(),
+        subcommand: "kustomize",
+    };
+    if Command::new("kubectl")
+        .arg("help")
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .status()
+        .is_ok()
+    {
         all.push(kubectl);
     } else {
         println!("left out: kubectl, which is not in `PATH`");
@@ -110,11 +145,18 @@ fn main() {
     if let [_, arg, folder, root, restrictor] = arguments.as_slice()
         && arg == "child"
     {
-        let restrictor = if restrictor == "none" { Restrictor::None } else { Restrictor::RootOnly };
+        let restrictor = if restrictor == "none" {
+            Restrictor::None
+        } else {
+            Restrictor::RootOnly
+        };
         return run_as_child(folder, root, restrictor);
     }
     let builders = find_builders();
-    let selected: Vec<&String> = arguments[1..].iter().filter(|arg| !arg.starts_with('-')).collect();
+    let selected: Vec<&String> = arguments[1..]
+        .iter()
+        .filter(|arg| !arg.starts_with('-'))
+        .collect();
     let is_wanted = |part: &str| selected.is_empty() || selected.iter().any(|arg| *arg == part);
     if is_wanted("small") {
         bench_small_root(&builders);
@@ -130,7 +172,8 @@ fn main() {
 /// Prints a measurement, and its times as multiples of `baseline`.
 fn print_row(name: &str, measurement: BuildMeasurement, baseline: BuildMeasurement) {
     let milliseconds = |time: Duration| time.as_secs_f64() * 1000.0;
-    let ratio = |time: Duration, baseline: Duration| time.as_secs_f64() / baseline.as_secs_f64().max(1e-9);
+    let ratio =
+        |time: Duration, baseline: Duration| time.as_secs_f64() / baseline.as_secs_f64().max(1e-9);
     println!(
         "  {name:<24} wall {:>9.1} ms {:>6.1}x   cpu {:>9.1} ms {:>6.1}x   peak {:>7} KiB",
         milliseconds(measurement.wall),
@@ -143,7 +186,8 @@ fn print_row(name: &str, measurement: BuildMeasurement, baseline: BuildMeasureme
 
 /// Measures a small root. The builders take turns, so that a change in load affects them equally.
 fn bench_small_root(builders: &[BuildProgram]) {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kustomize/merge-lists/input");
+    let folder =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kustomize/merge-lists/input");
     let mut runs: Vec<Vec<BuildMeasurement>> = vec![Vec::new(); builders.len()];
     for _ in 0..25 {
         for (builder, runs) in builders.iter().zip(&mut runs) {
@@ -169,7 +213,10 @@ fn median(runs: &mut [BuildMeasurement]) -> Option<BuildMeasurement> {
 fn bench_corpus(builders: &[BuildProgram]) {
     let folder = data::corpus_root().join("real");
     if !folder.is_dir() {
-        println!("left out: the corpus, which is not at `{}`", folder.display());
+        println!(
+            "left out: the corpus, which is not at `{}`",
+            folder.display()
+        );
         return;
     }
     let files = DiskTree(folder.clone());
@@ -177,33 +224,52 @@ fn bench_corpus(builders: &[BuildProgram]) {
     for entry in CorpusRoot::read_all(&folder) {
         let root = entry.path();
         let restrictor = entry.restrictor();
-        let options = Options { restrictor, ..Options::default() };
+        let options = Options {
+            restrictor,
+            ..Options::default()
+        };
         if build(&files, &root, &options, &Cache::new()).is_ok() {
             roots.push((root, restrictor));
         }
     }
     // Take evenly spaced roots, so that the sample is spread over all repositories.
     let step = (roots.len() / CORPUS_SAMPLE).max(1);
-    let roots: Vec<_> = roots.into_iter().step_by(step).take(CORPUS_SAMPLE).collect();
+    let roots: Vec<_> = roots
+        .into_iter()
+        .step_by(step)
+        .take(CORPUS_SAMPLE)
+        .collect();
 
     let started = Instant::now();
     let before = cpu_time();
     let cache = Cache::new();
     for (root, restrictor) in &roots {
-        let options = Options { restrictor: *restrictor, ..Options::default() };
+        let options = Options {
+            restrictor: *restrictor,
+            ..Options::default()
+        };
         drop(build(&files, root, &options, &cache));
     }
-    let baseline =
-        BuildMeasurement { wall: started.elapsed(), cpu: cpu_time().saturating_sub(before), memory: peak_memory_kib() };
+    let baseline = BuildMeasurement {
+        wall: started.elapsed(),
+        cpu: cpu_time().saturating_sub(before),
+        memory: peak_memory_kib(),
+    };
     println!("{} roots of the corpus:", roots.len());
     print_row("built-in, one process", baseline, baseline);
     for builder in builders {
-        let runs: Vec<BuildMeasurement> =
-            roots.iter().filter_map(|(root, restrictor)| builder.measure(&folder, root, *restrictor)).collect();
+        let runs: Vec<BuildMeasurement> = roots
+            .iter()
+            .filter_map(|(root, restrictor)| builder.measure(&folder, root, *restrictor))
+            .collect();
         let memory = runs.iter().map(|run| run.memory).max().unwrap_or(0);
         let wall = runs.iter().map(|run| run.wall).sum();
         let cpu = runs.iter().map(|run| run.cpu).sum();
-        print_row(builder.name, BuildMeasurement { wall, cpu, memory }, baseline);
+        print_row(
+            builder.name,
+            BuildMeasurement { wall, cpu, memory },
+            baseline,
+        );
         if runs.len() < roots.len() {
             println!("    {} of them fail", roots.len() - runs.len());
         }
@@ -213,13 +279,19 @@ fn bench_corpus(builders: &[BuildProgram]) {
 /// Returns the CPU time that the main thread has used.
 fn cpu_time() -> Duration {
     let text = std::fs::read_to_string("/proc/self/schedstat").unwrap_or_default();
-    Duration::from_nanos(text.split(' ').next().and_then(|arg| arg.parse().ok()).unwrap_or(0))
+    Duration::from_nanos(
+        text.split(' ')
+            .next()
+            .and_then(|arg| arg.parse().ok())
+            .unwrap_or(0),
+    )
 }
 
 fn peak_memory_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find(|line| line.starts_with("VmHWM"));
-    line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok()).unwrap_or(0)
+    line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok())
+        .unwrap_or(0)
 }
 
 /// Measures how the build time grows with the number of objects. Separate processes run only up to 1,000 objects.
@@ -228,9 +300,16 @@ fn bench_growth(builders: &[BuildProgram]) {
     for count in [10, 100, 1000, 10_000] {
         let files = generate_root(count);
         let before = cpu_time();
-        let built = build(&Memory(files.clone()), "", &Options::default(), &Cache::new()).expect("it builds");
+        let built = build(
+            &Memory(files.clone()),
+            "",
+            &Options::default(),
+            &Cache::new(),
+        )
+        .expect("it builds");
         let cpu = cpu_time().saturating_sub(before);
-        let micros_per_object = cpu.as_secs_f64() * 1e6 / f64::from(u32::try_from(built.objects.len()).unwrap_or(1));
+        let micros_per_object =
+            cpu.as_secs_f64() * 1e6 / f64::from(u32::try_from(built.objects.len()).unwrap_or(1));
         println!(
             "  {:>6} objects, built-in in process, cpu {cpu:>10.1?}, {micros_per_object:.0} us an object",
             built.objects.len()
@@ -242,11 +321,15 @@ fn bench_growth(builders: &[BuildProgram]) {
         for (path, bytes) in files {
             std::fs::write(folder.path().join(path), bytes).expect("a file can be written");
         }
-        let measurements: Vec<Option<BuildMeasurement>> =
-            builders.iter().map(|builder| builder.measure(folder.path(), "", Restrictor::RootOnly)).collect();
+        let measurements: Vec<Option<BuildMeasurement>> = builders
+            .iter()
+            .map(|builder| builder.measure(folder.path(), "", Restrictor::RootOnly))
+            .collect();
         for (builder, measurement) in builders.iter().zip(&measurements) {
             match (measurement, measurements[0]) {
-                (Some(measurement), Some(baseline)) => print_row(builder.name, *measurement, baseline),
+                (Some(measurement), Some(baseline)) => {
+                    print_row(builder.name, *measurement, baseline)
+                }
                 _ => println!("  {} fails", builder.name),
             }
         }
@@ -265,14 +348,19 @@ fn generate_root(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
         ]);
     }
     for index in 0..count / 5 {
-        generators.extend([format!("- {{name: map{index}, literals: [key=value{index}]}}\n")]);
+        generators.extend([format!(
+            "- {{name: map{index}, literals: [key=value{index}]}}\n"
+        )]);
     }
     let kustomization = format!(
         "resources: [objects.yaml]\nnamespace: ns\nnamePrefix: p-\ncommonLabels: {{team: a}}\n\
          images: [{{name: nginx, newTag: \"2\"}}]\npatches:\n- target: {{kind: Service}}\n  \
          patch: '[{{\"op\": \"add\", \"path\": \"/spec/type\", \"value\": \"ClusterIP\"}}]'\nconfigMapGenerator:\n{generators}"
     );
-    [("kustomization.yaml", kustomization), ("objects.yaml", objects)]
-        .map(|(path, text)| (path.to_owned(), text.into_bytes()))
-        .into()
+    [
+        ("kustomization.yaml", kustomization),
+        ("objects.yaml", objects),
+    ]
+    .map(|(path, text)| (path.to_owned(), text.into_bytes()))
+    .into()
 }

@@ -16,21 +16,39 @@ const UNRELATED_COMMITS: usize = 3;
 const OUTAGE: [&str; 4] = ["--storage", "minio-a", "--to", "minio-b"];
 
 pub(super) fn bench_plan_all(program: &str) {
-    println!("plan --all with one root per cluster; the baseline is the median kubectl kustomize of {SAMPLE} roots");
+    println!(
+        "plan --all with one root per cluster; the baseline is the median kubectl kustomize of {SAMPLE} roots"
+    );
     for (clusters, runs) in [(200, 9), (1000, 5), (5000, 1)] {
         let (_temp_dir, repo) = generate_repo(clusters);
         let sample = (0..SAMPLE).map(|number| root_folder(number * clusters / SAMPLE));
         let kubectl_runs = sample.map(|root| measure(&repo, "kubectl", &["kustomize", &root], 1));
         let kubectl_runs: Vec<Measurement> = kubectl_runs.collect();
         let baseline = Measurement::median(&kubectl_runs);
-        print_row(&format!("kubectl kustomize, one of {clusters}"), baseline, baseline);
-        let plan = measure(&repo, program, &[&["plan", "--all"], &OUTAGE[..]].concat(), runs);
-        print_row(&format!("leeward plan, {clusters} clusters"), plan, baseline);
+        print_row(
+            &format!("kubectl kustomize, one of {clusters}"),
+            baseline,
+            baseline,
+        );
+        let plan = measure(
+            &repo,
+            program,
+            &[&["plan", "--all"], &OUTAGE[..]].concat(),
+            runs,
+        );
+        print_row(
+            &format!("leeward plan, {clusters} clusters"),
+            plan,
+            baseline,
+        );
     }
 }
 
 pub(super) fn bench_status(program: &str) {
-    println!("status with one cluster and {} commits per incident", UNRELATED_COMMITS + 1);
+    println!(
+        "status with one cluster and {} commits per incident",
+        UNRELATED_COMMITS + 1
+    );
     let (_temp_dir, repo) = generate_repo(500);
     let template = render_template(&repo, program);
     let mut baseline = None;
@@ -39,7 +57,11 @@ pub(super) fn bench_status(program: &str) {
         commit_incidents(&repo, &template, committed..count);
         committed = count;
         let measurement = measure(&repo, program, &["status"], 9);
-        print_row(&format!("leeward status, {count} incidents"), measurement, *baseline.get_or_insert(measurement));
+        print_row(
+            &format!("leeward status, {count} incidents"),
+            measurement,
+            *baseline.get_or_insert(measurement),
+        );
     }
 }
 
@@ -51,14 +73,25 @@ fn generate_repo(clusters: usize) -> (TempDir, PathBuf) {
     let temp_dir = TempDir::new().unwrap();
     let repo = temp_dir.path().join("repo");
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops");
-    for file in ["base/pxc/cluster.yaml", "base/pxc/kustomization.yaml", "leeward.yaml"] {
-        write(&repo.join(file), &std::fs::read_to_string(examples.join(file)).unwrap());
+    for file in [
+        "base/pxc/cluster.yaml",
+        "base/pxc/kustomization.yaml",
+        "leeward.yaml",
+    ] {
+        write(
+            &repo.join(file),
+            &std::fs::read_to_string(examples.join(file)).unwrap(),
+        );
     }
     for number in 0..clusters {
         let root = root_folder(number);
         let name = format!("shop{number:04}");
         let mut patch = String::new();
-        for (storage, bucket) in [("minio-a", ""), ("minio-a-binlogs", "-binlogs"), ("archive", "-archive")] {
+        for (storage, bucket) in [
+            ("minio-a", ""),
+            ("minio-a-binlogs", "-binlogs"),
+            ("archive", "-archive"),
+        ] {
             write!(
                 patch,
                 "    - op: replace\n      path: /spec/backup/storages/{storage}/s3/bucket\n      value: backups/{name}{bucket}\n"
@@ -85,14 +118,35 @@ fn generate_repo(clusters: usize) -> (TempDir, PathBuf) {
 fn render_template(repo: &Path, program: &str) -> Vec<(String, String)> {
     let out = repo.with_file_name("out");
     let mut command = Command::new(program);
-    command.args(["plan", "--cluster", "shop0000/cluster1", "--out"]).arg(&out).args(OUTAGE).current_dir(repo);
-    assert!(command.env("LEEWARD_NOW", "2026-11-22T10:00:00Z").stdout(Stdio::null()).status().unwrap().success());
+    command
+        .args(["plan", "--cluster", "shop0000/cluster1", "--out"])
+        .arg(&out)
+        .args(OUTAGE)
+        .current_dir(repo);
+    assert!(
+        command
+            .env("LEEWARD_NOW", "2026-11-22T10:00:00Z")
+            .stdout(Stdio::null())
+            .status()
+            .unwrap()
+            .success()
+    );
 
     let root = root_folder(0);
     let folder = format!("{root}/recovery/minio-a-1122");
-    let names = ["backup-patch.yaml", "incident.yaml", "kustomization.yaml"].map(|name| format!("{folder}/{name}"));
-    let paths = names.into_iter().chain([format!("{root}/kustomization.yaml")]);
-    paths.map(|path| (path.clone(), std::fs::read_to_string(out.join(path)).unwrap())).collect()
+    let names = ["backup-patch.yaml", "incident.yaml", "kustomization.yaml"]
+        .map(|name| format!("{folder}/{name}"));
+    let paths = names
+        .into_iter()
+        .chain([format!("{root}/kustomization.yaml")]);
+    paths
+        .map(|path| {
+            (
+                path.clone(),
+                std::fs::read_to_string(out.join(path)).unwrap(),
+            )
+        })
+        .collect()
 }
 
 /// Commits one incident for each of `clusters`, followed by unrelated commits. Uses `git fast-import` for speed.
@@ -110,20 +164,37 @@ fn commit_incidents(repo: &Path, template: &[(String, String)], clusters: std::o
             commits += "from refs/heads/main^0\n";
         }
         for (path, text) in files {
-            write!(commits, "M 100644 inline {path}\ndata {}\n{text}\n", text.len()).unwrap();
+            write!(
+                commits,
+                "M 100644 inline {path}\ndata {}\n{text}\n",
+                text.len()
+            )
+            .unwrap();
         }
     };
     for number in clusters.clone() {
         let id = format!("minio-{number:03}-1122");
         let for_cluster = |text: &String| {
-            let text = text.replace("minio-a-1122", &id).replace("region00", &format!("region{:02}", number % 20));
+            let text = text
+                .replace("minio-a-1122", &id)
+                .replace("region00", &format!("region{:02}", number % 20));
             text.replace("shop0000", &format!("shop{number:04}"))
         };
-        let files: Vec<(String, String)> =
-            template.iter().map(|(path, text)| (for_cluster(path), for_cluster(text))).collect();
-        add_commit(number * 60, &format!("move backups\n\nLeeward-Incident: {id}\n"), &files);
+        let files: Vec<(String, String)> = template
+            .iter()
+            .map(|(path, text)| (for_cluster(path), for_cluster(text)))
+            .collect();
+        add_commit(
+            number * 60,
+            &format!("move backups\n\nLeeward-Incident: {id}\n"),
+            &files,
+        );
         for offset in 1..=UNRELATED_COMMITS {
-            add_commit(number * 60 + offset, "notes", &[(format!("docs/{offset}.md"), format!("{number}\n"))]);
+            add_commit(
+                number * 60 + offset,
+                "notes",
+                &[(format!("docs/{offset}.md"), format!("{number}\n"))],
+            );
         }
     }
     git::run_with_input(repo, &["fast-import", "--quiet"], commits.as_bytes());

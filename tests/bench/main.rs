@@ -14,7 +14,11 @@
 
 mod fleet;
 #[path = "../support/git.rs"]
-#[allow(dead_code, clippy::allow_attributes, reason = "the benchmark may use only a part of this module")]
+#[allow(
+    dead_code,
+    clippy::allow_attributes,
+    reason = "the benchmark may use only a part of this module"
+)]
 mod git;
 
 use std::path::{Path, PathBuf};
@@ -43,7 +47,10 @@ struct Measurement {
 impl Measurement {
     /// Returns the median of each field.
     fn median(runs: &[Self]) -> Self {
-        fn median<T: PartialOrd + Copy>(runs: &[Measurement], field: impl Fn(&Measurement) -> T) -> T {
+        fn median<T: PartialOrd + Copy>(
+            runs: &[Measurement],
+            field: impl Fn(&Measurement) -> T,
+        ) -> T {
             let mut all: Vec<T> = runs.iter().map(field).collect();
             all.sort_by(|a, b| a.partial_cmp(b).unwrap());
             all[all.len() / 2]
@@ -58,10 +65,15 @@ impl Measurement {
 
 fn main() {
     let program = env!("CARGO_BIN_EXE_leeward");
-    let selected: Vec<String> = std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
-    for (part, run) in
-        [("one", bench_one_cluster as fn(&str)), ("plans", fleet::bench_plan_all), ("incidents", fleet::bench_status)]
-    {
+    let selected: Vec<String> = std::env::args()
+        .skip(1)
+        .filter(|arg| !arg.starts_with('-'))
+        .collect();
+    for (part, run) in [
+        ("one", bench_one_cluster as fn(&str)),
+        ("plans", fleet::bench_plan_all),
+        ("incidents", fleet::bench_status),
+    ] {
         if selected.is_empty() || selected.iter().any(|arg| arg == part) {
             run(program);
         }
@@ -72,56 +84,108 @@ fn bench_one_cluster(program: &str) {
     let (_temp_dir, repo) = generate_repo();
     let root = "apps/team0/app0";
     let target = ["--storage", "minio-a", "--to", "minio-b"];
-    let with_root = [&["plan", "--cluster", "apps/team0/app0:ns0/cluster1"], &target[..]].concat();
+    let with_root = [
+        &["plan", "--cluster", "apps/team0/app0:ns0/cluster1"],
+        &target[..],
+    ]
+    .concat();
     let without_root = [&["plan", "--cluster", "ns0/cluster1"], &target[..]].concat();
     let build = vec!["build", root, "--base", "HEAD", "--load-restrictor", "none"];
 
-    let baseline = measure(&repo, "kubectl", &["kustomize", root, "--load-restrictor", "LoadRestrictionsNone"], RUNS);
-    println!("{} files, {ROOTS} kustomizations; median of {RUNS} runs", ROOTS * (MANIFESTS + 2));
+    let baseline = measure(
+        &repo,
+        "kubectl",
+        &[
+            "kustomize",
+            root,
+            "--load-restrictor",
+            "LoadRestrictionsNone",
+        ],
+        RUNS,
+    );
+    println!(
+        "{} files, {ROOTS} kustomizations; median of {RUNS} runs",
+        ROOTS * (MANIFESTS + 2)
+    );
     print_row("kubectl kustomize, one build", baseline, baseline);
-    for (name, args) in [("plan, root named", with_root), ("plan, root to be found", without_root), ("build", build)] {
-        print_row(&format!("leeward {name}"), measure(&repo, program, &args, RUNS), baseline);
+    for (name, args) in [
+        ("plan, root named", with_root),
+        ("plan, root to be found", without_root),
+        ("build", build),
+    ] {
+        print_row(
+            &format!("leeward {name}"),
+            measure(&repo, program, &args, RUNS),
+            baseline,
+        );
     }
 }
 
 /// Prints a measurement, and each value as a multiple of `baseline`.
 fn print_row(name: &str, measurement: Measurement, baseline: Measurement) {
     let time = |value: Duration, baseline: Duration| {
-        format!("{:>6} ms {:>6.2}x", value.as_millis(), value.as_secs_f64() / baseline.as_secs_f64().max(1e-9))
+        format!(
+            "{:>6} ms {:>6.2}x",
+            value.as_millis(),
+            value.as_secs_f64() / baseline.as_secs_f64().max(1e-9)
+        )
     };
     let wall = time(measurement.wall, baseline.wall);
     let cpu = time(measurement.cpu, baseline.cpu);
     let memory_mib = measurement.memory / 1024.0;
     let memory_ratio = measurement.memory / baseline.memory;
-    println!("{name:<34} wall {wall}   cpu {cpu}   peak {memory_mib:>4.0} MiB {memory_ratio:>5.2}x");
+    println!(
+        "{name:<34} wall {wall}   cpu {cpu}   peak {memory_mib:>4.0} MiB {memory_ratio:>5.2}x"
+    );
 }
 
 /// Runs a command once to warm the caches, and returns the medians of `runs` further runs.
 fn measure(repo: &Path, program: &str, args: &[&str], runs: usize) -> Measurement {
-    let runs: Vec<Measurement> = (0..=runs).map(|_| measure_once(repo, program, args)).skip(1).collect();
+    let runs: Vec<Measurement> = (0..=runs)
+        .map(|_| measure_once(repo, program, args))
+        .skip(1)
+        .collect();
     Measurement::median(&runs)
 }
 
 fn measure_once(repo: &Path, program: &str, args: &[&str]) -> Measurement {
     let started = Instant::now();
     let mut command = Command::new(program);
-    command.args(args).current_dir(repo).stdout(Stdio::null()).stderr(Stdio::null()).stdin(Stdio::null());
-    let child = command.spawn().unwrap_or_else(|error| panic!("{program}: {error}"));
+    command
+        .args(args)
+        .current_dir(repo)
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .stdin(Stdio::null());
+    let child = command
+        .spawn()
+        .unwrap_or_else(|error| panic!("{program}: {error}"));
     let used = child.wait4().unwrap();
     assert!(used.status.success(), "{program} {args:?}");
 
     let wall = started.elapsed();
     let usage = used.rusage;
     let memory = f64::from(u32::try_from(usage.maxrss / 1024).unwrap());
-    Measurement { wall, cpu: usage.utime + usage.stime, memory }
+    Measurement {
+        wall,
+        cpu: usage.utime + usage.stime,
+        memory,
+    }
 }
 
 fn generate_repo() -> (TempDir, PathBuf) {
     let temp_dir = TempDir::new().unwrap();
     let repo = temp_dir.path().join("repo");
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops");
-    for file in ["base/pxc/cluster.yaml", "base/pxc/kustomization.yaml", "leeward.yaml"] {
-        write(&repo.join(file), &std::fs::read_to_string(examples.join(file)).unwrap());
+    for file in [
+        "base/pxc/cluster.yaml",
+        "base/pxc/kustomization.yaml",
+        "leeward.yaml",
+    ] {
+        write(
+            &repo.join(file),
+            &std::fs::read_to_string(examples.join(file)).unwrap(),
+        );
     }
     for number in 0..ROOTS {
         write_root(&repo, number);
@@ -145,9 +209,16 @@ fn write_root(repo: &Path, number: usize) {
     let mut resources = String::new();
     for manifest in 0..MANIFESTS {
         let data: String = (0..20)
-            .flat_map(|key| ["  key".to_owned(), format!("{key}: \"value {number} {manifest} {key}\"\n")])
+            .flat_map(|key| {
+                [
+                    "  key".to_owned(),
+                    format!("{key}: \"value {number} {manifest} {key}\"\n"),
+                ]
+            })
             .collect();
-        let text = format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: app{number}-{manifest}\ndata:\n{data}");
+        let text = format!(
+            "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: app{number}-{manifest}\ndata:\n{data}"
+        );
         write(&repo.join(format!("{path}/cm{manifest}.yaml")), &text);
         resources.extend(["- cm", &manifest.to_string(), ".yaml\n"]);
     }

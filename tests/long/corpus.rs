@@ -10,7 +10,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use leeward::kustomize::{BuildError, Cache, Files as _, Options, Patched, Restrictor, Version, build_as};
+use leeward::kustomize::{
+    BuildError, Cache, Files as _, Options, Patched, Restrictor, Version, build_as,
+};
 
 use crate::support::data;
 use crate::support::kustomize_input::{CorpusRoot, DiskTree, load_tree};
@@ -37,7 +39,10 @@ impl CorpusResults {
         self.total += 1;
         match (expected, result) {
             (_, Err(BuildError::Unsupported { field, .. })) => {
-                self.unsupported.entry(field).or_default().push(name.to_owned());
+                self.unsupported
+                    .entry(field)
+                    .or_default()
+                    .push(name.to_owned());
             }
             (Some(expected), Ok(text)) if text == expected => self.identical += 1,
             (Some(expected), Ok(text)) => {
@@ -51,7 +56,9 @@ impl CorpusResults {
             }
             (Some(_), Err(error)) => self.failed.push(format!("{name}: {error}")),
             (None, Err(BuildError::Invalid { .. })) => self.identical += 1,
-            (None, Err(error)) => self.failed.push(format!("{name}, which must fail as invalid: {error}")),
+            (None, Err(error)) => self
+                .failed
+                .push(format!("{name}, which must fail as invalid: {error}")),
             (None, Ok(_)) => self.accepted.push(name.to_owned()),
         }
     }
@@ -75,8 +82,11 @@ impl CorpusResults {
             self.supported(),
             self.identical
         );
-        for (outcome, names) in [("differs", &self.different), ("fails", &self.failed), ("is accepted", &self.accepted)]
-        {
+        for (outcome, names) in [
+            ("differs", &self.different),
+            ("fails", &self.failed),
+            ("is accepted", &self.accepted),
+        ] {
             for name in names {
                 println!("  {outcome}: {name}");
             }
@@ -84,13 +94,20 @@ impl CorpusResults {
         let mut features: Vec<_> = self.unsupported.iter().collect();
         features.sort_by_key(|(_, names)| std::cmp::Reverse(names.len()));
         for (field, names) in features {
-            println!("  unsupported {:4}  {field}  (e.g. {})", names.len(), names[0]);
+            println!(
+                "  unsupported {:4}  {field}  (e.g. {})",
+                names.len(),
+                names[0]
+            );
         }
     }
 }
 
 fn options(restrictor: Restrictor) -> Options {
-    Options { restrictor, ..Options::default() }
+    Options {
+        restrictor,
+        ..Options::default()
+    }
 }
 
 #[test_with::path(../shared/data/kustomize-corpus)]
@@ -104,16 +121,36 @@ fn builds_real_kustomizations_byte_for_byte() {
     let mut build_time = Duration::ZERO;
     for root in CorpusRoot::read_all(&folder) {
         let build_start = Instant::now();
-        let (result, _) = build_as(Version::V5_6, &files, &root.path(), &options(root.restrictor()), &cache);
+        let (result, _) = build_as(
+            Version::V5_6,
+            &files,
+            &root.path(),
+            &options(root.restrictor()),
+            &cache,
+        );
         build_time += build_start.elapsed();
 
-        results.record(&root.path(), Some(&root.expected_output(&folder)), result.map(|built| built.text));
+        results.record(
+            &root.path(),
+            Some(&root.expected_output(&folder)),
+            result.map(|built| built.text),
+        );
     }
     results.print("real");
-    println!("  {:.2} s in builds, {:.2} s in all", build_time.as_secs_f64(), start.elapsed().as_secs_f64());
+    println!(
+        "  {:.2} s in builds, {:.2} s in all",
+        build_time.as_secs_f64(),
+        start.elapsed().as_secs_f64()
+    );
     assert!(results.different.is_empty(), "silent differences");
-    assert!(results.percent_identical() >= 99.5, "less than 99.5 % right");
-    assert!(100 * results.supported() >= 98 * results.total, "less than 98 % supported");
+    assert!(
+        results.percent_identical() >= 99.5,
+        "less than 99.5 % right"
+    );
+    assert!(
+        100 * results.supported() >= 98 * results.total,
+        "less than 98 % supported"
+    );
 }
 
 #[test_with::path(../shared/data/kustomize-corpus)]
@@ -127,13 +164,20 @@ fn builds_the_cases_of_kustomize_itself() {
     let cache = Cache::new();
     let mut results = CorpusResults::default();
     for case in &cases {
-        let name = case.strip_prefix(&folder).expect("a case is below the corpus").display().to_string();
+        let name = case
+            .strip_prefix(&folder)
+            .expect("a case is below the corpus")
+            .display()
+            .to_string();
         let text = std::fs::read_to_string(case.join("case.json")).expect("a case is readable");
         let metadata: serde_json::Value = serde_json::from_str(&text).expect("a case is JSON");
 
         // A case is a valid reference only if `kubectl kustomize` reproduced its expectation when it was extracted.
         let check = metadata["kubectl_check"].as_str().unwrap_or_default();
-        if !matches!(check, "match-asis" | "match-fifo" | "error-match" | "error-textdiff") {
+        if !matches!(
+            check,
+            "match-asis" | "match-fifo" | "error-match" | "error-textdiff"
+        ) {
             println!("left out: case `{name}`, which kustomize itself does not confirm ({check})");
             continue;
         }
@@ -142,7 +186,10 @@ fn builds_the_cases_of_kustomize_itself() {
     results.print("krusty");
     assert!(results.different.is_empty(), "silent differences");
     assert!(results.percent_identical() >= 97.0, "less than 97 % right");
-    assert!(results.accepted.is_empty(), "cases are accepted that kustomize refuses");
+    assert!(
+        results.accepted.is_empty(),
+        "cases are accepted that kustomize refuses"
+    );
 }
 
 #[test_with::path(../shared/data/kustomize-newer)]
@@ -155,8 +202,15 @@ fn matches_the_output_of_each_kustomize_version() {
         for version in Version::ALL {
             // 5.8.3 has the same output as 5.8.2.
             let number = version.number().replace("5.8.3", "5.8.2");
-            let expected = std::fs::read_to_string(case.path().join(format!("expected-{number}.yaml.out"))).ok();
-            if expected.is_none() && !case.path().join(format!("expected-{number}.refused")).exists() {
+            let expected =
+                std::fs::read_to_string(case.path().join(format!("expected-{number}.yaml.out")))
+                    .ok();
+            if expected.is_none()
+                && !case
+                    .path()
+                    .join(format!("expected-{number}.refused"))
+                    .exists()
+            {
                 continue;
             }
             let result = build_as(version, &memory, "", &Options::default(), &Cache::new());
@@ -165,32 +219,56 @@ fn matches_the_output_of_each_kustomize_version() {
         }
     }
     results.print("newer");
-    assert_eq!((results.identical, results.unsupported.len()), (results.total, 0));
+    assert_eq!(
+        (results.identical, results.unsupported.len()),
+        (results.total, 0)
+    );
     assert!(results.total > 40);
 }
 
 /// Builds one of kustomize's own test cases. `metadata` is the content of its `case.json`.
-fn run_case(case: &Path, name: &str, metadata: &serde_json::Value, cache: &Cache, results: &mut CorpusResults) {
-    let root = metadata["run"].as_str().expect("a case names its folder").trim_matches('/');
+fn run_case(
+    case: &Path,
+    name: &str,
+    metadata: &serde_json::Value,
+    cache: &Cache,
+    results: &mut CorpusResults,
+) {
+    let root = metadata["run"]
+        .as_str()
+        .expect("a case names its folder")
+        .trim_matches('/');
     let root = if root == "." { "" } else { root };
     let restrictor = match metadata["options"]["LoadRestrictions"].as_str() {
         Some("LoadRestrictionsNone") => Restrictor::None,
         _ => Restrictor::RootOnly,
     };
     let memory = load_tree(&case.join("input"));
-    let mut patched = Patched { base: &memory, changes: BTreeMap::new() };
+    let mut patched = Patched {
+        base: &memory,
+        changes: BTreeMap::new(),
+    };
 
     // These cases expect the objects in input order, which is not the default.
     if metadata["kubectl_check"] == "match-fifo" {
         for file in ["kustomization.yaml", "kustomization.yml", "Kustomization"] {
-            let path = if root.is_empty() { file.to_owned() } else { format!("{root}/{file}") };
+            let path = if root.is_empty() {
+                file.to_owned()
+            } else {
+                format!("{root}/{file}")
+            };
             if let Ok(bytes) = memory.read(&path) {
-                let text = format!("{}\nsortOptions:\n  order: fifo\n", String::from_utf8_lossy(&bytes));
+                let text = format!(
+                    "{}\nsortOptions:\n  order: fifo\n",
+                    String::from_utf8_lossy(&bytes)
+                );
                 patched.changes.insert(path, Some(text.into_bytes()));
             }
         }
     }
-    let expected = std::fs::read_to_string(case.join("expected.yaml")).ok().filter(|_| metadata["expect"] == "ok");
+    let expected = std::fs::read_to_string(case.join("expected.yaml"))
+        .ok()
+        .filter(|_| metadata["expect"] == "ok");
     let result = build_as(Version::V5_6, &patched, root, &options(restrictor), cache);
     results.record(name, expected.as_deref(), result.0.map(|built| built.text));
 }
@@ -201,7 +279,10 @@ fn find_cases(folder: &Path, cases: &mut Vec<PathBuf>) {
         cases.push(folder.to_owned());
         return;
     }
-    for entry in std::fs::read_dir(folder).expect("the corpus is readable").flatten() {
+    for entry in std::fs::read_dir(folder)
+        .expect("the corpus is readable")
+        .flatten()
+    {
         if entry.path().is_dir() {
             find_cases(&entry.path(), cases);
         }

@@ -28,14 +28,24 @@ fn nearly_all_kustomizations_can_be_edited_and_restored() {
                     assert_correct_edit(path, bytes, &after, &item);
                     accepted += 1;
                 }
-                Err(failure) => refusals.entry(without_line_number(&failure.message)).or_default().push(path),
+                Err(failure) => refusals
+                    .entry(without_line_number(&failure.message))
+                    .or_default()
+                    .push(path),
             }
         }
         println!("{}: {accepted} of {} accepted", item.key(), files.len());
         for (reason, paths) in refusals {
-            println!("  {} refused: {reason}, as {}", paths.len(), paths[0].display());
+            println!(
+                "  {} refused: {reason}, as {}",
+                paths.len(),
+                paths[0].display()
+            );
         }
-        assert!(accepted * 100 >= files.len() * 95, "fewer than 95 % accepted");
+        assert!(
+            accepted * 100 >= files.len() * 95,
+            "fewer than 95 % accepted"
+        );
     }
 }
 
@@ -46,34 +56,71 @@ fn two_entries_can_be_removed_in_either_order() {
     let first = component_entry("recovery/minio-a-1122");
     let second = component_entry("recovery/minio-b-1123");
     for (path, bytes) in &files {
-        let Ok(only_first) = insert_item(bytes, &first) else { continue };
+        let Ok(only_first) = insert_item(bytes, &first) else {
+            continue;
+        };
         let both = insert_item(&only_first, &second).unwrap();
         let only_second = remove_item(&both, &first.path).unwrap().unwrap();
-        assert!(only_second == insert_item(bytes, &second).unwrap(), "{}", path.display());
-        assert!(remove_item(&only_second, &second.path).unwrap().as_ref() == Some(bytes), "{}", path.display());
-        assert!(remove_item(&both, &second.path).unwrap() == Some(only_first), "{}", path.display());
+        assert!(
+            only_second == insert_item(bytes, &second).unwrap(),
+            "{}",
+            path.display()
+        );
+        assert!(
+            remove_item(&only_second, &second.path).unwrap().as_ref() == Some(bytes),
+            "{}",
+            path.display()
+        );
+        assert!(
+            remove_item(&both, &second.path).unwrap() == Some(only_first),
+            "{}",
+            path.display()
+        );
     }
 }
 
 /// Asserts that the edit only inserts lines, adds nothing but `item` to the parsed value, and can be undone.
 fn assert_correct_edit(path: &Path, before: &[u8], after: &[u8], item: &KustomizationItem) {
     let path = path.display();
-    let changes = TextDiff::from_lines(str::from_utf8(before).unwrap(), str::from_utf8(after).unwrap());
-    let deleted_lines = changes.iter_all_changes().filter(|change| change.tag() == ChangeTag::Delete).count();
+    let changes = TextDiff::from_lines(
+        str::from_utf8(before).unwrap(),
+        str::from_utf8(after).unwrap(),
+    );
+    let deleted_lines = changes
+        .iter_all_changes()
+        .filter(|change| change.tag() == ChangeTag::Delete)
+        .count();
     // A last line without a line break gets one, which the diff counts as a deletion.
     // The same happens when the patch goes between the brackets of a flow-style list.
-    let is_flow_list = item.target.is_some() && String::from_utf8_lossy(before).contains("patches: [");
-    assert!(deleted_lines <= usize::from(is_flow_list || !before.ends_with(b"\n")), "{path}: changes a line");
+    let is_flow_list =
+        item.target.is_some() && String::from_utf8_lossy(before).contains("patches: [");
+    assert!(
+        deleted_lines <= usize::from(is_flow_list || !before.ends_with(b"\n")),
+        "{path}: changes a line"
+    );
     assert!(after.len() > before.len(), "{path}: adds nothing");
-    assert_eq!(parse_first_document(after), with_item(parse_first_document(before), item), "{path}: wrong value");
-    assert!(remove_item(after, &item.path).unwrap().as_deref() == Some(before), "{path}: not restored");
+    assert_eq!(
+        parse_first_document(after),
+        with_item(parse_first_document(before), item),
+        "{path}: wrong value"
+    );
+    assert!(
+        remove_item(after, &item.path).unwrap().as_deref() == Some(before),
+        "{path}: not restored"
+    );
 }
 
 /// Appends `item` to the matching list of a parsed kustomization.
 fn with_item(mut value: Value, item: &KustomizationItem) -> Value {
     let (name, element) = match &item.target {
         None => ("components", json!(item.path)),
-        Some(PatchTarget { group, version, kind, name, .. }) => {
+        Some(PatchTarget {
+            group,
+            version,
+            kind,
+            name,
+            ..
+        }) => {
             let target = json!({ "group": group, "version": version, "kind": kind, "name": name });
             ("patches", json!({ "path": item.path, "target": target }))
         }
@@ -87,7 +134,13 @@ fn with_item(mut value: Value, item: &KustomizationItem) -> Value {
 }
 
 fn parse_first_document(bytes: &[u8]) -> Value {
-    yaml::parse_documents(str::from_utf8(bytes).unwrap().trim_start_matches('\u{feff}')).unwrap().remove(0)
+    yaml::parse_documents(
+        str::from_utf8(bytes)
+            .unwrap()
+            .trim_start_matches('\u{feff}'),
+    )
+    .unwrap()
+    .remove(0)
 }
 
 /// Removes a leading `line N: `, so that equal errors can be grouped.
@@ -99,7 +152,10 @@ fn without_line_number(message: &str) -> String {
 }
 
 fn component_entry(path: &str) -> KustomizationItem {
-    KustomizationItem { path: path.to_owned(), target: None }
+    KustomizationItem {
+        path: path.to_owned(),
+        target: None,
+    }
 }
 
 fn patch_entry() -> KustomizationItem {
@@ -110,7 +166,10 @@ fn patch_entry() -> KustomizationItem {
         name: "^db-main$".to_owned(),
         namespace: None,
     };
-    KustomizationItem { path: "recovery/minio-a-1122/backup-patch.yaml".to_owned(), target: Some(target) }
+    KustomizationItem {
+        path: "recovery/minio-a-1122/backup-patch.yaml".to_owned(),
+        target: Some(target),
+    }
 }
 
 /// Returns the path and content of every kustomization in the corpus.
@@ -123,7 +182,11 @@ fn read_kustomizations() -> Vec<(PathBuf, Vec<u8>)> {
             let kind = entry.file_type().unwrap();
             if kind.is_dir() {
                 folders.push(path);
-            } else if kind.is_file() && KUSTOMIZATION_NAMES.iter().any(|name| entry.file_name() == *name) {
+            } else if kind.is_file()
+                && KUSTOMIZATION_NAMES
+                    .iter()
+                    .any(|name| entry.file_name() == *name)
+            {
                 files.push((path.clone(), fs::read(path).unwrap()));
             }
         }

@@ -2,7 +2,11 @@
 //!
 //! By default each test runs a few fixed seeds. Each module names the environment variables for a longer run.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a panic in a helper fails the test")]
+#![expect(
+    clippy::unwrap_used,
+    clippy::panic,
+    reason = "a panic in a helper fails the test"
+)]
 
 mod corpus;
 mod corpus_edit;
@@ -21,7 +25,10 @@ use crate::support::repo::Run;
 /// Returns the number in an environment variable, or `None` if it is not set. Panics on any other text.
 fn env_number(name: &str) -> Option<u64> {
     let text = support::repo::env_var(name)?.into_string().unwrap();
-    Some(text.parse().unwrap_or_else(|_| panic!("{name}={text} is not a number")))
+    Some(
+        text.parse()
+            .unwrap_or_else(|_| panic!("{name}={text} is not a number")),
+    )
 }
 
 /// Runs leeward without also running the commands that it suggests. Use it when another run has already checked them.

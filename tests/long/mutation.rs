@@ -54,10 +54,17 @@ const FRAGMENTS: [&str; 34] = [
 /// Returns the input files of each fixture.
 fn load_fixtures() -> Vec<BTreeMap<String, Vec<u8>>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kustomize");
-    let mut cases: Vec<_> =
-        std::fs::read_dir(folder).expect("the fixtures are there").flatten().map(|entry| entry.path()).collect();
+    let mut cases: Vec<_> = std::fs::read_dir(folder)
+        .expect("the fixtures are there")
+        .flatten()
+        .map(|entry| entry.path())
+        .collect();
     cases.sort();
-    cases.iter().filter(|case| case.is_dir()).map(|case| load_tree(&case.join("input")).0).collect()
+    cases
+        .iter()
+        .filter(|case| case.is_dir())
+        .map(|case| load_tree(&case.join("input")).0)
+        .collect()
 }
 
 /// Makes one or two random edits: changes a byte, deletes or repeats a range, truncates, or inserts a fragment.
@@ -65,7 +72,9 @@ fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
     for _ in 0..=random.below(2) {
         let offset = random.below(bytes.len() + 1);
         match random.below(6) {
-            0 if offset < bytes.len() => bytes[offset] = u8::try_from(random.below(256)).expect("a byte"),
+            0 if offset < bytes.len() => {
+                bytes[offset] = u8::try_from(random.below(256)).expect("a byte")
+            }
             1 if offset < bytes.len() => {
                 let end = (offset + 1 + random.below(20)).min(bytes.len());
                 bytes.drain(offset..end);
@@ -73,7 +82,11 @@ fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
             2 => {
                 let end = (offset + random.below(200)).min(bytes.len());
                 let copy = bytes[offset..end].to_vec();
-                let times = if random.below(50) == 0 { 300 } else { 1 + random.below(3) };
+                let times = if random.below(50) == 0 {
+                    300
+                } else {
+                    1 + random.below(3)
+                };
                 bytes.splice(offset..offset, copy.repeat(times));
             }
             3 => bytes.truncate(offset),
@@ -98,9 +111,16 @@ fn arbitrary_bytes_give_a_result_or_an_error() {
         let mut files = fixtures[random.below(fixtures.len())].clone();
         let keys: Vec<String> = files.keys().cloned().collect();
         let chosen = &keys[random.below(keys.len())];
-        mutate(&mut random, files.get_mut(chosen).expect("the key is there"));
+        mutate(
+            &mut random,
+            files.get_mut(chosen).expect("the key is there"),
+        );
 
-        let root = if files.keys().any(|key| key.starts_with("over/")) { "over" } else { "" };
+        let root = if files.keys().any(|key| key.starts_with("over/")) {
+            "over"
+        } else {
+            ""
+        };
         let start = cpu_time();
         successes += usize::from(build(&Memory(files), root, &Options::default(), &cache).is_ok());
         slowest = slowest.max(cpu_time().saturating_sub(start));
@@ -118,30 +138,42 @@ fn cpu_time() -> Duration {
     static START: LazyLock<Instant> = LazyLock::new(Instant::now);
     let clock = START.elapsed();
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
-    text.split(' ').next().and_then(|word| word.parse().ok()).map_or(clock, Duration::from_nanos)
+    text.split(' ')
+        .next()
+        .and_then(|word| word.parse().ok())
+        .map_or(clock, Duration::from_nanos)
 }
 
 /// Returns the peak resident memory of the process, or 0 without `/proc`.
 fn peak_kilobytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find(|line| line.starts_with("VmHWM"));
-    line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok()).unwrap_or(0)
+    line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok())
+        .unwrap_or(0)
 }
 
 const OBJECT: &str = "apiVersion: v1\nkind: A\nmetadata: {name: a}\nspec: {b: 1}\n";
 
 /// Returns a "billion laughs" document: each of the `levels` lists has nine aliases of the previous one.
 fn alias_bomb(levels: usize) -> String {
-    (1..=levels).fold("a0: &a0 [x, x, x, x, x, x, x, x, x]\n".to_owned(), |text, index| {
-        let list = vec![format!("*a{}", index - 1); 9].join(", ");
-        format!("{text}a{index}: &a{index} [{list}]\n")
-    })
+    (1..=levels).fold(
+        "a0: &a0 [x, x, x, x, x, x, x, x, x]\n".to_owned(),
+        |text, index| {
+            let list = vec![format!("*a{}", index - 1); 9].join(", ");
+            format!("{text}a{index}: &a{index} [{list}]\n")
+        },
+    )
 }
 
 /// Returns `count` alias bombs, each small enough to stay below the limit for one document.
 fn many_alias_bombs(count: usize) -> String {
     let documents: Vec<String> = (0..count)
-        .map(|index| format!("apiVersion: v1\nkind: A\nmetadata: {{name: a{index}}}\n{}", alias_bomb(4)))
+        .map(|index| {
+            format!(
+                "apiVersion: v1\nkind: A\nmetadata: {{name: a{index}}}\n{}",
+                alias_bomb(4)
+            )
+        })
         .collect();
     documents.join("---\n")
 }
@@ -151,9 +183,15 @@ fn many_alias_bombs(count: usize) -> String {
 /// The kustomization can load `file` directly as `f`, or through each of the overlays `b0` to `b199`.
 fn build_outcome(kustomization: &str, file: &str) -> String {
     let mut files = BTreeMap::from([
-        ("kustomization.yaml".to_owned(), kustomization.as_bytes().to_vec()),
+        (
+            "kustomization.yaml".to_owned(),
+            kustomization.as_bytes().to_vec(),
+        ),
         ("f".to_owned(), file.as_bytes().to_vec()),
-        ("base/kustomization.yaml".to_owned(), b"resources: [f]".to_vec()),
+        (
+            "base/kustomization.yaml".to_owned(),
+            b"resources: [f]".to_vec(),
+        ),
         ("base/f".to_owned(), file.as_bytes().to_vec()),
     ]);
     for index in 0..200 {
@@ -164,22 +202,41 @@ fn build_outcome(kustomization: &str, file: &str) -> String {
     let built = build(&Memory(files), "", &Options::default(), &Cache::new());
     let elapsed = cpu_time().saturating_sub(start);
     assert!(elapsed < Duration::from_secs(20), "it took {elapsed:?}");
-    built.map_or_else(|error| format!("{error:?}"), |built| format!("{} objects", built.objects.len()))
+    built.map_or_else(
+        |error| format!("{error:?}"),
+        |built| format!("{} objects", built.objects.len()),
+    )
 }
 
 #[test]
-#[expect(clippy::too_many_lines, clippy::format_collect, reason = "a table of cases and their small inputs")]
+#[expect(
+    clippy::too_many_lines,
+    clippy::format_collect,
+    reason = "a table of cases and their small inputs"
+)]
 fn oversized_input_is_stopped_by_a_limit() {
-    let deep =
-        format!("apiVersion: v1\nkind: A\nmetadata: {{name: a}}\nspec: {}{}\n", "[".repeat(50_000), "]".repeat(50_000));
-    let copy = |index| format!("{{\"op\": \"copy\", \"from\": \"/spec\", \"path\": \"/spec/a{index}\"}}");
+    let deep = format!(
+        "apiVersion: v1\nkind: A\nmetadata: {{name: a}}\nspec: {}{}\n",
+        "[".repeat(50_000),
+        "]".repeat(50_000)
+    );
+    let copy =
+        |index| format!("{{\"op\": \"copy\", \"from\": \"/spec\", \"path\": \"/spec/a{index}\"}}");
     let copies = (0..60).map(copy).collect::<Vec<_>>().join(",");
-    let patched = |patch: &str| format!("resources: [f]\npatches: [{{target: {{kind: A}}, patch: '{patch}'}}]");
+    let patched = |patch: &str| {
+        format!("resources: [f]\npatches: [{{target: {{kind: A}}, patch: '{patch}'}}]")
+    };
     let folders: Vec<String> = (0..200).map(|index| format!("b{index}")).collect();
-    let labels: String = (0..2000).map(|index| format!("l{index}: x\n    ")).collect();
-    let objects: Vec<String> = (0..2000).map(|index| OBJECT.replace("name: a", &format!("name: a{index}"))).collect();
-    let inline =
-        format!("patches:\n- target: {{kind: A}}\n  patch: |\n    {}", many_alias_bombs(1).replace('\n', "\n    "));
+    let labels: String = (0..2000)
+        .map(|index| format!("l{index}: x\n    "))
+        .collect();
+    let objects: Vec<String> = (0..2000)
+        .map(|index| OBJECT.replace("name: a", &format!("name: a{index}")))
+        .collect();
+    let inline = format!(
+        "patches:\n- target: {{kind: A}}\n  patch: |\n    {}",
+        many_alias_bombs(1).replace('\n', "\n    ")
+    );
     for (kustomization, file, expected) in [
         (
             "resources: [f]".to_owned(),
@@ -261,13 +318,30 @@ fn oversized_input_is_stopped_by_a_limit() {
     ] {
         assert_eq!(build_outcome(&kustomization, &file), expected, "{kustomization:.200}");
     }
-    assert!(peak_kilobytes() < 1_500_000, "memory is not bounded: {} kB", peak_kilobytes());
+    assert!(
+        peak_kilobytes() < 1_500_000,
+        "memory is not bounded: {} kB",
+        peak_kilobytes()
+    );
 }
 
 #[test]
 fn a_long_file_is_refused() {
-    let options = Options { limits: Limits { file_bytes: 10, ..Limits::default() }, ..Options::default() };
-    let files = [("kustomization.yaml".to_owned(), b"resources: [f, g, h]".to_vec())];
-    let error = build(&Memory(files.into()), "", &options, &Cache::new()).expect_err("the file is too long");
-    assert_eq!(error.to_string(), "`kustomization.yaml` passes the limit of 10 bytes in one file");
+    let options = Options {
+        limits: Limits {
+            file_bytes: 10,
+            ..Limits::default()
+        },
+        ..Options::default()
+    };
+    let files = [(
+        "kustomization.yaml".to_owned(),
+        b"resources: [f, g, h]".to_vec(),
+    )];
+    let error = build(&Memory(files.into()), "", &options, &Cache::new())
+        .expect_err("the file is too long");
+    assert_eq!(
+        error.to_string(),
+        "`kustomization.yaml` passes the limit of 10 bytes in one file"
+    );
 }

@@ -20,7 +20,8 @@ static CACHE: Mutex<BTreeMap<String, BuildResult>> = Mutex::new(BTreeMap::new())
 
 /// Builds the folder `root` of a revision. Panics if kustomize fails.
 pub(crate) fn build_root(repo: &TestRepo, revision: &str, root: &str) -> BuiltObjects {
-    try_build_root(repo, revision, root).unwrap_or_else(|error| panic!("`{root}` does not build: {error}"))
+    try_build_root(repo, revision, root)
+        .unwrap_or_else(|error| panic!("`{root}` does not build: {error}"))
 }
 
 /// Like [`build_root`], for a root that may be broken.
@@ -40,10 +41,21 @@ fn run_kustomize(repo: &TestRepo, tree: &str, root: &str) -> BuildResult {
     let checkout = TempDir::new().unwrap();
     let archive = checkout.path().join("tree.tar");
     repo.git(&["archive", "-o", archive.to_str().unwrap(), tree]);
-    let tar = repo.command("tar").arg("-xf").arg(&archive).current_dir(checkout.path()).status().unwrap();
+    let tar = repo
+        .command("tar")
+        .arg("-xf")
+        .arg(&archive)
+        .current_dir(checkout.path())
+        .status()
+        .unwrap();
     assert!(tar.success());
 
-    let run = |program, subcommand| repo.command(program).arg(subcommand).arg(checkout.path().join(root)).output();
+    let run = |program, subcommand| {
+        repo.command(program)
+            .arg(subcommand)
+            .arg(checkout.path().join(root))
+            .output()
+    };
     let output = run("kustomize", "build")
         .or_else(|_| run("kubectl", "kustomize"))
         .expect("this test needs `kustomize` or `kubectl` in PATH");
@@ -59,6 +71,16 @@ fn run_kustomize(repo: &TestRepo, tree: &str, root: &str) -> BuildResult {
 
 /// Returns `KIND NAMESPACE/NAME`, with `-` for a missing part.
 pub(crate) fn object_key(object: &Value) -> String {
-    let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or("-");
-    format!("{} {}/{}", text("/kind"), text("/metadata/namespace"), text("/metadata/name"))
+    let text = |pointer: &str| {
+        object
+            .pointer(pointer)
+            .and_then(Value::as_str)
+            .unwrap_or("-")
+    };
+    format!(
+        "{} {}/{}",
+        text("/kind"),
+        text("/metadata/namespace"),
+        text("/metadata/name")
+    )
 }

@@ -7,10 +7,18 @@ use crate::testbed::operator::START_TIMEOUT;
 use crate::testbed::pxc_cluster::object_name;
 use crate::testbed::s3_server::S3Options;
 use crate::testbed::wait::wait_until;
-use crate::verify_failures::recovery::{FailoverEnv, GitOpsController, INCIDENT, TARGET_SECRET, test_backup_name};
+use crate::verify_failures::recovery::{
+    FailoverEnv, GitOpsController, INCIDENT, TARGET_SECRET, test_backup_name,
+};
 
 /// Flags of `verify` that create a test backup, check its objects, and request a refresh from the controller.
-const TEST_BACKUP: [&str; 5] = ["--test-backup", "--secrets", "values", "--fetch", "--reconcile"];
+const TEST_BACKUP: [&str; 5] = [
+    "--test-backup",
+    "--secrets",
+    "values",
+    "--fetch",
+    "--reconcile",
+];
 
 pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
     let minio = testbed.start_s3("synced-minio", S3Options::default());
@@ -25,7 +33,13 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
     env.complete_test_backup(1);
     let verdict = run.wait();
     verdict.assert_passed();
-    assert!(verdict.check("applied").1.starts_with("Argo CD `Application argocd/"), "{verdict:?}");
+    assert!(
+        verdict
+            .check("applied")
+            .1
+            .starts_with("Argo CD `Application argocd/"),
+        "{verdict:?}"
+    );
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
 
     env.merge_resume(&test_backup_name(1));
@@ -36,25 +50,76 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
     assert_eq!(verdict.check("collector").0, "passed", "{verdict:?}");
 
     assert_restore_starts(&env);
-    let live = env.pxc.operator.kubernetes.get(&["pxc", "db", "-n", &env.pxc.namespace]).unwrap();
+    let live = env
+        .pxc
+        .operator
+        .kubernetes
+        .get(&["pxc", "db", "-n", &env.pxc.namespace])
+        .unwrap();
     let pitr = &live["spec"]["backup"]["pitr"];
-    assert_eq!((&pitr["enabled"], &pitr["storageName"]), (&json!(true), &json!("minio-b-binlogs")), "{INCIDENT}");
+    assert_eq!(
+        (&pitr["enabled"], &pitr["storageName"]),
+        (&json!(true), &json!("minio-b-binlogs")),
+        "{INCIDENT}"
+    );
 }
 
 /// Applies the Restore that `verify` writes, and checks that the operator creates a Job that reads the new storage.
 fn assert_restore_starts(env: &FailoverEnv<'_>) {
-    let file = env.repository.folder().join("restores.yaml").display().to_string();
-    env.verify(&["--stage", "resume", "--secrets", "values", "--restore-manifest", &file]).assert_passed();
-    env.pxc.operator.kubernetes.kubectl(&["apply", "-f", &file]).unwrap();
+    let file = env
+        .repository
+        .folder()
+        .join("restores.yaml")
+        .display()
+        .to_string();
+    env.verify(&[
+        "--stage",
+        "resume",
+        "--secrets",
+        "values",
+        "--restore-manifest",
+        &file,
+    ])
+    .assert_passed();
+    env.pxc
+        .operator
+        .kubernetes
+        .kubectl(&["apply", "-f", &file])
+        .unwrap();
     let job = wait_until(START_TIMEOUT, || {
-        let restores = env.pxc.list("/apis/pxc.percona.com/v1", "perconaxtradbclusterrestores")?;
-        assert!(restores.iter().all(|restore| restore["status"]["state"] != "Failed"), "{restores:?}");
+        let restores = env
+            .pxc
+            .list("/apis/pxc.percona.com/v1", "perconaxtradbclusterrestores")?;
+        assert!(
+            restores
+                .iter()
+                .all(|restore| restore["status"]["state"] != "Failed"),
+            "{restores:?}"
+        );
         let jobs = env.pxc.list("/apis/batch/v1", "jobs")?;
-        let is_restore_job = |job: &&Value| object_name(job).starts_with("restore-job-restore-new-");
-        jobs.iter().find(is_restore_job).cloned().ok_or_else(|| format!("{}", json!(restores)))
+        let is_restore_job =
+            |job: &&Value| object_name(job).starts_with("restore-job-restore-new-");
+        jobs.iter()
+            .find(is_restore_job)
+            .cloned()
+            .ok_or_else(|| format!("{}", json!(restores)))
     });
     let job = job.unwrap();
-    let variables = job["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
-    let value = |name: &str| variables.iter().find(|variable| variable["name"] == name).unwrap()["value"].clone();
-    assert!(value("S3_BUCKET_URL").as_str().unwrap().starts_with(&format!("{}/pxc/db/", env.pxc.namespace)), "{job}");
+    let variables = job["spec"]["template"]["spec"]["containers"][0]["env"]
+        .as_array()
+        .unwrap();
+    let value = |name: &str| {
+        variables
+            .iter()
+            .find(|variable| variable["name"] == name)
+            .unwrap()["value"]
+            .clone()
+    };
+    assert!(
+        value("S3_BUCKET_URL")
+            .as_str()
+            .unwrap()
+            .starts_with(&format!("{}/pxc/db/", env.pxc.namespace)),
+        "{job}"
+    );
 }

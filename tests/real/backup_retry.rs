@@ -16,15 +16,27 @@ pub(crate) fn a_backup_is_retried_once_and_then_fails(testbed: &Testbed) {
     let first = operator.wait_for_backup_pod(namespace, "one").unwrap();
     operator.set_pod_log(&first, "line one\nline two").unwrap();
     let name = object_name(&first);
-    let logs = wait_until(START_TIMEOUT, || match operator.kubernetes.kubectl(&["logs", "-n", namespace, name]) {
-        Ok(logs) if logs == "line one\nline two\n" => Ok(()),
-        other => Err(format!("{other:?}")),
+    let logs = wait_until(START_TIMEOUT, || {
+        match operator
+            .kubernetes
+            .kubectl(&["logs", "-n", namespace, name])
+        {
+            Ok(logs) if logs == "line one\nline two\n" => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
     });
     logs.unwrap();
 
     operator.terminate_pod(&first, PodExit::Failed).unwrap();
-    operator.terminate_pod(&operator.wait_for_backup_pod(namespace, "one").unwrap(), PodExit::Failed).unwrap();
-    let failed = operator.wait_for_backup(namespace, "one", "Failed").unwrap();
+    operator
+        .terminate_pod(
+            &operator.wait_for_backup_pod(namespace, "one").unwrap(),
+            PodExit::Failed,
+        )
+        .unwrap();
+    let failed = operator
+        .wait_for_backup(namespace, "one", "Failed")
+        .unwrap();
     // The status gives no reason. Only the pod logs do.
     assert_eq!(failed["status"]["error"], Value::Null);
 }

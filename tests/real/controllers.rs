@@ -24,7 +24,10 @@ pub(crate) fn config_map(folder: &str, namespace: &str, value: &str) -> FileTree
 
 /// Returns the live value of the `ConfigMap` that [`config_map`] defines.
 fn live_value(testbed: &Testbed, namespace: &str) -> String {
-    testbed.kubernetes().get(&["configmap", "from-git", "-n", namespace]).unwrap()["data"]["key"]
+    testbed
+        .kubernetes()
+        .get(&["configmap", "from-git", "-n", namespace])
+        .unwrap()["data"]["key"]
         .as_str()
         .unwrap()
         .to_owned()
@@ -38,24 +41,46 @@ pub(crate) fn flux_applies_valid_folders_and_reports_a_broken_one(testbed: &Test
     for folder in folders {
         cluster.create_namespace(folder).unwrap();
     }
-    let mut files: FileTree = folders.iter().flat_map(|folder| config_map(folder, folder, "one")).collect();
-    files.insert("flux-broken/map.yaml".to_owned(), "kind: ConfigMap\n".to_owned());
+    let mut files: FileTree = folders
+        .iter()
+        .flat_map(|folder| config_map(folder, folder, "one"))
+        .collect();
+    files.insert(
+        "flux-broken/map.yaml".to_owned(),
+        "kind: ConfigMap\n".to_owned(),
+    );
     let first = repository.push(&files, "before").unwrap();
 
-    flux.deploy_folders(&repository, &folders, &json!({})).unwrap();
+    flux.deploy_folders(&repository, &folders, &json!({}))
+        .unwrap();
     let applied = flux.reconcile(&repository, &first).unwrap();
     let refused = applied["flux-broken"].as_ref().unwrap_err();
     assert!(refused.contains("kustomize build failed"), "{refused}");
     assert_eq!((&applied["flux-a"], &applied["flux-b"]), (&Ok(()), &Ok(())));
 
     // Flux undoes a manual edit.
-    cluster.kubectl(&["patch", "configmap", "from-git", "-n", "flux-a", "-p", r#"{"data":{"key":"hand"}}"#]).unwrap();
+    cluster
+        .kubectl(&[
+            "patch",
+            "configmap",
+            "from-git",
+            "-n",
+            "flux-a",
+            "-p",
+            r#"{"data":{"key":"hand"}}"#,
+        ])
+        .unwrap();
     flux.reconcile(&repository, &first).unwrap();
     assert_eq!(live_value(testbed, "flux-a"), "one");
 
-    let second = repository.push(&config_map("flux-b", "flux-b", "two"), "after").unwrap();
+    let second = repository
+        .push(&config_map("flux-b", "flux-b", "two"), "after")
+        .unwrap();
     flux.reconcile(&repository, &second).unwrap();
-    assert_eq!((live_value(testbed, "flux-a"), live_value(testbed, "flux-b")), ("one".to_owned(), "two".to_owned()));
+    assert_eq!(
+        (live_value(testbed, "flux-a"), live_value(testbed, "flux-b")),
+        ("one".to_owned(), "two".to_owned())
+    );
 }
 
 pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed) {
@@ -66,16 +91,42 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
     for folder in folders {
         cluster.create_namespace(folder).unwrap();
     }
-    let files: FileTree = folders.iter().flat_map(|folder| config_map(folder, folder, "one")).collect();
+    let files: FileTree = folders
+        .iter()
+        .flat_map(|folder| config_map(folder, folder, "one"))
+        .collect();
     let first = repository.push(&files, "before").unwrap();
 
-    argo.deploy_folders(&repository, &folders[..1], ArgoApplyMode::ClientSide, ArgoSyncPolicy::Manual).unwrap();
-    argo.deploy_folders(&repository, &folders[1..2], ArgoApplyMode::ServerSide, ArgoSyncPolicy::Manual).unwrap();
-    argo.deploy_folders(&repository, &folders[2..], ArgoApplyMode::ClientSide, ArgoSyncPolicy::SelfHealed).unwrap();
+    argo.deploy_folders(
+        &repository,
+        &folders[..1],
+        ArgoApplyMode::ClientSide,
+        ArgoSyncPolicy::Manual,
+    )
+    .unwrap();
+    argo.deploy_folders(
+        &repository,
+        &folders[1..2],
+        ArgoApplyMode::ServerSide,
+        ArgoSyncPolicy::Manual,
+    )
+    .unwrap();
+    argo.deploy_folders(
+        &repository,
+        &folders[2..],
+        ArgoApplyMode::ClientSide,
+        ArgoSyncPolicy::SelfHealed,
+    )
+    .unwrap();
     let synced = argo.sync(&repository, &first).unwrap();
-    assert_eq!(synced, folders.map(|folder| (folder.to_owned(), Ok(()))).into());
+    assert_eq!(
+        synced,
+        folders.map(|folder| (folder.to_owned(), Ok(()))).into()
+    );
 
-    let second = repository.push(&config_map("argo-server", "argo-server", "two"), "after").unwrap();
+    let second = repository
+        .push(&config_map("argo-server", "argo-server", "two"), "after")
+        .unwrap();
     let compared = argo.refresh_status(&repository).unwrap();
     let statuses = folders.map(|folder| compared[folder].as_str());
     assert_eq!(statuses, ["Synced", "OutOfSync", "Synced"]);
@@ -85,13 +136,28 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
 
     // Only the Application with self-healing undoes a manual edit.
     for folder in [folders[0], folders[2]] {
-        cluster.kubectl(&["patch", "configmap", "from-git", "-n", folder, "-p", r#"{"data":{"key":"hand"}}"#]).unwrap();
+        cluster
+            .kubectl(&[
+                "patch",
+                "configmap",
+                "from-git",
+                "-n",
+                folder,
+                "-p",
+                r#"{"data":{"key":"hand"}}"#,
+            ])
+            .unwrap();
     }
-    let healed = wait_until(Duration::from_secs(30), || match live_value(testbed, folders[2]).as_str() {
-        "one" => Ok(()),
-        other => Err(other.to_owned()),
+    let healed = wait_until(Duration::from_secs(30), || {
+        match live_value(testbed, folders[2]).as_str() {
+            "one" => Ok(()),
+            other => Err(other.to_owned()),
+        }
     });
-    assert_eq!((healed, live_value(testbed, folders[0]).as_str()), (Ok(()), "hand"));
+    assert_eq!(
+        (healed, live_value(testbed, folders[0]).as_str()),
+        (Ok(()), "hand")
+    );
 }
 
 pub(crate) fn argo_cd_diffs_a_local_checkout(testbed: &Testbed) {
@@ -99,24 +165,38 @@ pub(crate) fn argo_cd_diffs_a_local_checkout(testbed: &Testbed) {
     let argo = testbed.argo();
     let repository = testbed.gitea().create_repository("differs").unwrap();
     cluster.create_namespace("differs").unwrap();
-    let first = repository.push(&config_map("differs", "differs", "one"), "before").unwrap();
-    argo.deploy_folders(&repository, &["differs"], ArgoApplyMode::ClientSide, ArgoSyncPolicy::Manual).unwrap();
+    let first = repository
+        .push(&config_map("differs", "differs", "one"), "before")
+        .unwrap();
+    argo.deploy_folders(
+        &repository,
+        &["differs"],
+        ArgoApplyMode::ClientSide,
+        ArgoSyncPolicy::Manual,
+    )
+    .unwrap();
     argo.sync(&repository, &first).unwrap();
 
     // `argocd-server` may see the sync a moment later.
-    let no_diff =
-        wait_until(Duration::from_secs(30), || match argo.diff(&repository, "differs", repository.folder())? {
+    let no_diff = wait_until(Duration::from_secs(30), || {
+        match argo.diff(&repository, "differs", repository.folder())? {
             text if text.is_empty() => Ok(()),
             text => Err(text),
-        });
+        }
+    });
     no_diff.unwrap();
     std::fs::write(
         repository.folder().join("differs/map.yaml"),
         config_map("differs", "differs", "two")["differs/map.yaml"].as_bytes(),
     )
     .unwrap();
-    let difference = argo.diff(&repository, "differs", repository.folder()).unwrap();
-    let changed: Vec<&str> = difference.lines().filter(|line| line.starts_with(['<', '>'])).collect();
+    let difference = argo
+        .diff(&repository, "differs", repository.folder())
+        .unwrap();
+    let changed: Vec<&str> = difference
+        .lines()
+        .filter(|line| line.starts_with(['<', '>']))
+        .collect();
     assert_eq!(changed, ["<   key: one", ">   key: two"]);
 }
 
@@ -140,14 +220,27 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
         cluster.create_namespace(folder).unwrap();
     }
     let before = repository.push(&files(3), "before").unwrap();
-    testbed.flux().deploy_folders(&repository, &folders[..1], &json!({})).unwrap();
     testbed
-        .argo()
-        .deploy_folders(&repository, &folders[1..2], ArgoApplyMode::ClientSide, ArgoSyncPolicy::Manual)
+        .flux()
+        .deploy_folders(&repository, &folders[..1], &json!({}))
         .unwrap();
     testbed
         .argo()
-        .deploy_folders(&repository, &folders[2..], ArgoApplyMode::ServerSide, ArgoSyncPolicy::Manual)
+        .deploy_folders(
+            &repository,
+            &folders[1..2],
+            ArgoApplyMode::ClientSide,
+            ArgoSyncPolicy::Manual,
+        )
+        .unwrap();
+    testbed
+        .argo()
+        .deploy_folders(
+            &repository,
+            &folders[2..],
+            ArgoApplyMode::ServerSide,
+            ArgoSyncPolicy::Manual,
+        )
         .unwrap();
     testbed.flux().reconcile(&repository, &before).unwrap();
     testbed.argo().sync(&repository, &before).unwrap();
@@ -155,7 +248,18 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
     let added =
         json!({"spec": {"backup": {"storages": {"second": pxc_objects::storage("http://second")}}}}).to_string();
     for folder in folders {
-        cluster.kubectl(&["patch", "pxc", "db", "-n", folder, "--type=merge", "-p", &added]).unwrap();
+        cluster
+            .kubectl(&[
+                "patch",
+                "pxc",
+                "db",
+                "-n",
+                folder,
+                "--type=merge",
+                "-p",
+                &added,
+            ])
+            .unwrap();
     }
     let after = repository.push(&files(5), "after").unwrap();
     testbed.flux().reconcile(&repository, &after).unwrap();

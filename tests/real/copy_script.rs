@@ -45,8 +45,7 @@ fn backup(day: &str, old: &S3Server) -> Value {
 
 /// Returns an entry of `storages`.
 pub(crate) fn storage(server: &S3Server, bucket: &str, secret: &str) -> Value {
-    let mut s3 =
-        json!({"bucket": bucket, "endpointUrl": server.endpoint(), "region": "us-east-1", "credentialsSecret": secret});
+    let mut s3 = json!({"bucket": bucket, "endpointUrl": server.endpoint(), "region": "us-east-1", "credentialsSecret": secret});
     if server.endpoint().starts_with("https") {
         s3["caBundle"] = json!({"name": "old-ca", "key": "ca.crt"});
     }
@@ -66,7 +65,10 @@ fn upload_backups(old: &S3Server) {
         let name = backup_prefix(day);
         for (suffix, bytes) in [
             ("/ibdata1.00000000000000000000", chunk("one")),
-            ("/mysql/events_errors#p0 ö.sdi.00000000000000000000", b"{}".to_vec()),
+            (
+                "/mysql/events_errors#p0 ö.sdi.00000000000000000000",
+                b"{}".to_vec(),
+            ),
             (".sst_info/sst_info.00000000000000000000", b"[sst]".to_vec()),
             (".pitr-not-ready", b"x".to_vec()),
             (".md5", chunk("0123456789abcdef")),
@@ -76,19 +78,28 @@ fn upload_backups(old: &S3Server) {
             write(&format!("{name}{suffix}"), &bytes);
         }
     }
-    for key in ["binlog_1763800000_a", "binlog_1763800000_a-gtid-set", "last-binlog-set-a"] {
+    for key in [
+        "binlog_1763800000_a",
+        "binlog_1763800000_a-gtid-set",
+        "last-binlog-set-a",
+    ] {
         write(key, key.as_bytes());
     }
     old.create_bucket("pxc-a").unwrap();
-    old.mc(&["mirror", &folder.display().to_string(), "it/pxc-a/c1"]).unwrap();
-    old.put("pxc-a", &format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21")), &chunk("two")).unwrap();
+    old.mc(&["mirror", &folder.display().to_string(), "it/pxc-a/c1"])
+        .unwrap();
+    old.put(
+        "pxc-a",
+        &format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21")),
+        &chunk("two"),
+    )
+    .unwrap();
 }
 
 /// Lets [`READER`] read every object except `denied_key`.
 fn allow_all_except(old: &S3Server, denied_key: &str) {
     let allow = json!({"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::*"]});
-    let deny =
-        json!({"Effect": "Deny", "Action": ["s3:GetObject"], "Resource": [format!("arn:aws:s3:::pxc-a/{denied_key}")]});
+    let deny = json!({"Effect": "Deny", "Action": ["s3:GetObject"], "Resource": [format!("arn:aws:s3:::pxc-a/{denied_key}")]});
     old.set_policy("reads", &json!([allow, deny])).unwrap();
 }
 
@@ -96,7 +107,8 @@ fn allow_all_except(old: &S3Server, denied_key: &str) {
 fn create_cluster(cluster: &ControlPlane, old: &S3Server, new: &S3Server, ca: &str) {
     let secret = |name: &str, data: Value| {
         let metadata = json!({"name": name, "namespace": NAMESPACE});
-        json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data}).to_string()
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data})
+            .to_string()
     };
     let keys = |[access, secret]: [&str; 2]| json!({"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret});
     let mut sample = pxc_objects::sample_cluster(NAMESPACE);
@@ -113,8 +125,14 @@ fn create_cluster(cluster: &ControlPlane, old: &S3Server, new: &S3Server, ca: &s
         "pitr": {"enabled": true, "storageName": "new-binlogs"},
     });
     cluster.create_namespace(NAMESPACE).unwrap();
-    let secrets = [secret("old-keys", keys(READER)), secret("new-keys", keys([ROOT_USER, ROOT_SECRET]))];
-    for object in secrets.into_iter().chain([secret("old-ca", json!({"ca.crt": ca})), sample.to_string()]) {
+    let secrets = [
+        secret("old-keys", keys(READER)),
+        secret("new-keys", keys([ROOT_USER, ROOT_SECRET])),
+    ];
+    for object in secrets
+        .into_iter()
+        .chain([secret("old-ca", json!({"ca.crt": ca})), sample.to_string()])
+    {
         cluster.apply(&object).unwrap();
     }
     for day in ["20", "21", "22"] {
@@ -124,8 +142,14 @@ fn create_cluster(cluster: &ControlPlane, old: &S3Server, new: &S3Server, ca: &s
 
 /// Runs `copy.sh` with tracing, and asserts that it prints no secret key.
 pub(crate) fn run_copy_script(testbed: &Testbed, folder: &Path) -> Output {
-    let folders =
-        ["rclone", "kubectl"].map(|name| program::path(name).unwrap().parent().unwrap().display().to_string());
+    let folders = ["rclone", "kubectl"].map(|name| {
+        program::path(name)
+            .unwrap()
+            .parent()
+            .unwrap()
+            .display()
+            .to_string()
+    });
     let path = [folders.join(":"), search_path()].join(":");
     let mut sh = testbed.command("sh");
     sh.args(["-x", "copy.sh"])
@@ -134,27 +158,41 @@ pub(crate) fn run_copy_script(testbed: &Testbed, folder: &Path) -> Output {
         .env("KUBECONFIG", testbed.kubernetes().kubeconfig());
     let output = sh.output().unwrap();
     let messages = format!("{output:?}");
-    assert!([ROOT_SECRET, READER[1]].iter().all(|key| !messages.contains(key)), "{messages}");
+    assert!(
+        [ROOT_SECRET, READER[1]]
+            .iter()
+            .all(|key| !messages.contains(key)),
+        "{messages}"
+    );
     output
 }
 
 /// Lists the copied objects that start with `prefix`, relative to the folder `copies`.
 fn list_copies(new: &S3Server, copies: &str, prefix: &str) -> Vec<String> {
     let objects = new.objects("pxc-b", &format!("{copies}/{prefix}")).unwrap();
-    objects.into_iter().map(|(key, _)| key[copies.len() + 1..].to_owned()).collect()
+    objects
+        .into_iter()
+        .map(|(key, _)| key[copies.len() + 1..].to_owned())
+        .collect()
 }
 
 /// Compares the objects of a backup with their copies byte for byte, and returns how many there are.
 fn assert_copies_match(old: &S3Server, new: &S3Server, copies: &str, name: &str) -> usize {
     let originals = old.objects("pxc-a", &format!("c1/{name}")).unwrap();
-    let keys =
-        originals.into_iter().map(|(key, _)| key["c1/".len()..].to_owned()).filter(|key| !key.contains("fuller"));
+    let keys = originals
+        .into_iter()
+        .map(|(key, _)| key["c1/".len()..].to_owned())
+        .filter(|key| !key.contains("fuller"));
     let keys: Vec<String> = keys.collect();
     assert_eq!(keys, list_copies(new, copies, name));
     for key in &keys {
         let from = format!("it/pxc-a/c1/{key}");
         let to = format!("it/pxc-b/{copies}/{key}");
-        assert_eq!(old.mc(&["cat", &from]).unwrap(), new.mc(&["cat", &to]).unwrap(), "{key}");
+        assert_eq!(
+            old.mc(&["cat", &from]).unwrap(),
+            new.mc(&["cat", &to]).unwrap(),
+            "{key}"
+        );
     }
     keys.len()
 }
@@ -166,34 +204,83 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
     let folder = testbed.folder("copied");
     let authority = TestCa::new(&testbed.folder("copied-pki"));
     let certificate = Some(authority.issue_server_certificate(&["127.0.0.1"], Validity::Current));
-    let old = testbed.start_s3("copied-old", S3Options { certificate, ..S3Options::default() });
-    let new = testbed.start_s3("copied-new", S3Options { software: S3Software::Versity, ..S3Options::default() });
+    let old = testbed.start_s3(
+        "copied-old",
+        S3Options {
+            certificate,
+            ..S3Options::default()
+        },
+    );
+    let new = testbed.start_s3(
+        "copied-new",
+        S3Options {
+            software: S3Software::Versity,
+            ..S3Options::default()
+        },
+    );
     upload_backups(&old);
     new.create_bucket("pxc-b").unwrap();
 
     let unreadable = format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21"));
     allow_all_except(&old, &unreadable);
     old.create_user(READER[0], READER[1], "reads").unwrap();
-    create_cluster(cluster, &old, &new, &std::fs::read_to_string(testbed.folder("copied-pki").join("ca.crt")).unwrap());
+    create_cluster(
+        cluster,
+        &old,
+        &new,
+        &std::fs::read_to_string(testbed.folder("copied-pki").join("ca.crt")).unwrap(),
+    );
 
-    let uid = cluster.kubectl(&["get", "pxc/c1", "-n", NAMESPACE, "-o=jsonpath={.metadata.uid}"]).unwrap();
+    let uid = cluster
+        .kubectl(&[
+            "get",
+            "pxc/c1",
+            "-n",
+            NAMESPACE,
+            "-o=jsonpath={.metadata.uid}",
+        ])
+        .unwrap();
     let copies = format!("c1/copies/copied/c1/{uid}/old");
     let kubeconfig = cluster.kubeconfig().display().to_string();
-    let flags = ["backups", "--cluster", "copied/c1", "--kubeconfig", &kubeconfig, "--copy-to", "new"];
+    let flags = [
+        "backups",
+        "--cluster",
+        "copied/c1",
+        "--kubeconfig",
+        &kubeconfig,
+        "--copy-to",
+        "new",
+    ];
     let printed = testbed.leeward(&folder).args(flags).output().unwrap();
     assert_eq!(printed.status.code(), Some(0), "{printed:?}");
     std::fs::write(folder.join("copy.sh"), &printed.stdout).unwrap();
 
     // The backup of day 21 has an unreadable chunk, and that of day 22 is being deleted. Neither may get its `.md5`.
-    cluster.kubectl(&["delete", "pxc-backup", "b22", "-n", NAMESPACE, "--wait=false"]).unwrap();
+    cluster
+        .kubectl(&[
+            "delete",
+            "pxc-backup",
+            "b22",
+            "-n",
+            NAMESPACE,
+            "--wait=false",
+        ])
+        .unwrap();
     let first = run_copy_script(testbed, &folder);
     assert_eq!(first.status.code(), Some(1), "{first:?}");
     for (day, is_complete) in [("20", true), ("21", false), ("22", false)] {
         let name = backup_prefix(day);
         let restore = folder.join(format!("restores/copied/c1/{uid}/b{day}.yaml"));
         let keys = list_copies(&new, &copies, &name);
-        assert_eq!(keys.contains(&format!("{name}.md5")), is_complete, "{keys:?} {first:?}");
-        assert!(keys.contains(&format!("{name}/ibdata1.00000000000000000000")), "{keys:?} {first:?}");
+        assert_eq!(
+            keys.contains(&format!("{name}.md5")),
+            is_complete,
+            "{keys:?} {first:?}"
+        );
+        assert!(
+            keys.contains(&format!("{name}/ibdata1.00000000000000000000")),
+            "{keys:?} {first:?}"
+        );
         assert_eq!(restore.exists(), is_complete, "{first:?}");
     }
 
@@ -201,14 +288,38 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
     allow_all_except(&old, "no-such-object");
     let second = run_copy_script(testbed, &folder);
     let messages = String::from_utf8_lossy(&second.stderr).into_owned();
-    assert!(messages.contains("b22 is being deleted") && messages.contains("\n1 not copied"), "{second:?}");
+    assert!(
+        messages.contains("b22 is being deleted") && messages.contains("\n1 not copied"),
+        "{second:?}"
+    );
     for (day, count) in [("20", 5), ("21", 6)] {
-        assert_eq!(assert_copies_match(&old, &new, &copies, &backup_prefix(day)), count);
-        let restore = folder.join(format!("restores/copied/c1/{uid}/b{day}.yaml")).display().to_string();
-        cluster.kubectl(&["create", "--dry-run=server", "--validate=strict", "-f", &restore]).unwrap();
+        assert_eq!(
+            assert_copies_match(&old, &new, &copies, &backup_prefix(day)),
+            count
+        );
+        let restore = folder
+            .join(format!("restores/copied/c1/{uid}/b{day}.yaml"))
+            .display()
+            .to_string();
+        cluster
+            .kubectl(&[
+                "create",
+                "--dry-run=server",
+                "--validate=strict",
+                "-f",
+                &restore,
+            ])
+            .unwrap();
     }
-    assert_eq!(list_copies(&new, &copies, "binlog_"), ["binlog_1763800000_a", "binlog_1763800000_a-gtid-set"]);
-    assert_eq!(new.objects("pxc-b", "c1/binlogs").unwrap(), [], "the collector's location");
+    assert_eq!(
+        list_copies(&new, &copies, "binlog_"),
+        ["binlog_1763800000_a", "binlog_1763800000_a-gtid-set"]
+    );
+    assert_eq!(
+        new.objects("pxc-b", "c1/binlogs").unwrap(),
+        [],
+        "the collector's location"
+    );
     cluster
         .kubectl(&[
             "patch",

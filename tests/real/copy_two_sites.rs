@@ -18,8 +18,15 @@ const LEGACY_FOLDER: &str = "new/copies/copied-sites/db/old";
 
 /// Writes a backup and a binlog whose content is the name of the site.
 fn write_backup(minio: &S3Server, folder: &str, site: &str) {
-    for key in ["db-1-full/ibdata1.0", "db-1-full.md5", "binlog_1", "binlog_1-gtid-set"] {
-        minio.put("pxc", &format!("{folder}/{key}"), site.as_bytes()).unwrap();
+    for key in [
+        "db-1-full/ibdata1.0",
+        "db-1-full.md5",
+        "binlog_1",
+        "binlog_1-gtid-set",
+    ] {
+        minio
+            .put("pxc", &format!("{folder}/{key}"), site.as_bytes())
+            .unwrap();
     }
 }
 
@@ -31,7 +38,9 @@ fn create_prefix_key(testbed: &Testbed, minio: &S3Server) {
         {"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": folders},
     ]);
     minio.set_policy("folders", &statements).unwrap();
-    minio.create_user(ACCESS_KEY, SECRET_KEY, "folders").unwrap();
+    minio
+        .create_user(ACCESS_KEY, SECRET_KEY, "folders")
+        .unwrap();
 
     let secret = json!({
         "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys", "namespace": NAMESPACE},
@@ -44,28 +53,47 @@ fn create_prefix_key(testbed: &Testbed, minio: &S3Server) {
 fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> PathBuf {
     let kubernetes = testbed.kubernetes();
     let mut cluster = pxc_objects::sample_cluster(NAMESPACE);
-    cluster["spec"]["backup"]["storages"] =
-        json!({"old": storage(minio, &format!("pxc/{site}"), "keys"), "new": storage(minio, "pxc/new", "keys")});
+    cluster["spec"]["backup"]["storages"] = json!({"old": storage(minio, &format!("pxc/{site}"), "keys"), "new": storage(minio, "pxc/new", "keys")});
     kubernetes.apply(&cluster.to_string()).unwrap();
 
     write_backup(minio, site, site);
     pxc_objects::create_backup(kubernetes, &succeeded_backup(&cluster, "old"));
 
-    let line = format!("backups --cluster {NAMESPACE}/db --context bed --storage old --copy-to new");
-    let printed = testbed.leeward(folder).args(line.split(' ')).output().unwrap();
+    let line =
+        format!("backups --cluster {NAMESPACE}/db --context bed --storage old --copy-to new");
+    let printed = testbed
+        .leeward(folder)
+        .args(line.split(' '))
+        .output()
+        .unwrap();
     assert!(printed.status.success(), "{printed:?}");
     std::fs::write(folder.join("copy.sh"), printed.stdout).unwrap();
     let copied = run_copy_script(testbed, folder);
     assert!(copied.status.success(), "{copied:?}");
 
-    let uid = kubernetes.kubectl(&["get", "pxc/db", "-n", NAMESPACE, "-o=jsonpath={.metadata.uid}"]).unwrap();
-    kubernetes.kubectl(&["delete", "pxc/db", "pxc-backup/old", "-n", NAMESPACE]).unwrap();
+    let uid = kubernetes
+        .kubectl(&[
+            "get",
+            "pxc/db",
+            "-n",
+            NAMESPACE,
+            "-o=jsonpath={.metadata.uid}",
+        ])
+        .unwrap();
+    kubernetes
+        .kubectl(&["delete", "pxc/db", "pxc-backup/old", "-n", NAMESPACE])
+        .unwrap();
     folder.join(format!("restores/{NAMESPACE}/db/{uid}"))
 }
 
 fn read_field(file: &Path, pointer: &str) -> String {
     let manifest: Value = serde_yaml::from_slice(&std::fs::read(file).unwrap()).unwrap();
-    manifest.pointer(pointer).unwrap().as_str().unwrap().to_owned()
+    manifest
+        .pointer(pointer)
+        .unwrap()
+        .as_str()
+        .unwrap()
+        .to_owned()
 }
 
 pub(crate) fn each_restore_reads_the_data_of_its_own_cluster(testbed: &Testbed) {
@@ -80,9 +108,16 @@ pub(crate) fn each_restore_reads_the_data_of_its_own_cluster(testbed: &Testbed) 
     let restores = SITES.map(|site| copy_site(testbed, &minio, site, &testbed.folder(NAMESPACE)));
 
     for (site, restores) in SITES.into_iter().zip(restores) {
-        let backup = read_field(&restores.join("old.yaml"), "/spec/backupSource/destination").replace("s3://", "");
-        let binlogs = read_field(&restores.join("binlogs-old.yaml"), "/pitr/backupSource/s3/bucket");
-        for object in [format!("it/{backup}/ibdata1.0"), format!("it/{binlogs}/binlog_1")] {
+        let backup = read_field(&restores.join("old.yaml"), "/spec/backupSource/destination")
+            .replace("s3://", "");
+        let binlogs = read_field(
+            &restores.join("binlogs-old.yaml"),
+            "/pitr/backupSource/s3/bucket",
+        );
+        for object in [
+            format!("it/{backup}/ibdata1.0"),
+            format!("it/{binlogs}/binlog_1"),
+        ] {
             assert_eq!(minio.mc(&["cat", &object]).unwrap(), site);
             assert_eq!(object.contains(LEGACY_FOLDER), site == "us", "{object}");
         }

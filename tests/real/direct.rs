@@ -17,13 +17,22 @@ use crate::testbed::{program, pxc_objects};
 
 /// Runs a script with the real `kubectl` and `leeward`.
 fn run_script(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str) -> Output {
-    let programs = [program::path("kubectl").unwrap(), env!("CARGO_BIN_EXE_leeward").into()];
-    let folders = programs.iter().map(|program| program.parent().unwrap().to_owned());
+    let programs = [
+        program::path("kubectl").unwrap(),
+        env!("CARGO_BIN_EXE_leeward").into(),
+    ];
+    let folders = programs
+        .iter()
+        .map(|program| program.parent().unwrap().to_owned());
     let path = std::env::join_paths(folders.chain(std::env::split_paths(&search_path()))).unwrap();
 
     let mut shell = testbed.command("sh");
     shell.args(["-c", script]).current_dir(repository.folder());
-    shell.env("PATH", path).env("KUBECONFIG", testbed.kubernetes().kubeconfig()).output().unwrap()
+    shell
+        .env("PATH", path)
+        .env("KUBECONFIG", testbed.kubernetes().kubeconfig())
+        .output()
+        .unwrap()
 }
 
 fn run_successfully(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str) -> String {
@@ -42,15 +51,26 @@ fn run_later_steps(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str, 
 }
 
 /// Proposes the change as the script says, merges it with a new cluster size, and returns the revision.
-fn merge_proposal(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str, namespaces: &[&str]) -> String {
+fn merge_proposal(
+    testbed: &Testbed,
+    repository: &GiteaRepo<'_>,
+    script: &str,
+    namespaces: &[&str],
+) -> String {
     repository.git(&["config", "user.name", "Pat"]).unwrap();
-    repository.git(&["config", "user.email", "pat@example.org"]).unwrap();
+    repository
+        .git(&["config", "user.email", "pat@example.org"])
+        .unwrap();
     run_later_steps(testbed, repository, script, "leeward ");
 
-    let branch = repository.git(&["for-each-ref", "--format=%(refname)", "refs/heads/leeward"]).unwrap();
+    let branch = repository
+        .git(&["for-each-ref", "--format=%(refname)", "refs/heads/leeward"])
+        .unwrap();
     repository.git(&["merge", "--ff-only", &branch]).unwrap();
 
-    let files = namespaces.iter().map(|name| (format!("{name}/db.yaml"), cluster_manifest(name, 5)));
+    let files = namespaces
+        .iter()
+        .map(|name| (format!("{name}/db.yaml"), cluster_manifest(name, 5)));
     repository.push(&files.collect(), "scale").unwrap()
 }
 
@@ -69,13 +89,21 @@ fn create_clusters(testbed: &Testbed, namespaces: &[&str]) -> FileTree {
     let target = json!({
         "type": "s3", "endpoint": "https://new.example", "bucket": "new", "region": "us-east-1", "credentialsSecret": "new",
     });
-    let mut files =
-        FileTree::from([("leeward.yaml".to_owned(), json!({"version": 1, "targets": {"new": target}}).to_string())]);
+    let mut files = FileTree::from([(
+        "leeward.yaml".to_owned(),
+        json!({"version": 1, "targets": {"new": target}}).to_string(),
+    )]);
 
     for namespace in namespaces {
         testbed.kubernetes().create_namespace(namespace).unwrap();
-        files.insert(format!("{namespace}/db.yaml"), cluster_manifest(namespace, 3));
-        files.insert(format!("{namespace}/kustomization.yaml"), "resources:\n- db.yaml\n".to_owned());
+        files.insert(
+            format!("{namespace}/db.yaml"),
+            cluster_manifest(namespace, 3),
+        );
+        files.insert(
+            format!("{namespace}/kustomization.yaml"),
+            "resources:\n- db.yaml\n".to_owned(),
+        );
     }
 
     files
@@ -86,8 +114,13 @@ fn assert_clusters(testbed: &Testbed, namespaces: &[&str], storage: &str, size: 
     for namespace in namespaces {
         let result = wait_until(Duration::from_mins(2), || {
             let spec = &testbed.kubernetes().get(&["pxc", "db", "-n", namespace])?["spec"];
-            let matches = spec["backup"]["schedule"][0]["storageName"] == storage && spec["pxc"]["size"] == size;
-            if matches { Ok(()) } else { Err(spec.to_string()) }
+            let matches = spec["backup"]["schedule"][0]["storageName"] == storage
+                && spec["pxc"]["size"] == size;
+            if matches {
+                Ok(())
+            } else {
+                Err(spec.to_string())
+            }
         });
         assert_eq!(result, Ok(()), "{namespace}");
     }
@@ -102,7 +135,8 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
     // Git leaves `suspend` unset for the first, sets it to false for the second, and has no Kustomization for the third.
     let namespaces = ["direct-unset", "direct-false", "direct-unknown"];
     let repository = testbed.gitea().create_repository("direct").unwrap();
-    let [unset, mut explicit, unknown] = namespaces.map(|folder| kustomization(&repository, folder));
+    let [unset, mut explicit, unknown] =
+        namespaces.map(|folder| kustomization(&repository, folder));
     explicit["spec"]["suspend"] = false.into();
     let parent = kustomization(&repository, "parent");
 
@@ -112,14 +146,22 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
     }
 
     let first = repository.push(&files, "first").unwrap();
-    testbed.flux().deploy(&repository, &[parent, unknown]).unwrap();
+    testbed
+        .flux()
+        .deploy(&repository, &[parent, unknown])
+        .unwrap();
     assert_clusters(testbed, &namespaces, "minio", 3);
 
-    let reconcile =
-        |revision: &str| assert_eq!(testbed.flux().reconcile(&repository, revision).unwrap()["parent"], Ok(()));
+    let reconcile = |revision: &str| {
+        assert_eq!(
+            testbed.flux().reconcile(&repository, revision).unwrap()["parent"],
+            Ok(())
+        )
+    };
     let suspended = || {
-        ["direct.direct-unset", "direct.direct-false"]
-            .map(|name| kubernetes.get(&["ks", name, "-n", "flux-system"]).unwrap()["spec"]["suspend"] == true)
+        ["direct.direct-unset", "direct.direct-false"].map(|name| {
+            kubernetes.get(&["ks", name, "-n", "flux-system"]).unwrap()["spec"]["suspend"] == true
+        })
     };
 
     // Control: the parent undoes a plain `kubectl patch`.
@@ -130,8 +172,20 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
     reconcile(&first);
 
     // A script for a site that deploys another folder changes nothing here.
-    let single = run_successfully(testbed, &repository, &format!("{PLAN} --cluster direct-unset/db"));
-    assert!(!run_script(testbed, &repository, &single.replace("=./direct-unset", "=./other-site")).status.success());
+    let single = run_successfully(
+        testbed,
+        &repository,
+        &format!("{PLAN} --cluster direct-unset/db"),
+    );
+    assert!(
+        !run_script(
+            testbed,
+            &repository,
+            &single.replace("=./direct-unset", "=./other-site")
+        )
+        .status
+        .success()
+    );
     assert_eq!(suspended(), [false, false]);
 
     let script = run_successfully(testbed, &repository, PLAN);
@@ -163,7 +217,14 @@ pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(
     let skip = "argocd.argoproj.io/skip-reconcile";
     let namespaces = ["apps-unset", "apps-false"];
     let repository = testbed.gitea().create_repository("apps").unwrap();
-    let create = |folder: &str| application(&repository, folder, ArgoApplyMode::ClientSide, ArgoSyncPolicy::SelfHealed);
+    let create = |folder: &str| {
+        application(
+            &repository,
+            folder,
+            ArgoApplyMode::ClientSide,
+            ArgoSyncPolicy::SelfHealed,
+        )
+    };
     let parents = ["running", "suspended"].map(create);
     let [mut unset, mut explicit] = namespaces.map(create);
     explicit["metadata"]["annotations"][skip] = "false".into();
@@ -172,7 +233,10 @@ pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(
     files.insert("running/child.yaml".to_owned(), unset.to_string());
     files.insert("suspended/child.yaml".to_owned(), explicit.to_string());
     files.insert("bootstrap/running.yaml".to_owned(), parents[0].to_string());
-    files.insert("bootstrap/suspended.yaml".to_owned(), parents[1].to_string());
+    files.insert(
+        "bootstrap/suspended.yaml".to_owned(),
+        parents[1].to_string(),
+    );
     let first = repository.push(&files, "first").unwrap();
     testbed.argo().deploy(&parents).unwrap();
     assert_clusters(testbed, &namespaces, "minio", 3);
@@ -183,11 +247,15 @@ pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(
 
     // Make the parent that still runs apply its child again.
     unset["metadata"]["labels"]["edited"] = "true".into();
-    repository.push(&FileTree::from([("running/child.yaml".to_owned(), unset.to_string())]), "label").unwrap();
+    repository
+        .push(
+            &FileTree::from([("running/child.yaml".to_owned(), unset.to_string())]),
+            "label",
+        )
+        .unwrap();
     let refresh = "kubectl annotate app -n argocd -l testbed/follows=apps --overwrite argocd.argoproj.io/refresh=hard";
     run_successfully(testbed, &repository, refresh);
-    let wait =
-        "kubectl wait app apps.apps-unset -n argocd --for='jsonpath={.metadata.labels.edited}=true' --timeout=120s";
+    let wait = "kubectl wait app apps.apps-unset -n argocd --for='jsonpath={.metadata.labels.edited}=true' --timeout=120s";
     run_successfully(testbed, &repository, wait);
 
     for name in ["apps.apps-unset", "apps.apps-false"] {

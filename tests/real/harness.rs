@@ -3,7 +3,10 @@
 //! The built-in harness cannot ignore a test at run time, or stop shared servers after the last test.
 //! A test with a missing requirement is ignored. With `--include-ignored`, which CI passes, it fails instead.
 
-#![expect(clippy::print_stdout, reason = "the run reports slow tests and memory usage")]
+#![expect(
+    clippy::print_stdout,
+    reason = "the run reports slow tests and memory usage"
+)]
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -45,7 +48,10 @@ pub(crate) fn run(tests: &'static [RealTest]) -> ExitCode {
 }
 
 fn parse_args(tests: &[RealTest]) -> Arguments {
-    let HarnessArgs { libtest: mut args, more_filters: mut filters } = HarnessArgs::parse();
+    let HarnessArgs {
+        libtest: mut args,
+        more_filters: mut filters,
+    } = HarnessArgs::parse();
 
     // `libtest-mimic` supports only one filter. With several, skip the tests that match none.
     if !filters.is_empty() {
@@ -62,7 +68,11 @@ fn parse_args(tests: &[RealTest]) -> Arguments {
     args
 }
 
-fn create_trials(tests: &'static [RealTest], args: &Arguments, testbed: &Arc<Testbed>) -> Vec<Trial> {
+fn create_trials(
+    tests: &'static [RealTest],
+    args: &Arguments,
+    testbed: &Arc<Testbed>,
+) -> Vec<Trial> {
     let cores = std::thread::available_parallelism().map_or(2, |cores| cores.get().clamp(2, 8));
     let mut general_queue = StartQueue::new(cores);
     let mut operator_queue = StartQueue::new(PARALLEL_OPERATOR_TESTS);
@@ -75,7 +85,11 @@ fn create_trials(tests: &'static [RealTest], args: &Arguments, testbed: &Arc<Tes
             continue;
         }
 
-        let trial = match test.requirements.iter().try_for_each(|requirement| requirement.check()) {
+        let trial = match test
+            .requirements
+            .iter()
+            .try_for_each(|requirement| requirement.check())
+        {
             Err(missing) if args.include_ignored => Trial::test(test.name, || Err(missing.into())),
             Err(missing) => ignored_trial(test, missing),
             Ok(()) if test.requirements.contains(&OPERATOR) => {
@@ -117,6 +131,9 @@ fn print_memory_usage(testbed: &Testbed) {
     }
 
     let total: u64 = usage.iter().map(|(_, mib)| mib).sum();
-    let processes: Vec<String> = usage.iter().map(|(name, mib)| format!("{name} {mib}")).collect();
+    let processes: Vec<String> = usage
+        .iter()
+        .map(|(name, mib)| format!("{name} {mib}"))
+        .collect();
     println!("memory: {total} MiB: {}", processes.join(", "));
 }

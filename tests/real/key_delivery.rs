@@ -29,7 +29,10 @@ const POD_WRAPPER: &str = r#"mount -t tmpfs none /run && mkdir -p /run/secrets/k
     cp "$ACCOUNT"/* /run/secrets/kubernetes.io/serviceaccount && exec "$@""#;
 
 /// Starts the Sealed Secrets controller and returns it with its certificate.
-fn start_sealed_secrets(testbed: &Testbed, cluster: &ControlPlane) -> Result<(ServerProcess, String), String> {
+fn start_sealed_secrets(
+    testbed: &Testbed,
+    cluster: &ControlPlane,
+) -> Result<(ServerProcess, String), String> {
     cluster.install_crds(&[&program::assets("sealed-secrets")
         .ok_or("no definitions")?
         .join("helm/sealed-secrets/crds")])?;
@@ -45,23 +48,39 @@ fn start_sealed_secrets(testbed: &Testbed, cluster: &ControlPlane) -> Result<(Se
     let files = testbed.folder("account");
     std::fs::write(
         files.join("token"),
-        cluster.kubectl(&["create", "token", CONTROLLER_NAMESPACE, "-n", CONTROLLER_NAMESPACE])?,
+        cluster.kubectl(&[
+            "create",
+            "token",
+            CONTROLLER_NAMESPACE,
+            "-n",
+            CONTROLLER_NAMESPACE,
+        ])?,
     )
     .unwrap();
     std::fs::copy(cluster.ca_file(), files.join("ca.crt")).unwrap();
 
     let port = free_port();
     let mut pod = testbed.command("unshare");
-    pod.args(["-m", "sh", "-c", POD_WRAPPER, "sh"]).arg(program::path("sealed-secrets").ok_or("no program")?);
-    pod.args([format!("--listen-addr=127.0.0.1:{port}"), format!("--listen-metrics-addr=127.0.0.1:{}", free_port())]);
-    pod.env("ACCOUNT", &files).env("POD_NAMESPACE", CONTROLLER_NAMESPACE);
-    pod.env("KUBERNETES_SERVICE_HOST", "127.0.0.1").env("KUBERNETES_SERVICE_PORT", cluster.api_port().to_string());
+    pod.args(["-m", "sh", "-c", POD_WRAPPER, "sh"])
+        .arg(program::path("sealed-secrets").ok_or("no program")?);
+    pod.args([
+        format!("--listen-addr=127.0.0.1:{port}"),
+        format!("--listen-metrics-addr=127.0.0.1:{}", free_port()),
+    ]);
+    pod.env("ACCOUNT", &files)
+        .env("POD_NAMESPACE", CONTROLLER_NAMESPACE);
+    pod.env("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+        .env("KUBERNETES_SERVICE_PORT", cluster.api_port().to_string());
 
     let mut controller = testbed.start_process("sealed-secrets", pod)?;
     let mut certificate = String::new();
     controller.wait_until_ready(Duration::from_secs(90), || {
         certificate = request(port, "GET", "/v1/cert.pem", None, None)?.body;
-        if certificate.contains("BEGIN CERTIFICATE") { Ok(()) } else { Err(certificate.clone()) }
+        if certificate.contains("BEGIN CERTIFICATE") {
+            Ok(())
+        } else {
+            Err(certificate.clone())
+        }
     })?;
     Ok((controller, certificate))
 }
@@ -69,21 +88,41 @@ fn start_sealed_secrets(testbed: &Testbed, cluster: &ControlPlane) -> Result<(Se
 /// Runs a shell command with the testbed's programs in `PATH`, asserts success, and returns stdout and stderr.
 fn run_shell(testbed: &Testbed, folder: &Path, line: &str) -> String {
     let programs = ["kubectl", "sops", "age-keygen", "kubeseal"].map(program::path);
-    let folders = programs.iter().flatten().filter_map(|program| program.parent()).map(Path::to_owned);
-    let path: Vec<PathBuf> = folders.chain(std::env::split_paths(&search_path())).collect();
+    let folders = programs
+        .iter()
+        .flatten()
+        .filter_map(|program| program.parent())
+        .map(Path::to_owned);
+    let path: Vec<PathBuf> = folders
+        .chain(std::env::split_paths(&search_path()))
+        .collect();
     let mut shell = testbed.command("sh");
-    shell.args(["-c", line]).current_dir(folder).env("KUBECONFIG", testbed.kubernetes().kubeconfig());
-    let output = shell.env("PATH", std::env::join_paths(path).unwrap()).output().unwrap();
+    shell
+        .args(["-c", line])
+        .current_dir(folder)
+        .env("KUBECONFIG", testbed.kubernetes().kubeconfig());
+    let output = shell
+        .env("PATH", std::env::join_paths(path).unwrap())
+        .output()
+        .unwrap();
     let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(output.status.success(), "{line}: {printed}");
     printed
 }
 
 /// Creates the namespaces. Returns a folder with a cluster for each, the SOPS rules and the sealing certificate.
-fn prepare_repository(testbed: &Testbed, endpoint: &str, recipient: &str, certificate: String) -> FileTree {
+fn prepare_repository(
+    testbed: &Testbed,
+    endpoint: &str,
+    recipient: &str,
+    certificate: String,
+) -> FileTree {
     let rule = json!({"path_regex": format!("{SOPS}/"), "encrypted_regex": "^(data|stringData)$", "age": recipient});
     let mut files = FileTree::from([
-        (".sops.yaml".to_owned(), json!({"creation_rules": [rule]}).to_string()),
+        (
+            ".sops.yaml".to_owned(),
+            json!({"creation_rules": [rule]}).to_string(),
+        ),
         (format!("{SEALED}/sealed-secrets.pem"), certificate),
     ]);
     for namespace in NAMESPACES {
@@ -92,10 +131,16 @@ fn prepare_repository(testbed: &Testbed, endpoint: &str, recipient: &str, certif
         let storage = &mut object["spec"]["backup"]["storages"]["minio"];
         *storage = pxc_objects::storage(endpoint);
         storage["s3"]["bucket"] = json!(format!("backups/{namespace}"));
-        let resources: &[&str] =
-            if namespace == UNMANAGED { &["cluster.yaml"] } else { &["cluster.yaml", "keys.yaml"] };
+        let resources: &[&str] = if namespace == UNMANAGED {
+            &["cluster.yaml"]
+        } else {
+            &["cluster.yaml", "keys.yaml"]
+        };
         files.insert(format!("{namespace}/cluster.yaml"), object.to_string());
-        files.insert(format!("{namespace}/kustomization.yaml"), json!({"resources": resources}).to_string());
+        files.insert(
+            format!("{namespace}/kustomization.yaml"),
+            json!({"resources": resources}).to_string(),
+        );
     }
     files
 }
@@ -106,7 +151,11 @@ fn wait_for_key(cluster: &ControlPlane, access_key: &str) {
         let result = wait_until(Duration::from_mins(1), || {
             let secret = cluster.get(&["secret", "keys", "-n", namespace])?;
             let has_key = secret["data"]["AWS_ACCESS_KEY_ID"] == STANDARD.encode(access_key);
-            if has_key { Ok(()) } else { Err("another key".to_owned()) }
+            if has_key {
+                Ok(())
+            } else {
+                Err("another key".to_owned())
+            }
         });
         assert_eq!(result, Ok(()), "{namespace}");
     }
@@ -124,18 +173,38 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
     let folder = testbed.folder("published-keys");
     let printed = run_shell(testbed, &folder, "age-keygen -o age.agekey");
     let recipient = printed.split_whitespace().last().unwrap();
-    run_shell(testbed, &folder, "kubectl create secret generic sops-age -n flux-system --from-file=age.agekey");
+    run_shell(
+        testbed,
+        &folder,
+        "kubectl create secret generic sops-age -n flux-system --from-file=age.agekey",
+    );
 
     let repository = testbed.gitea().create_repository("published").unwrap();
     let work_tree = repository.folder();
-    repository.push(&prepare_repository(testbed, &minio.endpoint(), recipient, certificate), "three clusters").unwrap();
+    repository
+        .push(
+            &prepare_repository(testbed, &minio.endpoint(), recipient, certificate),
+            "three clusters",
+        )
+        .unwrap();
     for (namespace, store) in [
-        (SOPS, format!("sops encrypt --filename-override {SOPS}/keys.yaml --output {SOPS}/keys.yaml")),
-        (SEALED, format!("kubeseal --format yaml --cert {SEALED}/sealed-secrets.pem > {SEALED}/keys.yaml")),
+        (
+            SOPS,
+            format!("sops encrypt --filename-override {SOPS}/keys.yaml --output {SOPS}/keys.yaml"),
+        ),
+        (
+            SEALED,
+            format!(
+                "kubeseal --format yaml --cert {SEALED}/sealed-secrets.pem > {SEALED}/keys.yaml"
+            ),
+        ),
         (UNMANAGED, "kubectl apply -f -".to_owned()),
     ] {
-        let keys = "--from-literal=AWS_ACCESS_KEY_ID=old --from-literal=AWS_SECRET_ACCESS_KEY=old-secret";
-        let create = format!("kubectl create secret generic keys {keys} -n {namespace} --dry-run=client -o yaml");
+        let keys =
+            "--from-literal=AWS_ACCESS_KEY_ID=old --from-literal=AWS_SECRET_ACCESS_KEY=old-secret";
+        let create = format!(
+            "kubectl create secret generic keys {keys} -n {namespace} --dry-run=client -o yaml"
+        );
         run_shell(testbed, work_tree, &format!("{create} | {store}"));
     }
     let push_and_reconcile = |message: &str| {
@@ -144,32 +213,67 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
         assert!(applied.values().all(Result::is_ok), "{applied:?}");
     };
     let decryption = json!({"decryption": {"provider": "sops", "secretRef": {"name": "sops-age"}}});
-    flux.deploy_folders(&repository, &NAMESPACES, &decryption).unwrap();
+    flux.deploy_folders(&repository, &NAMESPACES, &decryption)
+        .unwrap();
     push_and_reconcile("the old keys");
     wait_for_key(cluster, "old");
 
     let new_key_file = folder.join("new.env");
     let mut leeward = testbed.leeward(work_tree);
-    leeward.args(["key", "--storage", "minio", "--format", "json", "--credentials"]).arg(&new_key_file);
-    let output = leeward.env("MINIO_ROOT_USER", ROOT_USER).env("MINIO_ROOT_PASSWORD", ROOT_SECRET).output().unwrap();
-    let mut all_output = String::from_utf8_lossy(&[output.stdout.clone(), output.stderr].concat()).into_owned();
+    leeward
+        .args([
+            "key",
+            "--storage",
+            "minio",
+            "--format",
+            "json",
+            "--credentials",
+        ])
+        .arg(&new_key_file);
+    let output = leeward
+        .env("MINIO_ROOT_USER", ROOT_USER)
+        .env("MINIO_ROOT_PASSWORD", ROOT_SECRET)
+        .output()
+        .unwrap();
+    let mut all_output =
+        String::from_utf8_lossy(&[output.stdout.clone(), output.stderr].concat()).into_owned();
     assert!(output.status.success(), "{all_output}");
 
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let deliveries = report["deliveries"].as_array().unwrap();
-    let managers: Vec<_> = deliveries.iter().map(|delivery| [&delivery["namespace"], &delivery["kept_by"]]).collect();
-    assert_eq!(managers, [[UNMANAGED, "cluster"], [SEALED, "sealed-secrets"], [SOPS, "sops"]]);
-    for command in deliveries.iter().flat_map(|delivery| delivery["commands"].as_array().unwrap()) {
+    let managers: Vec<_> = deliveries
+        .iter()
+        .map(|delivery| [&delivery["namespace"], &delivery["kept_by"]])
+        .collect();
+    assert_eq!(
+        managers,
+        [
+            [UNMANAGED, "cluster"],
+            [SEALED, "sealed-secrets"],
+            [SOPS, "sops"]
+        ]
+    );
+    for command in deliveries
+        .iter()
+        .flat_map(|delivery| delivery["commands"].as_array().unwrap())
+    {
         all_output += &run_shell(testbed, work_tree, command.as_str().unwrap());
     }
     push_and_reconcile("the new keys");
 
     let text = std::fs::read_to_string(&new_key_file).unwrap();
-    let value = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).unwrap();
+    let value = |name: &str| {
+        text.lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
+            .unwrap()
+    };
     wait_for_key(cluster, value("AWS_ACCESS_KEY_ID"));
     all_output += &repository.git(&["log", "-p", "--all"]).unwrap();
     let secret = value("AWS_SECRET_ACCESS_KEY");
-    assert!(!all_output.contains(secret) && !all_output.contains(&STANDARD.encode(secret)), "a secret is shown");
+    assert!(
+        !all_output.contains(secret) && !all_output.contains(&STANDARD.encode(secret)),
+        "a secret is shown"
+    );
 }
 
 /// A site whose Secret is encrypted in its own way, for its own recipient.
@@ -183,8 +287,7 @@ struct SopsSite {
 
 fn list_sops_sites(access_key: &str, secret_key: &str) -> Vec<SopsSite> {
     let plain = json!({"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key});
-    let encoded =
-        json!({"AWS_ACCESS_KEY_ID": STANDARD.encode(access_key), "AWS_SECRET_ACCESS_KEY": STANDARD.encode(secret_key)});
+    let encoded = json!({"AWS_ACCESS_KEY_ID": STANDARD.encode(access_key), "AWS_SECRET_ACCESS_KEY": STANDARD.encode(secret_key)});
     let secret = |section: &str, values: &Value| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}, section: values});
 
     let mut labelled = secret("data", &encoded);
@@ -198,14 +301,24 @@ fn list_sops_sites(access_key: &str, secret_key: &str) -> Vec<SopsSite> {
             content: secret("data", &encoded),
             encrypted_regex: "^(data|stringData)$",
         },
-        SopsSite { name: "labelled", file: "keys.json", content: labelled, encrypted_regex: "^data$" },
+        SopsSite {
+            name: "labelled",
+            file: "keys.json",
+            content: labelled,
+            encrypted_regex: "^data$",
+        },
         SopsSite {
             name: "strings",
             file: "keys.yaml",
             content: secret("stringData", &plain),
             encrypted_regex: "^stringData$",
         },
-        SopsSite { name: "generated", file: "keys.env", content: plain, encrypted_regex: "^AWS_" },
+        SopsSite {
+            name: "generated",
+            file: "keys.env",
+            content: plain,
+            encrypted_regex: "^AWS_",
+        },
     ]
 }
 
@@ -214,16 +327,29 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
     let secret_key = "only/on+loopback=";
     let minio = testbed.start_s3("sops", S3Options::default());
     minio.create_bucket("backups").unwrap();
-    minio.create_user(access_key, secret_key, "readwrite").unwrap();
+    minio
+        .create_user(access_key, secret_key, "readwrite")
+        .unwrap();
 
     let work_tree = testbed.folder("sops-sites/repo");
     let write = |path: &str, text: &str| std::fs::write(work_tree.join(path), text).unwrap();
-    write("../new.env", &format!("AWS_ACCESS_KEY_ID={access_key}\nAWS_SECRET_ACCESS_KEY={secret_key}\n"));
+    write(
+        "../new.env",
+        &format!("AWS_ACCESS_KEY_ID={access_key}\nAWS_SECRET_ACCESS_KEY={secret_key}\n"),
+    );
 
-    for SopsSite { name, file, content, encrypted_regex } in list_sops_sites("old", "old-secret") {
+    for SopsSite {
+        name,
+        file,
+        content,
+        encrypted_regex,
+    } in list_sops_sites("old", "old-secret")
+    {
         let mut cluster = pxc_objects::sample_cluster("shop");
-        cluster["spec"]["backup"]["storages"] = json!({"minio": pxc_objects::storage(&minio.endpoint())});
-        cluster["spec"]["backup"]["storages"]["minio"]["s3"]["bucket"] = format!("backups/{name}").into();
+        cluster["spec"]["backup"]["storages"] =
+            json!({"minio": pxc_objects::storage(&minio.endpoint())});
+        cluster["spec"]["backup"]["storages"]["minio"]["s3"]["bucket"] =
+            format!("backups/{name}").into();
         let sources = match file {
             "keys.env" => {
                 "secretGenerator: [{name: keys, envs: [keys.env], options: {disableNameSuffixHash: true}}]".to_owned()
@@ -231,45 +357,94 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
             _ => format!("- {file}"),
         };
 
-        run_shell(testbed, &work_tree, &format!("mkdir {name} && age-keygen -o ../{name}.age"));
+        run_shell(
+            testbed,
+            &work_tree,
+            &format!("mkdir {name} && age-keygen -o ../{name}.age"),
+        );
         write(&format!("{name}/cluster.yaml"), &cluster.to_string());
         write(
             &format!("{name}/kustomization.yaml"),
             &format!("namespace: shop\nresources:\n- cluster.yaml\n{sources}\n"),
         );
         write(&format!("{name}/{file}"), &content.to_string());
-        let rules = format!("--age $(age-keygen -y ../{name}.age) --encrypted-regex '{encrypted_regex}'");
-        run_shell(testbed, &work_tree, &format!("sops encrypt {rules} --input-type json --in-place {name}/{file}"));
+        let rules =
+            format!("--age $(age-keygen -y ../{name}.age) --encrypted-regex '{encrypted_regex}'");
+        run_shell(
+            testbed,
+            &work_tree,
+            &format!("sops encrypt {rules} --input-type json --in-place {name}/{file}"),
+        );
     }
 
     // This rule would encrypt `kind` and `metadata`, and for one site only.
-    run_shell(testbed, &work_tree, r#"echo "creation_rules: [{age: $(age-keygen -y ../strings.age)}]" > .sops.yaml"#);
+    run_shell(
+        testbed,
+        &work_tree,
+        r#"echo "creation_rules: [{age: $(age-keygen -y ../strings.age)}]" > .sops.yaml"#,
+    );
     run_shell(
         testbed,
         &work_tree,
         "git init -qb main && git add -A && git -c user.name=bot -c user.email=bot@example.test commit -qm first",
     );
 
-    let command = ["key", "--storage", "minio", "--credentials", "../new.env", "--format", "json"];
+    let command = [
+        "key",
+        "--storage",
+        "minio",
+        "--credentials",
+        "../new.env",
+        "--format",
+        "json",
+    ];
     let output = testbed.leeward(&work_tree).args(command).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
 
-    for SopsSite { name, file, content, .. } in list_sops_sites(access_key, secret_key) {
-        let delivery =
-            report["deliveries"].as_array().unwrap().iter().find(|delivery| delivery["root"] == name).unwrap();
+    for SopsSite {
+        name,
+        file,
+        content,
+        ..
+    } in list_sops_sites(access_key, secret_key)
+    {
+        let delivery = report["deliveries"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|delivery| delivery["root"] == name)
+            .unwrap();
         let private_key = format!("export SOPS_AGE_KEY_FILE=../{name}.age;");
         for command in delivery["commands"].as_array().unwrap() {
             let setup = if name == "bare" { "" } else { &private_key };
-            run_shell(testbed, &work_tree, &format!("{setup} {}", command.as_str().unwrap()));
+            run_shell(
+                testbed,
+                &work_tree,
+                &format!("{setup} {}", command.as_str().unwrap()),
+            );
         }
 
-        let decrypted =
-            run_shell(testbed, &work_tree, &format!("{private_key} sops decrypt --output-type json {name}/{file}"));
-        assert_eq!(serde_json::from_str::<Value>(&decrypted).unwrap(), content, "{delivery}");
+        let decrypted = run_shell(
+            testbed,
+            &work_tree,
+            &format!("{private_key} sops decrypt --output-type json {name}/{file}"),
+        );
+        assert_eq!(
+            serde_json::from_str::<Value>(&decrypted).unwrap(),
+            content,
+            "{delivery}"
+        );
 
-        let stored = run_shell(testbed, &work_tree, &format!("cat {name}/{file} && kubectl kustomize {name}"));
+        let stored = run_shell(
+            testbed,
+            &work_tree,
+            &format!("cat {name}/{file} && kubectl kustomize {name}"),
+        );
         assert!(stored.contains("\nkind: Secret\n"), "{stored}");
-        assert!(!stored.contains(secret_key) && !stored.contains(&STANDARD.encode(secret_key)), "{name}");
+        assert!(
+            !stored.contains(secret_key) && !stored.contains(&STANDARD.encode(secret_key)),
+            "{name}"
+        );
     }
 }

@@ -33,8 +33,16 @@ impl KeyEnv {
         minio.create_bucket("pxc-a").unwrap();
 
         let env = Self { minio, folder };
-        std::fs::write(env.folder.join("cluster.yaml"), env.cluster_manifest().to_string()).unwrap();
-        std::fs::write(env.folder.join("kustomization.yaml"), "resources: [cluster.yaml]\n").unwrap();
+        std::fs::write(
+            env.folder.join("cluster.yaml"),
+            env.cluster_manifest().to_string(),
+        )
+        .unwrap();
+        std::fs::write(
+            env.folder.join("kustomization.yaml"),
+            "resources: [cluster.yaml]\n",
+        )
+        .unwrap();
         let admin = format!("MINIO_ROOT_USER={ROOT_USER}\nMINIO_ROOT_PASSWORD={ROOT_SECRET}\n");
         std::fs::write(env.sibling_path("admin.env"), admin).unwrap();
 
@@ -71,12 +79,36 @@ impl KeyEnv {
     }
 
     /// Runs `leeward key`, asserts that it prints no secret key, and returns its exit code and all its output.
-    fn run_key(&self, mut command: Command, file: &str, extra_args: &[&str]) -> (Option<i32>, String) {
-        let base_args =
-            ["key", "-v", "--storage", "minio-a", "--credentials", file, "--admin-credentials", "../admin.env"];
-        let output = command.current_dir(&self.folder).args(base_args).args(extra_args).output().unwrap();
-        let printed = [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap()).concat();
-        for secret in [ROOT_SECRET, OLD_KEY[1]].map(str::to_owned).into_iter().chain(self.read_secret_key(file)) {
+    fn run_key(
+        &self,
+        mut command: Command,
+        file: &str,
+        extra_args: &[&str],
+    ) -> (Option<i32>, String) {
+        let base_args = [
+            "key",
+            "-v",
+            "--storage",
+            "minio-a",
+            "--credentials",
+            file,
+            "--admin-credentials",
+            "../admin.env",
+        ];
+        let output = command
+            .current_dir(&self.folder)
+            .args(base_args)
+            .args(extra_args)
+            .output()
+            .unwrap();
+        let printed = [output.stdout, output.stderr]
+            .map(|text| String::from_utf8(text).unwrap())
+            .concat();
+        for secret in [ROOT_SECRET, OLD_KEY[1]]
+            .map(str::to_owned)
+            .into_iter()
+            .chain(self.read_secret_key(file))
+        {
             assert!(!printed.contains(&secret), "{printed}");
         }
         (output.status.code(), printed)
@@ -85,15 +117,24 @@ impl KeyEnv {
     /// Reads the secret key from a credentials file.
     fn read_secret_key(&self, file: &str) -> Option<String> {
         let text = std::fs::read_to_string(self.folder.join(file)).ok()?;
-        text.lines().find_map(|line| line.strip_prefix("AWS_SECRET_ACCESS_KEY=")).map(str::to_owned)
+        text.lines()
+            .find_map(|line| line.strip_prefix("AWS_SECRET_ACCESS_KEY="))
+            .map(str::to_owned)
     }
 
     /// Lists the access keys that leeward created on the server.
     fn created_keys(&self) -> BTreeSet<String> {
-        let printed = self.minio.mc(&["admin", "accesskey", "ls", "it", "--all", "--json"]).unwrap();
-        let users = printed.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+        let printed = self
+            .minio
+            .mc(&["admin", "accesskey", "ls", "it", "--all", "--json"])
+            .unwrap();
+        let users = printed
+            .lines()
+            .map(|line| serde_json::from_str::<Value>(line).unwrap());
         let keys = users.flat_map(|user| user["svcaccs"].as_array().cloned().unwrap_or_default());
-        keys.map(|key| key["accessKey"].as_str().unwrap().to_owned()).filter(|key| key.starts_with("leeward")).collect()
+        keys.map(|key| key["accessKey"].as_str().unwrap().to_owned())
+            .filter(|key| key.starts_with("leeward"))
+            .collect()
     }
 }
 
@@ -106,7 +147,9 @@ fn files_containing(folder: &Path, text: &str) -> Vec<PathBuf> {
             let path = entry.path();
             if path.is_dir() && !path.is_symlink() {
                 folders.push(path);
-            } else if std::fs::read(&path).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(text)) {
+            } else if std::fs::read(&path)
+                .is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(text))
+            {
                 found.push(path);
             }
         }
@@ -118,13 +161,25 @@ fn files_containing(folder: &Path, text: &str) -> Vec<PathBuf> {
 fn assert_key_can_back_up(minio: &S3Server, access: &str, secret: &str) {
     let succeeds = |args: &str| {
         let mut client = minio.client(access, secret).unwrap();
-        client.args(args.split(' ')).stdin(Stdio::null()).output().unwrap().status.success()
+        client
+            .args(args.split(' '))
+            .stdin(Stdio::null())
+            .output()
+            .unwrap()
+            .status
+            .success()
     };
     for object in ["db-full/ibdata1.00000000000000000000", "db-full.md5"] {
-        assert!(succeeds(&format!("pipe it/pxc-a/c1/{object}")) && succeeds(&format!("cat it/pxc-a/c1/{object}")));
+        assert!(
+            succeeds(&format!("pipe it/pxc-a/c1/{object}"))
+                && succeeds(&format!("cat it/pxc-a/c1/{object}"))
+        );
     }
     assert!(!succeeds("pipe it/pxc-a/c2/x") && !succeeds("ls it/pxc-a/c2/"));
-    assert!(succeeds("rm --recursive --force it/pxc-a/c1/") && minio.objects("pxc-a", "").unwrap().is_empty());
+    assert!(
+        succeeds("rm --recursive --force it/pxc-a/c1/")
+            && minio.objects("pxc-a", "").unwrap().is_empty()
+    );
 }
 
 pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Testbed) {
@@ -133,7 +188,9 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
 
     let env = KeyEnv::new(testbed, "keys");
     let minio = &env.minio;
-    minio.create_user(OLD_KEY[0], OLD_KEY[1], "readwrite").unwrap();
+    minio
+        .create_user(OLD_KEY[0], OLD_KEY[1], "readwrite")
+        .unwrap();
     let apply_secret = |access: &str, secret: &str| {
         let data = json!({"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret});
         let object = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys", "namespace": NAMESPACE}, "stringData": data});
@@ -144,78 +201,162 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
     cluster.apply(&env.cluster_manifest().to_string()).unwrap();
     let kubeconfig = cluster.kubeconfig().display().to_string();
     let run = |file: &str, extra_args: &str| {
-        env.run_key(testbed.leeward(&env.folder), file, &[extra_args, "--kubeconfig", &kubeconfig])
+        env.run_key(
+            testbed.leeward(&env.folder),
+            file,
+            &[extra_args, "--kubeconfig", &kubeconfig],
+        )
     };
     let run_live = |extra_args: &str| run("../new.env", extra_args);
 
-    minio.mc(&["admin", "user", "disable", "it", OLD_KEY[0]]).unwrap();
-    let diagnose = ["diagnose", "--cluster", "keyed/db", "--read-secrets", "--kubeconfig", &kubeconfig];
-    let output = testbed.leeward(&env.folder).args(diagnose).output().unwrap();
+    minio
+        .mc(&["admin", "user", "disable", "it", OLD_KEY[0]])
+        .unwrap();
+    let diagnose = [
+        "diagnose",
+        "--cluster",
+        "keyed/db",
+        "--read-secrets",
+        "--kubeconfig",
+        &kubeconfig,
+    ];
+    let output = testbed
+        .leeward(&env.folder)
+        .args(diagnose)
+        .output()
+        .unwrap();
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(
-        printed.contains("AccessKeyUnknown: ") && printed.contains("`leeward key --credentials FILE`"),
+        printed.contains("AccessKeyUnknown: ")
+            && printed.contains("`leeward key --credentials FILE`"),
         "{output:?}"
     );
-    minio.mc(&["admin", "user", "enable", "it", OLD_KEY[0]]).unwrap();
+    minio
+        .mc(&["admin", "user", "enable", "it", OLD_KEY[0]])
+        .unwrap();
 
     let (code, printed) = run_live("--read-secrets");
-    assert!(code == Some(0) && printed.contains("Made a key and wrote it to ../new.env"), "{printed}");
-    let (code, printed) = env.run_key(testbed.command(env!("CARGO_BIN_EXE_leeward")), "../new.env", &["--details"]);
-    assert!(code == Some(0) && printed.contains("The key in ../new.env works"), "{printed}");
-    let allowed = printed.lines().filter(|line| line.ends_with("  allowed")).count();
-    assert!(allowed == 9 && printed.contains("ListObjectsV2 elsewhere  refused, as it should be"), "{printed}");
+    assert!(
+        code == Some(0) && printed.contains("Made a key and wrote it to ../new.env"),
+        "{printed}"
+    );
+    let (code, printed) = env.run_key(
+        testbed.command(env!("CARGO_BIN_EXE_leeward")),
+        "../new.env",
+        &["--details"],
+    );
+    assert!(
+        code == Some(0) && printed.contains("The key in ../new.env works"),
+        "{printed}"
+    );
+    let allowed = printed
+        .lines()
+        .filter(|line| line.ends_with("  allowed"))
+        .count();
+    assert!(
+        allowed == 9 && printed.contains("ListObjectsV2 elsewhere  refused, as it should be"),
+        "{printed}"
+    );
     assert_eq!(env.created_keys().len(), 1);
-    assert_eq!(minio.objects("pxc-a", "").unwrap(), [], "the test removes what it writes");
+    assert_eq!(
+        minio.objects("pxc-a", "").unwrap(),
+        [],
+        "the test removes what it writes"
+    );
 
     let (code, printed) = run_live("--revoke");
-    assert!(code == Some(3) && printed.contains("Secret `keyed/keys` still has the old key"), "{printed}");
+    assert!(
+        code == Some(3) && printed.contains("Secret `keyed/keys` still has the old key"),
+        "{printed}"
+    );
     let access = env.created_keys().pop_first().unwrap();
     let new_secret = env.read_secret_key("../new.env").unwrap();
     apply_secret(&access, &new_secret);
     assert_key_can_back_up(minio, &access, &new_secret);
-    let old_key_works =
-        || minio.client(OLD_KEY[0], OLD_KEY[1]).unwrap().args(["ls", "it/pxc-a"]).output().unwrap().status.success();
+    let old_key_works = || {
+        minio
+            .client(OLD_KEY[0], OLD_KEY[1])
+            .unwrap()
+            .args(["ls", "it/pxc-a"])
+            .output()
+            .unwrap()
+            .status
+            .success()
+    };
     assert!(old_key_works(), "nothing was disabled yet");
     let (code, printed) = run_live("--revoke");
     assert!(
-        code == Some(0) && printed.contains("Disabled the old key: minio-a. No Secret of 1 cluster has it"),
+        code == Some(0)
+            && printed.contains("Disabled the old key: minio-a. No Secret of 1 cluster has it"),
         "{printed}"
     );
     assert!(!old_key_works());
     let (code, printed) = run_live("--revoke");
-    assert!(code == Some(0) && printed.contains("The old key was disabled already"), "{printed}");
+    assert!(
+        code == Some(0) && printed.contains("The old key was disabled already"),
+        "{printed}"
+    );
 
     // Replace leeward's own key. It is disabled and keeps its policy.
     assert_eq!(run("../next.env", "--read-secrets").0, Some(0));
-    let next = env.created_keys().into_iter().find(|key| *key != access).unwrap();
+    let next = env
+        .created_keys()
+        .into_iter()
+        .find(|key| *key != access)
+        .unwrap();
     apply_secret(&next, &env.read_secret_key("../next.env").unwrap());
     let (code, printed) = run("../next.env", "--revoke");
-    assert!(code == Some(0) && printed.contains("Disabled the old key"), "{printed}");
-    let account = minio.mc(&["admin", "user", "svcacct", "info", "it", &access, "--json"]).unwrap();
-    assert!(account.contains("\"off\"") && account.contains("pxc-a/c1/*"), "{account}");
+    assert!(
+        code == Some(0) && printed.contains("Disabled the old key"),
+        "{printed}"
+    );
+    let account = minio
+        .mc(&["admin", "user", "svcacct", "info", "it", &access, "--json"])
+        .unwrap();
+    assert!(
+        account.contains("\"off\"") && account.contains("pxc-a/c1/*"),
+        "{account}"
+    );
 
     // A key that a user created can be the replacement too.
-    minio.create_user("by-hand", "made-by-hand-1", "readwrite").unwrap();
+    minio
+        .create_user("by-hand", "made-by-hand-1", "readwrite")
+        .unwrap();
     apply_secret("by-hand", "made-by-hand-1");
     let revoke_with_manual_key = |old: &str| {
-        let text =
-            format!("AWS_ACCESS_KEY_ID=by-hand\nAWS_SECRET_ACCESS_KEY=made-by-hand-1\nOLD_ACCESS_KEY_ID={old}\n");
+        let text = format!(
+            "AWS_ACCESS_KEY_ID=by-hand\nAWS_SECRET_ACCESS_KEY=made-by-hand-1\nOLD_ACCESS_KEY_ID={old}\n"
+        );
         std::fs::write(env.sibling_path("by-hand.env"), text).unwrap();
         run("../by-hand.env", "--revoke")
     };
-    minio.create_user("older", "made-by-hand-2", "readwrite").unwrap();
+    minio
+        .create_user("older", "made-by-hand-2", "readwrite")
+        .unwrap();
     for old in [&next, "older"] {
         let (code, printed) = revoke_with_manual_key(old);
-        assert!(code == Some(0) && printed.contains("Disabled the old key"), "{printed}");
+        assert!(
+            code == Some(0) && printed.contains("Disabled the old key"),
+            "{printed}"
+        );
     }
     // The root user cannot be disabled.
     let (code, printed) = revoke_with_manual_key(ROOT_USER);
-    assert!(code == Some(4) && printed.contains("the old key is that of the storage's root user"), "{printed}");
+    assert!(
+        code == Some(4) && printed.contains("the old key is that of the storage's root user"),
+        "{printed}"
+    );
 
     // The secret key is only in its credentials file, and not in a temporary file or a Git object.
-    assert_eq!(files_containing(env.folder.parent().unwrap(), &new_secret), [env.sibling_path("new.env")]);
+    assert_eq!(
+        files_containing(env.folder.parent().unwrap(), &new_secret),
+        [env.sibling_path("new.env")]
+    );
     assert!(files_containing(&testbed.folder("tmp"), &new_secret).is_empty());
-    assert!(!git::run(&env.folder, &["cat-file", "--batch-all-objects", "--batch"]).contains(&new_secret));
+    assert!(
+        !git::run(&env.folder, &["cat-file", "--batch-all-objects", "--batch"])
+            .contains(&new_secret)
+    );
 }
 
 /// Returns a Backup of a deleted cluster. Restoring it still needs the Secret.
@@ -236,22 +377,45 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
     let env = KeyEnv::new(testbed, "keys-spared");
     let minio = &env.minio;
     let succeeds = |key: [&str; 2], args: &[&str]| {
-        minio.client(key[0], key[1]).unwrap().args(args).stdin(Stdio::null()).output().unwrap().status.success()
+        minio
+            .client(key[0], key[1])
+            .unwrap()
+            .args(args)
+            .stdin(Stdio::null())
+            .output()
+            .unwrap()
+            .status
+            .success()
     };
 
     let child = ["child", "child-on-loopback"];
     let earlier = "it/earlier/2025/db-full.md5";
     let copy = "it/pxc-a/copies/spared/db/eu/old/db-full.md5";
     minio.create_bucket("earlier").unwrap();
-    minio.create_user(OLD_KEY[0], OLD_KEY[1], "readwrite").unwrap();
     minio
-        .mc(&["admin", "user", "svcacct", "add", "it", OLD_KEY[0], "--access-key", child[0], "--secret-key", child[1]])
+        .create_user(OLD_KEY[0], OLD_KEY[1], "readwrite")
+        .unwrap();
+    minio
+        .mc(&[
+            "admin",
+            "user",
+            "svcacct",
+            "add",
+            "it",
+            OLD_KEY[0],
+            "--access-key",
+            child[0],
+            "--secret-key",
+            child[1],
+        ])
         .unwrap();
     assert!(succeeds(OLD_KEY, &["pipe", earlier]) && succeeds(OLD_KEY, &["pipe", copy]));
 
-    let manifest = env.cluster_manifest().to_string().replace(NAMESPACE, namespace);
-    let target =
-        |bucket| json!({"type": "s3", "endpoint": minio.endpoint(), "bucket": bucket, "credentialsSecret": "keys"});
+    let manifest = env
+        .cluster_manifest()
+        .to_string()
+        .replace(NAMESPACE, namespace);
+    let target = |bucket| json!({"type": "s3", "endpoint": minio.endpoint(), "bucket": bucket, "credentialsSecret": "keys"});
     let config = json!({"version": 1, "targets": {"dr": target("pxc-a"), "unused": target("never-created")}});
     std::fs::write(env.folder.join("cluster.yaml"), &manifest).unwrap();
     std::fs::write(env.folder.join("leeward.yaml"), config.to_string()).unwrap();
@@ -263,14 +427,20 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
 
     let kubeconfig = cluster.kubeconfig().display().to_string();
     let expect = |flag: &str, code: i32, message: &str| {
-        let (actual, output) =
-            env.run_key(testbed.leeward(&env.folder), "../new.env", &[flag, "--kubeconfig", &kubeconfig]);
+        let (actual, output) = env.run_key(
+            testbed.leeward(&env.folder),
+            "../new.env",
+            &[flag, "--kubeconfig", &kubeconfig],
+        );
         assert!(actual == Some(code) && output.contains(message), "{output}");
     };
 
     // Without the cluster, leeward knows only the folders in Git.
     let (code, output) = env.run_key(testbed.leeward(&env.folder), "../new.env", &[]);
-    assert!(code == Some(0) && output.contains("the key may miss earlier folders"), "{output}");
+    assert!(
+        code == Some(0) && output.contains("the key may miss earlier folders"),
+        "{output}"
+    );
     let access_key = env.created_keys().pop_first().unwrap();
     let secret_key = env.read_secret_key("../new.env").unwrap();
     let new = [access_key.as_str(), secret_key.as_str()];
@@ -281,7 +451,10 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
         "stringData": {"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key},
     });
     cluster.apply(&secret.to_string()).unwrap();
-    let mut file = std::fs::OpenOptions::new().append(true).open(env.sibling_path("new.env")).unwrap();
+    let mut file = std::fs::OpenOptions::new()
+        .append(true)
+        .open(env.sibling_path("new.env"))
+        .unwrap();
     writeln!(file, "OLD_ACCESS_KEY_ID={}", OLD_KEY[0]).unwrap();
 
     expect("--revoke", 3, "is not known to work in `earlier/2025`");
@@ -292,7 +465,9 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
     expect("--revoke", 3, "1 of its access keys would stop with it");
     assert!(succeeds(child, &["cat", earlier]) && succeeds(OLD_KEY, &["cat", earlier]));
 
-    minio.mc(&["admin", "user", "svcacct", "disable", "it", child[0]]).unwrap();
+    minio
+        .mc(&["admin", "user", "svcacct", "disable", "it", child[0]])
+        .unwrap();
     expect("--revoke", 0, "the whole user is disabled");
     assert!(!succeeds(OLD_KEY, &["cat", earlier]) && succeeds(new, &["rm", earlier]));
 }
@@ -306,15 +481,26 @@ pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testb
     let mut reported = String::new();
     for delivers_last_request in [false, true] {
         for step in 1.. {
-            *proxy.plan.lock().unwrap() = CrashPlan { connections_left: step, delivers_last_request };
+            *proxy.plan.lock().unwrap() = CrashPlan {
+                connections_left: step,
+                delivers_last_request,
+            };
             let file = format!("../{delivers_last_request}-{step}.env");
-            let (code, printed) = env.run_key(leeward(), &file, &["--endpoint", &endpoint, "--timeout", "5"]);
+            let (code, printed) = env.run_key(
+                leeward(),
+                &file,
+                &["--endpoint", &endpoint, "--timeout", "5"],
+            );
             reported += &printed;
 
             let (again, printed) = env.run_key(leeward(), &file, &[]);
             assert_eq!(again, Some(0), "{file}: {printed}");
             runs += 1;
-            assert_eq!(env.created_keys().len(), runs, "{file}: one key for each file");
+            assert_eq!(
+                env.created_keys().len(),
+                runs,
+                "{file}: one key for each file"
+            );
             if code == Some(0) {
                 break;
             }
@@ -324,6 +510,9 @@ pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testb
 
     // leeward must have reported each probe object that it left behind.
     for (key, _) in env.minio.objects("pxc-a", "").unwrap() {
-        assert!(reported.contains(&format!("pxc-a/{key}")), "{key}: {reported}");
+        assert!(
+            reported.contains(&format!("pxc-a/{key}")),
+            "{key}: {reported}"
+        );
     }
 }

@@ -4,7 +4,11 @@
 //! Run them with `tests/real/run`, which installs the programs and isolates the network. A plain `cargo test` ignores
 //! them. To add a test, write a function that takes a `&Testbed` and list it in [`TESTS`].
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "test helpers fail by panicking")]
+#![expect(
+    clippy::unwrap_used,
+    clippy::panic,
+    reason = "test helpers fail by panicking"
+)]
 
 mod argocd_recovery;
 mod backup_retry;
@@ -49,8 +53,10 @@ const OPERATOR: Requirement = Requirement::IsolatedPrograms(&[
     "pxc-operator",
 ]);
 const GITEA: Requirement = Requirement::Programs(&["gitea"]);
-const FLUX: Requirement = Requirement::Programs(&["gitea", "source-controller", "kustomize-controller"]);
-const ARGO_CD: Requirement = Requirement::IsolatedPrograms(&["gitea", "argocd", "redis", "kustomize"]);
+const FLUX: Requirement =
+    Requirement::Programs(&["gitea", "source-controller", "kustomize-controller"]);
+const ARGO_CD: Requirement =
+    Requirement::IsolatedPrograms(&["gitea", "argocd", "redis", "kustomize"]);
 const MINIO: Requirement = Requirement::Programs(&["minio", "mc"]);
 const VERSITYGW: Requirement = Requirement::Programs(&["versitygw", "mc"]);
 const SEAWEEDFS: Requirement = Requirement::Programs(&["weed", "mc"]);
@@ -58,7 +64,8 @@ const GARAGE: Requirement = Requirement::Programs(&["garage", "mc"]);
 const RCLONE: Requirement = Requirement::Programs(&["rclone"]);
 const SOPS: Requirement = Requirement::Programs(&["sops", "age-keygen"]);
 const SEALED_SECRETS: Requirement = Requirement::Programs(&["kubeseal", "sealed-secrets"]);
-const SCHEMA_VERSION: Requirement = Requirement::KubernetesVersion(preview::schemas::KUBERNETES_VERSION);
+const SCHEMA_VERSION: Requirement =
+    Requirement::KubernetesVersion(preview::schemas::KUBERNETES_VERSION);
 const OPERATOR_FILES: Requirement = Requirement::OperatorFiles;
 const MOUNTS: Requirement = Requirement::Mounts;
 const FULL_RUN: Requirement = Requirement::FullRun;
@@ -76,11 +83,26 @@ macro_rules! test {
 
 /// All tests, in the order in which they start.
 const TESTS: &[RealTest] = &[
-    test!(smoke::api_server_accepts_the_crds_and_a_cluster, [KUBERNETES, OPERATOR_FILES]),
-    test!(smoke::controller_manager_finishes_deleting_a_namespace, [KUBERNETES, CONTROLLER_MANAGER]),
-    test!(smoke::gitea_accepts_a_push_and_merges_a_pull_request, [GITEA]),
-    test!(smoke::minio_enforces_policies_and_keeps_objects_across_a_restart, [MINIO]),
-    test!(smoke::minio_rejects_writes_without_quorum_or_space, [MINIO, MOUNTS]),
+    test!(
+        smoke::api_server_accepts_the_crds_and_a_cluster,
+        [KUBERNETES, OPERATOR_FILES]
+    ),
+    test!(
+        smoke::controller_manager_finishes_deleting_a_namespace,
+        [KUBERNETES, CONTROLLER_MANAGER]
+    ),
+    test!(
+        smoke::gitea_accepts_a_push_and_merges_a_pull_request,
+        [GITEA]
+    ),
+    test!(
+        smoke::minio_enforces_policies_and_keeps_objects_across_a_restart,
+        [MINIO]
+    ),
+    test!(
+        smoke::minio_rejects_writes_without_quorum_or_space,
+        [MINIO, MOUNTS]
+    ),
     test!(
         copy_script::marks_only_complete_copies_and_resumes_on_a_rerun,
         [KUBERNETES, MINIO, VERSITYGW, RCLONE, OPERATOR_FILES]
@@ -90,88 +112,294 @@ const TESTS: &[RealTest] = &[
         [KUBERNETES, MINIO, VERSITYGW, RCLONE, OPERATOR_FILES]
     ),
     // The first test with the operator, because its schedules take eight minutes.
-    test!(incident::retention::retention_deletes_only_expired_backups_at_every_stage, [OPERATOR, FLUX, MINIO]),
-    test!(keys::replaces_a_key_and_revokes_it_once_no_secret_has_it, [KUBERNETES, MINIO, OPERATOR_FILES]),
-    test!(keys::a_rerun_after_a_server_crash_creates_no_second_key, [KUBERNETES, MINIO]),
-    test!(keys::revoking_spares_earlier_backups_copies_and_other_keys_of_the_user, [KUBERNETES, MINIO, OPERATOR_FILES]),
-    test!(key_delivery::sops_commands_change_only_the_key_in_the_file_of_each_site, [KUBERNETES, MINIO, SOPS]),
+    test!(
+        incident::retention::retention_deletes_only_expired_backups_at_every_stage,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        keys::replaces_a_key_and_revokes_it_once_no_secret_has_it,
+        [KUBERNETES, MINIO, OPERATOR_FILES]
+    ),
+    test!(
+        keys::a_rerun_after_a_server_crash_creates_no_second_key,
+        [KUBERNETES, MINIO]
+    ),
+    test!(
+        keys::revoking_spares_earlier_backups_copies_and_other_keys_of_the_user,
+        [KUBERNETES, MINIO, OPERATOR_FILES]
+    ),
+    test!(
+        key_delivery::sops_commands_change_only_the_key_in_the_file_of_each_site,
+        [KUBERNETES, MINIO, SOPS]
+    ),
     test!(
         key_delivery::delivers_a_key_with_sops_sealed_secrets_and_kubectl,
-        [KUBERNETES, FLUX, MINIO, SOPS, SEALED_SECRETS, MOUNTS, OPERATOR_FILES]
+        [
+            KUBERNETES,
+            FLUX,
+            MINIO,
+            SOPS,
+            SEALED_SECRETS,
+            MOUNTS,
+            OPERATOR_FILES
+        ]
     ),
-    test!(verify_failures::reports_each_failure_and_passes_on_a_rerun, [OPERATOR, FLUX, MINIO]),
-    test!(argocd_recovery::completes_a_failover_with_argo_cd, [OPERATOR, ARGO_CD, MINIO]),
-    test!(guards::flagged_settings_break_the_operator_as_documented, [OPERATOR]),
-    test!(guards::operator_crash::a_cron_with_a_short_checksum_crashes_the_operator, [OPERATOR, FULL_RUN]),
-    test!(backup_retry::a_backup_is_retried_once_and_then_fails, [OPERATOR]),
-    test!(incident::failover_and_failback_lose_no_backup, [OPERATOR, FLUX, MINIO]),
-    test!(incident::planned_move::moves_backups_and_detects_a_binlog_gap, [OPERATOR, FLUX, MINIO, VERSITYGW]),
-    test!(storage::benchmark::times_diagnose_against_the_runbook, [OPERATOR, MINIO]),
-    test!(storage::connection::recommends_failover_for_an_unreachable_endpoint, [MINIO]),
+    test!(
+        verify_failures::reports_each_failure_and_passes_on_a_rerun,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        argocd_recovery::completes_a_failover_with_argo_cd,
+        [OPERATOR, ARGO_CD, MINIO]
+    ),
+    test!(
+        guards::flagged_settings_break_the_operator_as_documented,
+        [OPERATOR]
+    ),
+    test!(
+        guards::operator_crash::a_cron_with_a_short_checksum_crashes_the_operator,
+        [OPERATOR, FULL_RUN]
+    ),
+    test!(
+        backup_retry::a_backup_is_retried_once_and_then_fails,
+        [OPERATOR]
+    ),
+    test!(
+        incident::failover_and_failback_lose_no_backup,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        incident::planned_move::moves_backups_and_detects_a_binlog_gap,
+        [OPERATOR, FLUX, MINIO, VERSITYGW]
+    ),
+    test!(
+        storage::benchmark::times_diagnose_against_the_runbook,
+        [OPERATOR, MINIO]
+    ),
+    test!(
+        storage::connection::recommends_failover_for_an_unreachable_endpoint,
+        [MINIO]
+    ),
     test!(storage::tls::recommends_no_failover_for_tls_errors, [MINIO]),
-    test!(storage::access::recommends_rotation_for_a_rejected_key, [MINIO]),
-    test!(storage::access::names_the_operation_that_a_policy_denies, [MINIO]),
-    test!(storage::access::write_probe_leaves_no_version_unless_objects_are_locked, [MINIO]),
-    test!(storage::access::detects_a_wrong_bucket_clock_endpoint_or_region, [MINIO]),
-    test!(storage::space::write_probe_detects_an_exceeded_quota, [MINIO]),
-    test!(storage::space::write_probe_detects_a_full_disk, [MINIO, MOUNTS]),
-    test!(storage::quorum::distinguishes_a_lost_quorum_from_a_starting_server, [MINIO]),
+    test!(
+        storage::access::recommends_rotation_for_a_rejected_key,
+        [MINIO]
+    ),
+    test!(
+        storage::access::names_the_operation_that_a_policy_denies,
+        [MINIO]
+    ),
+    test!(
+        storage::access::write_probe_leaves_no_version_unless_objects_are_locked,
+        [MINIO]
+    ),
+    test!(
+        storage::access::detects_a_wrong_bucket_clock_endpoint_or_region,
+        [MINIO]
+    ),
+    test!(
+        storage::space::write_probe_detects_an_exceeded_quota,
+        [MINIO]
+    ),
+    test!(
+        storage::space::write_probe_detects_a_full_disk,
+        [MINIO, MOUNTS]
+    ),
+    test!(
+        storage::quorum::distinguishes_a_lost_quorum_from_a_starting_server,
+        [MINIO]
+    ),
     test!(stores::minio_matches_the_documented_table, [MINIO]),
     test!(stores::versitygw_matches_the_documented_table, [VERSITYGW]),
     test!(stores::seaweedfs_matches_the_documented_table, [SEAWEEDFS]),
     test!(stores::garage_matches_the_documented_table, [GARAGE]),
-    test!(diagnose_cluster::finds_the_cause_in_the_logs_of_failed_pods, [OPERATOR]),
-    test!(diagnose_cluster::reports_a_crashing_collector_and_its_effects, [OPERATOR]),
-    test!(diagnose_cluster::explains_why_a_pod_cannot_start, [OPERATOR]),
-    test!(diagnose_cluster::saved_evidence_gives_the_same_report_offline, [OPERATOR]),
-    test!(diagnose_cluster::rbac::shipped_role_suffices_and_each_missing_permission_is_named, [OPERATOR]),
+    test!(
+        diagnose_cluster::finds_the_cause_in_the_logs_of_failed_pods,
+        [OPERATOR]
+    ),
+    test!(
+        diagnose_cluster::reports_a_crashing_collector_and_its_effects,
+        [OPERATOR]
+    ),
+    test!(
+        diagnose_cluster::explains_why_a_pod_cannot_start,
+        [OPERATOR]
+    ),
+    test!(
+        diagnose_cluster::saved_evidence_gives_the_same_report_offline,
+        [OPERATOR]
+    ),
+    test!(
+        diagnose_cluster::rbac::shipped_role_suffices_and_each_missing_permission_is_named,
+        [OPERATOR]
+    ),
     // The last test with the operator, because it waits until the others have finished.
-    test!(verify_failures::survives_a_restart_of_the_api_server, [OPERATOR, FLUX, MINIO]),
-    test!(preview::rbac::shipped_roles_suffice_and_each_missing_permission_is_named, [KUBERNETES, OPERATOR_FILES]),
-    test!(preview::benchmark::times_preview_against_kubectl_diff, [KUBERNETES, OPERATOR_FILES]),
-    test!(preview::secrets::no_output_shows_a_secret_in_any_form, [KUBERNETES, OPERATOR_FILES]),
-    test!(preview::errors::reports_an_inaccessible_server_for_each_object, [KUBERNETES]),
-    test!(preview::errors::reports_errors_per_object_and_shows_the_rest, [KUBERNETES]),
-    test!(preview::dry_run::predicts_that_the_controller_overwrites_another_field_manager, [KUBERNETES]),
-    test!(preview::dry_run::shows_server_defaults_as_differences_from_the_prediction, [KUBERNETES]),
-    test!(preview::connection_loss::reports_unread_objects_when_the_connection_is_cut, [KUBERNETES]),
-    test!(preview::connection_loss::reports_unread_objects_when_the_server_stops, [KUBERNETES]),
-    test!(preview::schemas::embedded_operator_schemas_match_the_server, [KUBERNETES, OPERATOR_FILES]),
-    test!(preview::schemas::embedded_kubernetes_schemas_match_the_server, [KUBERNETES, SCHEMA_VERSION]),
-    test!(preview::schemas::defaulting_and_pruning_match_the_server, [KUBERNETES, OPERATOR_FILES]),
-    test!(pull_request::a_rerun_leaves_the_pull_request_unchanged, [GITEA]),
-    test!(pull_request::a_closed_pull_request_stays_closed_without_reopen, [GITEA]),
-    test!(pull_request::keeps_user_commits_and_merges_a_moved_base, [GITEA]),
-    test!(pull_request::a_merged_pull_request_names_the_next_stage, [GITEA]),
-    test!(pull_request::a_wrong_token_still_pushes_and_prints_the_compare_url, [GITEA]),
-    test!(pull_request::twenty_concurrent_runs_open_one_pull_request, [GITEA]),
+    test!(
+        verify_failures::survives_a_restart_of_the_api_server,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        preview::rbac::shipped_roles_suffice_and_each_missing_permission_is_named,
+        [KUBERNETES, OPERATOR_FILES]
+    ),
+    test!(
+        preview::benchmark::times_preview_against_kubectl_diff,
+        [KUBERNETES, OPERATOR_FILES]
+    ),
+    test!(
+        preview::secrets::no_output_shows_a_secret_in_any_form,
+        [KUBERNETES, OPERATOR_FILES]
+    ),
+    test!(
+        preview::errors::reports_an_inaccessible_server_for_each_object,
+        [KUBERNETES]
+    ),
+    test!(
+        preview::errors::reports_errors_per_object_and_shows_the_rest,
+        [KUBERNETES]
+    ),
+    test!(
+        preview::dry_run::predicts_that_the_controller_overwrites_another_field_manager,
+        [KUBERNETES]
+    ),
+    test!(
+        preview::dry_run::shows_server_defaults_as_differences_from_the_prediction,
+        [KUBERNETES]
+    ),
+    test!(
+        preview::connection_loss::reports_unread_objects_when_the_connection_is_cut,
+        [KUBERNETES]
+    ),
+    test!(
+        preview::connection_loss::reports_unread_objects_when_the_server_stops,
+        [KUBERNETES]
+    ),
+    test!(
+        preview::schemas::embedded_operator_schemas_match_the_server,
+        [KUBERNETES, OPERATOR_FILES]
+    ),
+    test!(
+        preview::schemas::embedded_kubernetes_schemas_match_the_server,
+        [KUBERNETES, SCHEMA_VERSION]
+    ),
+    test!(
+        preview::schemas::defaulting_and_pruning_match_the_server,
+        [KUBERNETES, OPERATOR_FILES]
+    ),
+    test!(
+        pull_request::a_rerun_leaves_the_pull_request_unchanged,
+        [GITEA]
+    ),
+    test!(
+        pull_request::a_closed_pull_request_stays_closed_without_reopen,
+        [GITEA]
+    ),
+    test!(
+        pull_request::keeps_user_commits_and_merges_a_moved_base,
+        [GITEA]
+    ),
+    test!(
+        pull_request::a_merged_pull_request_names_the_next_stage,
+        [GITEA]
+    ),
+    test!(
+        pull_request::a_wrong_token_still_pushes_and_prints_the_compare_url,
+        [GITEA]
+    ),
+    test!(
+        pull_request::twenty_concurrent_runs_open_one_pull_request,
+        [GITEA]
+    ),
     test!(pull_request::repeated_previews_keep_one_comment, [GITEA]),
-    test!(pull_request::user_edits::keeps_reviews_comments_and_edited_text, [GITEA]),
-    test!(pull_request::user_edits::adds_new_labels_and_reviewers_only_once, [GITEA]),
-    test!(pull_request::user_edits::restores_a_deleted_branch_without_reopening, [GITEA]),
-    test!(pull_request::user_edits::refuses_to_resolve_a_conflict_between_user_commits, [GITEA]),
-    test!(pull_request::permissions::suggests_an_alternative_to_a_protected_branch, [GITEA]),
-    test!(pull_request::permissions::distinguishes_read_only_foreign_and_invalid_tokens, [GITEA]),
-    test!(pull_request::remotes::opens_one_pull_request_despite_a_gitea_restart, [GITEA]),
+    test!(
+        pull_request::user_edits::keeps_reviews_comments_and_edited_text,
+        [GITEA]
+    ),
+    test!(
+        pull_request::user_edits::adds_new_labels_and_reviewers_only_once,
+        [GITEA]
+    ),
+    test!(
+        pull_request::user_edits::restores_a_deleted_branch_without_reopening,
+        [GITEA]
+    ),
+    test!(
+        pull_request::user_edits::refuses_to_resolve_a_conflict_between_user_commits,
+        [GITEA]
+    ),
+    test!(
+        pull_request::permissions::suggests_an_alternative_to_a_protected_branch,
+        [GITEA]
+    ),
+    test!(
+        pull_request::permissions::distinguishes_read_only_foreign_and_invalid_tokens,
+        [GITEA]
+    ),
+    test!(
+        pull_request::remotes::opens_one_pull_request_despite_a_gitea_restart,
+        [GITEA]
+    ),
     test!(pull_request::remotes::uses_the_selected_remote, [GITEA]),
-    test!(pull_request::actions::actions_open_a_pull_request_and_comment_on_it, [GITEA]),
-    test!(pull_request::withdraw::closes_the_pull_request_unless_a_user_committed, [GITEA]),
-    test!(controllers::flux_applies_valid_folders_and_reports_a_broken_one, [KUBERNETES, FLUX]),
-    test!(controllers::argo_cd_syncs_in_both_apply_modes_and_self_heals, [KUBERNETES, ARGO_CD]),
-    test!(controllers::argo_cd_diffs_a_local_checkout, [KUBERNETES, ARGO_CD]),
-    test!(sites::an_incident_keeps_two_sites_with_the_same_names_apart, [KUBERNETES, FLUX, OPERATOR_FILES]),
-    test!(direct::a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it, [KUBERNETES, FLUX, OPERATOR_FILES]),
+    test!(
+        pull_request::actions::actions_open_a_pull_request_and_comment_on_it,
+        [GITEA]
+    ),
+    test!(
+        pull_request::withdraw::closes_the_pull_request_unless_a_user_committed,
+        [GITEA]
+    ),
+    test!(
+        controllers::flux_applies_valid_folders_and_reports_a_broken_one,
+        [KUBERNETES, FLUX]
+    ),
+    test!(
+        controllers::argo_cd_syncs_in_both_apply_modes_and_self_heals,
+        [KUBERNETES, ARGO_CD]
+    ),
+    test!(
+        controllers::argo_cd_diffs_a_local_checkout,
+        [KUBERNETES, ARGO_CD]
+    ),
+    test!(
+        sites::an_incident_keeps_two_sites_with_the_same_names_apart,
+        [KUBERNETES, FLUX, OPERATOR_FILES]
+    ),
+    test!(
+        direct::a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it,
+        [KUBERNETES, FLUX, OPERATOR_FILES]
+    ),
     test!(
         direct::an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it,
         [KUBERNETES, ARGO_CD, OPERATOR_FILES]
     ),
-    test!(moved_objects::predicts_whether_flux_keeps_or_recreates_a_moved_object, [KUBERNETES, FLUX]),
-    test!(fidelity::flux_matches_the_preview, [KUBERNETES, FLUX, OPERATOR_FILES]),
-    test!(fidelity::argo_cd_client_side_matches_the_preview, [KUBERNETES, ARGO_CD, OPERATOR_FILES]),
-    test!(fidelity::argo_cd_server_side_matches_the_preview, [KUBERNETES, ARGO_CD, OPERATOR_FILES]),
-    test!(fidelity::argo_cd_self_healing_matches_the_preview, [KUBERNETES, ARGO_CD, OPERATOR_FILES]),
-    test!(verify_applied::flux::passes_only_if_flux_applied_the_commit, [KUBERNETES, FLUX, OPERATOR_FILES]),
-    test!(verify_applied::argocd::passes_only_if_argo_cd_applied_the_commit, [KUBERNETES, ARGO_CD, OPERATOR_FILES]),
+    test!(
+        moved_objects::predicts_whether_flux_keeps_or_recreates_a_moved_object,
+        [KUBERNETES, FLUX]
+    ),
+    test!(
+        fidelity::flux_matches_the_preview,
+        [KUBERNETES, FLUX, OPERATOR_FILES]
+    ),
+    test!(
+        fidelity::argo_cd_client_side_matches_the_preview,
+        [KUBERNETES, ARGO_CD, OPERATOR_FILES]
+    ),
+    test!(
+        fidelity::argo_cd_server_side_matches_the_preview,
+        [KUBERNETES, ARGO_CD, OPERATOR_FILES]
+    ),
+    test!(
+        fidelity::argo_cd_self_healing_matches_the_preview,
+        [KUBERNETES, ARGO_CD, OPERATOR_FILES]
+    ),
+    test!(
+        verify_applied::flux::passes_only_if_flux_applied_the_commit,
+        [KUBERNETES, FLUX, OPERATOR_FILES]
+    ),
+    test!(
+        verify_applied::argocd::passes_only_if_argo_cd_applied_the_commit,
+        [KUBERNETES, ARGO_CD, OPERATOR_FILES]
+    ),
     test!(
         controllers::flux_removes_a_manually_added_storage_and_argo_cd_keeps_it,
         [KUBERNETES, FLUX, ARGO_CD, OPERATOR_FILES]

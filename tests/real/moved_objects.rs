@@ -68,7 +68,11 @@ fn owners(repository: &GiteaRepo<'_>, case: &str, is_after: bool) -> Vec<Value> 
 fn tree(repository: &GiteaRepo<'_>, is_after: bool) -> FileTree {
     let mut tree = FileTree::new();
     for (case, _) in CASES {
-        let (with_object, without_object, value) = if is_after { ("to", "from", "new") } else { ("from", "to", "old") };
+        let (with_object, without_object, value) = if is_after {
+            ("to", "from", "new")
+        } else {
+            ("from", "to", "old")
+        };
         tree.extend(folder_files(case, with_object, Some(value)));
         if case != "whole" {
             tree.extend(folder_files(case, without_object, None));
@@ -81,38 +85,58 @@ fn tree(repository: &GiteaRepo<'_>, is_after: bool) -> FileTree {
 }
 
 /// Runs `preview` and returns for each case the actions for the moving object, in the order of the folders.
-fn predicted_actions(testbed: &Testbed, repository: &GiteaRepo<'_>) -> BTreeMap<String, Vec<String>> {
+fn predicted_actions(
+    testbed: &Testbed,
+    repository: &GiteaRepo<'_>,
+) -> BTreeMap<String, Vec<String>> {
     let output = testbed
         .leeward(repository.folder())
         .args(["preview", "--head", "change", "--format", "json"])
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
-    let report: Value = serde_json::from_str(&text).map_err(|error| format!("{error}: {output:?}")).unwrap();
+    let report: Value = serde_json::from_str(&text)
+        .map_err(|error| format!("{error}: {output:?}"))
+        .unwrap();
     assert_eq!(output.status.code(), Some(1), "{text}");
 
     let mut by_case: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for root in report["roots"].as_array().unwrap() {
         let objects = root["objects"].as_array().unwrap().iter();
         let case = root["path"].as_str().unwrap().split('/').next().unwrap();
-        let actions = objects.filter(|object| object["id"]["name"] == "moved").map(|object| &object["action"]);
-        by_case.entry(case.to_owned()).or_default().extend(actions.map(|action| action.as_str().unwrap().to_owned()));
+        let actions = objects
+            .filter(|object| object["id"]["name"] == "moved")
+            .map(|object| &object["action"]);
+        by_case
+            .entry(case.to_owned())
+            .or_default()
+            .extend(actions.map(|action| action.as_str().unwrap().to_owned()));
     }
     by_case
 }
 
 /// Returns the UID and the value of the moving object.
 fn read_moved_object(testbed: &Testbed, case: &str) -> (String, String) {
-    let found = testbed.kubernetes().get(&["configmap", "moved", "-n", &namespace(case)]).unwrap();
+    let found = testbed
+        .kubernetes()
+        .get(&["configmap", "moved", "-n", &namespace(case)])
+        .unwrap();
     let text = |value: &Value| value.as_str().unwrap().to_owned();
-    (text(&found["metadata"]["uid"]), text(&found["data"]["word"]))
+    (
+        text(&found["metadata"]["uid"]),
+        text(&found["data"]["word"]),
+    )
 }
 
 /// Reconciles until all `Kustomizations` have applied `revision`. One with `dependsOn` may need a second request.
 fn reconcile_all(testbed: &Testbed, repository: &GiteaRepo<'_>, revision: &str) {
     let result = wait_until(Duration::from_mins(3), || {
         let applied = testbed.flux().reconcile(repository, revision)?;
-        if applied.values().all(Result::is_ok) { Ok(()) } else { Err(format!("{applied:?}")) }
+        if applied.values().all(Result::is_ok) {
+            Ok(())
+        } else {
+            Err(format!("{applied:?}"))
+        }
     });
     assert_eq!(result, Ok(()));
 }
@@ -124,28 +148,44 @@ pub(crate) fn predicts_whether_flux_keeps_or_recreates_a_moved_object(testbed: &
         cluster.create_namespace(&namespace(case)).unwrap();
     }
     let repository = testbed.gitea().create_repository("moved").unwrap();
-    let kustomizations =
-        |is_after| CASES.iter().flat_map(|(case, _)| owners(&repository, case, is_after)).collect::<Vec<_>>();
-    let first = repository.push(&tree(&repository, false), "before").unwrap();
+    let kustomizations = |is_after| {
+        CASES
+            .iter()
+            .flat_map(|(case, _)| owners(&repository, case, is_after))
+            .collect::<Vec<_>>()
+    };
+    let first = repository
+        .push(&tree(&repository, false), "before")
+        .unwrap();
     flux.deploy(&repository, &kustomizations(false)).unwrap();
     reconcile_all(testbed, &repository, &first);
-    let before: Vec<_> = CASES.iter().map(|(case, _)| read_moved_object(testbed, case)).collect();
+    let before: Vec<_> = CASES
+        .iter()
+        .map(|(case, _)| read_moved_object(testbed, case))
+        .collect();
 
     repository.git(&["fetch", "-q", "origin"]).unwrap();
-    repository.git(&["remote", "set-head", "origin", "main"]).unwrap();
+    repository
+        .git(&["remote", "set-head", "origin", "main"])
+        .unwrap();
     repository.git(&["checkout", "-q", "-b", "change"]).unwrap();
     repository.git(&["rm", "-q", "-r", "whole/from"]).unwrap();
     repository.push(&tree(&repository, true), "after").unwrap();
 
     // The folder that loses the object sorts before the one that gets it.
-    let expected: BTreeMap<String, Vec<String>> =
-        CASES.map(|(case, actions)| (case.to_owned(), actions.map(str::to_owned).to_vec())).into();
+    let expected: BTreeMap<String, Vec<String>> = CASES
+        .map(|(case, actions)| (case.to_owned(), actions.map(str::to_owned).to_vec()))
+        .into();
     assert_eq!(predicted_actions(testbed, &repository), expected);
 
     repository.merge("change", "after").unwrap();
     repository.git(&["fetch", "-q", "origin"]).unwrap();
     flux.deploy(&repository, &kustomizations(true)).unwrap();
-    reconcile_all(testbed, &repository, &repository.git(&["rev-parse", "origin/main"]).unwrap());
+    reconcile_all(
+        testbed,
+        &repository,
+        &repository.git(&["rev-parse", "origin/main"]).unwrap(),
+    );
     for ((case, actions), (uid, _)) in CASES.iter().zip(before) {
         let (new_uid, value) = read_moved_object(testbed, case);
         assert_eq!(value, "new", "{case}");

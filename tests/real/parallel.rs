@@ -23,12 +23,21 @@ pub(crate) struct Ticket {
 
 impl StartQueue {
     pub(crate) fn new(limit: usize) -> Self {
-        let gate = QueueGate { admitted: Mutex::new(limit), changed: Condvar::new() };
-        Self { next_position: 0, gate: Arc::new(gate) }
+        let gate = QueueGate {
+            admitted: Mutex::new(limit),
+            changed: Condvar::new(),
+        };
+        Self {
+            next_position: 0,
+            gate: Arc::new(gate),
+        }
     }
 
     pub(crate) fn take_ticket(&mut self) -> Ticket {
-        let ticket = Ticket { position: self.next_position, gate: Arc::clone(&self.gate) };
+        let ticket = Ticket {
+            position: self.next_position,
+            gate: Arc::clone(&self.gate),
+        };
         self.next_position += 1;
         ticket
     }

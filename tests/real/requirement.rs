@@ -28,18 +28,29 @@ impl Requirement {
         match self {
             Self::Programs(names) => {
                 for name in names {
-                    require(program::path(name).is_some(), &format!("the program `{name}`"))?;
+                    require(
+                        program::path(name).is_some(),
+                        &format!("the program `{name}`"),
+                    )?;
                 }
                 Ok(())
             }
             Self::IsolatedPrograms(names) => {
-                require(network_mode().as_deref() == Some("private"), "a private network namespace")?;
+                require(
+                    network_mode().as_deref() == Some("private"),
+                    "a private network namespace",
+                )?;
                 Self::Programs(names).check()
             }
-            Self::KubernetesVersion(version) => require(has_api_server(version), &format!("Kubernetes {version}")),
+            Self::KubernetesVersion(version) => {
+                require(has_api_server(version), &format!("Kubernetes {version}"))
+            }
             Self::OperatorFiles => {
                 let folder = data::root().join("pxc-operator");
-                require(folder.is_dir(), &format!("`{}` (set LEEWARD_DATA)", folder.display()))
+                require(
+                    folder.is_dir(),
+                    &format!("`{}` (set LEEWARD_DATA)", folder.display()),
+                )
             }
             Self::Mounts => require(can_mount(), "permission to mount a tmpfs"),
             Self::FullRun => require(is_full_run(), "LEEWARD_FIDELITY=all"),
@@ -48,23 +59,37 @@ impl Requirement {
 }
 
 /// Returns `private` or `shared`, as set by `tests/real/run`. Returns `None` under a plain `cargo test`.
-#[expect(clippy::disallowed_methods, reason = "the script passes this through the environment")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the script passes this through the environment"
+)]
 pub(crate) fn network_mode() -> Option<String> {
     std::env::var("LEEWARD_TESTBED_NET").ok()
 }
 
 fn require(is_met: bool, description: &str) -> Result<(), String> {
-    if is_met { Ok(()) } else { Err(format!("needs {description}")) }
+    if is_met {
+        Ok(())
+    } else {
+        Err(format!("needs {description}"))
+    }
 }
 
 fn has_api_server(version: &str) -> bool {
-    let Some(server) = program::path("kube-apiserver") else { return false };
+    let Some(server) = program::path("kube-apiserver") else {
+        return false;
+    };
     let output = Command::new(server).arg("--version").output();
-    output.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains(&format!("v{version}.")))
+    output.is_ok_and(|output| {
+        String::from_utf8_lossy(&output.stdout).contains(&format!("v{version}."))
+    })
 }
 
 fn can_mount() -> bool {
     let folder = tempfile::tempdir().unwrap();
-    let output = Command::new("unshare").args(["-m", "mount", "-t", "tmpfs", "none"]).arg(folder.path()).output();
+    let output = Command::new("unshare")
+        .args(["-m", "mount", "-t", "tmpfs", "none"])
+        .arg(folder.path())
+        .output();
     output.is_ok_and(|output| output.status.success())
 }

@@ -29,7 +29,8 @@ impl FluxSite {
         kubernetes.create_namespace("shop").unwrap();
 
         let flux = FluxControllers::start(&sandbox, &kubernetes).unwrap();
-        flux.deploy_folders(repository, &[folder], &json!({})).unwrap();
+        flux.deploy_folders(repository, &[folder], &json!({}))
+            .unwrap();
         Self { flux, kubernetes }
     }
 
@@ -45,11 +46,16 @@ impl FluxSite {
         // A Backup counts only if it is newer than the merge, and both times are in whole seconds.
         std::thread::sleep(Duration::from_secs(1));
 
-        pxc_objects::create_backup(&self.kubernetes, &succeeded_backup(&self.cluster(), storage));
+        pxc_objects::create_backup(
+            &self.kubernetes,
+            &succeeded_backup(&self.cluster(), storage),
+        );
     }
 
     fn delete_backup(&self, name: &str) {
-        self.kubernetes.kubectl(&["delete", "pxc-backup", name, "-n", "shop"]).unwrap();
+        self.kubernetes
+            .kubectl(&["delete", "pxc-backup", name, "-n", "shop"])
+            .unwrap();
     }
 }
 
@@ -64,7 +70,10 @@ impl TwoSiteIncident<'_> {
     #[track_caller]
     fn run(&self, code: i32, line: &str) -> Value {
         let mut leeward = self.testbed.leeward(self.repository.folder());
-        leeward.args(line.split_whitespace()).args(["--format", "json"]).env("KUBECONFIG", &self.kubeconfig);
+        leeward
+            .args(line.split_whitespace())
+            .args(["--format", "json"])
+            .env("KUBECONFIG", &self.kubeconfig);
         let output = leeward.output().unwrap();
 
         assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
@@ -73,9 +82,21 @@ impl TwoSiteIncident<'_> {
 
     #[track_caller]
     fn merge(&self, stage: &str, flags: &str) {
-        self.run(0, &format!("propose --incident outage --stage {stage} {flags}"));
-        self.repository.git(&["merge", "-q", "--ff-only", &format!("leeward/outage/{stage}")]).unwrap();
-        self.repository.git(&["push", "-q", "origin", "main"]).unwrap();
+        self.run(
+            0,
+            &format!("propose --incident outage --stage {stage} {flags}"),
+        );
+        self.repository
+            .git(&[
+                "merge",
+                "-q",
+                "--ff-only",
+                &format!("leeward/outage/{stage}"),
+            ])
+            .unwrap();
+        self.repository
+            .git(&["push", "-q", "origin", "main"])
+            .unwrap();
         self.wait_for_flux();
     }
 
@@ -91,32 +112,56 @@ impl TwoSiteIncident<'_> {
 pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Testbed) {
     let repository = testbed.gitea().create_repository("sites").unwrap();
     repository.git(&["config", "user.name", "bot"]).unwrap();
-    repository.git(&["config", "user.email", "bot@example.test"]).unwrap();
+    repository
+        .git(&["config", "user.email", "bot@example.test"])
+        .unwrap();
     let start = repository.push(&files(CONTEXTS), "Add two sites").unwrap();
     let [eu, us] = SITES.map(|root| FluxSite::start(&repository, root));
 
     let sites = [&eu, &us];
     let kubeconfig = testbed.folder("sites").join("kubeconfig");
-    let kubeconfigs = sites.map(|site| std::fs::read_to_string(site.kubernetes.kubeconfig()).unwrap());
+    let kubeconfigs =
+        sites.map(|site| std::fs::read_to_string(site.kubernetes.kubeconfig()).unwrap());
     std::fs::write(&kubeconfig, merge_kubeconfigs(kubeconfigs)).unwrap();
 
-    let incident = TwoSiteIncident { testbed, repository: &repository, sites, kubeconfig };
+    let incident = TwoSiteIncident {
+        testbed,
+        repository: &repository,
+        sites,
+        kubeconfig,
+    };
     incident.wait_for_flux();
     let original = sites.map(FluxSite::backup_spec);
 
     incident.merge("protect", "--storage old");
     for storage in ["new", "new-binlogs"] {
-        assert_ne!(eu.backup_spec()["storages"][storage], us.backup_spec()["storages"][storage]);
+        assert_ne!(
+            eu.backup_spec()["storages"][storage],
+            us.backup_spec()["storages"][storage]
+        );
     }
     incident.run(3, "verify --cluster us:shop/db --context eu --test-backup");
     let verdict = incident.run(1, "verify --cluster us:shop/db --timeout 0");
-    assert_eq!([&verdict["checks"][2]["name"], &verdict["checks"][2]["outcome"]], ["intended", "passed"], "{verdict}");
+    assert_eq!(
+        [
+            &verdict["checks"][2]["name"],
+            &verdict["checks"][2]["outcome"]
+        ],
+        ["intended", "passed"],
+        "{verdict}"
+    );
 
     // Each site needs its own backup before each stage.
     for (stage, storage) in [("resume", "new"), ("failback", "old")] {
         eu.back_up_to(storage);
-        incident.run(0, &format!("plan --stage {stage} --context eu --cluster eu:shop/db"));
-        incident.run(3, &format!("plan --stage {stage} --context eu --cluster us:shop/db"));
+        incident.run(
+            0,
+            &format!("plan --stage {stage} --context eu --cluster eu:shop/db"),
+        );
+        incident.run(
+            3,
+            &format!("plan --stage {stage} --context eu --cluster us:shop/db"),
+        );
 
         us.back_up_to(storage);
         incident.merge(stage, "");
@@ -132,8 +177,14 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
     let without_contexts = testbed.folder("sites").join("leeward.yaml");
     std::fs::write(&without_contexts, &files("")["leeward.yaml"]).unwrap();
     for config in ["leeward.yaml", without_contexts.to_str().unwrap()] {
-        incident.run(0, &format!("plan --stage cleanup --context eu --config {config} --cluster eu:shop/db"));
-        incident.run(3, &format!("propose --stage cleanup --context eu --config {config}"));
+        incident.run(
+            0,
+            &format!("plan --stage cleanup --context eu --config {config} --cluster eu:shop/db"),
+        );
+        incident.run(
+            3,
+            &format!("propose --stage cleanup --context eu --config {config}"),
+        );
     }
 
     us.delete_backup("new");

@@ -18,43 +18,77 @@ pub(crate) fn api_server_accepts_the_crds_and_a_cluster(testbed: &Testbed) {
     let sample = pxc_objects::sample_cluster("takes-a-cluster");
     cluster.apply(&sample.to_string()).unwrap();
 
-    let live = cluster.get(&["pxc", "db", "-n", "takes-a-cluster"]).unwrap();
+    let live = cluster
+        .get(&["pxc", "db", "-n", "takes-a-cluster"])
+        .unwrap();
     let mut defaulted = sample["spec"].clone();
     // This is the only CRD default that applies to the sample.
     defaulted["backup"]["runningDeadlineSeconds"] = json!(1200);
     assert_eq!(live["spec"], defaulted);
     assert_eq!(live["metadata"]["managedFields"][0]["manager"], "kubectl");
 
-    let output = testbed.leeward(&testbed.folder("takes-a-cluster")).arg("--version").output().unwrap();
+    let output = testbed
+        .leeward(&testbed.folder("takes-a-cluster"))
+        .arg("--version")
+        .output()
+        .unwrap();
     let version = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(version.starts_with(&format!("leeward {}\ncommit   ", env!("CARGO_PKG_VERSION"))), "{version}");
+    assert!(
+        version.starts_with(&format!("leeward {}\ncommit   ", env!("CARGO_PKG_VERSION"))),
+        "{version}"
+    );
 }
 
 pub(crate) fn controller_manager_finishes_deleting_a_namespace(testbed: &Testbed) {
     let cluster = testbed.kubernetes();
     cluster.wait_for_controllers().unwrap();
     cluster.create_namespace("goes").unwrap();
-    cluster.kubectl(&["create", "configmap", "inside", "-n", "goes"]).unwrap();
+    cluster
+        .kubectl(&["create", "configmap", "inside", "-n", "goes"])
+        .unwrap();
 
-    cluster.kubectl(&["delete", "namespace", "goes", "--wait=false"]).unwrap();
-    let gone = wait_until(Duration::from_secs(30), || match cluster.get(&["namespace", "goes"]) {
-        Err(error) if error.contains("NotFound") => Ok(error),
-        other => Err(format!("{other:?}")),
+    cluster
+        .kubectl(&["delete", "namespace", "goes", "--wait=false"])
+        .unwrap();
+    let gone = wait_until(Duration::from_secs(30), || {
+        match cluster.get(&["namespace", "goes"]) {
+            Err(error) if error.contains("NotFound") => Ok(error),
+            other => Err(format!("{other:?}")),
+        }
     });
     assert!(gone.is_ok(), "{gone:?}");
 }
 
 pub(crate) fn gitea_accepts_a_push_and_merges_a_pull_request(testbed: &Testbed) {
     let repository = testbed.gitea().create_repository("merges").unwrap();
-    repository.push(&config_map("map", "x", "one"), "first").unwrap();
+    repository
+        .push(&config_map("map", "x", "one"), "first")
+        .unwrap();
     repository.git(&["checkout", "-q", "-b", "change"]).unwrap();
-    let head = repository.push(&config_map("map", "x", "two"), "second").unwrap();
+    let head = repository
+        .push(&config_map("map", "x", "two"), "second")
+        .unwrap();
 
     let number = repository.merge("change", "A change").unwrap();
-    let pull = testbed.gitea().api("GET", &format!("{}/pulls/{number}", repository.api_path()), None).unwrap();
-    assert_eq!((&pull["merged"], &pull["head"]["sha"]), (&json!(true), &json!(head)));
+    let pull = testbed
+        .gitea()
+        .api(
+            "GET",
+            &format!("{}/pulls/{number}", repository.api_path()),
+            None,
+        )
+        .unwrap();
+    assert_eq!(
+        (&pull["merged"], &pull["head"]["sha"]),
+        (&json!(true), &json!(head))
+    );
     repository.git(&["fetch", "-q", "origin"]).unwrap();
-    assert_eq!(repository.git(&["diff", "--stat", "origin/main", "HEAD"]).unwrap(), "");
+    assert_eq!(
+        repository
+            .git(&["diff", "--stat", "origin/main", "HEAD"])
+            .unwrap(),
+        ""
+    );
 }
 
 pub(crate) fn minio_enforces_policies_and_keeps_objects_across_a_restart(testbed: &Testbed) {
@@ -62,11 +96,18 @@ pub(crate) fn minio_enforces_policies_and_keeps_objects_across_a_restart(testbed
     minio.create_bucket("pxc").unwrap();
     let statement = json!({"Effect": "Allow", "Action": ["s3:PutObject"], "Resource": ["arn:aws:s3:::pxc/c1/*"]});
     minio.set_policy("writes", &json!([statement])).unwrap();
-    minio.create_user("writer", "writers-secret", "writes").unwrap();
+    minio
+        .create_user("writer", "writers-secret", "writes")
+        .unwrap();
     minio.put("pxc", "c1/first", b"one").unwrap();
     let put = |key: &str, object: &str| {
         let mut mc = minio.client(key, "writers-secret").unwrap();
-        mc.args(["pipe", object]).stdin(std::process::Stdio::null()).output().unwrap().status.success()
+        mc.args(["pipe", object])
+            .stdin(std::process::Stdio::null())
+            .output()
+            .unwrap()
+            .status
+            .success()
     };
     assert!(put("writer", "it/pxc/c1/second"));
     assert!(!put("writer", "it/pxc/c2/third"));
@@ -74,13 +115,22 @@ pub(crate) fn minio_enforces_policies_and_keeps_objects_across_a_restart(testbed
 
     minio.restart().unwrap();
     let objects = minio.objects("pxc", "c1/").unwrap();
-    assert_eq!(objects, [("c1/first".to_owned(), 3), ("c1/second".to_owned(), 0)]);
+    assert_eq!(
+        objects,
+        [("c1/first".to_owned(), 3), ("c1/second".to_owned(), 0)]
+    );
     minio.remove("pxc", "c1/first").unwrap();
-    assert_eq!(minio.objects("pxc", "").unwrap(), [("c1/second".to_owned(), 0)]);
+    assert_eq!(
+        minio.objects("pxc", "").unwrap(),
+        [("c1/second".to_owned(), 0)]
+    );
 }
 
 pub(crate) fn minio_rejects_writes_without_quorum_or_space(testbed: &Testbed) {
-    let with_drives = |drives| S3Options { drives, ..S3Options::default() };
+    let with_drives = |drives| S3Options {
+        drives,
+        ..S3Options::default()
+    };
     let four_drives = testbed.start_s3("smoke-four", with_drives(Drives::Four));
     four_drives.create_bucket("pxc").unwrap();
     (1..=3).for_each(|number| std::fs::remove_dir_all(four_drives.drive(number)).unwrap());
@@ -93,5 +143,8 @@ pub(crate) fn minio_rejects_writes_without_quorum_or_space(testbed: &Testbed) {
     let small = testbed.start_s3("smoke-small", with_drives(Drives::Small));
     small.create_bucket("pxc").unwrap();
     let error = small.put("pxc", "large", &vec![0; 96 << 20]).unwrap_err();
-    assert!(error.contains("free drive threshold") || error.contains("no space left"), "{error}");
+    assert!(
+        error.contains("free drive threshold") || error.contains("no space left"),
+        "{error}"
+    );
 }

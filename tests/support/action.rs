@@ -5,22 +5,34 @@ use std::process::Command;
 
 /// Configures `bash` to run the only step of an action, with the inputs substituted into the step's `env`.
 pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Command) -> Command {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(".github/actions").join(action).join("action.yml");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join(".github/actions")
+        .join(action)
+        .join("action.yml");
     let text = std::fs::read_to_string(path).unwrap();
-    let action = leeward::model::yaml::parse_documents(&text).unwrap().remove(0);
+    let action = leeward::model::yaml::parse_documents(&text)
+        .unwrap()
+        .remove(0);
 
     let declared = action["inputs"].as_object().unwrap();
-    assert!(inputs.iter().all(|(name, _)| declared.contains_key(*name)), "undeclared input in {inputs:?}");
+    assert!(
+        inputs.iter().all(|(name, _)| declared.contains_key(*name)),
+        "undeclared input in {inputs:?}"
+    );
     let input_value = |name: &str| match inputs.iter().find(|(input, _)| *input == name) {
         Some((_, value)) => *value,
         None => declared[name]["default"].as_str().unwrap_or_default(),
     };
 
-    let [step] = action["runs"]["steps"].as_array().unwrap().as_slice() else { panic!("expected one step: {action}") };
+    let [step] = action["runs"]["steps"].as_array().unwrap().as_slice() else {
+        panic!("expected one step: {action}")
+    };
     bash.args(["-eo", "pipefail", "-c", step["run"].as_str().unwrap()]);
     for (variable, expression) in step["env"].as_object().unwrap() {
         let expression = expression.as_str().unwrap();
-        let input = expression.strip_prefix("${{ inputs.").and_then(|rest| rest.strip_suffix(" }}"));
+        let input = expression
+            .strip_prefix("${{ inputs.")
+            .and_then(|rest| rest.strip_suffix(" }}"));
         bash.env(variable, input.map_or(expression, input_value));
     }
     bash
@@ -30,5 +42,10 @@ pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Co
 pub(crate) fn action_output(text: &str, name: &str) -> Option<String> {
     let mut lines = text.lines();
     let delimiter = lines.find_map(|line| line.strip_prefix(&format!("{name}<<")))?;
-    Some(lines.take_while(|line| *line != delimiter).collect::<Vec<_>>().join("\n"))
+    Some(
+        lines
+            .take_while(|line| *line != delimiter)
+            .collect::<Vec<_>>()
+            .join("\n"),
+    )
 }

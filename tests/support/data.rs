@@ -8,13 +8,18 @@ use std::path::{Path, PathBuf};
 
 /// Returns the data folder, which may not exist.
 pub(crate) fn root() -> PathBuf {
-    path_from_env("LEEWARD_DATA").unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/data"))
+    path_from_env("LEEWARD_DATA")
+        .unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/data"))
 }
 
 /// Returns the folder of the data set `name`. Panics if it is missing.
 pub(crate) fn folder(name: &str) -> PathBuf {
     let folder = root().join(name);
-    assert!(folder.is_dir(), "this test needs `{}` (set LEEWARD_DATA)", folder.display());
+    assert!(
+        folder.is_dir(),
+        "this test needs `{}` (set LEEWARD_DATA)",
+        folder.display()
+    );
     folder
 }
 
@@ -31,11 +36,18 @@ pub(crate) fn corpus_root() -> PathBuf {
 /// Returns the corpus `real` (public repositories) or `krusty` (kustomize's own tests). Panics if it is missing.
 pub(crate) fn kustomize_corpus(name: &str) -> PathBuf {
     let folder = corpus_root().join(name);
-    assert!(folder.is_dir(), "this test needs `{}` (set LEEWARD_CORPUS)", folder.display());
+    assert!(
+        folder.is_dir(),
+        "this test needs `{}` (set LEEWARD_CORPUS)",
+        folder.display()
+    );
     folder
 }
 
-#[expect(clippy::disallowed_methods, reason = "tests find their data through the environment")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "tests find their data through the environment"
+)]
 fn path_from_env(name: &str) -> Option<PathBuf> {
     std::env::var_os(name).map(PathBuf::from)
 }

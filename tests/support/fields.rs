@@ -9,7 +9,11 @@ pub(crate) fn remove(value: &mut Value, path: &str) {
         return;
     };
     match parent.strip_suffix("[]") {
-        Some(list) => value[list].as_array_mut().into_iter().flatten().for_each(|item| remove(item, rest)),
+        Some(list) => value[list]
+            .as_array_mut()
+            .into_iter()
+            .flatten()
+            .for_each(|item| remove(item, rest)),
         None => remove(&mut value[parent], rest),
     }
 }

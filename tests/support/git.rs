@@ -19,14 +19,23 @@ pub(crate) fn run_with_input(dir: &Path, args: &[&str], input: &[u8]) -> String 
 
 /// Runs git in `dir` and leaves the exit status to the caller.
 pub(crate) fn try_run(dir: &Path, args: &[&str]) -> Output {
-    command(dir).args(args).output().expect("the tests need git in PATH")
+    command(dir)
+        .args(args)
+        .output()
+        .expect("the tests need git in PATH")
 }
 
 /// Returns a `git` command for `dir`. It inherits only `PATH`, so a variable such as `GIT_DIR` cannot redirect it.
-#[expect(clippy::disallowed_methods, reason = "tests find programs through the environment")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "tests find programs through the environment"
+)]
 pub(crate) fn command(dir: &Path) -> Command {
     let mut command = Command::new("git");
-    command.current_dir(dir).env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
+    command
+        .current_dir(dir)
+        .env_clear()
+        .env("PATH", std::env::var_os("PATH").unwrap_or_default());
     pin_environment(&mut command);
     command
 }
@@ -48,14 +57,24 @@ pub(crate) fn pin_environment(command: &mut Command) -> &mut Command {
 
 /// Removes the author and committer that [`pin_environment`] sets, so that Git's configuration decides.
 pub(crate) fn remove_identity(command: &mut Command) {
-    for name in ["GIT_AUTHOR_NAME", "GIT_AUTHOR_EMAIL", "GIT_COMMITTER_NAME", "GIT_COMMITTER_EMAIL"] {
+    for name in [
+        "GIT_AUTHOR_NAME",
+        "GIT_AUTHOR_EMAIL",
+        "GIT_COMMITTER_NAME",
+        "GIT_COMMITTER_EMAIL",
+    ] {
         command.env_remove(name);
     }
 }
 
 /// Runs a command with `input` on stdin and captures its output.
 pub(crate) fn output_with_input(command: &mut Command, input: &[u8]) -> Output {
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
     let mut stdin = child.stdin.take().unwrap();
 
     // Writing from a second thread avoids a deadlock when both pipes are full.
@@ -67,6 +86,12 @@ pub(crate) fn output_with_input(command: &mut Command, input: &[u8]) -> Output {
 
 #[track_caller]
 fn expect_success(args: &[&str], output: &Output) -> String {
-    assert!(output.status.success(), "git {args:?}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout).trim_end().to_owned()
+    assert!(
+        output.status.success(),
+        "git {args:?}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    String::from_utf8_lossy(&output.stdout)
+        .trim_end()
+        .to_owned()
 }

@@ -19,25 +19,31 @@ pub(crate) fn is_push(request: &Request) -> bool {
 pub(crate) fn serve(root: &Path, request: &Request) -> Response {
     let header = |name| request.header(name).unwrap_or_default();
     let mut backend = git::command(root);
-    backend.arg("http-backend").env("GIT_PROJECT_ROOT", root).envs([
-        ("GIT_HTTP_EXPORT_ALL", "1"),
-        ("REMOTE_USER", "pat"),
-        ("REMOTE_ADDR", "127.0.0.1"),
-        ("REQUEST_METHOD", &request.method),
-        ("PATH_INFO", &request.path),
-        ("QUERY_STRING", &request.query),
-        ("CONTENT_LENGTH", &request.body.len().to_string()),
-        ("CONTENT_TYPE", header("content-type")),
-        ("HTTP_CONTENT_ENCODING", header("content-encoding")),
-        ("GIT_PROTOCOL", header("git-protocol")),
-    ]);
+    backend
+        .arg("http-backend")
+        .env("GIT_PROJECT_ROOT", root)
+        .envs([
+            ("GIT_HTTP_EXPORT_ALL", "1"),
+            ("REMOTE_USER", "pat"),
+            ("REMOTE_ADDR", "127.0.0.1"),
+            ("REQUEST_METHOD", &request.method),
+            ("PATH_INFO", &request.path),
+            ("QUERY_STRING", &request.query),
+            ("CONTENT_LENGTH", &request.body.len().to_string()),
+            ("CONTENT_TYPE", header("content-type")),
+            ("HTTP_CONTENT_ENCODING", header("content-encoding")),
+            ("GIT_PROTOCOL", header("git-protocol")),
+        ]);
     let output = git::output_with_input(&mut backend, &request.body);
 
     let mut buffer = [httparse::EMPTY_HEADER; 16];
     let Ok(httparse::Status::Complete((body_start, cgi_headers))) =
         httparse::parse_headers(&output.stdout, &mut buffer)
     else {
-        panic!("this test needs `git http-backend`: {}", String::from_utf8_lossy(&output.stderr));
+        panic!(
+            "this test needs `git http-backend`: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
     };
 
     let mut status = 200;
@@ -52,14 +58,22 @@ pub(crate) fn serve(root: &Path, request: &Request) -> Response {
     }
 
     // Git silently repeats a request that fails on a reused connection, which would hide an injected failure.
-    Response::Complete { status, headers, body: output.stdout[body_start..].to_vec() }
-        .with_header("connection", "close")
+    Response::Complete {
+        status,
+        headers,
+        body: output.stdout[body_start..].to_vec(),
+    }
+    .with_header("connection", "close")
 }
 
 /// Returns an empty error response. Status 401 makes git look for credentials.
 pub(crate) fn error(status: u16) -> Response {
     let response = Response::new(status, "").with_header("connection", "close");
-    if status == 401 { response.with_header("www-authenticate", "Basic realm=\"git\"") } else { response }
+    if status == 401 {
+        response.with_header("www-authenticate", "Basic realm=\"git\"")
+    } else {
+        response
+    }
 }
 
 /// Rejects the push of a single branch with the given reason, as described in `gitprotocol-pack(5)`.
@@ -71,7 +85,11 @@ pub(crate) fn reject_push(request: &Request, reason: &str) -> Response {
     let reference = text.split(['\0', ' ']).nth(2).unwrap();
 
     // The report travels in side band 1, and `0000` ends a list of packets.
-    let report = format!("{}{}0000", packet("unpack ok\n"), packet(&format!("ng {reference} {reason}\n")));
+    let report = format!(
+        "{}{}0000",
+        packet("unpack ok\n"),
+        packet(&format!("ng {reference} {reason}\n"))
+    );
     let body = format!("{}0000", packet(&format!("\u{1}{report}")));
     Response::new(200, body).with_content_type("application/x-git-receive-pack-result")
 }

@@ -9,8 +9,15 @@ use serde_json::Value;
 use crate::support::repo::TestRepo;
 
 /// Proposes a failover of `pxc-a/cluster1`. This opens the incident `minio-a-1122`.
-pub(crate) const FAILOVER: [&str; 7] =
-    ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
+pub(crate) const FAILOVER: [&str; 7] = [
+    "propose",
+    "--cluster",
+    "pxc-a/cluster1",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+];
 
 /// Returns [`FAILOVER`] with additional flags.
 pub(crate) fn failover_with<'a>(flags: &[&'a str]) -> Vec<&'a str> {
@@ -19,9 +26,15 @@ pub(crate) fn failover_with<'a>(flags: &[&'a str]) -> Vec<&'a str> {
 
 /// Builds `pxc-a/cluster1` from the current branch.
 pub(crate) fn build_cluster(repo: &TestRepo) -> Value {
-    let manifests = repo.leeward(&["build", "clusters/prod-a/pxc"]).success().stdout;
+    let manifests = repo
+        .leeward(&["build", "clusters/prod-a/pxc"])
+        .success()
+        .stdout;
     let objects = leeward::model::yaml::parse_documents(&manifests).unwrap();
-    objects.into_iter().find(|object| object["kind"] == "PerconaXtraDBCluster").unwrap()
+    objects
+        .into_iter()
+        .find(|object| object["kind"] == "PerconaXtraDBCluster")
+        .unwrap()
 }
 
 /// Builds `pxc-a/cluster1` from the current branch and returns its `spec.backup`.

@@ -41,7 +41,9 @@ impl Request {
 
     /// Returns the value of a query parameter, still percent-encoded.
     pub(crate) fn parameter(&self, name: &str) -> Option<&str> {
-        self.query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
+        self.query
+            .split('&')
+            .find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
     }
 
     /// Returns the body as text.
@@ -51,7 +53,11 @@ impl Request {
 
     /// Parses the body as JSON. An empty body is `null`.
     pub(crate) fn json(&self) -> Value {
-        if self.body.is_empty() { Value::Null } else { serde_json::from_slice(&self.body).unwrap() }
+        if self.body.is_empty() {
+            Value::Null
+        } else {
+            serde_json::from_slice(&self.body).unwrap()
+        }
     }
 }
 
@@ -59,7 +65,11 @@ impl Request {
 #[derive(Debug, Clone)]
 pub(crate) enum Response {
     /// Sends a well-formed response. `Content-Length` is added unless `headers` has it.
-    Complete { status: u16, headers: Vec<(String, String)>, body: Vec<u8> },
+    Complete {
+        status: u16,
+        headers: Vec<(String, String)>,
+        body: Vec<u8>,
+    },
     /// Sends exactly these bytes and closes the connection.
     Raw(Vec<u8>),
     /// Closes the connection without sending anything.
@@ -67,7 +77,10 @@ pub(crate) enum Response {
     /// Sends nothing and keeps the connection open until the client gives up.
     Stall,
     /// Sends the parts with a pause after each, and closes the connection. The first part includes the headers.
-    Streamed { parts: Vec<Vec<u8>>, pause: Duration },
+    Streamed {
+        parts: Vec<Vec<u8>>,
+        pause: Duration,
+    },
     /// Sends status 200 and a JSON body of spaces that never ends.
     Endless,
 }
@@ -75,7 +88,11 @@ pub(crate) enum Response {
 impl Response {
     /// Creates a response without a content type.
     pub(crate) fn new(status: u16, body: impl Into<Vec<u8>>) -> Self {
-        Self::Complete { status, headers: Vec::new(), body: body.into() }
+        Self::Complete {
+            status,
+            headers: Vec::new(),
+            body: body.into(),
+        }
     }
 
     pub(crate) fn json(status: u16, body: &(impl ToString + ?Sized)) -> Self {
@@ -87,7 +104,9 @@ impl Response {
     }
 
     pub(crate) fn with_header(mut self, name: &str, value: &str) -> Self {
-        let Self::Complete { headers, .. } = &mut self else { panic!("cannot add a header to {self:?}") };
+        let Self::Complete { headers, .. } = &mut self else {
+            panic!("cannot add a header to {self:?}")
+        };
         headers.push((name.to_ascii_lowercase(), value.to_owned()));
         self
     }
@@ -126,15 +145,28 @@ impl Response {
 
     /// Returns the body of a complete response.
     pub(crate) fn body(&self) -> &[u8] {
-        let Self::Complete { body, .. } = self else { panic!("{self:?} has no body") };
+        let Self::Complete { body, .. } = self else {
+            panic!("{self:?} has no body")
+        };
         body
     }
 
     /// Returns the status line, the headers and the empty line after them.
     fn head(&self) -> String {
-        let Self::Complete { status, headers, body } = self else { panic!("{self:?} has no headers") };
+        let Self::Complete {
+            status,
+            headers,
+            body,
+        } = self
+        else {
+            panic!("{self:?} has no headers")
+        };
         let mut lines = vec![format!("HTTP/1.1 {status} X")];
-        lines.extend(headers.iter().map(|(name, value)| format!("{name}: {value}")));
+        lines.extend(
+            headers
+                .iter()
+                .map(|(name, value)| format!("{name}: {value}")),
+        );
 
         let has_length = headers.iter().any(|(name, _)| name == "content-length");
         if !has_length && *status != 204 {
@@ -145,8 +177,12 @@ impl Response {
     }
 
     fn keeps_connection_open(&self) -> bool {
-        let Self::Complete { headers, .. } = self else { return false };
-        !headers.iter().any(|(name, value)| name == "connection" && value == "close")
+        let Self::Complete { headers, .. } = self else {
+            return false;
+        };
+        !headers
+            .iter()
+            .any(|(name, value)| name == "connection" && value == "close")
     }
 }
 
@@ -193,12 +229,20 @@ impl Server {
 
     /// Returns the method and path of each request.
     pub(crate) fn request_lines(&self) -> Vec<String> {
-        self.requests.lock().unwrap().iter().map(Request::line).collect()
+        self.requests
+            .lock()
+            .unwrap()
+            .iter()
+            .map(Request::line)
+            .collect()
     }
 
     /// Returns the method and path of each request other than `GET`.
     pub(crate) fn writes(&self) -> Vec<String> {
-        self.request_lines().into_iter().filter(|line| !line.starts_with("GET ")).collect()
+        self.request_lines()
+            .into_iter()
+            .filter(|line| !line.starts_with("GET "))
+            .collect()
     }
 
     pub(crate) fn clear_requests(&self) {
@@ -208,7 +252,12 @@ impl Server {
     fn listen(tls: Option<Arc<ServerConfig>>, handler: Arc<Handler>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
-        let server = Self { port, tls, handler, requests: Arc::default() };
+        let server = Self {
+            port,
+            tls,
+            handler,
+            requests: Arc::default(),
+        };
         let handle = server.clone();
 
         thread::spawn(move || {
@@ -331,9 +380,15 @@ fn read_chunked_body(reader: &mut impl BufRead) -> Option<Vec<u8>> {
     }
 }
 
-fn write_response(stream: &mut (impl Read + Write), request: &Request, response: &Response) -> io::Result<()> {
+fn write_response(
+    stream: &mut (impl Read + Write),
+    request: &Request,
+    response: &Response,
+) -> io::Result<()> {
     match response {
-        Response::Complete { .. } if request.method == "HEAD" => stream.write_all(response.head().as_bytes())?,
+        Response::Complete { .. } if request.method == "HEAD" => {
+            stream.write_all(response.head().as_bytes())?
+        }
         Response::Complete { .. } => stream.write_all(&response.to_bytes())?,
         Response::Raw(bytes) => stream.write_all(bytes)?,
         Response::Disconnect => {}

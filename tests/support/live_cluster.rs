@@ -6,7 +6,9 @@
 use serde_json::{Value, json};
 
 use crate::support::http::Response;
-use crate::support::kube_api::responses::{discovery_routes, failure, object_list, object_not_found, plain_text};
+use crate::support::kube_api::responses::{
+    discovery_routes, failure, object_list, object_not_found, plain_text,
+};
 use crate::support::kube_api::{FakeKubeApi, Route};
 
 /// The log of each failed backup pod. It includes a secret that leeward must not print.
@@ -50,38 +52,57 @@ pub(crate) struct ContainerLog {
 
 impl ContainerLog {
     pub(crate) fn new(pod: &str, container: &str, text: &str) -> Self {
-        Self { pod: pod.to_owned(), container: container.to_owned(), text: text.to_owned() }
+        Self {
+            pod: pod.to_owned(),
+            container: container.to_owned(),
+            text: text.to_owned(),
+        }
     }
 
     /// Returns the URLs under which leeward may request this log.
     fn urls(&self) -> [String; 3] {
         let Self { pod, container, .. } = self;
         let url = |namespace: &str, query: &str| {
-            format!("/api/v1/namespaces/{namespace}/pods/{pod}/log?container={container}{query}&tailLines=20000")
+            format!(
+                "/api/v1/namespaces/{namespace}/pods/{pod}/log?container={container}{query}&tailLines=20000"
+            )
         };
-        [url("pxc", ""), url("pxc", "&previous=true"), url("operators", "")]
+        [
+            url("pxc", ""),
+            url("pxc", "&previous=true"),
+            url("operators", ""),
+        ]
     }
 }
 
-pub(crate) const BACKUPS_URL: &str = "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusterbackups?limit=500";
-pub(crate) const CLUSTER_URL: &str = "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusters/cluster1";
-pub(crate) const EVENTS_URL: &str = "/api/v1/namespaces/pxc/events?limit=500&fieldSelector=type%21%3DNormal";
-const LEASE_URL: &str = "/apis/coordination.k8s.io/v1/namespaces/pxc/leases/pxc-cluster1-backup-lock";
+pub(crate) const BACKUPS_URL: &str =
+    "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusterbackups?limit=500";
+pub(crate) const CLUSTER_URL: &str =
+    "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusters/cluster1";
+pub(crate) const EVENTS_URL: &str =
+    "/api/v1/namespaces/pxc/events?limit=500&fieldSelector=type%21%3DNormal";
+const LEASE_URL: &str =
+    "/apis/coordination.k8s.io/v1/namespaces/pxc/leases/pxc-cluster1-backup-lock";
 const CLAIMS_URL: &str = "/api/v1/namespaces/pxc/persistentvolumeclaims?limit=500";
 const ALL_CLUSTERS_URL: &str = "/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500";
 const JOBS_URL: &str = "/apis/batch/v1/namespaces/pxc/jobs?limit=500";
 const PODS_URL: &str = "/api/v1/namespaces/pxc/pods?limit=500";
 
 /// The selectors for backup Jobs and pods: first for current operator versions, then for old ones.
-const BACKUP_SELECTORS: [&str; 2] =
-    ["&labelSelector=percona.com%2Fcluster%3Dcluster1", "&labelSelector=type%3Dxtrabackup%2Ccluster%3Dcluster1"];
+const BACKUP_SELECTORS: [&str; 2] = [
+    "&labelSelector=percona.com%2Fcluster%3Dcluster1",
+    "&labelSelector=type%3Dxtrabackup%2Ccluster%3Dcluster1",
+];
 const COLLECTOR_SELECTOR: &str =
     "&labelSelector=app.kubernetes.io%2Fcomponent%3Dpitr%2Capp.kubernetes.io%2Finstance%3Dcluster1";
 const OPERATOR_SELECTOR: &str = "&labelSelector=app.kubernetes.io%2Fcomponent%3Doperator%2Capp.kubernetes.io%2Fname%20in%20%28percona-xtradb-cluster-operator%2Cpxc-operator%29";
 
 /// Returns every URL at which leeward lists Jobs.
 pub(crate) fn job_urls() -> Vec<String> {
-    BACKUP_SELECTORS.iter().map(|labels| format!("{JOBS_URL}{labels}")).collect()
+    BACKUP_SELECTORS
+        .iter()
+        .map(|labels| format!("{JOBS_URL}{labels}"))
+        .collect()
 }
 
 /// Returns every URL at which leeward lists pods.
@@ -90,7 +111,9 @@ pub(crate) fn pod_urls() -> Vec<String> {
         .into_iter()
         .chain([COLLECTOR_SELECTOR, OPERATOR_SELECTOR])
         .map(|labels| format!("{PODS_URL}{labels}"));
-    in_namespace.chain([format!("/api/v1/pods?limit=500{OPERATOR_SELECTOR}")]).collect()
+    in_namespace
+        .chain([format!("/api/v1/pods?limit=500{OPERATOR_SELECTOR}")])
+        .collect()
 }
 
 fn storage(host: &str, bucket: &str) -> Value {
@@ -132,7 +155,13 @@ pub(crate) fn scheduled_backup(name: &str, storage: &str, created: &str, state: 
     })
 }
 
-pub(crate) fn backup_pod(name: &str, backup_name: &str, created: &str, phase: &str, state: &Value) -> Value {
+pub(crate) fn backup_pod(
+    name: &str,
+    backup_name: &str,
+    created: &str,
+    phase: &str,
+    state: &Value,
+) -> Value {
     let mut status = state.clone();
     status["name"] = "xtrabackup".into();
     json!({
@@ -163,8 +192,10 @@ pub(crate) fn failed_container(finished_at: &str) -> Value {
 }
 
 pub(crate) fn backup_job(backup_name: &str, failure: Option<&str>) -> Value {
-    let conditions: Vec<Value> =
-        failure.iter().map(|reason| json!({"type": "Failed", "status": "True", "reason": reason})).collect();
+    let conditions: Vec<Value> = failure
+        .iter()
+        .map(|reason| json!({"type": "Failed", "status": "True", "reason": reason}))
+        .collect();
     json!({
         "apiVersion": "batch/v1",
         "kind": "Job",
@@ -226,8 +257,12 @@ impl LiveCluster {
                 },
             },
         });
-        let mut being_deleted =
-            scheduled_backup("cron-cluster1-minio-a-20261115300-372f8", "minio-a", "2026-11-15T03:00:00Z", "Succeeded");
+        let mut being_deleted = scheduled_backup(
+            "cron-cluster1-minio-a-20261115300-372f8",
+            "minio-a",
+            "2026-11-15T03:00:00Z",
+            "Succeeded",
+        );
         being_deleted["metadata"]["deletionTimestamp"] = "2026-11-21T03:07:30Z".into();
 
         Self {
@@ -310,13 +345,19 @@ impl LiveCluster {
 
     /// Makes the binlog collector run and the cluster ready.
     pub(crate) fn set_ready(&mut self) {
-        self.collector_pods = vec![collector_pod(&json!({"restartCount": 0, "state": {"running": {}}}))];
+        self.collector_pods = vec![collector_pod(
+            &json!({"restartCount": 0, "state": {"running": {}}}),
+        )];
         self.cluster["status"] = json!({"state": "ready", "observedGeneration": 4});
     }
 
     /// Points every storage to this endpoint.
     pub(crate) fn set_endpoint(&mut self, endpoint: &str) {
-        for storage in self.cluster["spec"]["backup"]["storages"].as_object_mut().unwrap().values_mut() {
+        for storage in self.cluster["spec"]["backup"]["storages"]
+            .as_object_mut()
+            .unwrap()
+            .values_mut()
+        {
             storage["s3"]["endpointUrl"] = endpoint.into();
         }
     }
@@ -337,7 +378,8 @@ impl LiveCluster {
             "metadata": {"name": "operator-1", "namespace": "operators"},
             "status": {"phase": "Running", "containerStatuses": [container]},
         }));
-        self.logs.push(ContainerLog::new("operator-1", "percona", log));
+        self.logs
+            .push(ContainerLog::new("operator-1", "percona", log));
     }
 
     pub(crate) fn with_route(mut self, path: &str, response: Response) -> Self {
@@ -352,7 +394,8 @@ impl LiveCluster {
             "{plural} is forbidden: User \"system:serviceaccount:ops:leeward\" cannot {verb} resource \"{plural}\" in API group \"{group}\" in the namespace \"pxc\""
         );
         for url in urls {
-            self.overrides.push((url.clone(), failure(403, "Forbidden", &message)));
+            self.overrides
+                .push((url.clone(), failure(403, "Forbidden", &message)));
         }
         self
     }
@@ -365,7 +408,10 @@ impl LiveCluster {
         let mut routes = self.overrides.clone();
         routes.extend(self.list_routes());
         routes.push(object_route(CLUSTER_URL, &self.cluster));
-        routes.push(object_route(LEASE_URL, self.lease.as_ref().unwrap_or(&Value::Null)));
+        routes.push(object_route(
+            LEASE_URL,
+            self.lease.as_ref().unwrap_or(&Value::Null),
+        ));
         for log in &self.logs {
             routes.extend(log.urls().map(|url| (url, plain_text(200, &log.text))));
         }
@@ -375,28 +421,64 @@ impl LiveCluster {
     }
 
     fn list_routes(&self) -> Vec<Route> {
-        let clusters = if self.cluster.is_null() { Vec::new() } else { vec![self.cluster.clone()] };
+        let clusters = if self.cluster.is_null() {
+            Vec::new()
+        } else {
+            vec![self.cluster.clone()]
+        };
         let [selector, old_selector] = BACKUP_SELECTORS;
         let pod_list = |pods: &[Value]| object_list("v1", "Pod", pods);
 
         vec![
-            (ALL_CLUSTERS_URL.to_owned(), object_list("pxc.percona.com/v1", "PerconaXtraDBCluster", &clusters)),
-            (BACKUPS_URL.to_owned(), object_list("pxc.percona.com/v1", "PerconaXtraDBClusterBackup", &self.backups)),
-            (EVENTS_URL.to_owned(), object_list("v1", "Event", &self.events)),
-            (CLAIMS_URL.to_owned(), object_list("v1", "PersistentVolumeClaim", &self.claims)),
-            (format!("{JOBS_URL}{selector}"), object_list("batch/v1", "Job", &self.jobs)),
-            (format!("{JOBS_URL}{old_selector}"), object_list("batch/v1", "Job", &[])),
+            (
+                ALL_CLUSTERS_URL.to_owned(),
+                object_list("pxc.percona.com/v1", "PerconaXtraDBCluster", &clusters),
+            ),
+            (
+                BACKUPS_URL.to_owned(),
+                object_list(
+                    "pxc.percona.com/v1",
+                    "PerconaXtraDBClusterBackup",
+                    &self.backups,
+                ),
+            ),
+            (
+                EVENTS_URL.to_owned(),
+                object_list("v1", "Event", &self.events),
+            ),
+            (
+                CLAIMS_URL.to_owned(),
+                object_list("v1", "PersistentVolumeClaim", &self.claims),
+            ),
+            (
+                format!("{JOBS_URL}{selector}"),
+                object_list("batch/v1", "Job", &self.jobs),
+            ),
+            (
+                format!("{JOBS_URL}{old_selector}"),
+                object_list("batch/v1", "Job", &[]),
+            ),
             (format!("{PODS_URL}{selector}"), pod_list(&self.backup_pods)),
             (format!("{PODS_URL}{old_selector}"), pod_list(&[])),
-            (format!("{PODS_URL}{COLLECTOR_SELECTOR}"), pod_list(&self.collector_pods)),
+            (
+                format!("{PODS_URL}{COLLECTOR_SELECTOR}"),
+                pod_list(&self.collector_pods),
+            ),
             (format!("{PODS_URL}{OPERATOR_SELECTOR}"), pod_list(&[])),
-            (format!("/api/v1/pods?limit=500{OPERATOR_SELECTOR}"), pod_list(&self.operator_pods)),
+            (
+                format!("/api/v1/pods?limit=500{OPERATOR_SELECTOR}"),
+                pod_list(&self.operator_pods),
+            ),
         ]
     }
 }
 
 /// Serves an object, or reports it as not found if it is `null`.
 fn object_route(path: &str, object: &Value) -> Route {
-    let response = if object.is_null() { object_not_found(path) } else { Response::json(200, object) };
+    let response = if object.is_null() {
+        object_not_found(path)
+    } else {
+        Response::json(200, object)
+    };
     (path.to_owned(), response)
 }

@@ -11,11 +11,13 @@ use crate::support::repo::{NOW, Run, TestRepo};
 
 /// The branch with the incident's first stage.
 pub(crate) const PROTECT_BRANCH: &str = "leeward/minio-a-1122/protect";
-pub(crate) const CLUSTER_PATH: &str = "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusters/cluster1";
+pub(crate) const CLUSTER_PATH: &str =
+    "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusters/cluster1";
 pub(crate) const KUSTOMIZATION_PATH: &str =
     "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/pxc-a";
 /// The `GitRepository` that the Flux `Kustomization` reads.
-pub(crate) const SOURCE_PATH: &str = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/gitops";
+pub(crate) const SOURCE_PATH: &str =
+    "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/gitops";
 /// The first Backup that `verify --test-backup` creates.
 pub(crate) const TEST_BACKUP_PATH: &str =
     "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusterbackups/leeward-minio-a-1122-1";
@@ -38,8 +40,11 @@ impl IncidentFixture {
         repo.leeward(&FAILOVER).success();
 
         let base = repo.rev_parse("main");
-        let api =
-            FakeKubeApi::start(vec![applied_cluster(&repo, "main"), flux_kustomization(&base), flux_source(&base)]);
+        let api = FakeKubeApi::start(vec![
+            applied_cluster(&repo, "main"),
+            flux_kustomization(&base),
+            flux_source(&base),
+        ]);
         Self { repo, api }
     }
 
@@ -57,22 +62,33 @@ impl IncidentFixture {
 
     /// Merges the proposal and returns the id of the merge commit.
     pub(crate) fn merge(&self) -> String {
-        self.repo.git(&["merge", "-q", "--no-ff", "-m", "Merge the failover", PROTECT_BRANCH]);
+        self.repo.git(&[
+            "merge",
+            "-q",
+            "--no-ff",
+            "-m",
+            "Merge the failover",
+            PROTECT_BRANCH,
+        ]);
         self.repo.rev_parse("main")
     }
 
     /// Revises the failover to use another Secret for the new storage, and merges and applies that revision.
     pub(crate) fn change_target_secret(&self) {
-        self.repo.replace("leeward.yaml", "minio-b-credentials", "minio-b-keys-2");
+        self.repo
+            .replace("leeward.yaml", "minio-b-credentials", "minio-b-keys-2");
         self.repo.commit("Another Secret");
-        self.repo.leeward(&[&FAILOVER[..], &["--incident", "minio-a-1122"]].concat()).success();
+        self.repo
+            .leeward(&[&FAILOVER[..], &["--incident", "minio-a-1122"]].concat())
+            .success();
         self.merge_and_apply();
     }
 
     /// Changes the committer date of the last commit on `main`, and returns its new id.
     pub(crate) fn set_commit_date(&self, date: &str) -> String {
         let mut git = self.repo.command_in_repo("git");
-        git.args(["commit", "-q", "--amend", "--no-edit"]).env("GIT_COMMITTER_DATE", date);
+        git.args(["commit", "-q", "--amend", "--no-edit"])
+            .env("GIT_COMMITTER_DATE", date);
         assert!(git.status().unwrap().success());
         self.repo.rev_parse("main")
     }
@@ -91,17 +107,30 @@ impl IncidentFixture {
 
     /// Like [`Self::verify`], with leeward's clock set to `now`.
     pub(crate) fn verify_at(&self, now: &str, flags: &[&str]) -> Run {
-        std::fs::write(self.repo.temp_dir().join("kubeconfig"), self.api.kubeconfig()).unwrap();
+        std::fs::write(
+            self.repo.temp_dir().join("kubeconfig"),
+            self.api.kubeconfig(),
+        )
+        .unwrap();
         let args = [&["verify", "--kubeconfig", "../kubeconfig"], flags].concat();
         let run = self.repo.leeward_with_env(&args, &[("LEEWARD_NOW", now)]);
-        let mask_address = |text: &str| text.replace(&format!("127.0.0.1:{}", self.api.port), "SERVER");
-        Run { code: run.code, stdout: mask_address(&run.stdout), stderr: mask_address(&run.stderr) }
+        let mask_address =
+            |text: &str| text.replace(&format!("127.0.0.1:{}", self.api.port), "SERVER");
+        Run {
+            code: run.code,
+            stdout: mask_address(&run.stdout),
+            stderr: mask_address(&run.stderr),
+        }
     }
 
     /// Replaces short commit ids with `MERGE` (the merge), `OURS` (the proposal) and `BASE` (`main` before the merge).
     pub(crate) fn mask_commit_ids(&self, text: &str) -> String {
         let mut text = text.to_owned();
-        for (name, revision) in [("MERGE", "main"), ("OURS", PROTECT_BRANCH), ("BASE", "main~1")] {
+        for (name, revision) in [
+            ("MERGE", "main"),
+            ("OURS", PROTECT_BRANCH),
+            ("BASE", "main~1"),
+        ] {
             let id = self.repo.git(&["rev-parse", "--short=7", revision]);
             text = text.replace(&id, name);
         }
@@ -208,7 +237,11 @@ pub(crate) fn collector_deployment(s3: &Value, available_replicas: u32) -> Value
 
 /// Returns a pod of the binlog collector, with the given container state.
 pub(crate) fn collector_pod(name: &str, restarts: u32, state: &Value) -> Value {
-    let last_state = if restarts > 0 { json!({"terminated": {"exitCode": 1, "reason": "Error"}}) } else { json!({}) };
+    let last_state = if restarts > 0 {
+        json!({"terminated": {"exitCode": 1, "reason": "Error"}})
+    } else {
+        json!({})
+    };
     json!({
         "apiVersion": "v1",
         "kind": "Pod",

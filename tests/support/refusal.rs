@@ -12,7 +12,13 @@ impl TestRepo {
 
     /// Like `assert_refuses`, but runs leeward through a wrapper command.
     #[track_caller]
-    pub(crate) fn assert_refuses_through(&self, wrapper: &[&str], args: &[&str], code: i32, stderr: &str) {
+    pub(crate) fn assert_refuses_through(
+        &self,
+        wrapper: &[&str],
+        args: &[&str],
+        code: i32,
+        stderr: &str,
+    ) {
         let before = self.snapshot();
 
         let text = self.leeward_through(wrapper, args, &[]);
@@ -23,13 +29,17 @@ impl TestRepo {
         let json = self.leeward_through(wrapper, &[args, &["--format", "json"]].concat(), &[]);
         assert_same_error(&text, &json);
 
-        assert!(self.snapshot() == before, "the refused command changed the repository");
+        assert!(
+            self.snapshot() == before,
+            "the refused command changed the repository"
+        );
     }
 
     /// Replaces the path of the temporary directory with `@`.
     fn mask_temp_dir(&self, text: &str) -> String {
         let canonical = self.temp_dir().canonicalize().unwrap();
-        text.replace(canonical.to_str().unwrap(), "@").replace(self.temp_dir().to_str().unwrap(), "@")
+        text.replace(canonical.to_str().unwrap(), "@")
+            .replace(self.temp_dir().to_str().unwrap(), "@")
     }
 }
 

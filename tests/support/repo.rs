@@ -71,7 +71,8 @@ impl Run {
     /// Parses stdout as JSON.
     #[track_caller]
     pub(crate) fn json(&self) -> Value {
-        serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("stdout is not JSON: {error}\n{self:#?}"))
+        serde_json::from_str(&self.stdout)
+            .unwrap_or_else(|error| panic!("stdout is not JSON: {error}\n{self:#?}"))
     }
 }
 
@@ -82,7 +83,11 @@ impl TestRepo {
         let path = home.path().join("repo");
         fs::create_dir(&path).unwrap();
 
-        let repo = Self { home, path, extra_env: BTreeMap::new() };
+        let repo = Self {
+            home,
+            path,
+            extra_env: BTreeMap::new(),
+        };
         // Without the sample hooks, the repository is quicker to create and to copy.
         repo.git(&["init", "-q", "--template=", "-b", "main"]);
         for directory in [".git/hooks", ".git/info"] {
@@ -94,7 +99,9 @@ impl TestRepo {
     }
 
     /// Creates a repository with one commit that holds the given paths and contents.
-    pub(crate) fn with_files(files: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>) -> Self {
+    pub(crate) fn with_files(
+        files: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>,
+    ) -> Self {
         let repo = Self::empty();
         for (path, text) in files {
             repo.write(path.as_ref(), text.as_ref());
@@ -106,21 +113,35 @@ impl TestRepo {
     /// Creates a repository with one commit that holds `overlays/gitops`, the input of the examples and the demo.
     pub(crate) fn gitops() -> Self {
         let repo = Self::empty();
-        copy_dir(&Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops"), &repo.path);
+        copy_dir(
+            &Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops"),
+            &repo.path,
+        );
         repo.commit("first");
         repo
     }
 
     /// Returns a handle for another repository in the same temporary directory. Does not create it.
     pub(crate) fn sibling(&self, name: &str) -> Self {
-        Self { home: Arc::clone(&self.home), path: self.home.path().join(name), extra_env: self.extra_env.clone() }
+        Self {
+            home: Arc::clone(&self.home),
+            path: self.home.path().join(name),
+            extra_env: self.extra_env.clone(),
+        }
     }
 
     /// Clones this repository into a sibling directory. `options` are passed to `git clone`.
     pub(crate) fn clone_to(&self, name: &str, options: &[&str]) -> Self {
         let clone = self.sibling(name);
         let url = format!("file://{}", self.path.display());
-        self.git(&[&["clone", "-q"], options, &[url.as_str(), clone.path.to_str().unwrap()]].concat());
+        self.git(
+            &[
+                &["clone", "-q"],
+                options,
+                &[url.as_str(), clone.path.to_str().unwrap()],
+            ]
+            .concat(),
+        );
         clone
     }
 
@@ -213,13 +234,23 @@ impl TestRepo {
     #[track_caller]
     pub(crate) fn git(&self, args: &[&str]) -> String {
         let output = self.try_git(args);
-        assert!(output.status.success(), "git {args:?}: {}", String::from_utf8_lossy(&output.stderr));
-        String::from_utf8_lossy(&output.stdout).trim_end().to_owned()
+        assert!(
+            output.status.success(),
+            "git {args:?}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
+        String::from_utf8_lossy(&output.stdout)
+            .trim_end()
+            .to_owned()
     }
 
     /// Runs git, which may fail.
     pub(crate) fn try_git(&self, args: &[&str]) -> Output {
-        self.command("git").current_dir(&self.path).args(args).output().unwrap()
+        self.command("git")
+            .current_dir(&self.path)
+            .args(args)
+            .output()
+            .unwrap()
     }
 
     /// Runs leeward in the repository.
@@ -238,9 +269,18 @@ impl TestRepo {
     }
 
     /// Runs leeward through a wrapper command such as `setpriv`, or directly if `wrapper` is empty.
-    pub(crate) fn leeward_through(&self, wrapper: &[&str], args: &[&str], env: &[(&str, &str)]) -> Run {
+    pub(crate) fn leeward_through(
+        &self,
+        wrapper: &[&str],
+        args: &[&str],
+        env: &[(&str, &str)],
+    ) -> Run {
         let argv = [wrapper, &[LEEWARD], args].concat();
-        Run::from_command(self.command_in_repo(argv[0]).args(&argv[1..]).envs(env.iter().copied()))
+        Run::from_command(
+            self.command_in_repo(argv[0])
+                .args(&argv[1..])
+                .envs(env.iter().copied()),
+        )
     }
 
     /// Prepares a leeward command, for tests that pipe input, send signals or skip the check of suggestions.
@@ -253,14 +293,19 @@ impl TestRepo {
     /// Prepares `sh -c SCRIPT` in the repository, with leeward in `PATH`.
     pub(crate) fn shell_command(&self, script: &str) -> Command {
         let mut command = self.command_in_repo("sh");
-        command.args(["-c", script]).env("PATH", search_path_with_leeward());
+        command
+            .args(["-c", script])
+            .env("PATH", search_path_with_leeward());
         command
     }
 
     /// Prepares a command that runs in the repository at the time [`NOW`].
     pub(crate) fn command_in_repo(&self, program: &str) -> Command {
         let mut command = self.command(program);
-        command.current_dir(&self.path).env("LEEWARD_NOW", NOW).envs(&self.extra_env);
+        command
+            .current_dir(&self.path)
+            .env("LEEWARD_NOW", NOW)
+            .envs(&self.extra_env);
         command
     }
 
@@ -285,7 +330,11 @@ impl TestRepo {
 /// Prepares a command that inherits only `PATH` from the environment and has a fixed Git identity.
 pub(crate) fn isolated_command(program: impl AsRef<OsStr>, home: &Path) -> Command {
     let mut command = Command::new(program);
-    command.env_clear().env("PATH", search_path()).env("HOME", home).env("SSL_CERT_FILE", CA_BUNDLE);
+    command
+        .env_clear()
+        .env("PATH", search_path())
+        .env("HOME", home)
+        .env("SSL_CERT_FILE", CA_BUNDLE);
     git::pin_environment(&mut command);
     command
 }
@@ -308,14 +357,22 @@ fn is_installed(program: &str) -> bool {
 
 /// Builds a kustomization with the installed `kustomize` or `kubectl`, independently of leeward's builder.
 pub(crate) fn kustomize_build(folder: &Path) -> String {
-    let (program, subcommand) =
-        if is_installed("kustomize") { ("kustomize", "build") } else { ("kubectl", "kustomize") };
+    let (program, subcommand) = if is_installed("kustomize") {
+        ("kustomize", "build")
+    } else {
+        ("kubectl", "kustomize")
+    };
     let output = Command::new(program).arg(subcommand).arg(folder).output();
-    Run::from_output(output.expect("this test needs `kustomize` or `kubectl` in PATH")).success().stdout
+    Run::from_output(output.expect("this test needs `kustomize` or `kubectl` in PATH"))
+        .success()
+        .stdout
 }
 
 /// Returns an environment variable of the test process.
-#[expect(clippy::disallowed_methods, reason = "tests are configured through the environment")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "tests are configured through the environment"
+)]
 pub(crate) fn env_var(name: &str) -> Option<OsString> {
     std::env::var_os(name)
 }
@@ -326,7 +383,10 @@ pub(crate) fn files_below(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     if folder.is_dir() {
         collect_files(folder, &mut files);
     }
-    files.into_iter().map(|(path, bytes)| (path.strip_prefix(folder).unwrap().to_owned(), bytes)).collect()
+    files
+        .into_iter()
+        .map(|(path, bytes)| (path.strip_prefix(folder).unwrap().to_owned(), bytes))
+        .collect()
 }
 
 /// Copies a directory recursively.

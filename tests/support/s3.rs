@@ -14,12 +14,17 @@ use crate::support::http::{Request, Response, Server, closed_port};
 use crate::support::repo::TestRepo;
 
 /// Credentials as environment variables. Every secret contains `sesame`, so that tests can search output for leaks.
-pub(crate) const KEY_VARIABLES: [(&str, &str); 2] =
-    [("AWS_ACCESS_KEY_ID", "sesame-key"), ("AWS_SECRET_ACCESS_KEY", "sesame-secret")];
+pub(crate) const KEY_VARIABLES: [(&str, &str); 2] = [
+    ("AWS_ACCESS_KEY_ID", "sesame-key"),
+    ("AWS_SECRET_ACCESS_KEY", "sesame-secret"),
+];
 /// The same credentials as the content of a `--credentials` file.
-pub(crate) const KEY_FILE: &str = "AWS_ACCESS_KEY_ID=sesame-key\nAWS_SECRET_ACCESS_KEY=sesame-secret\n";
-pub(crate) const ADMIN_VARIABLES: [(&str, &str); 2] =
-    [("MINIO_ROOT_USER", "sesame-root"), ("MINIO_ROOT_PASSWORD", "sesame-password")];
+pub(crate) const KEY_FILE: &str =
+    "AWS_ACCESS_KEY_ID=sesame-key\nAWS_SECRET_ACCESS_KEY=sesame-secret\n";
+pub(crate) const ADMIN_VARIABLES: [(&str, &str); 2] = [
+    ("MINIO_ROOT_USER", "sesame-root"),
+    ("MINIO_ROOT_PASSWORD", "sesame-password"),
+];
 
 /// The server's clock. It matches the fixed time at which the tests run leeward.
 const DATE: &str = "Sun, 22 Nov 2026 10:00:00 GMT";
@@ -44,7 +49,9 @@ impl S3State {
         let response = from_rule.unwrap_or_else(|| self.healthy_response(request));
 
         match response {
-            Response::Complete { .. } => response.with_header("date", DATE).with_header("connection", "close"),
+            Response::Complete { .. } => response
+                .with_header("date", DATE)
+                .with_header("connection", "close"),
             malformed => malformed,
         }
     }
@@ -77,14 +84,22 @@ impl FakeS3 {
     pub(crate) fn start() -> Self {
         let state = Arc::new(Mutex::new(S3State::default()));
         let shared_state = Arc::clone(&state);
-        Self { server: Server::start(move |request| shared_state.lock().unwrap().handle(request)), state }
+        Self {
+            server: Server::start(move |request| shared_state.lock().unwrap().handle(request)),
+            state,
+        }
     }
 
     /// Starts a healthy HTTPS server.
     pub(crate) fn start_tls(config: rustls::ServerConfig) -> Self {
         let state = Arc::new(Mutex::new(S3State::default()));
         let shared_state = Arc::clone(&state);
-        Self { server: Server::start_tls(config, move |request| shared_state.lock().unwrap().handle(request)), state }
+        Self {
+            server: Server::start_tls(config, move |request| {
+                shared_state.lock().unwrap().handle(request)
+            }),
+            state,
+        }
     }
 
     /// Starts a server that gives every request the same response.
@@ -93,12 +108,19 @@ impl FakeS3 {
     }
 
     /// Adds a rule with a fixed response. The first matching rule applies.
-    pub(crate) fn on(self, matches: impl Fn(&Request) -> bool + Send + 'static, response: Response) -> Self {
+    pub(crate) fn on(
+        self,
+        matches: impl Fn(&Request) -> bool + Send + 'static,
+        response: Response,
+    ) -> Self {
         self.with_rule(move |request| matches(request).then(|| response.clone()))
     }
 
     /// Adds a rule that can keep state. It returns `None` to leave a request to later rules.
-    pub(crate) fn with_rule(self, rule: impl FnMut(&Request) -> Option<Response> + Send + 'static) -> Self {
+    pub(crate) fn with_rule(
+        self,
+        rule: impl FnMut(&Request) -> Option<Response> + Send + 'static,
+    ) -> Self {
         self.state.lock().unwrap().rules.push(Box::new(rule));
         self
     }
@@ -128,7 +150,11 @@ impl FakeS3 {
     }
 
     pub(crate) fn count_requests(&self, matches: impl Fn(&Request) -> bool) -> usize {
-        self.server.requests().iter().filter(|request| matches(request)).count()
+        self.server
+            .requests()
+            .iter()
+            .filter(|request| matches(request))
+            .count()
     }
 }
 
@@ -147,7 +173,9 @@ pub(crate) fn url_contains(text: &'static str) -> impl Fn(&Request) -> bool {
 }
 
 pub(crate) fn is_signed(request: &Request) -> bool {
-    request.header("authorization").is_some_and(|value| value.starts_with("AWS4-HMAC-SHA256 "))
+    request
+        .header("authorization")
+        .is_some_and(|value| value.starts_with("AWS4-HMAC-SHA256 "))
 }
 
 /// Matches the download of the marker, which is the test object that a write probe uploads.
@@ -157,7 +185,10 @@ pub(crate) fn reads_marker(request: &Request) -> bool {
 
 /// Returns an S3 error with its code in an XML body.
 pub(crate) fn s3_error(status: u16, code: &str) -> Response {
-    Response::new(status, format!("<Error><Code>{code}</Code><Message>m</Message></Error>"))
+    Response::new(
+        status,
+        format!("<Error><Code>{code}</Code><Message>m</Message></Error>"),
+    )
 }
 
 /// Returns an error with its code in a header, as MinIO sends it for a `HEAD` request.

@@ -13,11 +13,28 @@ pub(crate) fn first_schema_difference(
 ) -> Option<String> {
     *node_count += 1;
     let attributes = |node: &SchemaNode| {
-        let flags = [node.nullable, node.shape.preserves_unknown_fields, node.shape.is_resource];
-        let merge_rules = (node.server_merge.clone(), node.shape.map, node.client_merge.clone());
-        (node.shape.value_type, flags, merge_rules, node.default.clone())
+        let flags = [
+            node.nullable,
+            node.shape.preserves_unknown_fields,
+            node.shape.is_resource,
+        ];
+        let merge_rules = (
+            node.server_merge.clone(),
+            node.shape.map,
+            node.client_merge.clone(),
+        );
+        (
+            node.shape.value_type,
+            flags,
+            merge_rules,
+            node.default.clone(),
+        )
     };
-    let field_names = |node: &SchemaNode| node.fields().map(|(name, _)| name.to_owned()).collect::<Vec<_>>();
+    let field_names = |node: &SchemaNode| {
+        node.fields()
+            .map(|(name, _)| name.to_owned())
+            .collect::<Vec<_>>()
+    };
     if attributes(left) != attributes(right) || field_names(left) != field_names(right) {
         return Some(format!(
             "{path}: {:?} {:?}, {:?} {:?}",
@@ -27,12 +44,18 @@ pub(crate) fn first_schema_difference(
             field_names(right)
         ));
     }
-    let fields = left.fields().map(|(name, field)| (format!("{path}.{name}"), Some(field), right.child(name)));
-    let elements =
-        [(format!("{path}[]"), left.item(), right.item()), (format!("{path}{{}}"), left.values(), right.values())];
-    fields.chain(elements).find_map(|(path, left, right)| match (left, right) {
-        (Some(left), Some(right)) => first_schema_difference(&path, left, right, node_count),
-        (None, None) => None,
-        _ => Some(path),
-    })
+    let fields = left
+        .fields()
+        .map(|(name, field)| (format!("{path}.{name}"), Some(field), right.child(name)));
+    let elements = [
+        (format!("{path}[]"), left.item(), right.item()),
+        (format!("{path}{{}}"), left.values(), right.values()),
+    ];
+    fields
+        .chain(elements)
+        .find_map(|(path, left, right)| match (left, right) {
+            (Some(left), Some(right)) => first_schema_difference(&path, left, right, node_count),
+            (None, None) => None,
+            _ => Some(path),
+        })
 }

@@ -9,6 +9,11 @@ use std::process::Command;
 /// inherit the descriptor, and running the script would fail with `ETXTBSY`.
 pub(crate) fn write_script(path: &Path, lines: &str) {
     let write = r#"printf '#!/bin/sh\n%s\n' "$2" > "$1" && chmod 755 "$1""#;
-    let status = Command::new("/bin/sh").args(["-c", write, "sh"]).arg(path).arg(lines).status().unwrap();
+    let status = Command::new("/bin/sh")
+        .args(["-c", write, "sh"])
+        .arg(path)
+        .arg(lines)
+        .status()
+        .unwrap();
     assert!(status.success(), "{}", path.display());
 }

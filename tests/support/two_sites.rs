@@ -16,7 +16,8 @@ targets:
 ";
 
 /// The lines of `leeward.yaml` that give each cluster the context named after its root.
-pub(crate) const CONTEXTS: &str = "clusters:\n  'eu:shop/db': {context: eu}\n  'us:shop/db': {context: us}\n";
+pub(crate) const CONTEXTS: &str =
+    "clusters:\n  'eu:shop/db': {context: eu}\n  'us:shop/db': {context: us}\n";
 
 /// The path of the manifest that both sites include.
 pub(crate) const MANIFEST: &str = "base/db.yaml";
@@ -57,7 +58,9 @@ pub(crate) struct TwoSites {
 impl TwoSites {
     /// Creates the repository. `contexts` is appended to `leeward.yaml`: see [`CONTEXTS`].
     pub(crate) fn new(contexts: &str) -> Self {
-        Self { repo: TestRepo::with_files(files(contexts)) }
+        Self {
+            repo: TestRepo::with_files(files(contexts)),
+        }
     }
 
     /// Commits S3 targets with the endpoints `https://NAME.example`.
@@ -67,7 +70,11 @@ impl TwoSites {
                 "type": "s3", "endpoint": format!("https://{name}.example"), "bucket": "backups", "region": "eu-1",
                 "credentialsSecret": name,
             });
-            self.repo.replace("leeward.yaml", "targets:\n", &format!("targets:\n  {name}: {target}\n"));
+            self.repo.replace(
+                "leeward.yaml",
+                "targets:\n",
+                &format!("targets:\n  {name}: {target}\n"),
+            );
         }
         self.repo.commit("Add targets");
     }
@@ -81,15 +88,21 @@ impl TwoSites {
 
     /// Makes a site use its own copy of the manifest, `SITE/db.yaml`. Does not commit.
     pub(crate) fn unshare_base(&self, site: &str) {
-        self.repo.write(&format!("{site}/db.yaml"), &self.repo.read(MANIFEST));
-        self.repo.replace(&format!("{site}/kustomization.yaml"), "../base", "db.yaml");
+        self.repo
+            .write(&format!("{site}/db.yaml"), &self.repo.read(MANIFEST));
+        self.repo
+            .replace(&format!("{site}/kustomization.yaml"), "../base", "db.yaml");
     }
 
     /// Moves the namespace from the manifest to the kustomization of each site. Does not commit.
     pub(crate) fn move_namespace_to_sites(&self) {
         self.repo.replace(MANIFEST, "  namespace: shop\n", "");
         for site in SITES {
-            self.repo.replace(&format!("{site}/kustomization.yaml"), "resources:", "namespace: shop\nresources:");
+            self.repo.replace(
+                &format!("{site}/kustomization.yaml"),
+                "resources:",
+                "namespace: shop\nresources:",
+            );
         }
     }
 
@@ -105,7 +118,15 @@ impl TwoSites {
         let args: Vec<&str> = line.split_whitespace().skip(1).collect();
         let run = self.repo.leeward_details(&args).success();
 
-        for branch in self.repo.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads/leeward"]).lines() {
+        for branch in self
+            .repo
+            .git(&[
+                "for-each-ref",
+                "--format=%(refname:short)",
+                "refs/heads/leeward",
+            ])
+            .lines()
+        {
             self.repo.fast_forward(branch);
             self.repo.git(&["branch", "-q", "-d", branch]);
         }
@@ -114,7 +135,8 @@ impl TwoSites {
 
     /// Builds a site with the `kustomize` program and returns `spec.backup` of its only cluster.
     pub(crate) fn build_spec(&self, site: &str) -> Value {
-        let mut cluster: Value = serde_yaml::from_str(&kustomize_build(&self.repo.path().join(site))).unwrap();
+        let mut cluster: Value =
+            serde_yaml::from_str(&kustomize_build(&self.repo.path().join(site))).unwrap();
         cluster["spec"]["backup"].take()
     }
 
@@ -138,9 +160,18 @@ pub(crate) fn files(contexts: &str) -> BTreeMap<String, String> {
     let files = [
         ("leeward.yaml", format!("{CONFIG}{contexts}")),
         (MANIFEST, CLUSTER.to_owned()),
-        ("base/kustomization.yaml", "resources:\n  - db.yaml\n".to_owned()),
-        ("eu/kustomization.yaml", "resources:\n  - ../base\n".to_owned()),
-        ("us/kustomization.yaml", "resources:\n  - ../base\n".to_owned()),
+        (
+            "base/kustomization.yaml",
+            "resources:\n  - db.yaml\n".to_owned(),
+        ),
+        (
+            "eu/kustomization.yaml",
+            "resources:\n  - ../base\n".to_owned(),
+        ),
+        (
+            "us/kustomization.yaml",
+            "resources:\n  - ../base\n".to_owned(),
+        ),
     ];
     files.map(|(path, text)| (path.to_owned(), text)).into()
 }
@@ -148,7 +179,10 @@ pub(crate) fn files(contexts: &str) -> BTreeMap<String, String> {
 /// Returns a Backup that succeeded on a storage of `cluster`, and is named after the storage.
 pub(crate) fn succeeded_backup(cluster: &Value, storage: &str) -> Value {
     let s3 = &cluster["spec"]["backup"]["storages"][storage]["s3"];
-    let folder: Vec<&str> = ["bucket", "prefix"].iter().filter_map(|field| s3[field].as_str()).collect();
+    let folder: Vec<&str> = ["bucket", "prefix"]
+        .iter()
+        .filter_map(|field| s3[field].as_str())
+        .collect();
     json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
         "metadata": {"name": storage, "namespace": cluster["metadata"]["namespace"]},
@@ -161,7 +195,11 @@ pub(crate) fn succeeded_backup(cluster: &Value, storage: &str) -> Value {
 pub(crate) fn merge_kubeconfigs(texts: [String; 2]) -> String {
     let configs = texts.map(|text| serde_yaml::from_str::<Value>(&text).unwrap());
     let entries = |list: &str, field: &str| -> Value {
-        SITES.iter().zip(&configs).map(|(site, config)| json!({"name": site, field: config[list][0][field]})).collect()
+        SITES
+            .iter()
+            .zip(&configs)
+            .map(|(site, config)| json!({"name": site, field: config[list][0][field]}))
+            .collect()
     };
 
     let merged = json!({

@@ -57,7 +57,10 @@ impl_as_str! { RetentionReason:
 
 impl RetentionReason {
     pub fn needs_manual_deletion(self) -> bool {
-        matches!(self, Self::OnDemand | Self::Failed | Self::ScheduleGone | Self::NoLimit | Self::LegacyLabels)
+        matches!(
+            self,
+            Self::OnDemand | Self::Failed | Self::ScheduleGone | Self::NoLimit | Self::LegacyLabels
+        )
     }
 }
 
@@ -81,21 +84,33 @@ pub fn list_retained(
     let spec = cluster.backup()?;
     let cr_version = Version::parse(&cluster.cr_version).ok();
     // With unknown versions, never promise that a backup stays.
-    let rules = operator.or(cr_version).and_then(|_| VersionRules::new(operator, cr_version).ok());
+    let rules = operator
+        .or(cr_version)
+        .and_then(|_| VersionRules::new(operator, cr_version).ok());
     let prunes_legacy = rules.is_none_or(|rules| rules.has(Quirk::PrunesByLegacyLabels));
 
-    let belongs_to_cluster =
-        |backup: &&BackupObject| backup.cluster == cluster.meta.name && backup.meta.namespace == cluster.meta.namespace;
-    let mut cluster_backups: Vec<&BackupObject> = backups.iter().filter(belongs_to_cluster).collect();
+    let belongs_to_cluster = |backup: &&BackupObject| {
+        backup.cluster == cluster.meta.name && backup.meta.namespace == cluster.meta.namespace
+    };
+    let mut cluster_backups: Vec<&BackupObject> =
+        backups.iter().filter(belongs_to_cluster).collect();
     cluster_backups.sort_by_key(|backup| (backup.meta.created, &backup.meta.name));
 
     let mut retained = Vec::new();
     for &backup in &cluster_backups {
         let (reason, runs_left) = classify(backup, &spec, &cluster_backups, prunes_legacy);
-        let schedule = spec.schedules.iter().find(|schedule| Some(&schedule.name) == backup.schedule.as_ref());
-        let cron = if cluster.is_paused { None } else { schedule.and_then(|schedule| Cron::parse(&schedule.cron)) };
+        let schedule = spec
+            .schedules
+            .iter()
+            .find(|schedule| Some(&schedule.name) == backup.schedule.as_ref());
+        let cron = if cluster.is_paused {
+            None
+        } else {
+            schedule.and_then(|schedule| Cron::parse(&schedule.cron))
+        };
         retained.push(RetainedBackup {
-            estimated_deletion: runs_left.and_then(|runs| time_after_runs(runs, cron.as_ref(), now)),
+            estimated_deletion: runs_left
+                .and_then(|runs| time_after_runs(runs, cron.as_ref(), now)),
             leaves_data: backup.data_finalizer(rules.as_ref()).is_none(),
             secrets: required_secrets(backup, &spec),
             backup: backup.clone(),
@@ -110,7 +125,10 @@ pub fn list_retained(
 pub fn recorded_storage(backup: &BackupObject, spec: &BackupSpec) -> Storage {
     let mut storage = match spec.storages.get(&backup.storage) {
         Some(storage) => storage.clone(),
-        None => Storage { name: backup.storage.clone(), value: serde_json::json!({}) },
+        None => Storage {
+            name: backup.storage.clone(),
+            value: serde_json::json!({}),
+        },
     };
     if !backup.s3.is_null() {
         storage.value["type"] = "s3".into();
@@ -140,9 +158,15 @@ fn classify(
     if !backup.state.is_finished() {
         return (RetentionReason::Unfinished, None);
     }
-    let Some(name) = &backup.schedule else { return (RetentionReason::OnDemand, None) };
-    let Some(schedule) = spec.schedule(name) else { return (RetentionReason::ScheduleGone, None) };
-    let (Some(count), _) = schedule.retention() else { return (RetentionReason::NoLimit, None) };
+    let Some(name) = &backup.schedule else {
+        return (RetentionReason::OnDemand, None);
+    };
+    let Some(schedule) = spec.schedule(name) else {
+        return (RetentionReason::ScheduleGone, None);
+    };
+    let (Some(count), _) = schedule.retention() else {
+        return (RetentionReason::NoLimit, None);
+    };
     let is_selected = |backup: &BackupObject| prunes_legacy || !backup.has_legacy_labels;
     if !is_selected(backup) {
         return (RetentionReason::LegacyLabels, None);
@@ -150,12 +174,17 @@ fn classify(
     let newer = cluster_backups
         .iter()
         .filter(|other| {
-            other.schedule == backup.schedule && other.state == BackupState::Succeeded && is_selected(other)
+            other.schedule == backup.schedule
+                && other.state == BackupState::Succeeded
+                && is_selected(other)
         })
         .skip_while(|other| other.meta.name != backup.meta.name)
         .skip(1)
         .count();
-    (RetentionReason::Retention, Some(count.saturating_sub(newer as u64)))
+    (
+        RetentionReason::Retention,
+        Some(count.saturating_sub(newer as u64)),
+    )
 }
 
 /// Returns the time at which a schedule will have run `runs` more times.
@@ -168,10 +197,22 @@ fn time_after_runs(runs: u64, cron: Option<&Cron>, now: Timestamp) -> Option<Tim
 
 /// Returns the Secrets in a Backup's status, or those of its storage if it has not started yet.
 fn required_secrets(backup: &BackupObject, spec: &BackupSpec) -> Vec<String> {
-    let storage = spec.storages.get(&backup.storage).map(|storage| &storage.value["s3"]);
-    let s3 = if backup.s3.is_null() { storage.unwrap_or(&backup.s3) } else { &backup.s3 };
-    let names = [&s3["credentialsSecret"], &s3["caBundle"]["name"]].into_iter().filter_map(|name| name.as_str());
-    names.filter(|name| !name.is_empty()).map(str::to_owned).collect()
+    let storage = spec
+        .storages
+        .get(&backup.storage)
+        .map(|storage| &storage.value["s3"]);
+    let s3 = if backup.s3.is_null() {
+        storage.unwrap_or(&backup.s3)
+    } else {
+        &backup.s3
+    };
+    let names = [&s3["credentialsSecret"], &s3["caBundle"]["name"]]
+        .into_iter()
+        .filter_map(|name| name.as_str());
+    names
+        .filter(|name| !name.is_empty())
+        .map(str::to_owned)
+        .collect()
 }
 
 #[cfg(test)]
@@ -198,8 +239,7 @@ mod tests {
     fn backup(name: &str, day: u8, schedule: Option<&str>) -> Value {
         let mut labels = json!({});
         if let Some(schedule) = schedule {
-            labels =
-                json!({"percona.com/backup-ancestor": format!("1a2b3-{schedule}"), "percona.com/backup-type": "cron"});
+            labels = json!({"percona.com/backup-ancestor": format!("1a2b3-{schedule}"), "percona.com/backup-type": "cron"});
         }
         json!({
             "metadata": {"namespace": "pxc", "name": name, "creationTimestamp": format!("2026-11-{day:02}T03:00:00Z"),
@@ -211,14 +251,20 @@ mod tests {
 
     fn retained_in(cluster: &Value, backups: &[Value]) -> Vec<RetainedBackup> {
         let backups = BackupObject::from_namespace_list(backups, "1.20.0");
-        list_retained(&ClusterState::from_value(cluster), &backups, None, "2026-11-22T10:00:00Z".parse().unwrap())
-            .unwrap()
+        list_retained(
+            &ClusterState::from_value(cluster),
+            &backups,
+            None,
+            "2026-11-22T10:00:00Z".parse().unwrap(),
+        )
+        .unwrap()
     }
 
     #[test]
     fn legacy_labels_and_finalizers_count_only_for_operators_that_know_them() {
         let mut legacy = backup("old", 20, None);
-        legacy["metadata"]["labels"] = json!({"ancestor": "1a2b3-daily", "cluster": "c1", "type": "cron"});
+        legacy["metadata"]["labels"] =
+            json!({"ancestor": "1a2b3-daily", "cluster": "c1", "type": "cron"});
         legacy["metadata"]["finalizers"] = json!(["delete-s3-backup"]);
         let cases = [
             ("", RetentionReason::Retention, false),
@@ -233,8 +279,16 @@ mod tests {
             cluster["spec"]["crVersion"] = json!(version);
             let retained = retained_in(&cluster, std::slice::from_ref(&legacy)).remove(0);
 
-            assert_eq!((retained.reason, retained.leaves_data), (kept, leaves_data), "{version}");
-            assert_eq!(retained.estimated_deletion.is_some(), kept == RetentionReason::Retention, "{version}");
+            assert_eq!(
+                (retained.reason, retained.leaves_data),
+                (kept, leaves_data),
+                "{version}"
+            );
+            assert_eq!(
+                retained.estimated_deletion.is_some(),
+                kept == RetentionReason::Retention,
+                "{version}"
+            );
         }
     }
 
@@ -244,7 +298,12 @@ mod tests {
         deleting["metadata"]["deletionTimestamp"] = json!("2026-11-20T03:00:00Z");
         let mut failed = backup("d2", 19, Some("daily"));
         failed["status"]["state"] = json!("Failed");
-        let backups = [backup("d3", 20, Some("daily")), backup("d1", 18, Some("daily")), failed, deleting];
+        let backups = [
+            backup("d3", 20, Some("daily")),
+            backup("d1", 18, Some("daily")),
+            failed,
+            deleting,
+        ];
         let retained = retained_in(&cluster(), &backups);
         let actual = retained.iter().map(|entry| {
             (
@@ -262,16 +321,31 @@ mod tests {
             ("d3", RetentionReason::Retention, Some(2), day("24")),
         ];
         assert_eq!(actual.collect::<Vec<_>>(), expected);
-        assert_eq!(retained.iter().filter(|entry| entry.is_restorable()).count(), 2);
+        assert_eq!(
+            retained
+                .iter()
+                .filter(|entry| entry.is_restorable())
+                .count(),
+            2
+        );
     }
 
     #[test]
     fn a_surplus_backup_is_due_now_and_a_paused_cluster_has_no_estimate() {
         let backups = [18, 19, 20].map(|day| backup(&format!("d{day}"), day, Some("daily")));
         let retained = retained_in(&cluster(), &backups);
-        assert_eq!(retained.iter().map(|entry| entry.runs_left).collect::<Vec<_>>(), [Some(0), Some(1), Some(2)]);
         assert_eq!(
-            retained[0].estimated_deletion.map(|time| time.to_string()).as_deref(),
+            retained
+                .iter()
+                .map(|entry| entry.runs_left)
+                .collect::<Vec<_>>(),
+            [Some(0), Some(1), Some(2)]
+        );
+        assert_eq!(
+            retained[0]
+                .estimated_deletion
+                .map(|time| time.to_string())
+                .as_deref(),
             Some("2026-11-22T10:00:00Z")
         );
         let mut paused = cluster();
@@ -283,8 +357,12 @@ mod tests {
     fn backups_outside_a_retention_limit_are_never_pruned() {
         let mut running = backup("running", 21, Some("daily"));
         running["status"] = json!({"state": "Running"});
-        let backups =
-            [backup("mine", 18, None), backup("renamed", 19, Some("weekly")), backup("all", 20, Some("all")), running];
+        let backups = [
+            backup("mine", 18, None),
+            backup("renamed", 19, Some("weekly")),
+            backup("all", 20, Some("all")),
+            running,
+        ];
         let retained = retained_in(&cluster(), &backups);
         let kept: Vec<RetentionReason> = retained.iter().map(|entry| entry.reason).collect();
         assert_eq!(
@@ -296,8 +374,15 @@ mod tests {
                 RetentionReason::Unfinished
             ]
         );
-        assert!(kept[..3].iter().all(|kept| kept.needs_manual_deletion()) && !kept[3].needs_manual_deletion());
-        assert!(retained.iter().all(|entry| entry.runs_left.is_none() && entry.estimated_deletion.is_none()));
+        assert!(
+            kept[..3].iter().all(|kept| kept.needs_manual_deletion())
+                && !kept[3].needs_manual_deletion()
+        );
+        assert!(
+            retained
+                .iter()
+                .all(|entry| entry.runs_left.is_none() && entry.estimated_deletion.is_none())
+        );
     }
 
     #[test]
@@ -309,9 +394,18 @@ mod tests {
         others["spec"]["pxcCluster"] = json!("c2");
         let retained = retained_in(&cluster(), &[backup("old", 20, None), starting, others]);
         assert_eq!(
-            retained.iter().map(|entry| entry.secrets.clone()).collect::<Vec<_>>(),
+            retained
+                .iter()
+                .map(|entry| entry.secrets.clone())
+                .collect::<Vec<_>>(),
             [vec!["old-keys", "ca"], vec!["a-keys"]]
         );
-        assert_eq!(retained.iter().map(|entry| entry.leaves_data).collect::<Vec<_>>(), [false, true]);
+        assert_eq!(
+            retained
+                .iter()
+                .map(|entry| entry.leaves_data)
+                .collect::<Vec<_>>(),
+            [false, true]
+        );
     }
 }

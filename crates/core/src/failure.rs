@@ -59,20 +59,34 @@ impl Failure {
 }
 
 pub fn refused(fact: impl Into<String>) -> Failure {
-    Failure { kind: FailureKind::Refused, message: fact.into(), hint: None }
+    Failure {
+        kind: FailureKind::Refused,
+        message: fact.into(),
+        hint: None,
+    }
 }
 
 pub fn external(fact: impl Into<String>) -> Failure {
-    Failure { kind: FailureKind::External, message: fact.into(), hint: None }
+    Failure {
+        kind: FailureKind::External,
+        message: fact.into(),
+        hint: None,
+    }
 }
 
 pub fn usage(fact: impl Into<String>) -> Failure {
-    Failure { kind: FailureKind::Usage, message: fact.into(), hint: None }
+    Failure {
+        kind: FailureKind::Usage,
+        message: fact.into(),
+        hint: None,
+    }
 }
 
 /// Returns the kind of the outermost [`Failure`] in the chain. Any other error counts as external.
 pub fn kind_of(error: &anyhow::Error) -> FailureKind {
-    failures(error).next().map_or(FailureKind::External, |failure| failure.kind)
+    failures(error)
+        .next()
+        .map_or(FailureKind::External, |failure| failure.kind)
 }
 
 /// Returns the hint of the outermost failure in the chain that has one.

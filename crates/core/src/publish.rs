@@ -21,9 +21,9 @@ pub const KEY_FIELDS: [&str; 3] = ["AWS_ACCESS_KEY_ID", SECRET_KEY, SESSION_TOKE
 const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
 
-const PLAIN_TEXT_ADVICE: &str =
-    "everybody who reads the repository knows its keys: encrypt it with SOPS before you write new ones";
-const UNKNOWN_CONTEXT: &str = "the cluster's context is not known: set its `context` in leeward.yaml";
+const PLAIN_TEXT_ADVICE: &str = "everybody who reads the repository knows its keys: encrypt it with SOPS before you write new ones";
+const UNKNOWN_CONTEXT: &str =
+    "the cluster's context is not known: set its `context` in leeward.yaml";
 
 /// The way in which a Secret is managed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -75,16 +75,32 @@ pub struct Delivery {
 impl Delivery {
     /// Describes the Secret, its source and the note in one line.
     pub fn summary(&self) -> String {
-        let namespace = self.namespace.as_ref().map(|name| format!("{name}/")).unwrap_or_default();
+        let namespace = self
+            .namespace
+            .as_ref()
+            .map(|name| format!("{name}/"))
+            .unwrap_or_default();
         let site = match &self.context {
             Some(context) => format!(" in context {context}"),
             None if self.commands.is_empty() => format!(" of {}", self.root),
             None => String::new(),
         };
-        let file = self.file.as_ref().map(|file| format!(", {file}")).unwrap_or_default();
-        let note = self.note.as_ref().map(|note| format!(": {note}")).unwrap_or_default();
+        let file = self
+            .file
+            .as_ref()
+            .map(|file| format!(", {file}"))
+            .unwrap_or_default();
+        let note = self
+            .note
+            .as_ref()
+            .map(|note| format!(": {note}"))
+            .unwrap_or_default();
 
-        format!("{namespace}{}{site} ({}{file}){note}", self.secret, self.kept_by.as_str())
+        format!(
+            "{namespace}{}{site} ({}{file}){note}",
+            self.secret,
+            self.kept_by.as_str()
+        )
     }
 
     /// Replaces the commands with the reason why they are not safe.
@@ -129,12 +145,20 @@ struct DeliverySteps {
 
 impl DeliverySteps {
     fn single(command: String) -> Self {
-        Self { commands: vec![command], note: None }
+        Self {
+            commands: vec![command],
+            note: None,
+        }
     }
 
     fn with_note(self, note: &str) -> Self {
-        let note = self.note.map_or_else(|| note.to_owned(), |first| format!("{first}; {note}"));
-        Self { commands: self.commands, note: Some(note) }
+        let note = self
+            .note
+            .map_or_else(|| note.to_owned(), |first| format!("{first}; {note}"));
+        Self {
+            commands: self.commands,
+            note: Some(note),
+        }
     }
 }
 
@@ -143,12 +167,19 @@ impl DeliveryRequest<'_> {
     pub fn plan_delivery(&self, lookup: &SecretLookup) -> Delivery {
         match lookup {
             SecretLookup::Found(source) => self.update_source(source),
-            SecretLookup::Absent => self
-                .create_file()
-                .unwrap_or_else(|| self.to_delivery(SecretManagement::Cluster, None, self.apply_to_cluster())),
+            SecretLookup::Absent => self.create_file().unwrap_or_else(|| {
+                self.to_delivery(SecretManagement::Cluster, None, self.apply_to_cluster())
+            }),
             SecretLookup::Ambiguous(paths) => {
-                let paths: Vec<String> = paths.iter().take(5).map(|path| format!("`{path}`")).collect();
-                let reason = format!("Git does not show where this site's key is stored; look at {}", paths.join(", "));
+                let paths: Vec<String> = paths
+                    .iter()
+                    .take(5)
+                    .map(|path| format!("`{path}`"))
+                    .collect();
+                let reason = format!(
+                    "Git does not show where this site's key is stored; look at {}",
+                    paths.join(", ")
+                );
                 self.to_delivery(SecretManagement::Unknown, None, Err(reason))
             }
         }
@@ -157,10 +188,17 @@ impl DeliveryRequest<'_> {
     fn update_source(&self, source: &SecretSource) -> Delivery {
         let id = &source.object.id;
         let (kept_by, steps) = match &source.form {
-            SecretForm::Manifest { written, is_shared, .. } if id.kind == "SealedSecret" => {
-                (SecretManagement::SealedSecrets, sealed::update(self, source, written, *is_shared))
-            }
-            SecretForm::Manifest { written, is_shared, is_merged } if sops::is_encrypted(written) => {
+            SecretForm::Manifest {
+                written, is_shared, ..
+            } if id.kind == "SealedSecret" => (
+                SecretManagement::SealedSecrets,
+                sealed::update(self, source, written, *is_shared),
+            ),
+            SecretForm::Manifest {
+                written,
+                is_shared,
+                is_merged,
+            } if sops::is_encrypted(written) => {
                 let steps = if *is_shared {
                     Ok(sops::edit(&source.file, "the file holds other objects too"))
                 } else {
@@ -168,22 +206,28 @@ impl DeliveryRequest<'_> {
                 };
                 (SecretManagement::Sops, steps)
             }
-            SecretForm::EnvFile { is_encrypted: true } => {
-                (SecretManagement::Sops, Ok(sops::update_env_file(self, source)))
-            }
-            SecretForm::Manifest { .. } | SecretForm::EnvFile { .. } => {
-                (SecretManagement::PlainText, Err(PLAIN_TEXT_ADVICE.to_owned()))
-            }
+            SecretForm::EnvFile { is_encrypted: true } => (
+                SecretManagement::Sops,
+                Ok(sops::update_env_file(self, source)),
+            ),
+            SecretForm::Manifest { .. } | SecretForm::EnvFile { .. } => (
+                SecretManagement::PlainText,
+                Err(PLAIN_TEXT_ADVICE.to_owned()),
+            ),
             SecretForm::Generator => {
                 let advice = "put the key into the generator's input, encrypted, and keep the name of the Secret";
                 (SecretManagement::Generator, Err(advice.to_owned()))
             }
-            SecretForm::External(store) => {
-                (SecretManagement::ExternalSecrets, external::update(self, &source.object, store))
-            }
+            SecretForm::External(store) => (
+                SecretManagement::ExternalSecrets,
+                external::update(self, &source.object, store),
+            ),
             SecretForm::Other => (
                 SecretManagement::Other,
-                Err(format!("`{}` `{}` says where its keys are kept: write them there", id.kind, id.name)),
+                Err(format!(
+                    "`{}` `{}` says where its keys are kept: write them there",
+                    id.kind, id.name
+                )),
             ),
         };
         self.to_delivery(kept_by, Some(&source.file), steps)
@@ -192,15 +236,23 @@ impl DeliveryRequest<'_> {
     /// Returns how to add an encrypted file for the Secret, if the cluster has one for another Secret.
     fn create_file(&self) -> Option<Delivery> {
         let model = self.model_source?;
-        let SecretForm::Manifest { written, .. } = &model.form else { return None };
+        let SecretForm::Manifest { written, .. } = &model.form else {
+            return None;
+        };
 
         // A folder outside the root may be a base of other sites too.
-        let folder = if model.file.is_in(self.root) { model.file.parent() } else { self.root.clone() };
+        let folder = if model.file.is_in(self.root) {
+            model.file.parent()
+        } else {
+            self.root.clone()
+        };
         let file = folder.join(&format!("{}.yaml", self.secret)).ok()?;
 
         let (kept_by, steps) = match written.id.kind.as_str() {
             "SealedSecret" => (SecretManagement::SealedSecrets, sealed::create(self, &file)),
-            _ if sops::is_encrypted(written) => (SecretManagement::Sops, sops::create(self, &file, written)),
+            _ if sops::is_encrypted(written) => {
+                (SecretManagement::Sops, sops::create(self, &file, written))
+            }
             _ => return None,
         };
         if (self.exists)(&file) {
@@ -211,14 +263,17 @@ impl DeliveryRequest<'_> {
             ));
         }
 
-        let steps = steps.map(|steps| steps.with_note("add the file to the `resources` of its kustomization"));
+        let steps = steps
+            .map(|steps| steps.with_note("add the file to the `resources` of its kustomization"));
         Some(self.to_delivery(kept_by, Some(&file), steps))
     }
 
     fn apply_to_cluster(&self) -> Result<DeliverySteps, String> {
         let flags = self.connection_flags()?;
         let manifest = self.print_manifest(self.secret, Some(self.require_namespace()?), &flags)?;
-        Ok(DeliverySteps::single(format!("{manifest} | kubectl{flags} apply --server-side --force-conflicts -f -")))
+        Ok(DeliverySteps::single(format!(
+            "{manifest} | kubectl{flags} apply --server-side --force-conflicts -f -"
+        )))
     }
 
     fn to_delivery(
@@ -227,12 +282,19 @@ impl DeliveryRequest<'_> {
         file: Option<&RepoPath>,
         steps: Result<DeliverySteps, String>,
     ) -> Delivery {
-        let steps = steps.unwrap_or_else(|reason| DeliverySteps { commands: Vec::new(), note: Some(reason) });
+        let steps = steps.unwrap_or_else(|reason| DeliverySteps {
+            commands: Vec::new(),
+            note: Some(reason),
+        });
         Delivery {
             namespace: self.namespace.map(str::to_owned),
             secret: self.secret.to_owned(),
             root: self.root.clone(),
-            context: if let KubeContext::Named(name) = self.context { Some(name.to_owned()) } else { None },
+            context: if let KubeContext::Named(name) = self.context {
+                Some(name.to_owned())
+            } else {
+                None
+            },
             kept_by,
             file: file.map(RepoPath::to_string),
             commands: steps.commands,
@@ -242,16 +304,24 @@ impl DeliveryRequest<'_> {
 
     /// Returns the fields that the tested key has.
     fn fields(&self) -> &'static [&'static str] {
-        if self.has_token { &KEY_FIELDS } else { &KEY_FIELDS[..2] }
+        if self.has_token {
+            &KEY_FIELDS
+        } else {
+            &KEY_FIELDS[..2]
+        }
     }
 
     fn require_namespace(&self) -> Result<&str, String> {
-        self.namespace.ok_or_else(|| "Git does not show the cluster's namespace".to_owned())
+        self.namespace
+            .ok_or_else(|| "Git does not show the cluster's namespace".to_owned())
     }
 
     /// Returns the flags with which `kubectl` and `kubeseal` reach the cluster, each after a space.
     fn connection_flags(&self) -> Result<String, String> {
-        let kubeconfig = self.kubeconfig.map(|file| format!(" --kubeconfig {}", quoted(file))).unwrap_or_default();
+        let kubeconfig = self
+            .kubeconfig
+            .map(|file| format!(" --kubeconfig {}", quoted(file)))
+            .unwrap_or_default();
         match self.context {
             KubeContext::Named(name) => Ok(format!(" --context {}{kubeconfig}", quoted(name))),
             KubeContext::Current => Ok(kubeconfig),
@@ -260,8 +330,15 @@ impl DeliveryRequest<'_> {
     }
 
     /// Returns the pipeline that prints a Secret with the key. `flags` are passed to `kubectl`.
-    fn print_manifest(&self, name: &str, namespace: Option<&str>, flags: &str) -> Result<String, String> {
-        let namespace = namespace.map(|name| format!(" -n {}", quoted(name))).unwrap_or_default();
+    fn print_manifest(
+        &self,
+        name: &str,
+        namespace: Option<&str>,
+        flags: &str,
+    ) -> Result<String, String> {
+        let namespace = namespace
+            .map(|name| format!(" -n {}", quoted(name)))
+            .unwrap_or_default();
         Ok(format!(
             "{} && grep -E '^({})=' {} | kubectl{flags} create secret generic {}{namespace} --from-env-file=/dev/stdin --dry-run=client -o yaml",
             self.check_key_file(),
@@ -273,7 +350,11 @@ impl DeliveryRequest<'_> {
 
     /// Returns the pipeline that prints one field of the key, without a line break.
     fn print_value(&self, field: &str) -> String {
-        format!("{} && sed -n 's/^{field}=//p' {} | tr -d '\\n'", self.check_key_file(), quoted(self.key_file))
+        format!(
+            "{} && sed -n 's/^{field}=//p' {} | tr -d '\\n'",
+            self.check_key_file(),
+            quoted(self.key_file)
+        )
     }
 
     /// Returns the command that fails if the key file is gone or empty. A pipeline would go on and store an empty key.
@@ -285,10 +366,14 @@ impl DeliveryRequest<'_> {
 /// Identifies where a source stores the secret key. Secrets with the same identifier always get the same key.
 pub fn source_id(source: &SecretSource) -> String {
     match &source.form {
-        SecretForm::External(store) => external::store_entry_id(&source.object, store.as_ref().ok()),
+        SecretForm::External(store) => {
+            external::store_entry_id(&source.object, store.as_ref().ok())
+        }
         SecretForm::Manifest { written, .. } => format!("{} {}", source.file, written.id),
         SecretForm::EnvFile { .. } => source.file.to_string(),
-        SecretForm::Generator | SecretForm::Other => format!("{} {}", source.file, source.object.id.name),
+        SecretForm::Generator | SecretForm::Other => {
+            format!("{} {}", source.file, source.object.id.name)
+        }
     }
 }
 

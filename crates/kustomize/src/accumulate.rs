@@ -63,20 +63,31 @@ pub(super) struct Accumulated {
 impl Accumulated {
     /// Adds the result of a base.
     fn add_base(&mut self, base: Self, budget: &NodeBudget<'_>) -> Result<()> {
-        self.collection.append(base.collection.objects, budget.limits.objects)?;
+        self.collection
+            .append(base.collection.objects, budget.limits.objects)?;
         if let Some(incoming) = base.configuration {
             self.merge_configuration(&incoming, budget)?;
         }
         variable::merge(&mut self.variables, &base.variables)
     }
 
-    fn merge_configuration(&mut self, incoming: &Arc<TransformerConfig>, budget: &NodeBudget<'_>) -> Result<()> {
-        self.configuration = Some(configuration::merge(self.configuration.as_ref(), incoming, budget)?);
+    fn merge_configuration(
+        &mut self,
+        incoming: &Arc<TransformerConfig>,
+        budget: &NodeBudget<'_>,
+    ) -> Result<()> {
+        self.configuration = Some(configuration::merge(
+            self.configuration.as_ref(),
+            incoming,
+            budget,
+        )?);
         Ok(())
     }
 
     pub(super) fn configuration(&self) -> Arc<TransformerConfig> {
-        self.configuration.clone().unwrap_or_else(configuration::defaults)
+        self.configuration
+            .clone()
+            .unwrap_or_else(configuration::defaults)
     }
 }
 
@@ -90,8 +101,10 @@ impl Accumulator<'_> {
         }
         let mut found = Vec::new();
         for name in FILE_NAMES {
-            let resolved =
-                self.loader.find(root, name)?.filter(|resolved| matches!(resolved.entry, Entry::File { .. }));
+            let resolved = self
+                .loader
+                .find(root, name)?
+                .filter(|resolved| matches!(resolved.entry, Entry::File { .. }));
             match resolved.map(|resolved| self.loader.load_resolved(root, resolved)) {
                 Some(Ok(loaded)) => found.push(loaded),
                 // A file the restrictor refuses counts as absent here, as in kustomize.
@@ -100,14 +113,24 @@ impl Accumulator<'_> {
             }
         }
         let [loaded] = found.as_slice() else {
-            let count = if found.is_empty() { "no" } else { "more than one" };
+            let count = if found.is_empty() {
+                "no"
+            } else {
+                "more than one"
+            };
             return Err(invalid(format!("there is {count} kustomization file")).in_file(root));
         };
         let kustomization = self.cache.kustomization(loaded, &self.budget)?;
         let root = root.to_owned();
         let file = loaded.path.clone();
         let chain = parents.iter().chain([&root]).cloned().collect();
-        Ok(BuildTarget { root, chain, file, kustomization, extent: Extent::Whole })
+        Ok(BuildTarget {
+            root,
+            chain,
+            file,
+            kustomization,
+            extent: Extent::Whole,
+        })
     }
 
     /// Runs all steps of a kustomization.
@@ -138,7 +161,11 @@ impl Accumulator<'_> {
     }
 
     /// Merges the default transformer configuration and the files in `configurations`.
-    fn merge_configuration(&self, target: &BuildTarget, accumulated: &mut Accumulated) -> Result<()> {
+    fn merge_configuration(
+        &self,
+        target: &BuildTarget,
+        accumulated: &mut Accumulated,
+    ) -> Result<()> {
         let mut combined = configuration::defaults();
         let mut from_files = TransformerConfig::default();
         for path in &target.kustomization.configurations {
@@ -154,10 +181,19 @@ impl Accumulator<'_> {
     }
 
     /// Adds one entry of `resources`.
-    pub(super) fn add_resource(&self, target: &BuildTarget, path: &str, accumulated: &mut Accumulated) -> Result<()> {
+    pub(super) fn add_resource(
+        &self,
+        target: &BuildTarget,
+        path: &str,
+        accumulated: &mut Accumulated,
+    ) -> Result<()> {
         // A remote entry need not be a path that stays in the tree.
         let is_path = !is_remote(path) || join(&target.root, path).is_some();
-        let resolved = if is_path { self.loader.find(&target.root, path)? } else { None };
+        let resolved = if is_path {
+            self.loader.find(&target.root, path)?
+        } else {
+            None
+        };
         match resolved {
             Some(resolved) if matches!(resolved.entry, Entry::File { .. }) => {
                 self.add_file(target, resolved, accumulated)
@@ -167,7 +203,12 @@ impl Accumulator<'_> {
     }
 
     /// Adds the objects of a file.
-    fn add_file(&self, target: &BuildTarget, resolved: Followed, accumulated: &mut Accumulated) -> Result<()> {
+    fn add_file(
+        &self,
+        target: &BuildTarget,
+        resolved: Followed,
+        accumulated: &mut Accumulated,
+    ) -> Result<()> {
         let loaded = self.loader.load_resolved(&target.root, resolved)?;
         let resources = self.cache.resources(&loaded, &self.budget)?;
         let object = |node: &Node| Object {
@@ -175,7 +216,10 @@ impl Accumulator<'_> {
             ..Object::new(node.clone(), loaded.path.clone())
         };
         let objects = resources.nodes.iter().map(object).collect();
-        accumulated.collection.append(objects, self.options.limits.objects).map_err(|error| error.in_file(&loaded.path))
+        accumulated
+            .collection
+            .append(objects, self.options.limits.objects)
+            .map_err(|error| error.in_file(&loaded.path))
     }
 
     /// Adds a base, or runs a component.
@@ -192,30 +236,45 @@ impl Accumulator<'_> {
         // Wrong indentation can join two list entries into one path: `../a - ../b`.
         let has_inner_dots = |part: &str| part != ".." && part.contains("..");
         if path.split('/').any(has_inner_dots)
-            && self.versions.supports(Version::V5_8_3, "a path with `..` inside a name")
+            && self
+                .versions
+                .supports(Version::V5_8_3, "a path with `..` inside a name")
         {
             return Err(invalid(format!("`{path}` has `..` inside a name")));
         }
         let resolved = self.loader.find(&target.root, path)?;
-        let root = match resolved.filter(|resolved| resolved.entry == Entry::Folder && !path.is_empty()) {
-            Some(resolved) => resolved.path,
-            None if is_remote(path) => return Err(remote(path)),
-            None => return Err(invalid(format!("`{path}` is neither a file nor a folder"))),
-        };
+        let root =
+            match resolved.filter(|resolved| resolved.entry == Entry::Folder && !path.is_empty()) {
+                Some(resolved) => resolved.path,
+                None if is_remote(path) => return Err(remote(path)),
+                None => return Err(invalid(format!("`{path}` is neither a file nor a folder"))),
+            };
         let limit = self.options.limits.includes;
-        if target.chain.iter().any(|visited| is_in_or_below(visited, &root)) {
-            return Err(invalid(format!("cycle: `{root}` contains a folder it is reached through")));
+        if target
+            .chain
+            .iter()
+            .any(|visited| is_in_or_below(visited, &root))
+        {
+            return Err(invalid(format!(
+                "cycle: `{root}` contains a folder it is reached through"
+            )));
         }
         if target.chain.len() >= limit {
             return Err(over_limit(format!("{limit} bases inside each other")));
         }
         let child = self.load_target(&root, &target.chain)?;
         if child.kustomization.is_component() != is_component {
-            let wanted = if is_component { "a Component" } else { "no Component" };
+            let wanted = if is_component {
+                "a Component"
+            } else {
+                "no Component"
+            };
             return Err(invalid(format!("expected {wanted} in `{root}`")));
         }
-        let run =
-            |accumulated: &mut Accumulated| self.run(&child, accumulated).map_err(|error| error.in_file(&child.file));
+        let run = |accumulated: &mut Accumulated| {
+            self.run(&child, accumulated)
+                .map_err(|error| error.in_file(&child.file))
+        };
         if !is_component {
             let mut base = Accumulated::default();
             run(&mut base)?;

@@ -19,7 +19,8 @@ pub(super) fn add_affix(
     }
     for object in &mut collection.objects {
         let original = object.original_id().gvk;
-        let is_service = &*original.group == "apiregistration.k8s.io" && &*original.kind == "APIService";
+        let is_service =
+            &*original.group == "apiregistration.k8s.io" && &*original.kind == "APIService";
         if is_service || matches!(&*original.kind, "CustomResourceDefinition" | "Namespace") {
             continue;
         }
@@ -29,11 +30,20 @@ pub(super) fn add_affix(
                 object.store_previous_id()?;
             }
             let gvk = object.gvk();
-            spec.apply(&gvk, &mut object.node, CreateMode::Scalar(Tag::Str), &mut |node| {
-                let name = node.text();
-                let name = if is_prefix { format!("{text}{name}") } else { format!("{name}{text}") };
-                set_scalar(node, &name, Tag::None)
-            })?;
+            spec.apply(
+                &gvk,
+                &mut object.node,
+                CreateMode::Scalar(Tag::Str),
+                &mut |node| {
+                    let name = node.text();
+                    let name = if is_prefix {
+                        format!("{text}{name}")
+                    } else {
+                        format!("{name}{text}")
+                    };
+                    set_scalar(node, &name, Tag::None)
+                },
+            )?;
         }
     }
     Ok(())

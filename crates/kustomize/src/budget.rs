@@ -20,7 +20,10 @@ pub(super) struct NodeBudget<'a> {
 
 impl<'a> NodeBudget<'a> {
     pub(super) fn new(limits: &'a Limits) -> Self {
-        Self { limits, nodes: Cell::new(0) }
+        Self {
+            limits,
+            nodes: Cell::new(0),
+        }
     }
 
     /// Returns the nodes used so far.
@@ -32,7 +35,10 @@ impl<'a> NodeBudget<'a> {
     pub(super) fn take(&self, nodes: usize) -> Result<()> {
         self.nodes.set(self.nodes.get().saturating_add(nodes));
         if self.nodes.get() > self.limits.nodes {
-            return Err(over_limit(format!("{} nodes in one build", self.limits.nodes)));
+            return Err(over_limit(format!(
+                "{} nodes in one build",
+                self.limits.nodes
+            )));
         }
         Ok(())
     }
@@ -54,11 +60,20 @@ mod tests {
 
     #[test]
     fn fails_as_soon_as_the_limit_is_exceeded() {
-        let limits = Limits { nodes: 3, ..Limits::default() };
+        let limits = Limits {
+            nodes: 3,
+            ..Limits::default()
+        };
         let budget = NodeBudget::new(&limits);
         assert_eq!(budget.take(3), Ok(()));
         assert_eq!(budget.take_growth(5, 2), Ok(()));
-        assert_eq!(budget.take(1), Err(over_limit("3 nodes in one build".to_owned())));
-        assert_eq!(budget.take(usize::MAX), Err(over_limit("3 nodes in one build".to_owned())));
+        assert_eq!(
+            budget.take(1),
+            Err(over_limit("3 nodes in one build".to_owned()))
+        );
+        assert_eq!(
+            budget.take(usize::MAX),
+            Err(over_limit("3 nodes in one build".to_owned()))
+        );
     }
 }

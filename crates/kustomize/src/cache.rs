@@ -31,12 +31,25 @@ impl Cache {
     }
 
     /// Returns the objects of a file.
-    pub(super) fn resources(&self, loaded: &LoadedFile, budget: &NodeBudget<'_>) -> Result<Arc<ParsedResources>> {
-        get_or_parse(&self.resources, loaded, budget, resource_file::parse_resources)
-            .map_err(|error| error.in_file(&loaded.path))
+    pub(super) fn resources(
+        &self,
+        loaded: &LoadedFile,
+        budget: &NodeBudget<'_>,
+    ) -> Result<Arc<ParsedResources>> {
+        get_or_parse(
+            &self.resources,
+            loaded,
+            budget,
+            resource_file::parse_resources,
+        )
+        .map_err(|error| error.in_file(&loaded.path))
     }
 
-    pub(super) fn kustomization(&self, loaded: &LoadedFile, budget: &NodeBudget<'_>) -> Result<Arc<KustomizationFile>> {
+    pub(super) fn kustomization(
+        &self,
+        loaded: &LoadedFile,
+        budget: &NodeBudget<'_>,
+    ) -> Result<Arc<KustomizationFile>> {
         get_or_parse(&self.kustomizations, loaded, budget, kustomization::read)
             .map_err(|error| error.in_file(&loaded.path))
     }
@@ -50,9 +63,15 @@ fn get_or_parse<T>(
     budget: &NodeBudget<'_>,
     parse: fn(&[u8], &NodeBudget<'_>) -> Result<T>,
 ) -> Result<Arc<T>> {
-    let Some(id) = loaded.id else { return parse(&loaded.bytes, budget).map(Arc::new) };
+    let Some(id) = loaded.id else {
+        return parse(&loaded.bytes, budget).map(Arc::new);
+    };
     // A poisoned lock is safe to use, because each entry is inserted in one step.
-    let cached = table.lock().unwrap_or_else(PoisonError::into_inner).get(&id).cloned();
+    let cached = table
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .get(&id)
+        .cloned();
     if let Some((cached, cost)) = cached {
         budget.take(cost)?;
         return cached;
@@ -62,7 +81,10 @@ fn get_or_parse<T>(
     // Limit errors are not cached, because another build may have enough budget left.
     if !matches!(parsed, Err(BuildError::Limit { .. })) {
         let cost = budget.used() - before;
-        table.lock().unwrap_or_else(PoisonError::into_inner).insert(id, (parsed.clone(), cost));
+        table
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(id, (parsed.clone(), cost));
     }
     parsed
 }

@@ -41,7 +41,10 @@ impl ObjectCollection {
         }
         for object in objects {
             let id = object.id();
-            if self.find_by_name(&id.name).any(|index| self.objects[index].id().equals(&id)) {
+            if self
+                .find_by_name(&id.name)
+                .any(|index| self.objects[index].id().equals(&id))
+            {
                 return Err(duplicate_error(&object));
             }
             self.push(object);
@@ -57,19 +60,30 @@ impl ObjectCollection {
     /// Returns the indices of the objects with this current or previous id. Requires a valid name index.
     pub(super) fn find_indexed_by_id(&self, id: &Id) -> Vec<usize> {
         self.find_by_name(&id.name)
-            .filter(|index| self.objects[*index].all_ids().iter().any(|other| id.equals(other)))
+            .filter(|index| {
+                self.objects[*index]
+                    .all_ids()
+                    .iter()
+                    .any(|other| id.equals(other))
+            })
             .collect()
     }
 
     /// Returns the indices of the objects with a current or previous id that `matches` accepts.
     pub(super) fn matching_any_id(&self, matches: impl Fn(&Id) -> bool) -> Vec<usize> {
-        (0..self.objects.len()).filter(|index| self.objects[*index].all_ids().iter().any(&matches)).collect()
+        (0..self.objects.len())
+            .filter(|index| self.objects[*index].all_ids().iter().any(&matches))
+            .collect()
     }
 
     /// Fails when two objects have the same identity.
     pub(super) fn check_unique(&self) -> Result<()> {
         let mut seen = HashSet::with_capacity(self.objects.len());
-        match self.objects.iter().find(|object| !seen.insert(object.id().key())) {
+        match self
+            .objects
+            .iter()
+            .find(|object| !seen.insert(object.id().key()))
+        {
             Some(object) => Err(duplicate_error(object)),
             None => Ok(()),
         }

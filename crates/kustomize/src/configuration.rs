@@ -56,10 +56,12 @@ impl NameReference {
 
 static DEFAULTS: LazyLock<Arc<TransformerConfig>> = LazyLock::new(|| {
     let table = include_str!("tables/configuration.json");
-    let mut defaults: TransformerConfig = serde_json::from_str(table).expect("the table is a configuration");
+    let mut defaults: TransformerConfig =
+        serde_json::from_str(table).expect("the table is a configuration");
     defaults.sort();
     // Merging into an empty configuration drops overlapping specs, as it does for all later configurations.
-    let merged = TransformerConfig::default().merged(&defaults, &NodeBudget::new(&Limits::default()));
+    let merged =
+        TransformerConfig::default().merged(&defaults, &NodeBudget::new(&Limits::default()));
     Arc::new(merged.expect("the table has no conflicts"))
 });
 
@@ -78,7 +80,10 @@ pub(super) fn merge(
     if are_defaults(incoming) && current.is_none_or(are_defaults) {
         return Ok(Arc::clone(incoming));
     }
-    current.map_or(&TransformerConfig::default(), Arc::as_ref).merged(incoming, budget).map(Arc::new)
+    current
+        .map_or(&TransformerConfig::default(), Arc::as_ref)
+        .merged(incoming, budget)
+        .map(Arc::new)
 }
 
 impl TransformerConfig {
@@ -103,12 +108,21 @@ impl TransformerConfig {
         for list in configuration.spec_lists_mut() {
             list.iter().try_for_each(FieldSpec::check)?;
         }
-        for spec in configuration.name_reference.iter().flat_map(|reference| &reference.field_specs) {
+        for spec in configuration
+            .name_reference
+            .iter()
+            .flat_map(|reference| &reference.field_specs)
+        {
             spec.check()?;
             // References are resolved with an index of object ids. These paths could change an id while it is in use.
             let path: Vec<&str> = spec.path.iter().map(String::as_str).collect();
-            if matches!(path[..], ["metadata", "name" | "namespace"]) || (path.len() == 1 && path != ["subjects"]) {
-                return Err(unsupported(format!("the path `{}` in `nameReference`", path.join("/"))));
+            if matches!(path[..], ["metadata", "name" | "namespace"])
+                || (path.len() == 1 && path != ["subjects"])
+            {
+                return Err(unsupported(format!(
+                    "the path `{}` in `nameReference`",
+                    path.join("/")
+                )));
             }
         }
         configuration.sort();
@@ -116,8 +130,16 @@ impl TransformerConfig {
     }
 
     fn spec_count(&mut self) -> usize {
-        let references = self.name_reference.iter().map(|reference| reference.field_specs.len() + 1).sum::<usize>();
-        self.spec_lists_mut().iter().map(|list| list.len()).sum::<usize>() + references
+        let references = self
+            .name_reference
+            .iter()
+            .map(|reference| reference.field_specs.len() + 1)
+            .sum::<usize>();
+        self.spec_lists_mut()
+            .iter()
+            .map(|list| list.len())
+            .sum::<usize>()
+            + references
     }
 
     /// Returns this configuration with another one merged into it.
@@ -127,12 +149,22 @@ impl TransformerConfig {
         // Merging compares every pair of specs.
         let specs = merged.spec_count().saturating_add(incoming.spec_count());
         budget.take(specs.saturating_mul(specs) / COMPARISONS_PER_NODE)?;
-        for (list, incoming) in merged.spec_lists_mut().into_iter().zip(incoming.spec_lists_mut()) {
+        for (list, incoming) in merged
+            .spec_lists_mut()
+            .into_iter()
+            .zip(incoming.spec_lists_mut())
+        {
             field_spec::merge(list, incoming)?;
         }
         for reference in incoming.name_reference {
-            match merged.name_reference.iter_mut().find(|current| current.target() == reference.target()) {
-                Some(current) => field_spec::merge(&mut current.field_specs, &reference.field_specs)?,
+            match merged
+                .name_reference
+                .iter_mut()
+                .find(|current| current.target() == reference.target())
+            {
+                Some(current) => {
+                    field_spec::merge(&mut current.field_specs, &reference.field_specs)?
+                }
                 None => merged.name_reference.push(reference),
             }
         }
@@ -145,6 +177,7 @@ impl TransformerConfig {
         for list in self.spec_lists_mut() {
             list.sort_by_cached_key(|spec| default_sort_key(spec.gvk_parts()));
         }
-        self.name_reference.sort_by_cached_key(|reference| default_sort_key(reference.target()));
+        self.name_reference
+            .sort_by_cached_key(|reference| default_sort_key(reference.target()));
     }
 }

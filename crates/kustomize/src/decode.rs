@@ -12,12 +12,20 @@ use super::json::type_name;
 
 /// Decodes a value. `field_path` names it in error messages.
 pub(super) fn decode<T: DeserializeOwned>(value: &Value, field_path: &str) -> Result<T> {
-    T::deserialize(GoDecoder { value, field_path: field_path.to_owned(), is_lenient: false })
+    T::deserialize(GoDecoder {
+        value,
+        field_path: field_path.to_owned(),
+        is_lenient: false,
+    })
 }
 
 /// Like [`decode`], but ignores unknown fields.
 pub(super) fn decode_lenient<T: DeserializeOwned>(value: &Value, field_path: &str) -> Result<T> {
-    T::deserialize(GoDecoder { value, field_path: field_path.to_owned(), is_lenient: true })
+    T::deserialize(GoDecoder {
+        value,
+        field_path: field_path.to_owned(),
+        is_lenient: true,
+    })
 }
 
 struct GoDecoder<'a> {
@@ -28,31 +36,57 @@ struct GoDecoder<'a> {
 
 impl<'de> GoDecoder<'de> {
     fn child(&self, name: &str, value: &'de Value) -> Self {
-        let field_path =
-            if self.field_path.is_empty() { name.to_owned() } else { format!("{}.{name}", self.field_path) };
-        Self { value, field_path, is_lenient: self.is_lenient }
+        let field_path = if self.field_path.is_empty() {
+            name.to_owned()
+        } else {
+            format!("{}.{name}", self.field_path)
+        };
+        Self {
+            value,
+            field_path,
+            is_lenient: self.is_lenient,
+        }
     }
 
     fn type_error(&self, expected: &str) -> BuildError {
-        let message = format!("`{}` must be {expected}, not {}", self.field_path, type_name(self.value));
+        let message = format!(
+            "`{}` must be {expected}, not {}",
+            self.field_path,
+            type_name(self.value)
+        );
         // Go also accepts null inside a list or a map of strings, so kustomize would not fail here.
-        if self.value.is_null() { unsupported(message) } else { invalid(message) }
+        if self.value.is_null() {
+            unsupported(message)
+        } else {
+            invalid(message)
+        }
     }
 
     /// Returns the entries of a map. Null counts as an empty map.
     fn entries(&self) -> Result<Vec<(&'de str, &'de Value)>> {
         match self.value {
             Value::Null => Ok(Vec::new()),
-            Value::Object(entries) => Ok(entries.iter().map(|(key, value)| (key.as_str(), value)).collect()),
+            Value::Object(entries) => Ok(entries
+                .iter()
+                .map(|(key, value)| (key.as_str(), value))
+                .collect()),
             _ => Err(self.type_error("a map")),
         }
     }
 
     /// A non-ASCII key is only unsupported, because Go's Unicode case folding might match it to a field.
     fn unknown_field_error(&self, key: &str) -> BuildError {
-        let field_path = if self.field_path.is_empty() { String::new() } else { format!(" in `{}`", self.field_path) };
+        let field_path = if self.field_path.is_empty() {
+            String::new()
+        } else {
+            format!(" in `{}`", self.field_path)
+        };
         let message = format!("unknown field `{key}`{field_path}");
-        if key.is_ascii() { invalid(message) } else { unsupported(message) }
+        if key.is_ascii() {
+            invalid(message)
+        } else {
+            unsupported(message)
+        }
     }
 }
 
@@ -69,22 +103,38 @@ impl<'de> Deserializer<'de> for GoDecoder<'de> {
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
         let expected = (&visitor as &dyn Expected).to_string();
-        self.value.deserialize_any(visitor).map_err(|_| self.type_error(&expected))
+        self.value
+            .deserialize_any(visitor)
+            .map_err(|_| self.type_error(&expected))
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        if self.value.is_null() { visitor.visit_none() } else { visitor.visit_some(self) }
+        if self.value.is_null() {
+            visitor.visit_none()
+        } else {
+            visitor.visit_some(self)
+        }
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        let Value::Array(items) = self.value else { return Err(self.type_error("a list")) };
-        let item = |value| Self { value, field_path: self.field_path.clone(), is_lenient: self.is_lenient };
+        let Value::Array(items) = self.value else {
+            return Err(self.type_error("a list"));
+        };
+        let item = |value| Self {
+            value,
+            field_path: self.field_path.clone(),
+            is_lenient: self.is_lenient,
+        };
         visitor.visit_seq(SeqDeserializer::new(items.iter().map(item)))
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
         let entries = self.entries()?;
-        visitor.visit_map(MapDeserializer::new(entries.iter().map(|(key, value)| (*key, self.child(key, value)))))
+        visitor.visit_map(MapDeserializer::new(
+            entries
+                .iter()
+                .map(|(key, value)| (*key, self.child(key, value))),
+        ))
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
@@ -96,7 +146,11 @@ impl<'de> Deserializer<'de> for GoDecoder<'de> {
         let mut fields: Vec<(&str, Self)> = Vec::new();
         for (key, value) in self.entries()? {
             let exact = field_names.iter().find(|name| **name == key);
-            let name = exact.or_else(|| field_names.iter().find(|name| name.eq_ignore_ascii_case(key)));
+            let name = exact.or_else(|| {
+                field_names
+                    .iter()
+                    .find(|name| name.eq_ignore_ascii_case(key))
+            });
             let Some(name) = name else {
                 if self.is_lenient && key.is_ascii() {
                     continue;

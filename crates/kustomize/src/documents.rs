@@ -7,7 +7,9 @@ use super::error::{Result, invalid, unsupported};
 
 /// Returns the text of a file: without a byte-order mark, CRLF turned into LF.
 pub(super) fn decode_text(bytes: &[u8]) -> Result<String> {
-    let text = encoding::text(bytes).map_err(invalid)?.replace("\r\n", "\n");
+    let text = encoding::text(bytes)
+        .map_err(invalid)?
+        .replace("\r\n", "\n");
     if encoding::is_utf16(bytes) && text.contains("\n---") {
         // kustomize misses the separator in UTF-16 and drops every document but the first.
         return Err(unsupported("several documents in UTF-16"));
@@ -30,7 +32,10 @@ fn has_tab_after_dash(line: &str) -> bool {
 
 /// Refuses the characters that YAML 1.1 readers reject, or that YAML 1.1 and 1.2 read differently.
 fn check_characters(text: &str) -> Result<()> {
-    if text.bytes().all(|byte| matches!(byte, b'\t' | b'\n' | b' '..=b'~')) {
+    if text
+        .bytes()
+        .all(|byte| matches!(byte, b'\t' | b'\n' | b' '..=b'~'))
+    {
         return Ok(());
     }
     for character in text.chars() {
@@ -53,9 +58,14 @@ pub(super) fn split(text: &str) -> Result<Vec<&str>> {
     let mut documents = Vec::new();
     let mut start = 0;
     let mut search_from = 0;
-    while let Some(index) = text[search_from..].find("\n---").map(|index| index + search_from) {
+    while let Some(index) = text[search_from..]
+        .find("\n---")
+        .map(|index| index + search_from)
+    {
         let line_start = index + 4;
-        let Some(line_end) = text[line_start..].find('\n').map(|end| end + line_start) else { break };
+        let Some(line_end) = text[line_start..].find('\n').map(|end| end + line_start) else {
+            break;
+        };
         let rest = text[line_start..line_end].trim();
         if !rest.is_empty() && !rest.starts_with('#') {
             return Err(invalid(format!("invalid document separator `---{rest}`")));
@@ -76,7 +86,10 @@ mod tests {
     #[test]
     fn splits_documents_as_kustomize_does() {
         assert_eq!(split("a: 1\n---\nb: 2\n").unwrap(), ["a: 1\n", "b: 2\n"]);
-        assert_eq!(split("---\na: 1\n--- # x\n---\nb: 2").unwrap(), ["---\na: 1\n", "---\nb: 2"]);
+        assert_eq!(
+            split("---\na: 1\n--- # x\n---\nb: 2").unwrap(),
+            ["---\na: 1\n", "---\nb: 2"]
+        );
         assert!(split("a: 1\n--- b\nc: 2\n").is_err());
         assert_eq!(split("a: 1\n---").unwrap(), ["a: 1\n---"]);
     }

@@ -27,8 +27,13 @@ struct Emitter {
 }
 
 pub(super) fn emit_document(node: &Node) -> Result<String> {
-    let mut emitter =
-        Emitter { out: String::new(), column: 0, indent: -1, after_whitespace: true, in_indentation: true };
+    let mut emitter = Emitter {
+        out: String::new(),
+        column: 0,
+        indent: -1,
+        after_whitespace: true,
+        in_indentation: true,
+    };
     emitter.write_node(node, RoundTrip::Block, false)?;
     emitter.indent = 0;
     emitter.write_indent();
@@ -42,7 +47,9 @@ impl Emitter {
             Node::Scalar(scalar) => match json::from_scalar(scalar, round_trip)? {
                 serde_json::Value::String(text) => self.write_string(&text, false),
                 // kustomize parses the number once more, which turns `-0` into the integer 0.
-                serde_json::Value::Number(value) if value.as_f64() == Some(0.0) => self.write_token("0"),
+                serde_json::Value::Number(value) if value.as_f64() == Some(0.0) => {
+                    self.write_token("0")
+                }
                 serde_json::Value::Number(value) => {
                     self.write_token(&number::format_number(&value, number::shortest_float))
                 }
@@ -66,7 +73,10 @@ impl Emitter {
 
     fn write_map(&mut self, map: &Map, round_trip: RoundTrip) -> Result<()> {
         let outer = self.increase_indent(false);
-        let entries = map.entries.iter().map(|(key, value)| Ok((key_text(key, round_trip)?, value)));
+        let entries = map
+            .entries
+            .iter()
+            .map(|(key, value)| Ok((key_text(key, round_trip)?, value)));
         let mut sorted: Vec<_> = entries.collect::<Result<_>>()?;
         sorted.sort_by(|left, right| key_order::compare(&left.0, &right.0));
         for (key, value) in sorted {
@@ -85,7 +95,11 @@ impl Emitter {
     /// Writes a string, quoted if it would not read back as one.
     fn write_string(&mut self, text: &str, is_simple_key: bool) {
         let outer = self.increase_indent(false);
-        let preferred = if text.contains('\n') { ScalarForm::Literal } else { preferred_form(text, Dialect::V2) };
+        let preferred = if text.contains('\n') {
+            ScalarForm::Literal
+        } else {
+            preferred_form(text, Dialect::V2)
+        };
         match choose_form(text, preferred, is_simple_key) {
             ScalarForm::Plain => self.write_inline(text, "", !is_simple_key),
             ScalarForm::SingleQuoted => self.write_inline(text, "'", !is_simple_key),
@@ -108,15 +122,27 @@ impl Emitter {
         let mut chars = text.chars().peekable();
         while let Some(character) = chars.next() {
             let next = chars.peek();
-            let may_fold = may_fold && character == ' ' && !after_space && next.is_some() && self.column > BEST_WIDTH;
+            let may_fold = may_fold
+                && character == ' '
+                && !after_space
+                && next.is_some()
+                && self.column > BEST_WIDTH;
             after_space = character == ' ' && !escapes_all;
-            if is_double && (escapes_all || !is_printable(character) || matches!(character, '\n' | '"' | '\\')) {
+            if is_double
+                && (escapes_all
+                    || !is_printable(character)
+                    || matches!(character, '\n' | '"' | '\\'))
+            {
                 self.put(&escape_char(character));
             } else if may_fold && (is_double || next != Some(&' ')) {
                 self.write_indent();
                 self.put(if next == Some(&' ') { "\\" } else { "" });
             } else {
-                self.put(if character == '\'' && quote == "'" { "'" } else { "" });
+                self.put(if character == '\'' && quote == "'" {
+                    "'"
+                } else {
+                    ""
+                });
                 self.put(character.encode_utf8(&mut [0; 4]));
             }
         }
@@ -159,7 +185,10 @@ impl Emitter {
     /// Moves to the current indentation, on a new line where needed.
     fn write_indent(&mut self) {
         let indent = usize::try_from(self.indent).unwrap_or(0);
-        if !self.in_indentation || self.column > indent || (self.column == indent && !self.after_whitespace) {
+        if !self.in_indentation
+            || self.column > indent
+            || (self.column == indent && !self.after_whitespace)
+        {
             self.put_break();
         }
         while self.column < indent {
@@ -199,7 +228,10 @@ const ESCAPED_CHARS: &str = "\0\u{7}\u{8}\t\n\u{B}\u{C}\r\u{1B}\"\\\u{85}\u{A0}\
 const ESCAPE_LETTERS: &str = "0abtnvfre\"\\N_LP";
 
 fn escape_char(character: char) -> String {
-    let short_escape = ESCAPED_CHARS.chars().zip(ESCAPE_LETTERS.chars()).find(|(escaped, _)| *escaped == character);
+    let short_escape = ESCAPED_CHARS
+        .chars()
+        .zip(ESCAPE_LETTERS.chars())
+        .find(|(escaped, _)| *escaped == character);
     match (short_escape, u32::from(character)) {
         (Some((_, short)), _) => format!("\\{short}"),
         (None, code @ 0..=0xFF) => format!("\\x{code:02X}"),

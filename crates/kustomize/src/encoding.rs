@@ -20,25 +20,42 @@ enum ByteOrder {
 /// Returns the reason why kustomize cannot read the file.
 pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     match detect_utf16(bytes) {
-        Some((order, true)) => from_utf16(&bytes[2..], order).map(Cow::Owned).ok_or("not valid UTF-16"),
+        Some((order, true)) => from_utf16(&bytes[2..], order)
+            .map(Cow::Owned)
+            .ok_or("not valid UTF-16"),
         Some((_, false)) => Err("UTF-16 without a byte order mark"),
-        None => std::str::from_utf8(strip_utf8_mark(bytes)).map(Cow::Borrowed).map_err(|_| "not UTF-8 text"),
+        None => std::str::from_utf8(strip_utf8_mark(bytes))
+            .map(Cow::Borrowed)
+            .map_err(|_| "not UTF-8 text"),
     }
 }
 
 /// Decodes a file on a best-effort basis, even if kustomize would reject it. Use it only to search for text.
 pub fn likely_text(bytes: &[u8]) -> Cow<'_, str> {
-    let decoded =
-        detect_utf16(bytes).and_then(|(order, has_mark)| from_utf16(&bytes[usize::from(has_mark) * 2..], order));
-    decoded.map_or_else(|| String::from_utf8_lossy(strip_utf8_mark(bytes)), Cow::Owned)
+    let decoded = detect_utf16(bytes)
+        .and_then(|(order, has_mark)| from_utf16(&bytes[usize::from(has_mark) * 2..], order));
+    decoded.map_or_else(
+        || String::from_utf8_lossy(strip_utf8_mark(bytes)),
+        Cow::Owned,
+    )
 }
 
 /// Returns a text in the encoding of another file.
 pub fn encoded_like(file: &[u8], text: &str) -> Vec<u8> {
-    let Some((order, _)) = detect_utf16(file) else { return text.as_bytes().to_vec() };
-    let bytes =
-        |code_unit: u16| if order == ByteOrder::Little { code_unit.to_le_bytes() } else { code_unit.to_be_bytes() };
-    std::iter::once(0xFEFF).chain(text.encode_utf16()).flat_map(bytes).collect()
+    let Some((order, _)) = detect_utf16(file) else {
+        return text.as_bytes().to_vec();
+    };
+    let bytes = |code_unit: u16| {
+        if order == ByteOrder::Little {
+            code_unit.to_le_bytes()
+        } else {
+            code_unit.to_be_bytes()
+        }
+    };
+    std::iter::once(0xFEFF)
+        .chain(text.encode_utf16())
+        .flat_map(bytes)
+        .collect()
 }
 
 /// Returns whether a file is UTF-16.
@@ -60,7 +77,9 @@ fn detect_utf16(bytes: &[u8]) -> Option<(ByteOrder, bool)> {
 
 fn from_utf16(bytes: &[u8], order: ByteOrder) -> Option<String> {
     let code_unit = |pair: &[u8]| match (order, pair) {
-        (ByteOrder::Little, [low, high]) | (ByteOrder::Big, [high, low]) => Some(u16::from_be_bytes([*high, *low])),
+        (ByteOrder::Little, [low, high]) | (ByteOrder::Big, [high, low]) => {
+            Some(u16::from_be_bytes([*high, *low]))
+        }
         _ => None,
     };
     let code_units: Vec<u16> = bytes.chunks(2).map(code_unit).collect::<Option<_>>()?;
@@ -80,7 +99,10 @@ mod tests {
         let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
         let with_mark = |mark: &[u8], text: &[u8]| [mark, text].concat();
-        let latin = text.chars().map(|code_unit| u8::try_from(u32::from(code_unit)).unwrap()).collect();
+        let latin = text
+            .chars()
+            .map(|code_unit| u8::try_from(u32::from(code_unit)).unwrap())
+            .collect();
         let accepted = [
             text.into(),
             with_mark(UTF8_MARK, text.as_bytes()),
@@ -98,7 +120,10 @@ mod tests {
             assert_eq!(text(&encoded_like(bytes, "b: ü")).unwrap(), "b: ü");
         }
         for bytes in &refused {
-            assert!(text(bytes).is_err() && likely_text(bytes).starts_with("a: "), "{bytes:x?}");
+            assert!(
+                text(bytes).is_err() && likely_text(bytes).starts_with("a: "),
+                "{bytes:x?}"
+            );
         }
         assert!(text(b"\xFF\xFEa").is_err());
         assert_eq!(text(b"").unwrap(), "");

@@ -11,7 +11,10 @@ const REMOTE_PREFIX: &str = "the remote `";
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BuildError {
     /// The build needs something this builder does not do.
-    #[error("`{file}` uses {}, which the built-in builder does not support", quote_field(field))]
+    #[error(
+        "`{file}` uses {}, which the built-in builder does not support",
+        quote_field(field)
+    )]
     Unsupported {
         /// The file that uses the feature.
         file: String,
@@ -42,7 +45,11 @@ pub(super) type Result<T, E = BuildError> = std::result::Result<T, E>;
 
 /// Puts a field name in backticks. A description of several words is left alone, since it may contain backticks.
 fn quote_field(field: &str) -> String {
-    if field.contains(char::is_whitespace) { field.to_owned() } else { format!("`{field}`") }
+    if field.contains(char::is_whitespace) {
+        field.to_owned()
+    } else {
+        format!("`{field}`")
+    }
 }
 
 impl serde::de::Error for BuildError {
@@ -54,14 +61,18 @@ impl serde::de::Error for BuildError {
 impl BuildError {
     /// Returns the remote base that the build would have to fetch, if that is why it stopped.
     pub fn remote_base(&self) -> Option<&str> {
-        let Self::Unsupported { field, .. } = self else { return None };
+        let Self::Unsupported { field, .. } = self else {
+            return None;
+        };
         field.strip_prefix(REMOTE_PREFIX)?.strip_suffix('`')
     }
 
     /// Sets the file unless the error already has one. An empty path is shown as `.`.
     #[must_use]
     pub(super) fn in_file(mut self, path: &str) -> Self {
-        if let Self::Unsupported { file, .. } | Self::Invalid { file, .. } | Self::Limit { file, .. } = &mut self
+        if let Self::Unsupported { file, .. }
+        | Self::Invalid { file, .. }
+        | Self::Limit { file, .. } = &mut self
             && file.is_empty()
         {
             let path = if path.is_empty() { "." } else { path };
@@ -73,7 +84,10 @@ impl BuildError {
 
 /// Returns the error for something that this builder does not do.
 pub(super) fn unsupported(field: impl Into<String>) -> BuildError {
-    BuildError::Unsupported { file: String::new(), field: field.into() }
+    BuildError::Unsupported {
+        file: String::new(),
+        field: field.into(),
+    }
 }
 
 /// Returns the error for a base that kustomize would fetch.
@@ -83,11 +97,17 @@ pub(super) fn remote(base: &str) -> BuildError {
 
 /// Returns the error for something that kustomize fails on too.
 pub(super) fn invalid(reason: impl Into<String>) -> BuildError {
-    BuildError::Invalid { file: String::new(), reason: reason.into() }
+    BuildError::Invalid {
+        file: String::new(),
+        reason: reason.into(),
+    }
 }
 
 pub(super) fn over_limit(limit: impl Into<String>) -> BuildError {
-    BuildError::Limit { file: String::new(), limit: limit.into() }
+    BuildError::Limit {
+        file: String::new(),
+        limit: limit.into(),
+    }
 }
 
 #[cfg(test)]
@@ -98,8 +118,14 @@ mod tests {
     fn shows_the_top_folder_as_a_dot_and_does_not_nest_backticks() {
         let end = "which the built-in builder does not support";
         let message = |error: BuildError| error.in_file("").in_file("other").to_string();
-        assert_eq!(message(unsupported("helmCharts")), format!("`.` uses `helmCharts`, {end}"));
-        assert_eq!(message(remote("gh:a/b")), format!("`.` uses the remote `gh:a/b`, {end}"));
+        assert_eq!(
+            message(unsupported("helmCharts")),
+            format!("`.` uses `helmCharts`, {end}")
+        );
+        assert_eq!(
+            message(remote("gh:a/b")),
+            format!("`.` uses the remote `gh:a/b`, {end}")
+        );
     }
 
     #[test]

@@ -16,8 +16,16 @@ use super::scalar_form::{ScalarForm, preferred_form};
 const MIN_FOLDED_LENGTH: usize = 60;
 
 /// Returns the addresses of the nodes that match `path`. If `new` is given, a missing field is created with that value.
-pub(super) fn find_matches(node: &mut Node, path: &[String], new: Option<Node>) -> Result<Vec<NodeAddress>> {
-    let mut matcher = PathMatcher { new, address: NodeAddress::new(), found: Vec::new() };
+pub(super) fn find_matches(
+    node: &mut Node,
+    path: &[String],
+    new: Option<Node>,
+) -> Result<Vec<NodeAddress>> {
+    let mut matcher = PathMatcher {
+        new,
+        address: NodeAddress::new(),
+        found: Vec::new(),
+    };
     matcher.visit(node, path)?;
     Ok(matcher.found)
 }
@@ -37,13 +45,22 @@ impl PathMatcher {
             self.found.push(self.address.clone());
             return Ok(());
         };
-        if let Some(index) = part.parse::<i64>().ok().and_then(|index| usize::try_from(index).ok()) {
-            let Node::List(list) = &mut *node else { return Err(wrong_kind("a sequence", node)) };
+        if let Some(index) = part
+            .parse::<i64>()
+            .ok()
+            .and_then(|index| usize::try_from(index).ok())
+        {
+            let Node::List(list) = &mut *node else {
+                return Err(wrong_kind("a sequence", node));
+            };
             if index == list.items.len() {
                 list.items.extend(self.new_node(rest));
             }
             if index >= list.items.len() {
-                return Err(invalid(format!("a field path names the element {index} of {}", list.items.len())));
+                return Err(invalid(format!(
+                    "a field path names the element {index} of {}",
+                    list.items.len()
+                )));
             }
             return self.visit_child(node, index, rest);
         }
@@ -72,7 +89,8 @@ impl PathMatcher {
 
     fn visit_child(&mut self, node: &mut Node, index: usize, rest: &[String]) -> Result<()> {
         self.address.push(index);
-        let child = node_at_mut(node, &[index]).ok_or_else(|| invalid("a field path leads to nothing"))?;
+        let child =
+            node_at_mut(node, &[index]).ok_or_else(|| invalid("a field path leads to nothing"))?;
         self.visit(child, rest)?;
         self.address.pop();
         Ok(())
@@ -81,16 +99,24 @@ impl PathMatcher {
     fn visit_field(&mut self, node: &mut Node, name: &str, rest: &[String]) -> Result<()> {
         if node.is_null() {
             // kustomize would write to a node that is not part of the object.
-            return self.new.as_ref().map_or(Ok(()), |_| Err(unsupported("a field created in null")));
+            return self
+                .new
+                .as_ref()
+                .map_or(Ok(()), |_| Err(unsupported("a field created in null")));
         }
-        let Node::Map(map) = &mut *node else { return Err(wrong_kind("a mapping", node)) };
+        let Node::Map(map) = &mut *node else {
+            return Err(wrong_kind("a mapping", node));
+        };
         if name.is_empty() {
             return Err(invalid("a field path with an empty part"));
         }
-        let index = if let Some(index) = map.entries.iter().position(|(key, _)| &*key.value == name) {
+        let index = if let Some(index) = map.entries.iter().position(|(key, _)| &*key.value == name)
+        {
             index
         } else {
-            let Some(new) = self.new_node(rest) else { return Ok(()) };
+            let Some(new) = self.new_node(rest) else {
+                return Ok(());
+            };
             map.push(name, new);
             map.entries.len() - 1
         };
@@ -98,7 +124,13 @@ impl PathMatcher {
     }
 
     /// Follows the path into the elements that match a pattern.
-    fn visit_elements(&mut self, node: &mut Node, name: &str, value: &str, rest: &[String]) -> Result<()> {
+    fn visit_elements(
+        &mut self,
+        node: &mut Node,
+        name: &str,
+        value: &str,
+        rest: &[String],
+    ) -> Result<()> {
         let wanted = pattern::compile("", value, "")?;
         // `[=value]` selects scalar elements, and kustomize ignores the rest of the path.
         let rest = if name.is_empty() { &[] } else { rest };
@@ -114,12 +146,19 @@ impl PathMatcher {
         }
         let mut new = Node::Scalar(Scalar::untagged(value));
         if !name.is_empty() {
-            new = Node::Map(Map { entries: vec![(Scalar::untagged(name), new)], is_flow: false });
+            new = Node::Map(Map {
+                entries: vec![(Scalar::untagged(name), new)],
+                is_flow: false,
+            });
         }
         if !is_matched(&new, name, &wanted)? {
-            return Err(unsupported(format!("an element created for the pattern `{value}`")));
+            return Err(unsupported(format!(
+                "an element created for the pattern `{value}`"
+            )));
         }
-        let Node::List(list) = &mut *node else { return Err(wrong_kind("a sequence", node)) };
+        let Node::List(list) = &mut *node else {
+            return Err(wrong_kind("a sequence", node));
+        };
         list.items.push(new);
         self.visit_child(node, count, rest)
     }
@@ -127,21 +166,38 @@ impl PathMatcher {
 
 /// Whether the YAML text of the field `name` matches a pattern. An empty name means the element itself.
 fn is_matched(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
-    let Some(field) = (if name.is_empty() { Some(item) } else { item.get(name) }) else { return Ok(false) };
+    let Some(field) = (if name.is_empty() {
+        Some(item)
+    } else {
+        item.get(name)
+    }) else {
+        return Ok(false);
+    };
     if let Node::Scalar(scalar) = field {
         let text = &*scalar.value;
         if scalar.style == Style::Plain && is_never_quoted(text) {
             return Ok(wanted.is_match(text));
         }
         // We do not know how kustomize would quote the value, so all three ways must give the same result.
-        let forms = [text.trim().to_owned(), format!("\"{text}\""), format!("'{text}'")];
+        let forms = [
+            text.trim().to_owned(),
+            format!("\"{text}\""),
+            format!("'{text}'"),
+        ];
         let results = forms.map(|form| wanted.is_match(&form));
-        let is_simple = text.chars().all(|character| matches!(character, ' '..='~') && !"\"'\\".contains(character));
-        if is_simple && (text.len() < MIN_FOLDED_LENGTH || !text.contains(' ')) && results == [results[0]; 3] {
+        let is_simple = text
+            .chars()
+            .all(|character| matches!(character, ' '..='~') && !"\"'\\".contains(character));
+        if is_simple
+            && (text.len() < MIN_FOLDED_LENGTH || !text.contains(' '))
+            && results == [results[0]; 3]
+        {
             return Ok(results[0]);
         }
     }
-    Err(unsupported("a field path that matches elements by more than one plain text"))
+    Err(unsupported(
+        "a field path that matches elements by more than one plain text",
+    ))
 }
 
 /// Whether go-yaml always writes this plain string without quotes.

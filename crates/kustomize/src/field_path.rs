@@ -27,7 +27,11 @@ pub(super) fn split(path: &str) -> Vec<String> {
             }
         }
         // Brackets without `=` only keep a key with dots together.
-        out.push(if joined.contains('=') { joined } else { joined.trim_matches(['[', ']']).to_owned() });
+        out.push(if joined.contains('=') {
+            joined
+        } else {
+            joined.trim_matches(['[', ']']).to_owned()
+        });
     }
     out
 }
@@ -52,9 +56,17 @@ pub(super) fn node_at_mut<'a>(node: &'a mut Node, address: &[usize]) -> Option<&
 pub(super) fn lookup(node: &Node, path: &[String]) -> Result<Option<NodeAddress>> {
     let mut found = node;
     let mut address = NodeAddress::new();
-    for part in path.iter().map(|part| part.trim()).filter(|part| !part.is_empty()) {
-        let Some(next) = find_child(found, part)? else { return Ok(None) };
-        let Some(child) = node_at(found, &[next]) else { return Ok(None) };
+    for part in path
+        .iter()
+        .map(|part| part.trim())
+        .filter(|part| !part.is_empty())
+    {
+        let Some(next) = find_child(found, part)? else {
+            return Ok(None);
+        };
+        let Some(child) = node_at(found, &[next]) else {
+            return Ok(None);
+        };
         found = child;
         address.push(next);
     }
@@ -67,7 +79,9 @@ fn find_child(node: &Node, part: &str) -> Result<Option<usize>> {
         (Ok(index), _) if index < 0 => Err(invalid(format!("the index `{index}` in a field path"))),
         (Ok(index), _) => items(node).map(|_| usize::try_from(index).ok()),
         (Err(_), _) if part == "-" => match items(node)?.len() {
-            0 => Err(invalid("a field path names the last element of an empty list")),
+            0 => Err(invalid(
+                "a field path names the last element of an empty list",
+            )),
             length => Ok(Some(length - 1)),
         },
         (Err(_), _) if part == "*" => Err(invalid("a wildcard where one field is meant")),
@@ -88,14 +102,20 @@ fn find_child(node: &Node, part: &str) -> Result<Option<usize>> {
 
 /// The elements of a sequence.
 pub(super) fn items(node: &Node) -> Result<&[Node]> {
-    node.as_list().map(|list| list.items.as_slice()).ok_or_else(|| wrong_kind("a sequence", node))
+    node.as_list()
+        .map(|list| list.items.as_slice())
+        .ok_or_else(|| wrong_kind("a sequence", node))
 }
 
 /// Parses a part of the form `[name=value]`. Returns `None` if it has no brackets.
 pub(super) fn parse_element_selector(part: &str) -> Option<Result<(&str, &str)>> {
     let inner = part.strip_prefix('[').filter(|_| part.ends_with(']'))?;
     let inner = inner.strip_suffix(']').unwrap_or(inner);
-    Some(inner.split_once('=').ok_or_else(|| invalid(format!("`{part}` in a field path has no `=`"))))
+    Some(
+        inner
+            .split_once('=')
+            .ok_or_else(|| invalid(format!("`{part}` in a field path has no `=`"))),
+    )
 }
 
 #[cfg(test)]
@@ -106,7 +126,10 @@ mod tests {
     fn splits_as_kustomize_does() {
         for (path, parts) in [
             ("a.b", &["a", "b"][..]),
-            (r"metadata.annotations.a\.b/c", &["metadata", "annotations", "a.b/c"]),
+            (
+                r"metadata.annotations.a\.b/c",
+                &["metadata", "annotations", "a.b/c"],
+            ),
             ("m.[a.b.c]", &["m", "a.b.c"]),
             ("c.[name=a.b].d", &["c", "[name=a.b]", "d"]),
             ("c.[name=a].d", &["c", "[name=a]", "d"]),

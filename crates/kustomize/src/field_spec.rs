@@ -60,10 +60,13 @@ pub(super) fn split_unescaped(path: &str, separator: char) -> Vec<String> {
 /// Adds each incoming spec, unless `specs` has one with the same path for the same kinds or a subset of them.
 pub(super) fn merge(specs: &mut Vec<FieldSpec>, incoming: &[FieldSpec]) -> Result<()> {
     for spec in incoming {
-        let overlaps =
-            |existing: &&FieldSpec| is_selected(existing.gvk_parts(), spec.gvk_parts()) && existing.path == spec.path;
+        let overlaps = |existing: &&FieldSpec| {
+            is_selected(existing.gvk_parts(), spec.gvk_parts()) && existing.path == spec.path
+        };
         match specs.iter().find(overlaps) {
-            Some(existing) if existing.create != spec.create => return Err(invalid("conflicting fieldspecs")),
+            Some(existing) if existing.create != spec.create => {
+                return Err(invalid("conflicting fieldspecs"));
+            }
             Some(_) => {}
             None => specs.push(spec.clone()),
         }
@@ -85,31 +88,59 @@ impl FieldSpec {
         // A leading slash is refused too: kustomize ignores it when it follows a path, but not when it merges specs.
         let is_unsupported = |part: &String| {
             let name = part.strip_suffix("[]").unwrap_or(part);
-            name.parse::<i64>().is_ok() || name.contains(['[', ']', '*', ' ', '\t']) || name == "-" || name.is_empty()
+            name.parse::<i64>().is_ok()
+                || name.contains(['[', ']', '*', ' ', '\t'])
+                || name == "-"
+                || name.is_empty()
         };
         if self.path.iter().any(is_unsupported) {
-            return Err(unsupported(format!("the path `{}` in a field spec", self.path.join("/"))));
+            return Err(unsupported(format!(
+                "the path `{}` in a field spec",
+                self.path.join("/")
+            )));
         }
         Ok(())
     }
 
     /// Calls `set` on the nodes at the path, if the kind matches.
-    pub(super) fn apply(&self, gvk: &Gvk, node: &mut Node, create: CreateMode, set: FieldSetter<'_>) -> Result<()> {
+    pub(super) fn apply(
+        &self,
+        gvk: &Gvk,
+        node: &mut Node,
+        create: CreateMode,
+        set: FieldSetter<'_>,
+    ) -> Result<()> {
         if !self.applies_to(gvk) {
             return Ok(());
         }
-        let create = if self.create { create } else { CreateMode::Nothing };
+        let create = if self.create {
+            create
+        } else {
+            CreateMode::Nothing
+        };
         descend(node, &self.path, create, set)
     }
 }
 
 /// Calls `set` on the nodes at `path`. At a list, the path continues in every element.
-pub(super) fn descend(node: &mut Node, path: &[String], create: CreateMode, set: FieldSetter<'_>) -> Result<()> {
-    let Some((part, rest)) = path.split_first() else { return set(node) };
+pub(super) fn descend(
+    node: &mut Node,
+    path: &[String],
+    create: CreateMode,
+    set: FieldSetter<'_>,
+) -> Result<()> {
+    let Some((part, rest)) = path.split_first() else {
+        return set(node);
+    };
     match node {
         _ if node.is_null() => Ok(()),
-        Node::Scalar(_) => Err(invalid(format!("expected a sequence or mapping above `{part}`"))),
-        Node::List(list) => list.items.iter_mut().try_for_each(|item| descend(item, path, create, set)),
+        Node::Scalar(_) => Err(invalid(format!(
+            "expected a sequence or mapping above `{part}`"
+        ))),
+        Node::List(list) => list
+            .items
+            .iter_mut()
+            .try_for_each(|item| descend(item, path, create, set)),
         Node::Map(map) => match get_or_create_field(map, part, create, rest.is_empty())? {
             Some(next) => descend(next, rest, create, set),
             None => Ok(()),
@@ -146,7 +177,12 @@ fn get_or_create_field<'a>(
     if let Some(field) = field.as_deref_mut().filter(|field| field.is_null()) {
         match create {
             CreateMode::Map => *field = Node::empty_map(),
-            CreateMode::Scalar(tag) => *field = Node::Scalar(Scalar { tag, ..Scalar::untagged(field.text()) }),
+            CreateMode::Scalar(tag) => {
+                *field = Node::Scalar(Scalar {
+                    tag,
+                    ..Scalar::untagged(field.text())
+                })
+            }
             CreateMode::Nothing if is_list => *field = Node::List(List::default()),
             CreateMode::Nothing => {}
         }

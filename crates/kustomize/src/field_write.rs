@@ -14,11 +14,17 @@ use super::resolve::{Dialect, ResolvedScalar, resolve};
 
 /// Returns the map at `key`, created when absent.
 pub(super) fn lookup_or_create_map<'a>(node: &'a mut Node, key: &str) -> Result<&'a mut Map> {
-    let Node::Map(map) = node else { return Err(wrong_kind("a mapping", node)) };
-    let index = map.entries.iter().position(|(name, _)| &*name.value == key).unwrap_or_else(|| {
-        map.push(key, Node::empty_map());
-        map.entries.len() - 1
-    });
+    let Node::Map(map) = node else {
+        return Err(wrong_kind("a mapping", node));
+    };
+    let index = map
+        .entries
+        .iter()
+        .position(|(name, _)| &*name.value == key)
+        .unwrap_or_else(|| {
+            map.push(key, Node::empty_map());
+            map.entries.len() - 1
+        });
     match &mut map.entries[index].1 {
         Node::Map(inner) => Ok(inner),
         other => Err(wrong_kind("a mapping", other)),
@@ -27,12 +33,17 @@ pub(super) fn lookup_or_create_map<'a>(node: &'a mut Node, key: &str) -> Result<
 
 /// Returns the error for a node of the wrong type.
 pub(super) fn wrong_kind(expected: &str, node: &Node) -> BuildError {
-    invalid(format!("wrong node kind: expected {expected} but got {}", node.type_name()))
+    invalid(format!(
+        "wrong node kind: expected {expected} but got {}",
+        node.type_name()
+    ))
 }
 
 /// Writes over the content of a scalar, keeping its style.
 pub(super) fn set_scalar(node: &mut Node, value: &str, tag: Tag) -> Result<()> {
-    let Node::Scalar(scalar) = node else { return Err(wrong_kind("a scalar", node)) };
+    let Node::Scalar(scalar) = node else {
+        return Err(wrong_kind("a scalar", node));
+    };
     scalar.value = Arc::from(value);
     scalar.tag = tag;
     Ok(())
@@ -41,15 +52,29 @@ pub(super) fn set_scalar(node: &mut Node, value: &str, tag: Tag) -> Result<()> {
 /// Sets an annotation in the way that kustomize sets its build annotations.
 pub(super) fn set_annotation(node: &mut Node, key: &str, value: &str) -> Result<()> {
     lookup_or_create_map(node, "metadata")?;
-    let metadata = node.as_map_mut().and_then(|map| map.get_mut("metadata")).expect("it is there");
-    if metadata.get("annotations").is_some_and(|node| matches!(node, Node::Scalar(_)) || node.is_empty()) {
-        metadata.as_map_mut().and_then(|map| map.remove("annotations"));
+    let metadata = node
+        .as_map_mut()
+        .and_then(|map| map.get_mut("metadata"))
+        .expect("it is there");
+    if metadata
+        .get("annotations")
+        .is_some_and(|node| matches!(node, Node::Scalar(_)) || node.is_empty())
+    {
+        metadata
+            .as_map_mut()
+            .and_then(|map| map.remove("annotations"));
     }
     let annotations = lookup_or_create_map(metadata, "annotations")?;
     match annotations.get_mut(key) {
         Some(field @ Node::Scalar(_)) => set_scalar(field, value, Tag::Str)?,
         Some(other) => *other = Node::Scalar(Scalar::string(value)),
-        None => annotations.push(key, Node::Scalar(Scalar { style: Style::Quoted, ..Scalar::string(value) })),
+        None => annotations.push(
+            key,
+            Node::Scalar(Scalar {
+                style: Style::Quoted,
+                ..Scalar::string(value)
+            }),
+        ),
     }
     Ok(())
 }
@@ -72,8 +97,15 @@ pub(super) fn set_text(map: &mut Map, key: &str, value: &str) {
 
 /// Returns a string node with the style that kustomize chooses for new strings.
 pub(super) fn string_node(text: &str) -> Node {
-    let style = if text.contains('\n') { Style::Literal } else { Style::Plain };
-    let mut node = Node::Scalar(Scalar { style, ..Scalar::string(text) });
+    let style = if text.contains('\n') {
+        Style::Literal
+    } else {
+        Style::Plain
+    };
+    let mut node = Node::Scalar(Scalar {
+        style,
+        ..Scalar::string(text)
+    });
     quote_if_ambiguous(&mut node);
     node
 }
@@ -95,16 +127,27 @@ fn is_ambiguous(text: &str) -> bool {
         return false;
     }
     // go-yaml v2 decodes a timestamp as a string unless the destination is a time.
-    let is_non_string =
-        |text: &str| !matches!(resolve(text, Dialect::V2), ResolvedScalar::Str | ResolvedScalar::Time(_));
+    let is_non_string = |text: &str| {
+        !matches!(
+            resolve(text, Dialect::V2),
+            ResolvedScalar::Str | ResolvedScalar::Time(_)
+        )
+    };
     if is_non_string(text) {
         return true;
     }
     let may_have_structure = text.contains([':', '-', '#', '[', '{', '?', '.']);
     may_have_structure
-        && match parse::document(text, Dialect::V2, false, &NodeBudget::new(&Limits::default())) {
+        && match parse::document(
+            text,
+            Dialect::V2,
+            false,
+            &NodeBudget::new(&Limits::default()),
+        ) {
             Ok(None | Some(Node::Map(_) | Node::List(_))) => true,
-            Ok(Some(Node::Scalar(scalar))) => scalar.style == Style::Plain && is_non_string(&scalar.value),
+            Ok(Some(Node::Scalar(scalar))) => {
+                scalar.style == Style::Plain && is_non_string(&scalar.value)
+            }
             Err(_) => false,
         }
 }
@@ -129,7 +172,12 @@ impl SharedWrites {
                 old.tag = new.tag;
                 self.record(old);
             }
-            (field, Node::Scalar(new)) => *field = Node::Scalar(Scalar { style: Style::Plain, ..new }),
+            (field, Node::Scalar(new)) => {
+                *field = Node::Scalar(Scalar {
+                    style: Style::Plain,
+                    ..new
+                })
+            }
             (field, mut new) => {
                 // The new collection inherits block or flow style from the node that it replaces.
                 match &mut new {
@@ -148,7 +196,12 @@ impl SharedWrites {
             return;
         }
         node.each_scalar(&mut |scalar| {
-            if let Some(last) = self.0.iter().rev().find(|last| last.shared_id == scalar.shared_id) {
+            if let Some(last) = self
+                .0
+                .iter()
+                .rev()
+                .find(|last| last.shared_id == scalar.shared_id)
+            {
                 scalar.clone_from(last);
             }
         });

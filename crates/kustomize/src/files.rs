@@ -65,9 +65,14 @@ pub struct Followed {
 /// Resolves a path through at most `max_links` symbolic links. Returns `None` if it does not exist.
 pub fn follow(files: &dyn Files, path: &str, max_links: usize) -> Result<Option<Followed>> {
     let mut remaining: Vec<String> = path.split('/').rev().map(str::to_owned).collect();
-    let mut found = Followed { path: String::new(), entry: Entry::Folder, links: Vec::new() };
+    let mut found = Followed {
+        path: String::new(),
+        entry: Entry::Folder,
+        links: Vec::new(),
+    };
     while let Some(part) = remaining.pop() {
-        let outside_error = |link: &str| invalid(format!("symbolic link `{link}` leaves the repository"));
+        let outside_error =
+            |link: &str| invalid(format!("symbolic link `{link}` leaves the repository"));
         if part.is_empty() || part == "." {
             continue;
         }
@@ -76,17 +81,26 @@ pub fn follow(files: &dyn Files, path: &str, max_links: usize) -> Result<Option<
         }
         if part == ".." {
             let link = found.links.last().map_or(path, String::as_str);
-            found.path = parent(&found.path).ok_or_else(|| outside_error(link))?.to_owned();
+            found.path = parent(&found.path)
+                .ok_or_else(|| outside_error(link))?
+                .to_owned();
             continue;
         }
-        let next = if found.path.is_empty() { part } else { format!("{}/{part}", found.path) };
+        let next = if found.path.is_empty() {
+            part
+        } else {
+            format!("{}/{part}", found.path)
+        };
         match files.entry(&next)? {
             None => return Ok(None),
             Some(Entry::Submodule) => {
-                let message = format!("`{next}` is a submodule: its files are not in this repository");
+                let message =
+                    format!("`{next}` is a submodule: its files are not in this repository");
                 return Err(invalid(message));
             }
-            Some(Entry::Link { target }) if target.starts_with('/') => return Err(outside_error(&next)),
+            Some(Entry::Link { target }) if target.starts_with('/') => {
+                return Err(outside_error(&next));
+            }
             Some(Entry::Link { .. }) if found.links.len() == max_links => {
                 return Err(over_limit(format!("{max_links} links")));
             }
@@ -105,7 +119,11 @@ pub fn follow(files: &dyn Files, path: &str, max_links: usize) -> Result<Option<
 
 /// The folder that holds `path`; `None` at the top.
 pub(super) fn parent(path: &str) -> Option<&str> {
-    if path.is_empty() { None } else { Some(path.rsplit_once('/').map_or("", |(folder, _)| folder)) }
+    if path.is_empty() {
+        None
+    } else {
+        Some(path.rsplit_once('/').map_or("", |(folder, _)| folder))
+    }
 }
 
 /// Files in memory: for tests and overlays.
@@ -114,7 +132,11 @@ pub struct Memory(pub BTreeMap<String, Vec<u8>>);
 
 impl<const N: usize> From<[(&str, &str); N]> for Memory {
     fn from(files: [(&str, &str); N]) -> Self {
-        Self(files.map(|(path, text)| (path.to_owned(), text.into())).into())
+        Self(
+            files
+                .map(|(path, text)| (path.to_owned(), text.into()))
+                .into(),
+        )
     }
 }
 
@@ -123,16 +145,23 @@ impl Files for Memory {
         if self.0.contains_key(path) {
             return Ok(Some(Entry::File { id: None }));
         }
-        Ok((path.is_empty() || files_under(&self.0, path).next().is_some()).then_some(Entry::Folder))
+        Ok(
+            (path.is_empty() || files_under(&self.0, path).next().is_some())
+                .then_some(Entry::Folder),
+        )
     }
 
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
-        self.0.get(path).map(|bytes| Arc::from(bytes.as_slice())).ok_or_else(|| not_found_error(path))
+        self.0
+            .get(path)
+            .map(|bytes| Arc::from(bytes.as_slice()))
+            .ok_or_else(|| not_found_error(path))
     }
 
     fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError> {
-        let names: BTreeMap<String, Entry> =
-            files_under(&self.0, path).map(|(path, _)| first_component(path)).collect();
+        let names: BTreeMap<String, Entry> = files_under(&self.0, path)
+            .map(|(path, _)| first_component(path))
+            .collect();
         Ok(names.into_iter().collect())
     }
 }
@@ -149,16 +178,19 @@ impl Files for Patched<'_> {
     fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
         match self.changes.get(path) {
             Some(change) => Ok(change.as_ref().map(|_| Entry::File { id: None })),
-            None if files_under(&self.changes, path).any(|(_, change)| change.is_some()) => Ok(Some(Entry::Folder)),
+            None if files_under(&self.changes, path).any(|(_, change)| change.is_some()) => {
+                Ok(Some(Entry::Folder))
+            }
             None => self.base.entry(path),
         }
     }
 
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
         match self.changes.get(path) {
-            Some(change) => {
-                change.as_ref().map(|bytes| Arc::from(bytes.as_slice())).ok_or_else(|| not_found_error(path))
-            }
+            Some(change) => change
+                .as_ref()
+                .map(|bytes| Arc::from(bytes.as_slice()))
+                .ok_or_else(|| not_found_error(path)),
             None => self.base.read(path),
         }
     }
@@ -179,14 +211,27 @@ impl Files for Patched<'_> {
     }
 
     fn size(&self, path: &str) -> Result<Option<u64>, ReadError> {
-        if self.changes.contains_key(path) { Ok(None) } else { self.base.size(path) }
+        if self.changes.contains_key(path) {
+            Ok(None)
+        } else {
+            self.base.size(path)
+        }
     }
 }
 
 /// Returns all files under a folder, with paths relative to it.
-fn files_under<'a, T>(files: &'a BTreeMap<String, T>, folder: &str) -> impl Iterator<Item = (&'a str, &'a T)> {
-    let prefix = if folder.is_empty() { String::new() } else { format!("{folder}/") };
-    files.range(prefix.clone()..).map_while(move |(path, content)| Some((path.strip_prefix(&prefix)?, content)))
+fn files_under<'a, T>(
+    files: &'a BTreeMap<String, T>,
+    folder: &str,
+) -> impl Iterator<Item = (&'a str, &'a T)> {
+    let prefix = if folder.is_empty() {
+        String::new()
+    } else {
+        format!("{folder}/")
+    };
+    files
+        .range(prefix.clone()..)
+        .map_while(move |(path, content)| Some((path.strip_prefix(&prefix)?, content)))
 }
 
 /// Returns the first component of a file's path, and whether it is a folder or the file itself.
@@ -198,5 +243,8 @@ fn first_component(path: &str) -> (String, Entry) {
 }
 
 fn not_found_error(path: &str) -> ReadError {
-    ReadError { path: path.to_owned(), reason: "no such file".to_owned() }
+    ReadError {
+        path: path.to_owned(),
+        reason: "no such file".to_owned(),
+    }
 }

@@ -51,7 +51,10 @@ pub(super) struct Generator {
 impl GeneratorOptions {
     /// Merges in the kustomization's `generatorOptions`. Own labels and annotations win. A flag is on if either sets it.
     pub(super) fn add(&mut self, shared: &Self) {
-        for (entries, shared) in [(&mut self.labels, &shared.labels), (&mut self.annotations, &shared.annotations)] {
+        for (entries, shared) in [
+            (&mut self.labels, &shared.labels),
+            (&mut self.annotations, &shared.annotations),
+        ] {
             for (key, value) in shared {
                 entries.entry(key.clone()).or_insert_with(|| value.clone());
             }
@@ -75,7 +78,12 @@ impl Accumulator<'_> {
         }
         let mut pairs = generator_data::load_pairs(generator, self.loader, target)?;
         pairs.sort();
-        self.budget.take(pairs.iter().map(|(key, value)| 2 + string_cost(key) + value.len() / 64).sum())?;
+        self.budget.take(
+            pairs
+                .iter()
+                .map(|(key, value)| 2 + string_cost(key) + value.len() / 64)
+                .sum(),
+        )?;
         add_generated(
             generator.behavior(),
             collection,
@@ -89,7 +97,11 @@ impl Accumulator<'_> {
 impl Generator {
     /// Returns `merge`, `replace` or `create`. Like kustomize, it treats unknown values as `create`.
     fn behavior(&self) -> &str {
-        if matches!(self.behavior.as_str(), "merge" | "replace") { &self.behavior } else { "create" }
+        if matches!(self.behavior.as_str(), "merge" | "replace") {
+            &self.behavior
+        } else {
+            "create"
+        }
     }
 
     /// Builds the object, including its build annotations.
@@ -98,11 +110,24 @@ impl Generator {
         map.push("apiVersion", string_node("v1"));
         map.push("kind", string_node(kind));
         if kind == "Secret" {
-            map.push("type", string_node(if self.r#type.is_empty() { "Opaque" } else { &self.r#type }));
+            map.push(
+                "type",
+                string_node(if self.r#type.is_empty() {
+                    "Opaque"
+                } else {
+                    &self.r#type
+                }),
+            );
             map.push("data", Node::empty_map());
         }
         if self.options.immutable {
-            map.push("immutable", Node::Scalar(Scalar { tag: Tag::Bool, ..Scalar::untagged("true") }));
+            map.push(
+                "immutable",
+                Node::Scalar(Scalar {
+                    tag: Tag::Bool,
+                    ..Scalar::untagged("true")
+                }),
+            );
         }
         let mut node = Node::Map(map);
         for (key, value) in pairs {
@@ -119,12 +144,30 @@ impl Generator {
             metadata.push("namespace", string_node(&self.namespace));
         }
         if !self.options.labels.is_empty() {
-            let quoted = |text: &String| Node::Scalar(Scalar { style: Style::Quoted, ..Scalar::string(text) });
-            let labels = self.options.labels.iter().map(|(key, value)| (Scalar::untagged(key), quoted(value)));
-            metadata.push("labels", Node::Map(Map { entries: labels.collect(), is_flow: false }));
+            let quoted = |text: &String| {
+                Node::Scalar(Scalar {
+                    style: Style::Quoted,
+                    ..Scalar::string(text)
+                })
+            };
+            let labels = self
+                .options
+                .labels
+                .iter()
+                .map(|(key, value)| (Scalar::untagged(key), quoted(value)));
+            metadata.push(
+                "labels",
+                Node::Map(Map {
+                    entries: labels.collect(),
+                    is_flow: false,
+                }),
+            );
         }
-        let annotations =
-            self.options.annotations.iter().map(|(key, value)| (key.as_str().into(), value.as_str().into()));
+        let annotations = self
+            .options
+            .annotations
+            .iter()
+            .map(|(key, value)| (key.as_str().into(), value.as_str().into()));
         let mut annotations: StringMap = annotations.collect();
         if !self.options.disable_name_suffix_hash {
             annotations.insert(NEEDS_HASH.into(), ENABLED.into());

@@ -23,19 +23,30 @@ pub(super) fn add_generated(
     let is_created = behavior == "create";
     match collection.find_indexed_by_id(&id).as_slice() {
         [] if is_created => collection.append(vec![object], limit),
-        [] => Err(invalid(format!("`{id}` is not there, so nothing can be merged or replaced"))),
-        [_] if is_created => Err(invalid(format!("`{id}` is there: `behavior` must be merge or replace"))),
+        [] => Err(invalid(format!(
+            "`{id}` is not there, so nothing can be merged or replaced"
+        ))),
+        [_] if is_created => Err(invalid(format!(
+            "`{id}` is there: `behavior` must be merge or replace"
+        ))),
         [index] => {
             let old = &mut collection.objects[*index];
             inherit_metadata(&mut object, old)?;
             if behavior == "merge" {
                 let mut data = read_data(old, "data");
-                let string_data =
-                    if object.kind() == "Secret" { read_data(old, "stringData") } else { StringMap::default() };
+                let string_data = if object.kind() == "Secret" {
+                    read_data(old, "stringData")
+                } else {
+                    StringMap::default()
+                };
                 if !string_data.is_empty()
                     && versions.supports(Version::V5_8_3, "`stringData` of a Secret that is merged")
                 {
-                    data.extend(string_data.into_iter().map(|(key, text)| (key, base64_lines(text.as_bytes()).into())));
+                    data.extend(
+                        string_data
+                            .into_iter()
+                            .map(|(key, text)| (key, base64_lines(text.as_bytes()).into())),
+                    );
                 }
                 merge_data(&mut object, data, "data");
                 merge_data(&mut object, read_data(old, "binaryData"), "binaryData");
@@ -59,7 +70,11 @@ fn inherit_metadata(object: &mut Object, old: &Object) -> Result<()> {
     let new_annotations = object.metadata_map("annotations");
     let mut merged = old.metadata_map("annotations");
     merged.retain(|key, _| &**key != NEEDS_HASH || new_annotations.contains_key(key));
-    merged.extend(new_annotations.into_iter().filter(|(key, _)| !Object::is_build_annotation(key)));
+    merged.extend(
+        new_annotations
+            .into_iter()
+            .filter(|(key, _)| !Object::is_build_annotation(key)),
+    );
     object.set_metadata_map("annotations", &merged)?;
     object.set_name(old.name())?;
     object.set_namespace(old.namespace())
@@ -69,9 +84,13 @@ fn inherit_metadata(object: &mut Object, old: &Object) -> Result<()> {
 fn read_data(object: &Object, field: &str) -> StringMap {
     let map = object.node.get(field).and_then(Node::as_map);
     let entry = |(key, value): &(Scalar, Node)| {
-        (Arc::clone(&key.value), Arc::from(if value.is_null() { "" } else { value.text() }))
+        (
+            Arc::clone(&key.value),
+            Arc::from(if value.is_null() { "" } else { value.text() }),
+        )
     };
-    map.map(|map| map.entries.iter().map(entry).collect()).unwrap_or_default()
+    map.map(|map| map.entries.iter().map(entry).collect())
+        .unwrap_or_default()
 }
 
 /// Sets `field` to the old entries in `merged` plus the object's own entries, which win.

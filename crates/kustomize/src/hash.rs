@@ -36,7 +36,8 @@ fn compute_suffix(object: &Object) -> Result<String> {
         other => return Err(unsupported(format!("a hash suffix for kind `{other}`"))),
     };
     // kustomize means to hash the name as well, but looks for it in a field called `metadata/name`.
-    let mut content = json!({"kind": object.kind(), "name": hashed_value(object.node.get("metadata/name"))?});
+    let mut content =
+        json!({"kind": object.kind(), "name": hashed_value(object.node.get("metadata/name"))?});
     for name in fields {
         content[name] = hashed_value(object.node.get(name))?;
     }
@@ -45,7 +46,10 @@ fn compute_suffix(object: &Object) -> Result<String> {
     }
     let digest = Sha256::digest(json::escape_like_go(&content.to_string()));
     let nibbles = digest.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    Ok(nibbles.take(SUFFIX_LENGTH).map(|nibble| char::from(ALPHABET[usize::from(nibble)])).collect())
+    Ok(nibbles
+        .take(SUFFIX_LENGTH)
+        .map(|nibble| char::from(ALPHABET[usize::from(nibble)]))
+        .collect())
 }
 
 /// Returns the value that is hashed for a field. A missing or null field counts as an empty string.
@@ -54,16 +58,24 @@ fn hashed_value(node: Option<&Node>) -> Result<Value> {
         None => Ok("".into()),
         Some(Node::Scalar(scalar)) if scalar.tag == Tag::Null => Ok("".into()),
         Some(Node::Scalar(scalar)) => Ok((*scalar.value).into()),
-        Some(Node::List(_)) => Err(unsupported("a hash suffix for an object whose data is a list")),
+        Some(Node::List(_)) => Err(unsupported(
+            "a hash suffix for an object whose data is a list",
+        )),
         Some(node) => {
             let mut data = json::from_node(node, RoundTrip::Block)?;
-            for value in data.as_object_mut().into_iter().flat_map(serde_json::Map::values_mut) {
+            for value in data
+                .as_object_mut()
+                .into_iter()
+                .flat_map(serde_json::Map::values_mut)
+            {
                 // Go decodes every JSON number as a float.
                 if let Some(number) = value.as_f64() {
                     *value = number::from_float(number).into();
                 }
                 if value.is_f64() {
-                    return Err(unsupported("a hash suffix for data with a number that is not whole"));
+                    return Err(unsupported(
+                        "a hash suffix for data with a number that is not whole",
+                    ));
                 }
             }
             Ok(data)

@@ -5,7 +5,10 @@ use std::sync::{Arc, LazyLock};
 
 /// The `apiVersion` and kind of each type that kustomize knows to be cluster-scoped. See `tables/SOURCE.md`.
 static CLUSTER_SCOPED: LazyLock<HashSet<(&str, &str)>> = LazyLock::new(|| {
-    include_str!("tables/cluster_scoped.txt").lines().filter_map(|line| line.split_once(' ')).collect()
+    include_str!("tables/cluster_scoped.txt")
+        .lines()
+        .filter_map(|line| line.split_once(' '))
+        .collect()
 });
 
 /// kustomize's placeholder for the namespace of a cluster-scoped object.
@@ -26,7 +29,11 @@ impl Gvk {
     /// Returns the parts of an `apiVersion` and a kind.
     pub fn new(api_version: &str, kind: &str) -> Self {
         let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
-        Self { group: group.into(), version: version.into(), kind: kind.into() }
+        Self {
+            group: group.into(),
+            version: version.into(),
+            kind: kind.into(),
+        }
     }
 
     pub(super) fn parts(&self) -> [&str; 3] {
@@ -40,13 +47,20 @@ impl Gvk {
     }
 
     pub(super) fn api_version(&self) -> String {
-        if self.group.is_empty() { self.version.to_string() } else { format!("{}/{}", self.group, self.version) }
+        if self.group.is_empty() {
+            self.version.to_string()
+        } else {
+            format!("{}/{}", self.group, self.version)
+        }
     }
 }
 
 /// Whether group, version and kind match a selector, whose empty parts match anything.
 pub(super) fn is_selected(parts: [&str; 3], selector: [&str; 3]) -> bool {
-    selector.iter().zip(parts).all(|(wanted, part)| wanted.is_empty() || *wanted == part)
+    selector
+        .iter()
+        .zip(parts)
+        .all(|(wanted, part)| wanted.is_empty() || *wanted == part)
 }
 
 /// The identity of an object.
@@ -76,18 +90,34 @@ impl Id {
 
     /// Whether two ids are the same object.
     pub(super) fn equals(&self, other: &Self) -> bool {
-        self.name == other.name && self.gvk == other.gvk && self.effective_namespace() == other.effective_namespace()
+        self.name == other.name
+            && self.gvk == other.gvk
+            && self.effective_namespace() == other.effective_namespace()
     }
 
     /// Returns the parts that `equals` compares, for use as a hash key.
     pub(super) fn key(&self) -> (Gvk, Arc<str>, Arc<str>) {
-        (self.gvk.clone(), Arc::clone(&self.name), Arc::from(self.effective_namespace()))
+        (
+            self.gvk.clone(),
+            Arc::clone(&self.name),
+            Arc::from(self.effective_namespace()),
+        )
     }
 }
 
 impl std::fmt::Display for Id {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(out, "{}/{} {}", self.gvk.api_version(), self.gvk.kind, self.name)?;
-        if self.namespace.is_empty() { Ok(()) } else { write!(out, " in {}", self.namespace) }
+        write!(
+            out,
+            "{}/{} {}",
+            self.gvk.api_version(),
+            self.gvk.kind,
+            self.name
+        )?;
+        if self.namespace.is_empty() {
+            Ok(())
+        } else {
+            write!(out, " in {}", self.namespace)
+        }
     }
 }

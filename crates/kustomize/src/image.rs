@@ -27,8 +27,14 @@ pub(super) struct ImageEntry {
 /// The paths of image volumes, each with the first version of kustomize that updates it.
 const IMAGE_VOLUMES: [(&str, Version); 3] = [
     ("spec/volumes[]/image/reference", Version::V5_7),
-    ("spec/template/spec/volumes[]/image/reference", Version::V5_7),
-    ("spec/jobTemplate/spec/template/spec/volumes[]/image/reference", Version::V5_8_3),
+    (
+        "spec/template/spec/volumes[]/image/reference",
+        Version::V5_7,
+    ),
+    (
+        "spec/jobTemplate/spec/template/spec/volumes[]/image/reference",
+        Version::V5_8_3,
+    ),
 ];
 
 /// Applies an entry of `images`.
@@ -39,15 +45,25 @@ pub(super) fn set_images(
     versions: &VersionTracker,
 ) -> Result<()> {
     let digest = r"(@[a-zA-Z0-9]+([.+_-][a-zA-Z0-9]+)*:[a-zA-Z0-9_.{}-]*)?$";
-    let pattern = pattern::compile("^", &image.name, &format!(r"(:[a-zA-Z0-9_.{{}}-]*)?{digest}"))?;
+    let pattern = pattern::compile(
+        "^",
+        &image.name,
+        &format!(r"(:[a-zA-Z0-9_.{{}}-]*)?{digest}"),
+    )?;
     let is_match = |text: &str| {
-        let has_supported_digest = text.split_once('@').is_none_or(|(_, digest)| digest.starts_with("sha256:"));
+        let has_supported_digest = text
+            .split_once('@')
+            .is_none_or(|(_, digest)| digest.starts_with("sha256:"));
         pattern.is_match(text)
-            && (has_supported_digest || versions.supports(Version::V5_8_3, "an image digest other than `sha256`"))
+            && (has_supported_digest
+                || versions.supports(Version::V5_8_3, "an image digest other than `sha256`"))
     };
     let mut set = |node: &mut Node| set_image(node, image, &is_match);
-    let mut targets: Vec<_> =
-        collection.objects.iter_mut().filter(|object| object.kind() != "CustomResourceDefinition").collect();
+    let mut targets: Vec<_> = collection
+        .objects
+        .iter_mut()
+        .filter(|object| object.kind() != "CustomResourceDefinition")
+        .collect();
     for object in &mut targets {
         visit_container_lists(&mut object.node, &mut set)?;
     }
@@ -59,8 +75,9 @@ pub(super) fn set_images(
         for (path, since) in IMAGE_VOLUMES {
             let path: Vec<String> = path.split('/').map(str::to_owned).collect();
             if specs.iter().all(|spec| *spec.path != *path) {
-                let is_volume_match =
-                    |text: &str| is_match(text) && versions.supports(since, "an image that is a volume");
+                let is_volume_match = |text: &str| {
+                    is_match(text) && versions.supports(since, "an image that is a volume")
+                };
                 descend(&mut object.node, &path, CreateMode::Nothing, &mut |node| {
                     set_image(node, image, &is_volume_match)
                 })?;
@@ -73,14 +90,19 @@ pub(super) fn set_images(
 fn visit_container_lists(node: &mut Node, set: FieldSetter<'_>) -> Result<()> {
     match node {
         Node::Scalar(_) => Ok(()),
-        Node::List(list) => list.items.iter_mut().try_for_each(|item| visit_container_lists(item, set)),
+        Node::List(list) => list
+            .items
+            .iter_mut()
+            .try_for_each(|item| visit_container_lists(item, set)),
         Node::Map(map) => {
             for (key, value) in &mut map.entries {
                 visit_container_lists(value, set)?;
                 if matches!(&*key.value, "containers" | "initContainers")
                     && let Node::List(list) = value
                 {
-                    list.items.iter_mut().try_for_each(|item| visit_container(item, set))?;
+                    list.items
+                        .iter_mut()
+                        .try_for_each(|item| visit_container(item, set))?;
                 }
             }
             Ok(())
@@ -98,7 +120,9 @@ fn visit_container(node: &mut Node, set: FieldSetter<'_>) -> Result<()> {
 
 /// Updates an image reference if `is_match` accepts it.
 fn set_image(node: &mut Node, image: &ImageEntry, is_match: &dyn Fn(&str) -> bool) -> Result<()> {
-    let Node::Scalar(scalar) = node else { return Err(wrong_kind("a scalar", node)) };
+    let Node::Scalar(scalar) = node else {
+        return Err(wrong_kind("a scalar", node));
+    };
     if !is_match(&scalar.value) {
         return Ok(());
     }
@@ -110,7 +134,11 @@ fn set_image(node: &mut Node, image: &ImageEntry, is_match: &dyn Fn(&str) -> boo
         tag.push_str(&image.tag_suffix);
         digest.clear();
     }
-    let mut out = if image.new_name.is_empty() { name } else { image.new_name.clone() };
+    let mut out = if image.new_name.is_empty() {
+        name
+    } else {
+        image.new_name.clone()
+    };
     for (separator, part) in [(':', tag), ('@', digest)] {
         if !part.is_empty() {
             out.push(separator);

@@ -33,15 +33,26 @@ pub(super) enum RoundTrip {
 impl RoundTrip {
     /// Returns how the children of a collection are written.
     pub(super) fn inside(self, is_flow: bool) -> Self {
-        if is_flow && self == Self::Block { Self::Flow } else { self }
+        if is_flow && self == Self::Block {
+            Self::Flow
+        } else {
+            self
+        }
     }
 }
 
 /// Parses the first document of a file as go-yaml v2 does. Returns null if there is none.
 /// A duplicate key is an error if `is_strict`. Otherwise the last one wins.
 pub(super) fn read(bytes: &[u8], is_strict: bool, budget: &NodeBudget<'_>) -> Result<Value> {
-    let node = parse::document(&documents::decode_text(bytes)?, Dialect::V2, is_strict, budget)?;
-    node.map_or(Ok(Value::Null), |node| from_node(&node, RoundTrip::SkippedV2))
+    let node = parse::document(
+        &documents::decode_text(bytes)?,
+        Dialect::V2,
+        is_strict,
+        budget,
+    )?;
+    node.map_or(Ok(Value::Null), |node| {
+        from_node(&node, RoundTrip::SkippedV2)
+    })
 }
 
 pub(super) fn from_node(node: &Node, round_trip: RoundTrip) -> Result<Value> {
@@ -54,9 +65,16 @@ pub(super) fn from_node(node: &Node, round_trip: RoundTrip) -> Result<Value> {
             .map(Value::Array),
         Node::Map(Map { entries, is_flow }) => {
             let entry = |(key, value): &(Scalar, Node)| {
-                Ok((key_text(key, round_trip)?.to_string(), from_node(value, round_trip.inside(*is_flow))?))
+                Ok((
+                    key_text(key, round_trip)?.to_string(),
+                    from_node(value, round_trip.inside(*is_flow))?,
+                ))
             };
-            entries.iter().map(entry).collect::<Result<_, _>>().map(Value::Object)
+            entries
+                .iter()
+                .map(entry)
+                .collect::<Result<_, _>>()
+                .map(Value::Object)
         }
     }
 }
@@ -67,22 +85,39 @@ pub(super) fn key_text(key: &Scalar, round_trip: RoundTrip) -> Result<Arc<str>> 
         return Err(unsupported("a mapping key of several lines"));
     }
     let is_string = key.style != Style::Plain || key.tag == Tag::Str || key.value.is_empty();
-    match if is_string { ResolvedScalar::Str } else { resolve(&key.value, dialect(round_trip)) } {
-        ResolvedScalar::Bool(value) if round_trip == RoundTrip::SkippedV2 => return Ok(Arc::from(value.to_string())),
-        ResolvedScalar::Int(value) if round_trip == RoundTrip::SkippedV2 => return Ok(Arc::from(value.to_string())),
+    match if is_string {
+        ResolvedScalar::Str
+    } else {
+        resolve(&key.value, dialect(round_trip))
+    } {
+        ResolvedScalar::Bool(value) if round_trip == RoundTrip::SkippedV2 => {
+            return Ok(Arc::from(value.to_string()));
+        }
+        ResolvedScalar::Int(value) if round_trip == RoundTrip::SkippedV2 => {
+            return Ok(Arc::from(value.to_string()));
+        }
         ResolvedScalar::Str => {}
         ResolvedScalar::Time(_) if round_trip == RoundTrip::SkippedV2 => {}
         _ if round_trip == RoundTrip::SkippedV2 => {
             return Err(unsupported(format!("the mapping key `{}`", key.value)));
         }
-        _ => return Err(invalid(format!("the mapping key `{}` is not a string", key.value))),
+        _ => {
+            return Err(invalid(format!(
+                "the mapping key `{}` is not a string",
+                key.value
+            )));
+        }
     }
     check_characters(&key.value)?;
     Ok(Arc::clone(&key.value))
 }
 
 fn dialect(round_trip: RoundTrip) -> Dialect {
-    if round_trip == RoundTrip::SkippedV2 { Dialect::V2 } else { Dialect::V3 }
+    if round_trip == RoundTrip::SkippedV2 {
+        Dialect::V2
+    } else {
+        Dialect::V3
+    }
 }
 
 pub(super) fn from_scalar(scalar: &Scalar, round_trip: RoundTrip) -> Result<Value> {
@@ -90,28 +125,47 @@ pub(super) fn from_scalar(scalar: &Scalar, round_trip: RoundTrip) -> Result<Valu
     let is_text = match (scalar.style, scalar.tag) {
         (Style::Plain, Tag::Str) => true,
         // In flow style, go-yaml quotes an empty value and one with a colon, such as a timestamp.
-        (Style::Plain, _) if round_trip == RoundTrip::Flow && (text.is_empty() || text.contains(':')) => true,
+        (Style::Plain, _)
+            if round_trip == RoundTrip::Flow && (text.is_empty() || text.contains(':')) =>
+        {
+            true
+        }
         (Style::Plain, Tag::None) => text.contains('\n'),
         (Style::Plain, _) => false,
         _ => true,
     };
-    let resolved =
-        if is_text && scalar.tag == Tag::Str { ResolvedScalar::Str } else { resolve(text, dialect(round_trip)) };
+    let resolved = if is_text && scalar.tag == Tag::Str {
+        ResolvedScalar::Str
+    } else {
+        resolve(text, dialect(round_trip))
+    };
     check_tag(scalar, resolved.tag())?;
-    Ok(match if is_text { ResolvedScalar::Str } else { resolved } {
-        ResolvedScalar::Null => Value::Null,
-        ResolvedScalar::Bool(value) => Value::Bool(value),
-        ResolvedScalar::Int(value) => serde_json::Number::from_i128(value).into(),
-        ResolvedScalar::Float(value) => {
-            let number = number::from_float(value);
-            number.ok_or_else(|| invalid(format!("the number `{text}` has no JSON")))?.into()
-        }
-        ResolvedScalar::Time(time) if round_trip != RoundTrip::SkippedV2 => Value::String(time),
-        ResolvedScalar::Time(_) | ResolvedScalar::Str => {
-            check_characters(text)?;
-            Value::String(if round_trip == RoundTrip::Block { round_trip_block(scalar)? } else { text.to_owned() })
-        }
-    })
+    Ok(
+        match if is_text {
+            ResolvedScalar::Str
+        } else {
+            resolved
+        } {
+            ResolvedScalar::Null => Value::Null,
+            ResolvedScalar::Bool(value) => Value::Bool(value),
+            ResolvedScalar::Int(value) => serde_json::Number::from_i128(value).into(),
+            ResolvedScalar::Float(value) => {
+                let number = number::from_float(value);
+                number
+                    .ok_or_else(|| invalid(format!("the number `{text}` has no JSON")))?
+                    .into()
+            }
+            ResolvedScalar::Time(time) if round_trip != RoundTrip::SkippedV2 => Value::String(time),
+            ResolvedScalar::Time(_) | ResolvedScalar::Str => {
+                check_characters(text)?;
+                Value::String(if round_trip == RoundTrip::Block {
+                    round_trip_block(scalar)?
+                } else {
+                    text.to_owned()
+                })
+            }
+        },
+    )
 }
 
 /// Fails if a scalar was overwritten with text that does not fit its tag, such as `abc` in an integer field.
@@ -121,19 +175,26 @@ fn check_tag(scalar: &Scalar, tag: Tag) -> Result<()> {
         (original, resolved) if original == resolved => Ok(()),
         (Tag::Float, Tag::Int) if scalar.style == Style::Plain => Ok(()),
         (Tag::Float, Tag::Int) => Err(unsupported("a whole number in quotes where a float was")),
-        _ => Err(invalid("a field that was a number, a boolean, a time or null holds something else")),
+        _ => Err(invalid(
+            "a field that was a number, a boolean, a time or null holds something else",
+        )),
     }
 }
 
 /// Returns the value of a string after it is written in block style and parsed again.
 fn round_trip_block(scalar: &Scalar) -> Result<String> {
     let text = &*scalar.value;
-    let is_block = scalar.style != Style::Quoted && (scalar.style != Style::Plain || text.contains('\n'));
+    let is_block =
+        scalar.style != Style::Quoted && (scalar.style != Style::Plain || text.contains('\n'));
     if is_block && text.starts_with('\t') && allows_block(text) {
         // go-yaml writes such a block without an indentation indicator and then fails to parse it.
         return Err(invalid("a text of several lines begins with a tab"));
     }
-    Ok(if scalar.style == Style::Folded { folded::round_trip(text) } else { text.to_owned() })
+    Ok(if scalar.style == Style::Folded {
+        folded::round_trip(text)
+    } else {
+        text.to_owned()
+    })
 }
 
 /// Refuses characters that kustomize's final YAML parse rejects or treats as line breaks.
@@ -144,8 +205,11 @@ fn check_characters(text: &str) -> Result<()> {
     if text.contains(['\u{85}', '\u{2028}', '\u{2029}']) {
         return Err(unsupported("a Unicode line break in a string"));
     }
-    if text.contains(|character| matches!(character, '\u{7F}'..='\u{9F}' | '\u{FFFE}' | '\u{FFFF}')) {
-        return Err(invalid("a string holds a control character that YAML cannot carry"));
+    if text.contains(|character| matches!(character, '\u{7F}'..='\u{9F}' | '\u{FFFE}' | '\u{FFFF}'))
+    {
+        return Err(invalid(
+            "a string holds a control character that YAML cannot carry",
+        ));
     }
     Ok(())
 }
@@ -162,27 +226,47 @@ pub(super) fn to_patched_node(value: &Value) -> Node {
 }
 
 fn value_to_node(value: &Value, is_json: bool) -> Node {
-    let plain = |text: &str| Node::Scalar(Scalar { tag: resolve(text, Dialect::V3).tag(), ..Scalar::untagged(text) });
+    let plain = |text: &str| {
+        Node::Scalar(Scalar {
+            tag: resolve(text, Dialect::V3).tag(),
+            ..Scalar::untagged(text)
+        })
+    };
     let string = |text: &str| {
         let style = match text {
             _ if is_json => Style::Quoted,
             text if text.contains('\n') => Style::Literal,
-            text if choose_form(text, preferred_form(text, Dialect::V3), false) == ScalarForm::Plain => Style::Plain,
+            text if choose_form(text, preferred_form(text, Dialect::V3), false)
+                == ScalarForm::Plain =>
+            {
+                Style::Plain
+            }
             _ => Style::Quoted,
         };
-        Scalar { style, ..Scalar::string(text) }
+        Scalar {
+            style,
+            ..Scalar::string(text)
+        }
     };
     match value {
         Value::String(text) => Node::Scalar(string(text)),
-        Value::Number(number) if !is_json => plain(&number::shortest_float(number.as_f64().unwrap_or_default())),
+        Value::Number(number) if !is_json => {
+            plain(&number::shortest_float(number.as_f64().unwrap_or_default()))
+        }
         Value::Number(number) => plain(&number::format_number(number, number::json_float)),
         Value::Null | Value::Bool(_) => plain(&value.to_string()),
         Value::Array(items) => Node::List(List {
-            items: items.iter().map(|item| value_to_node(item, is_json)).collect(),
+            items: items
+                .iter()
+                .map(|item| value_to_node(item, is_json))
+                .collect(),
             is_flow: is_json || items.is_empty(),
         }),
         Value::Object(entries) => Node::Map(Map {
-            entries: entries.iter().map(|(key, value)| (string(key), value_to_node(value, is_json))).collect(),
+            entries: entries
+                .iter()
+                .map(|(key, value)| (string(key), value_to_node(value, is_json)))
+                .collect(),
             is_flow: is_json || entries.is_empty(),
         }),
     }
@@ -190,8 +274,12 @@ fn value_to_node(value: &Value, is_json: bool) -> Node {
 
 /// Escapes the characters that Go's `encoding/json` escapes and `serde_json` does not.
 pub(super) fn escape_like_go(json: &str) -> String {
-    let escape = |text: String, character: char| text.replace(character, &format!("\\u{:04x}", u32::from(character)));
-    ['<', '>', '&', '\u{2028}', '\u{2029}'].into_iter().fold(json.to_owned(), escape)
+    let escape = |text: String, character: char| {
+        text.replace(character, &format!("\\u{:04x}", u32::from(character)))
+    };
+    ['<', '>', '&', '\u{2028}', '\u{2029}']
+        .into_iter()
+        .fold(json.to_owned(), escape)
 }
 
 pub(super) fn type_name(value: &Value) -> &'static str {

@@ -31,7 +31,11 @@ impl JsonPatch {
                 check_depth(text, budget.limits.depth)?;
                 serde_json::from_str(text).map_err(|error| {
                     // serde's own message could quote a secret from the patch.
-                    invalid(format!("not JSON at line {} column {}", error.line(), error.column()))
+                    invalid(format!(
+                        "not JSON at line {} column {}",
+                        error.line(),
+                        error.column()
+                    ))
                 })?
             }
             text => json::read(text.as_bytes(), false, budget)?,
@@ -40,13 +44,22 @@ impl JsonPatch {
             Value::Null => Vec::new(),
             Value::Array(items) => items,
             other => {
-                return Err(invalid(format!("a JSON patch must be a list, not {}", type_name(&other))));
+                return Err(invalid(format!(
+                    "a JSON patch must be a list, not {}",
+                    type_name(&other)
+                )));
             }
         };
-        if operations.iter().any(|operation| !operation.is_object() && !operation.is_null()) {
+        if operations
+            .iter()
+            .any(|operation| !operation.is_object() && !operation.is_null())
+        {
             return Err(invalid("an operation of a JSON patch must be a map"));
         }
-        Ok(Self { operations, is_raw_json })
+        Ok(Self {
+            operations,
+            is_raw_json,
+        })
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -59,7 +72,11 @@ impl JsonPatch {
         let to_bounded_node = |document: &Value| {
             let node = json::to_patched_node(document);
             let is_small = node.size() <= limits.alias_nodes && node.depth() <= limits.depth;
-            if is_small { Ok(node) } else { Err(over_limit("the size of a patched object")) }
+            if is_small {
+                Ok(node)
+            } else {
+                Err(over_limit("the size of a patched object"))
+            }
         };
         let mut document = json::from_node(node, RoundTrip::Block)?;
         for operation in &self.operations {
@@ -77,12 +94,21 @@ impl JsonPatch {
     fn apply_operation(&self, document: &mut Value, operation: &Value) -> Result<()> {
         let string_field = |field: &str| {
             let missing = || invalid(format!("an operation of a JSON patch has no `{field}`"));
-            operation.get(field).and_then(Value::as_str).ok_or_else(missing)
+            operation
+                .get(field)
+                .and_then(Value::as_str)
+                .ok_or_else(missing)
         };
         let value = || operation.get("value").cloned().unwrap_or_default();
-        match operation.get("op").and_then(Value::as_str).unwrap_or_default() {
+        match operation
+            .get("op")
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+        {
             "add" => PointerTarget::find(document, string_field("path")?)?.add(value()),
-            "remove" => PointerTarget::find(document, string_field("path")?)?.remove().map(drop),
+            "remove" => PointerTarget::find(document, string_field("path")?)?
+                .remove()
+                .map(drop),
             "replace" => {
                 let mut target = PointerTarget::find(document, string_field("path")?)?;
                 if target.get()?.is_some() {
@@ -95,19 +121,29 @@ impl JsonPatch {
                 PointerTarget::find(document, string_field("path")?)?.add(moved)
             }
             "copy" => {
-                let copied = PointerTarget::find(document, string_field("from")?)?.get()?.cloned().unwrap_or_default();
+                let copied = PointerTarget::find(document, string_field("from")?)?
+                    .get()?
+                    .cloned()
+                    .unwrap_or_default();
                 PointerTarget::find(document, string_field("path")?)?.add(copied)
             }
             "test" => self.test(document, string_field("path")?, operation.get("value")),
-            other => Err(invalid(format!("unexpected operation `{other}` in a JSON patch"))),
+            other => Err(invalid(format!(
+                "unexpected operation `{other}` in a JSON patch"
+            ))),
         }
     }
 
     fn test(&self, document: &mut Value, path: &str, wanted: Option<&Value>) -> Result<()> {
         if self.is_raw_json && wanted.is_some_and(has_several_json_spellings) {
-            return Err(unsupported("a JSON patch `test` on a value that JSON may write in several ways"));
+            return Err(unsupported(
+                "a JSON patch `test` on a value that JSON may write in several ways",
+            ));
         }
-        let actual = PointerTarget::find(document, path)?.get()?.cloned().unwrap_or_default();
+        let actual = PointerTarget::find(document, path)?
+            .get()?
+            .cloned()
+            .unwrap_or_default();
         if wanted == Some(&actual) {
             return Ok(());
         }
@@ -125,15 +161,19 @@ fn check_depth(text: &str, limit: usize) -> Result<()> {
         }
         Some(*depth)
     });
-    if depths.max() > Some(limit) { Err(over_limit("nested JSON levels")) } else { Ok(()) }
+    if depths.max() > Some(limit) {
+        Err(over_limit("nested JSON levels"))
+    } else {
+        Ok(())
+    }
 }
 
 /// Whether a value could be written in JSON in more than one way.
 fn has_several_json_spellings(value: &Value) -> bool {
     match value {
-        Value::String(text) => {
-            text.chars().any(|character| !matches!(character, ' '..='~') || "<>&\"\\".contains(character))
-        }
+        Value::String(text) => text
+            .chars()
+            .any(|character| !matches!(character, ' '..='~') || "<>&\"\\".contains(character)),
         Value::Null | Value::Bool(_) => false,
         other => !other.is_i64(),
     }
@@ -154,7 +194,10 @@ impl<'a> PointerTarget<'a> {
         let container = document.pointer_mut(&parent[parent.find('/').unwrap_or(parent.len())..]);
         let missing = format!("a JSON patch names the missing path `{path}`");
         match container.filter(|container| container.is_object() || container.is_array()) {
-            Some(container) => Ok(Self { container, key: key.replace("~1", "/").replace("~0", "~") }),
+            Some(container) => Ok(Self {
+                container,
+                key: key.replace("~1", "/").replace("~0", "~"),
+            }),
             // kustomize may accept this path, because it allows a negative index in any part.
             None if parent.contains("/-") => Err(unsupported(missing)),
             None => Err(invalid(missing)),
@@ -162,7 +205,10 @@ impl<'a> PointerTarget<'a> {
     }
 
     fn index_error(&self) -> BuildError {
-        invalid(format!("a JSON patch names the invalid index `{}`", self.key))
+        invalid(format!(
+            "a JSON patch names the invalid index `{}`",
+            self.key
+        ))
     }
 
     /// Returns the value; a missing key of a map is no error.
@@ -181,7 +227,8 @@ impl<'a> PointerTarget<'a> {
         match &mut *self.container {
             Value::Array(items) if self.key == "-" => items.push(value),
             Value::Array(items) => {
-                match parse_index(&self.key, items.len() + 1).filter(|&index| index <= items.len()) {
+                match parse_index(&self.key, items.len() + 1).filter(|&index| index <= items.len())
+                {
                     Some(index) => items.insert(index, value),
                     None => return Err(self.index_error()),
                 }
@@ -194,10 +241,20 @@ impl<'a> PointerTarget<'a> {
     /// Removes the value and returns it.
     fn remove(&mut self) -> Result<Value> {
         self.get()?;
-        let missing = || invalid(format!("a JSON patch removes the missing key `{}`", self.key));
+        let missing = || {
+            invalid(format!(
+                "a JSON patch removes the missing key `{}`",
+                self.key
+            ))
+        };
         match &mut *self.container {
-            Value::Array(items) => Ok(items.remove(parse_index(&self.key, items.len()).ok_or_else(missing)?)),
-            container => container.as_object_mut().and_then(|map| map.remove(&self.key)).ok_or_else(missing),
+            Value::Array(items) => {
+                Ok(items.remove(parse_index(&self.key, items.len()).ok_or_else(missing)?))
+            }
+            container => container
+                .as_object_mut()
+                .and_then(|map| map.remove(&self.key))
+                .ok_or_else(missing),
         }
     }
 }
@@ -205,5 +262,9 @@ impl<'a> PointerTarget<'a> {
 /// Reads an index; a negative one counts from `length`.
 fn parse_index(text: &str, length: usize) -> Option<usize> {
     let number: isize = text.parse().ok()?;
-    if number < 0 { length.checked_sub(number.unsigned_abs()) } else { usize::try_from(number).ok() }
+    if number < 0 {
+        length.checked_sub(number.unsigned_abs())
+    } else {
+        usize::try_from(number).ok()
+    }
 }

@@ -9,7 +9,11 @@ use regex::Regex;
 
 pub(super) fn compare(left: &str, right: &str) -> Ordering {
     // Fast path: for keys with only ASCII letters, byte order is the natural order.
-    if left.bytes().chain(right.bytes()).all(|byte| byte.is_ascii_alphabetic()) {
+    if left
+        .bytes()
+        .chain(right.bytes())
+        .all(|byte| byte.is_ascii_alphabetic())
+    {
         return left.cmp(right);
     }
     let left: Vec<char> = left.chars().collect();
@@ -29,31 +33,47 @@ pub(super) fn compare(left: &str, right: &str) -> Ordering {
 fn compare_numbers(left: &[char], right: &[char], index: usize) -> Ordering {
     // A zero after a non-zero digit is not a leading zero. go-yaml keeps it significant by starting both numbers at 1.
     let has_zero = left[index] == '0' || right[index] == '0';
-    let mut preceding_digits = left[..index].iter().rev().take_while(|character| is_digit(**character));
+    let mut preceding_digits = left[..index]
+        .iter()
+        .rev()
+        .take_while(|character| is_digit(**character));
     let start = i64::from(has_zero && preceding_digits.any(|digit| *digit != '0'));
     let left_number = read_number(left, index, start);
     let right_number = read_number(right, index, start);
-    left_number.cmp(&right_number).then(left[index].cmp(&right[index]))
+    left_number
+        .cmp(&right_number)
+        .then(left[index].cmp(&right[index]))
 }
 
 /// Returns the number at `index` and its count of digits. It wraps on overflow, as in Go.
 fn read_number(key: &[char], index: usize, start: i64) -> (i64, usize) {
-    let digits = key[index..].iter().take_while(|character| is_digit(**character));
+    let digits = key[index..]
+        .iter()
+        .take_while(|character| is_digit(**character));
     digits.fold((start, 0), |(value, count), digit| {
-        (value.wrapping_mul(10).wrapping_add(i64::from(u32::from(*digit)) - i64::from(u32::from('0'))), count + 1)
+        (
+            value
+                .wrapping_mul(10)
+                .wrapping_add(i64::from(u32::from(*digit)) - i64::from(u32::from('0'))),
+            count + 1,
+        )
     })
 }
 
 /// Go's `unicode.IsLetter`.
 fn is_letter(character: char) -> bool {
-    static LETTER: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\p{L}").expect("the pattern is constant"));
-    character.is_ascii_alphabetic() || (!character.is_ascii() && LETTER.is_match(character.encode_utf8(&mut [0; 4])))
+    static LETTER: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"\p{L}").expect("the pattern is constant"));
+    character.is_ascii_alphabetic()
+        || (!character.is_ascii() && LETTER.is_match(character.encode_utf8(&mut [0; 4])))
 }
 
 /// Go's `unicode.IsDigit`.
 fn is_digit(character: char) -> bool {
-    static DIGIT: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\p{Nd}").expect("the pattern is constant"));
-    character.is_ascii_digit() || (!character.is_ascii() && DIGIT.is_match(character.encode_utf8(&mut [0; 4])))
+    static DIGIT: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"\p{Nd}").expect("the pattern is constant"));
+    character.is_ascii_digit()
+        || (!character.is_ascii() && DIGIT.is_match(character.encode_utf8(&mut [0; 4])))
 }
 
 #[cfg(test)]
@@ -64,6 +84,9 @@ mod tests {
     fn sorts_naturally() {
         let mut keys = vec!["ab", "aB", "a10", "a9", "a_b", "a.b", "a-b", "a01", "a1"];
         keys.sort_by(|left, right| compare(left, right));
-        assert_eq!(keys, ["a-b", "a.b", "a_b", "a1", "a01", "a9", "a10", "aB", "ab"]);
+        assert_eq!(
+            keys,
+            ["a-b", "a.b", "a_b", "a1", "a01", "a9", "a10", "aB", "ab"]
+        );
     }
 }

@@ -86,30 +86,60 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
         ("crds", &kustomization.crds),
         ("helmGlobals", &kustomization.helm_globals),
         ("helmCharts", &kustomization.helm_charts),
-        ("helmChartInflationGenerator", &kustomization.helm_chart_inflation_generator),
+        (
+            "helmChartInflationGenerator",
+            &kustomization.helm_chart_inflation_generator,
+        ),
         ("validators", &kustomization.validators),
         ("buildMetadata", &kustomization.build_metadata),
     ] {
         let is_unset = value.is_null() || value.as_array().is_some_and(Vec::is_empty);
-        let is_empty_map = name == "openapi" && value.as_object().is_some_and(serde_json::Map::is_empty);
+        let is_empty_map =
+            name == "openapi" && value.as_object().is_some_and(serde_json::Map::is_empty);
         if !is_unset && !is_empty_map {
             return Err(unsupported(name));
         }
     }
-    if !data.as_object().is_some_and(|fields| fields.iter().any(|(name, value)| counts_as_content(name, value))) {
+    if !data.as_object().is_some_and(|fields| {
+        fields
+            .iter()
+            .any(|(name, value)| counts_as_content(name, value))
+    }) {
         return Err(invalid("kustomization.yaml is empty"));
     }
-    if kustomization.config_map_generator.iter().any(|generator| !generator.r#type.is_empty()) {
+    if kustomization
+        .config_map_generator
+        .iter()
+        .any(|generator| !generator.r#type.is_empty())
+    {
         return Err(invalid("unknown field `type` in `configMapGenerator`"));
     }
-    for generator in kustomization.config_map_generator.iter_mut().chain(&mut kustomization.secret_generator) {
+    for generator in kustomization
+        .config_map_generator
+        .iter_mut()
+        .chain(&mut kustomization.secret_generator)
+    {
         generator.options.add(&kustomization.generator_options);
     }
     kustomization.check_kind()?;
-    kustomization.patches.iter().chain(&kustomization.patches_json6902).try_for_each(PatchEntry::check)?;
-    kustomization.labels.iter().flat_map(|label| &label.fields).try_for_each(FieldSpec::check)?;
-    kustomization.replacements.iter().try_for_each(Replacement::check)?;
-    kustomization.sort_options.as_ref().map_or(Ok(()), SortOptions::check)?;
+    kustomization
+        .patches
+        .iter()
+        .chain(&kustomization.patches_json6902)
+        .try_for_each(PatchEntry::check)?;
+    kustomization
+        .labels
+        .iter()
+        .flat_map(|label| &label.fields)
+        .try_for_each(FieldSpec::check)?;
+    kustomization
+        .replacements
+        .iter()
+        .try_for_each(Replacement::check)?;
+    kustomization
+        .sort_options
+        .as_ref()
+        .map_or(Ok(()), SortOptions::check)?;
     Ok(kustomization)
 }
 
@@ -117,7 +147,9 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
 fn counts_as_content(name: &str, value: &Value) -> bool {
     match (name, value) {
         ("apiVersion" | "kind", _) | (_, Value::Null) => false,
-        ("bases" | "imageTags" | "helmChartInflationGenerator", Value::Array(items)) => !items.is_empty(),
+        ("bases" | "imageTags" | "helmChartInflationGenerator", Value::Array(items)) => {
+            !items.is_empty()
+        }
         (_, Value::String(text)) => !text.is_empty(),
         _ => true,
     }
@@ -133,11 +165,16 @@ impl KustomizationFile {
             "" | "Kustomization" => "kustomize.config.k8s.io/v1beta1",
             "Component" => "kustomize.config.k8s.io/v1alpha1",
             other => {
-                return Err(invalid(format!("kind `{other}` should be `Kustomization` or `Component`")));
+                return Err(invalid(format!(
+                    "kind `{other}` should be `Kustomization` or `Component`"
+                )));
             }
         };
         if !self.api_version.is_empty() && self.api_version != version {
-            return Err(invalid(format!("apiVersion `{}` should be `{version}`", self.api_version)));
+            return Err(invalid(format!(
+                "apiVersion `{}` should be `{version}`",
+                self.api_version
+            )));
         }
         Ok(())
     }

@@ -44,22 +44,33 @@ impl LabelEntry {
             if self.include_volume_claim_templates
                 && !versions.supports(Version::V5_8_3, "`includeVolumeClaimTemplates`")
             {
-                return Err(invalid("unknown field `includeVolumeClaimTemplates` in `labels`"));
+                return Err(invalid(
+                    "unknown field `includeVolumeClaimTemplates` in `labels`",
+                ));
             }
             let templates = &configuration.template_labels;
-            let (claim_specs, pod_specs): (Vec<_>, Vec<_>) =
-                templates.iter().cloned().partition(|spec| spec.path.join("/") == CLAIM_LABELS);
+            let (claim_specs, pod_specs): (Vec<_>, Vec<_>) = templates
+                .iter()
+                .cloned()
+                .partition(|spec| spec.path.join("/") == CLAIM_LABELS);
             if self.include_templates {
                 merge(&mut specs, &pod_specs)?;
             }
             // The claims of a StatefulSet cannot change, so newer versions leave them alone.
-            let skips_claims =
-                has_claims && versions.supports(Version::V5_8_3, "`includeTemplates` for claim templates");
+            let skips_claims = has_claims
+                && versions.supports(Version::V5_8_3, "`includeTemplates` for claim templates");
             if self.include_volume_claim_templates || self.include_templates && !skips_claims {
                 merge(&mut specs, &claim_specs)?;
             }
             let path = ["metadata".to_owned(), "labels".to_owned()].into();
-            merge(&mut specs, &[FieldSpec { path, create: true, ..FieldSpec::default() }])?;
+            merge(
+                &mut specs,
+                &[FieldSpec {
+                    path,
+                    create: true,
+                    ..FieldSpec::default()
+                }],
+            )?;
         }
         Ok(specs)
     }
@@ -77,14 +88,19 @@ pub(super) fn add_entries(
             let gvk = object.gvk();
             // kustomize puts the same node into all these maps, so a later write to one of them changes all.
             last_shared_id.set(last_shared_id.get().wrapping_add(1));
-            let entry = Scalar { shared_id: last_shared_id.get(), ..Scalar::string(value) };
+            let entry = Scalar {
+                shared_id: last_shared_id.get(),
+                ..Scalar::string(value)
+            };
             let mut shared_writes = SharedWrites::default();
             for spec in specs {
                 let is_metadata = spec.path.first().is_some_and(|part| part == "metadata");
                 let mut set = |node: &mut Node| {
                     if node.is_null() && is_metadata {
                         // kustomize attaches the entry to the null node, and it reappears after a later write to the metadata.
-                        return Err(unsupported("an entry added to a field of `metadata` that is null"));
+                        return Err(unsupported(
+                            "an entry added to a field of `metadata` that is null",
+                        ));
                     }
                     set_entry(node, key, &entry, &mut shared_writes)
                 };
@@ -96,11 +112,18 @@ pub(super) fn add_entries(
     Ok(())
 }
 
-fn set_entry(node: &mut Node, key: &str, entry: &Scalar, shared_writes: &mut SharedWrites) -> Result<()> {
+fn set_entry(
+    node: &mut Node,
+    key: &str,
+    entry: &Scalar,
+    shared_writes: &mut SharedWrites,
+) -> Result<()> {
     if node.is_null() {
         return Ok(());
     }
-    let Node::Map(map) = node else { return Err(wrong_kind("a mapping", node)) };
+    let Node::Map(map) = node else {
+        return Err(wrong_kind("a mapping", node));
+    };
     if let Some(field) = map.get_mut(key) {
         shared_writes.overwrite(field, Node::Scalar(entry.clone()));
     } else {

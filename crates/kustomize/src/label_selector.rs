@@ -14,9 +14,13 @@ static REQUIREMENT: LazyLock<Regex> = LazyLock::new(|| {
     let label = "[a-z0-9](?:[-a-z0-9]*[a-z0-9])?";
     let name = "(?:[A-Za-z0-9][-A-Za-z0-9_.]{0,61})?[A-Za-z0-9]";
     let key = format!(r"(?:{label}(?:\.{label})*/)?{name}");
-    let set = format!(r"\s+(?<set_operator>in|notin)\s*\((?<set>(?:\s*(?:{name})?\s*,)*\s*(?:{name})?\s*)\)");
+    let set = format!(
+        r"\s+(?<set_operator>in|notin)\s*\((?<set>(?:\s*(?:{name})?\s*,)*\s*(?:{name})?\s*)\)"
+    );
     let value = format!(r"\s*(?<operator>==|=|!=|>|<)\s*(?<value>{name})?");
-    let pattern = format!(r"^\s*(?:(?<not>!)\s*(?<absent_key>{key})|(?<key>{key})(?:{set}|{value})?)\s*(?:,|$)");
+    let pattern = format!(
+        r"^\s*(?:(?<not>!)\s*(?<absent_key>{key})|(?<key>{key})(?:{set}|{value})?)\s*(?:,|$)"
+    );
     Regex::new(&pattern).expect("the pattern is constant")
 });
 
@@ -43,15 +47,25 @@ impl LabelSelector {
         while !rest.is_empty() {
             let found = REQUIREMENT.captures(rest).ok_or_else(syntax_error)?;
             let capture = |groups: &[&str]| {
-                groups.iter().find_map(|group| found.name(group)).map_or("", |part| part.as_str()).to_owned()
+                groups
+                    .iter()
+                    .find_map(|group| found.name(group))
+                    .map_or("", |part| part.as_str())
+                    .to_owned()
             };
             let operator = capture(&["not", "set_operator", "operator"]);
-            let values: Vec<String> =
-                capture(&["set", "value"]).split(',').map(|value| value.trim().to_owned()).collect();
+            let values: Vec<String> = capture(&["set", "value"])
+                .split(',')
+                .map(|value| value.trim().to_owned())
+                .collect();
             if matches!(operator.as_str(), ">" | "<") && values[0].parse::<i64>().is_err() {
                 return Err(syntax_error());
             }
-            requirements.push(LabelRequirement { key: capture(&["absent_key", "key"]), operator, values });
+            requirements.push(LabelRequirement {
+                key: capture(&["absent_key", "key"]),
+                operator,
+                values,
+            });
             rest = &rest[found[0].len()..];
         }
         Ok(Self(requirements))
@@ -59,19 +73,28 @@ impl LabelSelector {
 
     /// Whether a set of labels is selected.
     pub(super) fn matches(&self, labels: &StringMap) -> bool {
-        self.0.iter().all(|LabelRequirement { key, operator, values }| {
-            let value = labels.get(key.as_str()).map(|value| &**value);
-            let is_listed = value.is_some_and(|value| values.iter().any(|wanted| wanted == value));
-            let number = value.and_then(|value| value.parse::<i64>().ok()).zip(values[0].parse().ok());
-            match operator.as_str() {
-                "" => value.is_some(),
-                "!" => value.is_none(),
-                "!=" | "notin" => !is_listed,
-                ">" => number.is_some_and(|(number, limit)| number > limit),
-                "<" => number.is_some_and(|(number, limit)| number < limit),
-                _ => is_listed,
-            }
-        })
+        self.0.iter().all(
+            |LabelRequirement {
+                 key,
+                 operator,
+                 values,
+             }| {
+                let value = labels.get(key.as_str()).map(|value| &**value);
+                let is_listed =
+                    value.is_some_and(|value| values.iter().any(|wanted| wanted == value));
+                let number = value
+                    .and_then(|value| value.parse::<i64>().ok())
+                    .zip(values[0].parse().ok());
+                match operator.as_str() {
+                    "" => value.is_some(),
+                    "!" => value.is_none(),
+                    "!=" | "notin" => !is_listed,
+                    ">" => number.is_some_and(|(number, limit)| number > limit),
+                    "<" => number.is_some_and(|(number, limit)| number < limit),
+                    _ => is_listed,
+                }
+            },
+        )
     }
 }
 
@@ -81,7 +104,9 @@ mod tests {
 
     #[test]
     fn selects_as_kubernetes_does() {
-        let labels: StringMap = [("a/b", "1"), ("c", "")].map(|(key, value)| (key.into(), value.into())).into();
+        let labels: StringMap = [("a/b", "1"), ("c", "")]
+            .map(|(key, value)| (key.into(), value.into()))
+            .into();
         for (selector, expected) in [
             ("", true),
             ("a/b", true),
@@ -98,11 +123,27 @@ mod tests {
             ("a/b>0,a/b<2", true),
             ("c<1", false),
         ] {
-            assert_eq!(LabelSelector::read(selector).unwrap().matches(&labels), expected, "{selector}");
+            assert_eq!(
+                LabelSelector::read(selector).unwrap().matches(&labels),
+                expected,
+                "{selector}"
+            );
         }
-        for malformed in
-            ["a,", ",a", "a b", "a in b", "ain(b)", "a=b c", "a=-", "-a", "A/b", "a>b", "!a=b", "a in (b", "a in (b c)"]
-        {
+        for malformed in [
+            "a,",
+            ",a",
+            "a b",
+            "a in b",
+            "ain(b)",
+            "a=b c",
+            "a=-",
+            "-a",
+            "A/b",
+            "a>b",
+            "!a=b",
+            "a in (b",
+            "a in (b c)",
+        ] {
             assert!(LabelSelector::read(malformed).is_err(), "{malformed}");
         }
     }

@@ -120,7 +120,12 @@ pub struct Built {
 /// # Errors
 ///
 /// Fails if kustomize would fail, the input is unsupported, a read fails, or a limit is exceeded.
-pub fn build(files: &dyn Files, root: &str, options: &Options, cache: &Cache) -> Result<Built, BuildError> {
+pub fn build(
+    files: &dyn Files,
+    root: &str,
+    options: &Options,
+    cache: &Cache,
+) -> Result<Built, BuildError> {
     build_as(Version::default(), files, root, options, cache).0
 }
 
@@ -146,8 +151,12 @@ fn run_build(
     cache: &Cache,
 ) -> Result<Built, BuildError> {
     let loader = Loader::new(files, options);
-    let resolved = loader.find("", root)?.filter(|resolved| resolved.entry == Entry::Folder);
-    let root = resolved.ok_or_else(|| invalid("there is no such folder").in_file(root))?.path;
+    let resolved = loader
+        .find("", root)?
+        .filter(|resolved| resolved.entry == Entry::Folder);
+    let root = resolved
+        .ok_or_else(|| invalid("there is no such folder").in_file(root))?
+        .path;
     let accumulator = Accumulator {
         loader: &loader,
         options,
@@ -157,18 +166,30 @@ fn run_build(
         last_shared_id: Cell::new(0),
         folders: Cell::new(0),
     };
-    let target = BuildTarget { extent: options.extent, ..accumulator.load_target(&root, &[])? };
+    let target = BuildTarget {
+        extent: options.extent,
+        ..accumulator.load_target(&root, &[])?
+    };
     let mut accumulated = Accumulated::default();
-    let built =
-        accumulator.run(&target, &mut accumulated).and_then(|()| finish(&accumulator, &target, &mut accumulated));
+    let built = accumulator
+        .run(&target, &mut accumulated)
+        .and_then(|()| finish(&accumulator, &target, &mut accumulated));
     built.map_err(|error| error.in_file(&target.file))?;
     let mut objects = accumulated.collection.objects;
     let text = emit_objects(&mut objects, options.limits.total_bytes)?;
-    Ok(Built { objects, text, files_read: loader.into_paths_read() })
+    Ok(Built {
+        objects,
+        text,
+        files_read: loader.into_paths_read(),
+    })
 }
 
 /// Runs the steps that apply only to the top-level kustomization.
-fn finish(accumulator: &Accumulator<'_>, target: &BuildTarget, accumulated: &mut Accumulated) -> Result<()> {
+fn finish(
+    accumulator: &Accumulator<'_>,
+    target: &BuildTarget,
+    accumulated: &mut Accumulated,
+) -> Result<()> {
     if target.extent != Extent::Whole {
         return Ok(());
     }
@@ -176,11 +197,21 @@ fn finish(accumulator: &Accumulator<'_>, target: &BuildTarget, accumulated: &mut
     let collection = &mut accumulated.collection;
     hash::add_suffixes(collection)?;
     name_reference::update_references(collection, &configuration.name_reference)?;
-    variable::resolve(collection, &accumulated.variables, &configuration.var_reference, &accumulator.budget)?;
-    collection.objects.iter().try_for_each(|object| resource_file::check_metadata(&object.node))?;
+    variable::resolve(
+        collection,
+        &accumulated.variables,
+        &configuration.var_reference,
+        &accumulator.budget,
+    )?;
     collection
         .objects
-        .retain(|object| object.annotation("config.kubernetes.io/local-config").is_none_or(|value| value == "false"));
+        .iter()
+        .try_for_each(|object| resource_file::check_metadata(&object.node))?;
+    collection.objects.retain(|object| {
+        object
+            .annotation("config.kubernetes.io/local-config")
+            .is_none_or(|value| value == "false")
+    });
     collection.check_unique()?;
     order::sort(collection, target.kustomization.sort_options.as_ref());
     Ok(())
@@ -190,7 +221,9 @@ fn finish(accumulator: &Accumulator<'_>, target: &BuildTarget, accumulated: &mut
 fn emit_objects(objects: &mut [Object], limit: usize) -> Result<String> {
     let mut text = String::new();
     for object in objects {
-        let document = object.strip_build_annotations().and_then(|()| emit::emit_document(&object.node));
+        let document = object
+            .strip_build_annotations()
+            .and_then(|()| emit::emit_document(&object.node));
         text.push_str(if text.is_empty() { "" } else { "---\n" });
         text.push_str(&document.map_err(|error| error.in_file(&object.origin))?);
         if text.len() > limit {

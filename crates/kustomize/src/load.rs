@@ -33,7 +33,12 @@ pub(super) struct Loader<'a> {
 
 impl<'a> Loader<'a> {
     pub(super) fn new(files: &'a dyn Files, options: &'a Options) -> Self {
-        Self { files, options, paths_read: RefCell::default(), bytes_read: Cell::new(0) }
+        Self {
+            files,
+            options,
+            paths_read: RefCell::default(),
+            bytes_read: Cell::new(0),
+        }
     }
 
     pub(super) fn into_paths_read(self) -> BTreeSet<String> {
@@ -43,8 +48,11 @@ impl<'a> Loader<'a> {
     /// Resolves `path` relative to the folder `root`. Returns `None` if it does not exist.
     pub(super) fn find(&self, root: &str, path: &str) -> Result<Option<Followed>> {
         let wanted = join(root, path).ok_or_else(|| outside_tree_error(root, path))?;
-        let found = follow(self.files, &wanted, self.options.limits.links).map_err(|error| error.in_file(&wanted))?;
-        self.paths_read.borrow_mut().extend(found.iter().flat_map(|found| found.links.iter().cloned()));
+        let found = follow(self.files, &wanted, self.options.limits.links)
+            .map_err(|error| error.in_file(&wanted))?;
+        self.paths_read
+            .borrow_mut()
+            .extend(found.iter().flat_map(|found| found.links.iter().cloned()));
         Ok(found)
     }
 
@@ -55,7 +63,10 @@ impl<'a> Loader<'a> {
         };
         let folder = parent(&resolved.path).unwrap_or("");
         if self.options.restrictor == Restrictor::RootOnly && !is_in_or_below(folder, root) {
-            return Err(invalid(format!("security: the file is not in or below `{root}`")).in_file(&resolved.path));
+            return Err(
+                invalid(format!("security: the file is not in or below `{root}`"))
+                    .in_file(&resolved.path),
+            );
         }
         if let Some(size) = self.files.size(&resolved.path)? {
             self.check_size(usize::try_from(size).unwrap_or(usize::MAX), &resolved.path)?;
@@ -64,7 +75,11 @@ impl<'a> Loader<'a> {
         self.check_size(bytes.len(), &resolved.path)?;
         self.bytes_read.set(self.bytes_read.get() + bytes.len());
         self.paths_read.borrow_mut().insert(resolved.path.clone());
-        Ok(LoadedFile { path: resolved.path, id, bytes })
+        Ok(LoadedFile {
+            path: resolved.path,
+            id,
+            bytes,
+        })
     }
 
     /// Reads a file named in a kustomization of folder `root`.
@@ -82,10 +97,14 @@ impl<'a> Loader<'a> {
     fn check_size(&self, bytes: usize, path: &str) -> Result<()> {
         let limits = &self.options.limits;
         if bytes > limits.file_bytes {
-            return Err(over_limit(format!("{} bytes in one file", limits.file_bytes)).in_file(path));
+            return Err(
+                over_limit(format!("{} bytes in one file", limits.file_bytes)).in_file(path),
+            );
         }
         if self.bytes_read.get().saturating_add(bytes) > limits.total_bytes {
-            return Err(over_limit(format!("{} bytes in one build", limits.total_bytes)).in_file(path));
+            return Err(
+                over_limit(format!("{} bytes in one build", limits.total_bytes)).in_file(path),
+            );
         }
         Ok(())
     }
@@ -114,5 +133,9 @@ pub(super) fn join(folder: &str, path: &str) -> Option<String> {
 }
 
 pub(super) fn is_in_or_below(folder: &str, root: &str) -> bool {
-    root.is_empty() || folder == root || folder.strip_prefix(root).is_some_and(|rest| rest.starts_with('/'))
+    root.is_empty()
+        || folder == root
+        || folder
+            .strip_prefix(root)
+            .is_some_and(|rest| rest.starts_with('/'))
 }

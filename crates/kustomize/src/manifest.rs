@@ -25,7 +25,10 @@ fn read_documents(bytes: &[u8]) -> Result<Vec<Value>, BuildError> {
 
     let mut objects = Vec::new();
     for document in documents::split(&text)? {
-        flatten_lists(json::read(document.as_bytes(), false, &budget)?, &mut objects);
+        flatten_lists(
+            json::read(document.as_bytes(), false, &budget)?,
+            &mut objects,
+        );
     }
     Ok(objects)
 }
@@ -35,7 +38,9 @@ fn flatten_lists(mut value: Value, objects: &mut Vec<Value>) {
         return;
     }
 
-    let is_list = value["kind"].as_str().is_some_and(|kind| kind.ends_with("List"));
+    let is_list = value["kind"]
+        .as_str()
+        .is_some_and(|kind| kind.ends_with("List"));
     match value.get_mut("items").filter(|_| is_list) {
         Some(Value::Array(items)) => {
             for item in items.drain(..) {

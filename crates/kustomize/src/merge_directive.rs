@@ -20,7 +20,9 @@ pub(super) enum PatchDirective {
 
 /// Removes the directive from a mapping and returns it.
 pub(super) fn take_from_map(map: &mut Map) -> Result<PatchDirective> {
-    let Some(value) = map.get(DIRECTIVE_KEY) else { return Ok(PatchDirective::Merge) };
+    let Some(value) = map.get(DIRECTIVE_KEY) else {
+        return Ok(PatchDirective::Merge);
+    };
     let directive = parse_directive(value.text())?;
     map.remove(DIRECTIVE_KEY);
     Ok(directive)
@@ -28,10 +30,16 @@ pub(super) fn take_from_map(map: &mut Map) -> Result<PatchDirective> {
 
 /// Removes the element `- $patch: ...` from a list and returns its directive.
 pub(super) fn take_from_list(items: &mut Vec<Node>) -> Result<PatchDirective> {
-    let found =
-        items.iter().find_map(|item| Some((item.as_map()?.entries.len(), item.get(DIRECTIVE_KEY)?.text().to_owned())));
+    let found = items.iter().find_map(|item| {
+        Some((
+            item.as_map()?.entries.len(),
+            item.get(DIRECTIVE_KEY)?.text().to_owned(),
+        ))
+    });
     // If the element has other fields, the directive applies to that element and not to the list.
-    let Some((1, name)) = found else { return Ok(PatchDirective::Merge) };
+    let Some((1, name)) = found else {
+        return Ok(PatchDirective::Merge);
+    };
     let directive = parse_directive(&name)?;
     set_element(items, None, &[DIRECTIVE_KEY], &[name]);
     Ok(directive)

@@ -10,7 +10,9 @@ pub(super) fn expand(mut map: Map, dialect: Dialect) -> Result<Map> {
     let merge_entries = map.entries.iter().filter(|(key, _)| &*key.value == "<<");
     match merge_entries.clone().count() {
         0 => return Ok(map),
-        _ if !merge_entries.clone().all(|(key, _)| is_merge(key)) => return Err(unsupported("a quoted `<<` key")),
+        _ if !merge_entries.clone().all(|(key, _)| is_merge(key)) => {
+            return Err(unsupported("a quoted `<<` key"));
+        }
         2.. if dialect == Dialect::V3 => return Err(invalid("duplicate merge key")),
         _ => {}
     }
@@ -18,17 +20,26 @@ pub(super) fn expand(mut map: Map, dialect: Dialect) -> Result<Map> {
     if dialect == Dialect::V3 {
         map.entries.sort_by_key(|(key, _)| !is_merge(key));
     }
-    let mut merged = Map { entries: Vec::new(), is_flow: map.is_flow };
+    let mut merged = Map {
+        entries: Vec::new(),
+        is_flow: map.is_flow,
+    };
     for (key, value) in map.entries {
         if !is_merge(&key) {
             set_entry(&mut merged, key, value);
             continue;
         }
-        let sources = if let Node::List(list) = value { list.items } else { vec![value] };
+        let sources = if let Node::List(list) = value {
+            list.items
+        } else {
+            vec![value]
+        };
         // If several mappings are merged, the first one wins.
         for source in sources.into_iter().rev() {
             let Node::Map(source) = source else {
-                return Err(invalid("map merge requires a map or a sequence of maps as the value"));
+                return Err(invalid(
+                    "map merge requires a map or a sequence of maps as the value",
+                ));
             };
             for (key, value) in source.entries {
                 set_entry(&mut merged, key, value);
@@ -39,7 +50,11 @@ pub(super) fn expand(mut map: Map, dialect: Dialect) -> Result<Map> {
 }
 
 fn set_entry(map: &mut Map, key: Scalar, value: Node) {
-    match map.entries.iter_mut().find(|(name, _)| name.value == key.value) {
+    match map
+        .entries
+        .iter_mut()
+        .find(|(name, _)| name.value == key.value)
+    {
         Some(entry) => *entry = (key, value),
         None => map.entries.push((key, value)),
     }

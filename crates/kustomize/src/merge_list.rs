@@ -28,7 +28,15 @@ pub(super) fn merge(
     let mut last_keys: Vec<&str> = Vec::new();
     for values in &all_values {
         let (valid_keys, valid_values) = select_used_keys(&all_values, values, keys);
-        merge_element(merger, dest, &mut patch, &mut items, schema, &valid_keys, &valid_values)?;
+        merge_element(
+            merger,
+            dest,
+            &mut patch,
+            &mut items,
+            schema,
+            &valid_keys,
+            &valid_values,
+        )?;
         last_keys = valid_keys;
     }
     if all_values.is_empty() {
@@ -40,8 +48,11 @@ pub(super) fn merge(
 
 /// Returns the union of two lists of scalars, such as `finalizers`. A value in both keeps the target's style.
 fn merge_scalars(dest: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Result<Vec<Node>> {
-    let mut added =
-        if let PatchSource::Present(patch_items) = patch { std::mem::take(patch_items) } else { Vec::new() };
+    let mut added = if let PatchSource::Present(patch_items) = patch {
+        std::mem::take(patch_items)
+    } else {
+        Vec::new()
+    };
     for node in &mut added {
         let value = node.text().to_owned();
         set_scalar(node, &value, Tag::None)?;
@@ -49,9 +60,14 @@ fn merge_scalars(dest: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Res
     let mut items: Vec<Node> = Vec::new();
     for node in added.into_iter().chain(std::mem::take(dest)) {
         if node.is_empty() || !matches!(node, Node::Scalar(_)) {
-            return Err(unsupported("a merged list of plain values that holds something else"));
+            return Err(unsupported(
+                "a merged list of plain values that holds something else",
+            ));
         }
-        match items.iter_mut().find(|existing| existing.text() == node.text()) {
+        match items
+            .iter_mut()
+            .find(|existing| existing.text() == node.text())
+        {
             Some(existing) => *existing = node,
             None => items.push(node),
         }
@@ -80,16 +96,22 @@ fn merge_element(
     let element_patch = match patch {
         PatchSource::SameNode => PatchSource::SameNode,
         PatchSource::Absent => PatchSource::Absent,
-        PatchSource::Present(patch_items) => {
-            find(patch_items).map_or(PatchSource::Absent, |index| PatchSource::Present(&mut patch_items[index]))
-        }
+        PatchSource::Present(patch_items) => find(patch_items)
+            .map_or(PatchSource::Absent, |index| {
+                PatchSource::Present(&mut patch_items[index])
+            }),
     };
-    let (mut value, is_dest) = match merger.walk(dest_index.map(|index| &mut dest[index]), element_patch, schema)? {
+    let (mut value, is_dest) = match merger.walk(
+        dest_index.map(|index| &mut dest[index]),
+        element_patch,
+        schema,
+    )? {
         MergeOutcome::Removed => (None, false),
         MergeOutcome::Kept => (dest_index.map(|index| dest[index].clone()), true),
         MergeOutcome::Replaced(node) => (Some(node), false),
     };
-    let is_removed = |node: &Node| node.is_null() || node.as_map().is_some_and(|map| map.entries.is_empty());
+    let is_removed =
+        |node: &Node| node.is_null() || node.as_map().is_some_and(|map| map.entries.is_empty());
     let Some(node) = value.as_mut().filter(|node| !is_removed(node)) else {
         set_element(dest, None, keys, values);
         return Ok(());
@@ -103,8 +125,14 @@ fn merge_element(
 }
 
 fn add_missing_keys(node: &mut Node, keys: &[&str], values: &[String]) -> Result<()> {
-    let Node::Map(map) = node else { return Err(wrong_kind("a mapping", node)) };
-    for (key, value) in keys.iter().zip(values).filter(|(_, value)| !value.is_empty()) {
+    let Node::Map(map) = node else {
+        return Err(wrong_kind("a mapping", node));
+    };
+    for (key, value) in keys
+        .iter()
+        .zip(values)
+        .filter(|(_, value)| !value.is_empty())
+    {
         if map.get(key).is_none() {
             set_text(map, key, value);
         }
@@ -113,14 +141,29 @@ fn add_missing_keys(node: &mut Node, keys: &[&str], values: &[String]) -> Result
 }
 
 /// Returns the distinct key values of all elements, the patch's first. A missing key has an empty value.
-fn collect_key_values(dest: &[Node], patch: &PatchSource<'_, Vec<Node>>, keys: &[&str]) -> Result<Vec<Vec<String>>> {
+fn collect_key_values(
+    dest: &[Node],
+    patch: &PatchSource<'_, Vec<Node>>,
+    keys: &[&str],
+) -> Result<Vec<Vec<String>>> {
     let mut all: Vec<Vec<String>> = Vec::new();
-    let patch_items = if let PatchSource::Present(patch_items) = patch { patch_items.as_slice() } else { &[] };
+    let patch_items = if let PatchSource::Present(patch_items) = patch {
+        patch_items.as_slice()
+    } else {
+        &[]
+    };
     for item in patch_items.iter().chain(dest.iter()) {
         if item.is_empty() || item.as_map().is_none() {
-            return Err(unsupported("a merged list with other elements than mappings"));
+            return Err(unsupported(
+                "a merged list with other elements than mappings",
+            ));
         }
-        let field = |key: &&str| item.get(key).filter(|field| !field.is_empty()).map_or("", Node::text).to_owned();
+        let field = |key: &&str| {
+            item.get(key)
+                .filter(|field| !field.is_empty())
+                .map_or("", Node::text)
+                .to_owned()
+        };
         let values: Vec<String> = keys.iter().map(field).collect();
         if !all.contains(&values) {
             all.push(values);
@@ -146,11 +189,19 @@ fn unify_key_values(left: &[String], right: &[String]) -> Option<Vec<String>> {
     let pairs = || left.iter().zip(right);
     let differ = |(a, b): (&String, &String)| a != b && !a.is_empty() && !b.is_empty();
     let is_compatible = pairs().any(|(a, b)| a == b) && !pairs().any(differ);
-    is_compatible.then(|| pairs().map(|(a, b)| if a.is_empty() { b.clone() } else { a.clone() }).collect())
+    is_compatible.then(|| {
+        pairs()
+            .map(|(a, b)| if a.is_empty() { b.clone() } else { a.clone() })
+            .collect()
+    })
 }
 
 /// Returns the keys that at least one element sets, with their `values`. Returns all keys if none is set.
-fn select_used_keys<'k>(all: &[Vec<String>], values: &[String], keys: &[&'k str]) -> (Vec<&'k str>, Vec<String>) {
+fn select_used_keys<'k>(
+    all: &[Vec<String>],
+    values: &[String],
+    keys: &[&'k str],
+) -> (Vec<&'k str>, Vec<String>) {
     let is_used = |index: usize| all.iter().any(|values| !values[index].is_empty());
     let is_none_used = !(0..keys.len()).any(is_used);
     (0..keys.len())
@@ -177,7 +228,12 @@ fn append_dest_elements(items: &mut Vec<Node>, dest: &[Node], keys: &[&str]) {
 }
 
 /// Replaces the matching elements with `element`, or appends it if none match. `None` removes the matches.
-pub(super) fn set_element(items: &mut Vec<Node>, element: Option<&Node>, keys: &[&str], values: &[String]) {
+pub(super) fn set_element(
+    items: &mut Vec<Node>,
+    element: Option<&Node>,
+    keys: &[&str],
+    values: &[String],
+) {
     let mut is_found = false;
     for item in std::mem::take(items) {
         if matches_keys(&item, keys, values) {
@@ -194,7 +250,9 @@ pub(super) fn set_element(items: &mut Vec<Node>, element: Option<&Node>, keys: &
 
 /// Whether an element has the given key values. An empty value matches any, and keys beyond `values` are ignored.
 fn matches_keys(item: &Node, keys: &[&str], values: &[String]) -> bool {
-    let has_value =
-        |(key, value): (&&str, &String)| item.get(key).is_some_and(|field| value.is_empty() || field.text() == value);
+    let has_value = |(key, value): (&&str, &String)| {
+        item.get(key)
+            .is_some_and(|field| value.is_empty() || field.text() == value)
+    };
     !keys.is_empty() && !values.is_empty() && keys.iter().zip(values).all(has_value)
 }

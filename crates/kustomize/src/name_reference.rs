@@ -35,15 +35,25 @@ struct CandidateIndex {
     by_origin: HashMap<String, Vec<usize>>,
 }
 
-pub(super) fn update_references(collection: &mut ObjectCollection, references: &[NameReference]) -> Result<()> {
+pub(super) fn update_references(
+    collection: &mut ObjectCollection,
+    references: &[NameReference],
+) -> Result<()> {
     let index = CandidateIndex::new(collection);
     for (referrer, object) in index.all.iter().zip(&mut collection.objects) {
         let original = &referrer.original().gvk;
         let namespaces = service_account_namespaces(object)?;
         let role = role_ref_kind(&object.node);
         for reference in references {
-            for spec in reference.field_specs.iter().filter(|spec| spec.applies_to(original)) {
-                let role = role.as_ref().filter(|_| spec.path.ends_with(&["roleRef".to_owned(), "name".to_owned()]));
+            for spec in reference
+                .field_specs
+                .iter()
+                .filter(|spec| spec.applies_to(original))
+            {
+                let role = role.as_ref().filter(|_| {
+                    spec.path
+                        .ends_with(&["roleRef".to_owned(), "name".to_owned()])
+                });
                 let resolver = ReferenceResolver {
                     index: &index,
                     referrer,
@@ -51,7 +61,12 @@ pub(super) fn update_references(collection: &mut ObjectCollection, references: &
                     target: reference.target(),
                     role,
                 };
-                descend(&mut object.node, &spec.path, CreateMode::Nothing, &mut |node| resolver.update_field(node))?;
+                descend(
+                    &mut object.node,
+                    &spec.path,
+                    CreateMode::Nothing,
+                    &mut |node| resolver.update_field(node),
+                )?;
             }
         }
     }
@@ -70,8 +85,18 @@ impl CandidateIndex {
         for (position, object) in collection.objects.iter().enumerate() {
             let mut previous = object.all_ids();
             previous.pop();
-            let list = |key| object.annotation_list(key).into_iter().map(str::to_owned).collect();
-            let candidate = ReferenceCandidate { id: object.id(), previous, affixes: [list(PREFIXES), list(SUFFIXES)] };
+            let list = |key| {
+                object
+                    .annotation_list(key)
+                    .into_iter()
+                    .map(str::to_owned)
+                    .collect()
+            };
+            let candidate = ReferenceCandidate {
+                id: object.id(),
+                previous,
+                affixes: [list(PREFIXES), list(SUFFIXES)],
+            };
             for id in &candidate.previous {
                 let indices = index.by_name.entry(Arc::clone(&id.name)).or_default();
                 if indices.last() != Some(&position) {
@@ -92,13 +117,21 @@ fn service_account_namespaces(object: &Object) -> Result<HashSet<String>> {
     if object.kind() != "RoleBinding" {
         return Ok(namespaces);
     }
-    let Some(Node::List(subjects)) = object.node.get("subjects") else { return Ok(namespaces) };
+    let Some(Node::List(subjects)) = object.node.get("subjects") else {
+        return Ok(namespaces);
+    };
     for subject in &subjects.items {
-        let Node::Map(map) = subject else { return Err(wrong_kind("a mapping", subject)) };
-        let (Some(namespace), Some(kind)) = (map.get("namespace"), map.get("kind")) else { continue };
+        let Node::Map(map) = subject else {
+            return Err(wrong_kind("a mapping", subject));
+        };
+        let (Some(namespace), Some(kind)) = (map.get("namespace"), map.get("kind")) else {
+            continue;
+        };
         let is_account = kind.text() == "ServiceAccount";
         if !is_string(kind) || (is_account && !is_string(namespace)) {
-            return Err(invalid("the kind or namespace of a subject is not a string"));
+            return Err(invalid(
+                "the kind or namespace of a subject is not a string",
+            ));
         }
         if is_account {
             namespaces.insert(namespace.text().to_owned());
@@ -117,7 +150,11 @@ fn role_ref_kind(node: &Node) -> Option<Gvk> {
     let role = node.get("roleRef")?;
     let group = role.get("apiGroup")?;
     let kind = role.get("kind")?;
-    Some(Gvk { group: group.text().into(), version: Arc::from(""), kind: kind.text().into() })
+    Some(Gvk {
+        group: group.text().into(),
+        version: Arc::from(""),
+        kind: kind.text().into(),
+    })
 }
 
 /// Resolves and updates the references in one field.
@@ -146,7 +183,10 @@ impl ReferenceResolver<'_> {
     /// Returns the reachable objects that previously had this name.
     fn find_by_previous_name(&self, name: &str) -> Vec<&ReferenceCandidate> {
         let indices = self.index.by_name.get(name).into_iter().flatten();
-        indices.map(|&position| &self.index.all[position]).filter(|candidate| self.can_reach(&candidate.id)).collect()
+        indices
+            .map(|&position| &self.index.all[position])
+            .filter(|candidate| self.can_reach(&candidate.id))
+            .collect()
     }
 
     /// Updates a field that holds a name, a map with name and namespace, or a list of either.
@@ -165,7 +205,11 @@ impl ReferenceResolver<'_> {
     }
 
     fn update_name(&self, node: &mut Node) -> Result<()> {
-        match self.select(node.text(), self.find_by_previous_name(node.text()), |a, b| a.name == b.name)? {
+        match self.select(
+            node.text(),
+            self.find_by_previous_name(node.text()),
+            |a, b| a.name == b.name,
+        )? {
             Some(id) if *id.name != *node.text() => set_scalar(node, &id.name, Tag::None),
             _ => Ok(()),
         }
@@ -181,12 +225,18 @@ impl ReferenceResolver<'_> {
             let mut origins = self.index.by_origin.get(namespace).into_iter().flatten();
             let is_origin = origins.any(|&position| self.can_reach(&self.index.all[position].id));
             candidates.retain(|candidate| {
-                let id = if is_origin { candidate.original() } else { &candidate.id };
+                let id = if is_origin {
+                    candidate.original()
+                } else {
+                    &candidate.id
+                };
                 namespace != NO_NAMESPACE && id.effective_namespace() == namespace
             });
         }
         let is_equivalent = |a: &Id, b: &Id| a.name == b.name && a.namespace == b.namespace;
-        let Some(id) = self.select(&name, candidates, is_equivalent)? else { return Ok(()) };
+        let Some(id) = self.select(&name, candidates, is_equivalent)? else {
+            return Ok(());
+        };
         if *id.name == *name && id.namespace.is_empty() {
             return Ok(());
         }
@@ -213,10 +263,14 @@ impl ReferenceResolver<'_> {
         }
         match candidates.as_slice() {
             [] => Ok(None),
-            [first, rest @ ..] if rest.iter().all(|other| is_equivalent(&first.id, &other.id)) => Ok(Some(&first.id)),
+            [first, rest @ ..] if rest.iter().all(|other| is_equivalent(&first.id, &other.id)) => {
+                Ok(Some(&first.id))
+            }
             _ => {
                 let referrer = &self.referrer.id;
-                Err(invalid(format!("several objects may be meant by the name `{name}` in `{referrer}`")))
+                Err(invalid(format!(
+                    "several objects may be meant by the name `{name}` in `{referrer}`"
+                )))
             }
         }
     }
@@ -228,7 +282,9 @@ impl ReferenceResolver<'_> {
         let had_id = |matches: &dyn Fn(&Id) -> bool| candidate.previous.iter().any(matches);
         had_id(&|id| *id.name == *name)
             && had_id(&|id| is_selected(id.gvk.parts(), self.target))
-            && self.role.is_none_or(|role| had_id(&|id| is_selected(id.gvk.parts(), role.parts())))
+            && self
+                .role
+                .is_none_or(|role| had_id(&|id| is_selected(id.gvk.parts(), role.parts())))
             && (referrer.is_cluster_scoped
                 || id.is_cluster_scoped
                 || &*id.gvk.kind == "ServiceAccount"
@@ -238,14 +294,25 @@ impl ReferenceResolver<'_> {
 
 /// Whether the outermost prefixes and suffixes of two objects agree. With `lenient`, an empty list matches any.
 fn same_affixes(left: &ReferenceCandidate, right: &ReferenceCandidate, lenient: bool) -> bool {
-    left.affixes.iter().zip(&right.affixes).all(|(left, right)| {
-        let is_any = lenient && (left.is_empty() || right.is_empty());
-        is_any || same_ending(left, right)
-    })
+    left.affixes
+        .iter()
+        .zip(&right.affixes)
+        .all(|(left, right)| {
+            let is_any = lenient && (left.is_empty() || right.is_empty());
+            is_any || same_ending(left, right)
+        })
 }
 
 /// Whether the shorter list is the end of the longer one; an empty list only fits an empty one.
 fn same_ending(left: &[String], right: &[String]) -> bool {
-    let (short, long) = if left.len() <= right.len() { (left, right) } else { (right, left) };
-    if short.is_empty() { long.is_empty() } else { long.ends_with(short) }
+    let (short, long) = if left.len() <= right.len() {
+        (left, right)
+    } else {
+        (right, left)
+    };
+    if short.is_empty() {
+        long.is_empty()
+    } else {
+        long.ends_with(short)
+    }
 }

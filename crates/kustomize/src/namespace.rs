@@ -7,7 +7,11 @@ use super::field_write::{set_scalar, wrong_kind};
 use super::node::{Node, Scalar, Tag};
 use super::object::Object;
 
-pub(super) fn set_namespace(collection: &mut ObjectCollection, namespace: &str, specs: &[FieldSpec]) -> Result<()> {
+pub(super) fn set_namespace(
+    collection: &mut ObjectCollection,
+    namespace: &str,
+    specs: &[FieldSpec],
+) -> Result<()> {
     if namespace.is_empty() {
         return Ok(());
     }
@@ -23,15 +27,28 @@ fn set_object_namespace(object: &mut Object, namespace: &str, specs: &[FieldSpec
     let mut set = |node: &mut Node| set_scalar(node, namespace, Tag::Str);
     if !gvk.is_cluster_scoped() {
         let path = ["metadata".to_owned(), "namespace".to_owned()];
-        descend(&mut object.node, &path, CreateMode::Scalar(Tag::None), &mut set)?;
+        descend(
+            &mut object.node,
+            &path,
+            CreateMode::Scalar(Tag::None),
+            &mut set,
+        )?;
     }
     if matches!(&*gvk.kind, "RoleBinding" | "ClusterRoleBinding") {
         update_default_subjects(&mut object.node, namespace)?;
     }
     let is_core = object.api_version() == "v1";
     // The spec for `metadata/name` renames a Namespace. It must not apply to a kind of that name in another group.
-    for spec in specs.iter().filter(|spec| is_ordinary_spec(spec) && (is_core || *spec.path != ["metadata", "name"])) {
-        spec.apply(&gvk, &mut object.node, CreateMode::Scalar(Tag::Str), &mut set)?;
+    for spec in specs
+        .iter()
+        .filter(|spec| is_ordinary_spec(spec) && (is_core || *spec.path != ["metadata", "name"]))
+    {
+        spec.apply(
+            &gvk,
+            &mut object.node,
+            CreateMode::Scalar(Tag::Str),
+            &mut set,
+        )?;
     }
     Ok(())
 }
@@ -39,21 +56,30 @@ fn set_object_namespace(object: &mut Object, namespace: &str, specs: &[FieldSpec
 /// Returns false for the fields that [`set_object_namespace`] handles with special rules.
 fn is_ordinary_spec(spec: &FieldSpec) -> bool {
     let is_binding = matches!(spec.kind.as_str(), "RoleBinding" | "ClusterRoleBinding");
-    *spec.path != ["metadata", "namespace"] && !(is_binding && *spec.path == ["subjects", "namespace"])
+    *spec.path != ["metadata", "namespace"]
+        && !(is_binding && *spec.path == ["subjects", "namespace"])
 }
 
 /// Sets the namespace of the subjects named `default`.
 fn update_default_subjects(node: &mut Node, namespace: &str) -> Result<()> {
-    let Some(subjects) = node.as_map_mut().and_then(|map| map.get_mut("subjects")) else { return Ok(()) };
+    let Some(subjects) = node.as_map_mut().and_then(|map| map.get_mut("subjects")) else {
+        return Ok(());
+    };
     if subjects.is_null() {
         return Ok(());
     }
-    let Node::List(list) = subjects else { return Err(wrong_kind("a sequence", subjects)) };
+    let Node::List(list) = subjects else {
+        return Err(wrong_kind("a sequence", subjects));
+    };
     for subject in list.items.iter_mut().filter(|subject| !subject.is_null()) {
-        let Node::Map(map) = subject else { return Err(wrong_kind("a mapping", subject)) };
+        let Node::Map(map) = subject else {
+            return Err(wrong_kind("a mapping", subject));
+        };
         match map.get("name") {
             None => continue,
-            Some(Node::Scalar(name)) if &*name.value != "default" || name.tag == Tag::Null => continue,
+            Some(Node::Scalar(name)) if &*name.value != "default" || name.tag == Tag::Null => {
+                continue;
+            }
             Some(Node::Scalar(_)) => {}
             Some(other) => return Err(wrong_kind("a scalar", other)),
         }

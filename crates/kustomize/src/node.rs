@@ -56,11 +56,21 @@ pub struct Scalar {
 impl Scalar {
     /// Returns a plain scalar whose type is inferred from its text.
     pub(super) fn untagged(value: &str) -> Self {
-        Self { value: Arc::from(value), tag: Tag::None, style: Style::Plain, shared_id: 0 }
+        Self {
+            value: Arc::from(value),
+            tag: Tag::None,
+            style: Style::Plain,
+            shared_id: 0,
+        }
     }
 
     pub(super) fn string(value: &str) -> Self {
-        Self { value: Arc::from(value), tag: Tag::Str, style: Style::Plain, shared_id: 0 }
+        Self {
+            value: Arc::from(value),
+            tag: Tag::Str,
+            style: Style::Plain,
+            shared_id: 0,
+        }
     }
 }
 
@@ -96,16 +106,25 @@ pub enum Node {
 impl Map {
     /// Returns the value of `key`.
     pub fn get(&self, key: &str) -> Option<&Node> {
-        self.entries.iter().find(|(name, _)| &*name.value == key).map(|(_, value)| value)
+        self.entries
+            .iter()
+            .find(|(name, _)| &*name.value == key)
+            .map(|(_, value)| value)
     }
 
     pub(super) fn get_mut(&mut self, key: &str) -> Option<&mut Node> {
-        self.entries.iter_mut().find(|(name, _)| &*name.value == key).map(|(_, value)| value)
+        self.entries
+            .iter_mut()
+            .find(|(name, _)| &*name.value == key)
+            .map(|(_, value)| value)
     }
 
     /// Removes `key` and returns its value.
     pub(super) fn remove(&mut self, key: &str) -> Option<Node> {
-        let index = self.entries.iter().position(|(name, _)| &*name.value == key)?;
+        let index = self
+            .entries
+            .iter()
+            .position(|(name, _)| &*name.value == key)?;
         Some(self.entries.remove(index).1)
     }
 
@@ -136,21 +155,37 @@ impl Node {
 
     /// Returns the mapping.
     pub fn as_map(&self) -> Option<&Map> {
-        if let Self::Map(map) = self { Some(map) } else { None }
+        if let Self::Map(map) = self {
+            Some(map)
+        } else {
+            None
+        }
     }
 
     pub(super) fn as_map_mut(&mut self) -> Option<&mut Map> {
-        if let Self::Map(map) = self { Some(map) } else { None }
+        if let Self::Map(map) = self {
+            Some(map)
+        } else {
+            None
+        }
     }
 
     /// Returns the sequence.
     pub fn as_list(&self) -> Option<&List> {
-        if let Self::List(list) = self { Some(list) } else { None }
+        if let Self::List(list) = self {
+            Some(list)
+        } else {
+            None
+        }
     }
 
     /// Returns the raw text of a scalar, "" for anything else.
     pub fn text(&self) -> &str {
-        if let Self::Scalar(scalar) = self { &scalar.value } else { "" }
+        if let Self::Scalar(scalar) = self {
+            &scalar.value
+        } else {
+            ""
+        }
     }
 
     /// Returns the value of `key` in a mapping.
@@ -180,8 +215,14 @@ impl Node {
     pub(super) fn each_scalar(&mut self, visit: &mut dyn FnMut(&mut Scalar)) {
         match self {
             Self::Scalar(scalar) => visit(scalar),
-            Self::Map(map) => map.entries.iter_mut().for_each(|(_, value)| value.each_scalar(visit)),
-            Self::List(list) => list.items.iter_mut().for_each(|item| item.each_scalar(visit)),
+            Self::Map(map) => map
+                .entries
+                .iter_mut()
+                .for_each(|(_, value)| value.each_scalar(visit)),
+            Self::List(list) => list
+                .items
+                .iter_mut()
+                .for_each(|item| item.each_scalar(visit)),
         }
     }
 
@@ -189,7 +230,14 @@ impl Node {
     pub(super) fn depth(&self) -> usize {
         match self {
             Self::Scalar(_) => 0,
-            Self::Map(map) => 1 + map.entries.iter().map(|(_, value)| value.depth()).max().unwrap_or(0),
+            Self::Map(map) => {
+                1 + map
+                    .entries
+                    .iter()
+                    .map(|(_, value)| value.depth())
+                    .max()
+                    .unwrap_or(0)
+            }
             Self::List(list) => 1 + list.items.iter().map(Self::depth).max().unwrap_or(0),
         }
     }
@@ -199,7 +247,11 @@ impl Node {
         match self {
             Self::Scalar(scalar) => 1 + string_cost(&scalar.value),
             Self::Map(map) => {
-                1 + map.entries.iter().map(|(key, value)| 1 + string_cost(&key.value) + value.size()).sum::<usize>()
+                1 + map
+                    .entries
+                    .iter()
+                    .map(|(key, value)| 1 + string_cost(&key.value) + value.size())
+                    .sum::<usize>()
             }
             Self::List(list) => 1 + list.items.iter().map(Self::size).sum::<usize>(),
         }

@@ -13,17 +13,31 @@ pub(super) fn parse_int(text: &str) -> Option<i128> {
         _ => (unsigned, 10),
     };
     // Only a number without a sign may exceed the range of i64.
-    let magnitude = i128::from_str_radix(digits, radix).ok().filter(|_| !digits.starts_with(['+', '-']))?;
-    let value = if text.starts_with('-') { -magnitude } else { magnitude };
-    let is_in_range =
-        if unsigned.len() == text.len() { u64::try_from(value).is_ok() } else { i64::try_from(value).is_ok() };
+    let magnitude = i128::from_str_radix(digits, radix)
+        .ok()
+        .filter(|_| !digits.starts_with(['+', '-']))?;
+    let value = if text.starts_with('-') {
+        -magnitude
+    } else {
+        magnitude
+    };
+    let is_in_range = if unsigned.len() == text.len() {
+        u64::try_from(value).is_ok()
+    } else {
+        i64::try_from(value).is_ok()
+    };
     is_in_range.then_some(value)
 }
 
 /// Converts a float as a JSON round trip does: a whole number becomes an integer. Returns `None` unless it is finite.
 pub(super) fn from_float(value: f64) -> Option<Number> {
-    let whole = json_float(value).parse().ok().filter(|_| value != 0.0 || value.is_sign_positive());
-    whole.and_then(Number::from_i128).or_else(|| Number::from_f64(value))
+    let whole = json_float(value)
+        .parse()
+        .ok()
+        .filter(|_| value != 0.0 || value.is_sign_positive());
+    whole
+        .and_then(Number::from_i128)
+        .or_else(|| Number::from_f64(value))
 }
 
 /// Formats a JSON number, using `format_float` if it is not an integer.
@@ -50,7 +64,10 @@ fn with_exponent(value: f64, plain_range: std::ops::Range<f64>) -> String {
     let text = format!("{value:e}");
     match text.split_once('e') {
         Some((digits, exponent)) if value != 0.0 && !plain_range.contains(&value.abs()) => {
-            format!("{digits}e{:+03}", exponent.parse::<i32>().unwrap_or_default())
+            format!(
+                "{digits}e{:+03}",
+                exponent.parse::<i32>().unwrap_or_default()
+            )
         }
         _ => value.to_string(),
     }

@@ -37,10 +37,16 @@ pub(super) const ENABLED: &str = "enabled";
 const BUILD_ANNOTATIONS: &str = "previousNames previousNamespaces previousKinds prefixes suffixes allowNameChange allowKindChange refBy \
     generatorBehavior needsHashSuffix path index seqindent id annotations-migration-resource-id";
 /// The older names of some build annotations.
-const LEGACY_BUILD_ANNOTATIONS: [&str; 3] =
-    ["config.kubernetes.io/path", "config.kubernetes.io/index", "config.k8s.io/id"];
+const LEGACY_BUILD_ANNOTATIONS: [&str; 3] = [
+    "config.kubernetes.io/path",
+    "config.kubernetes.io/index",
+    "config.k8s.io/id",
+];
 /// The annotations of `buildMetadata`, which are also removed from the output.
-const BUILD_METADATA: [&str; 2] = ["config.kubernetes.io/origin", "alpha.config.kubernetes.io/transformations"];
+const BUILD_METADATA: [&str; 2] = [
+    "config.kubernetes.io/origin",
+    "alpha.config.kubernetes.io/transformations",
+];
 
 /// An object of a build.
 #[derive(Debug, Clone)]
@@ -57,25 +63,46 @@ pub struct Object {
 
 impl Object {
     pub(super) fn new(node: Node, origin: String) -> Self {
-        Self { node, origin, has_schema_comment: false, variables: Vec::new() }
+        Self {
+            node,
+            origin,
+            has_schema_comment: false,
+            variables: Vec::new(),
+        }
     }
 
     pub(super) fn is_build_annotation(key: &str) -> bool {
         let name = key.strip_prefix(BUILD_PREFIX);
         LEGACY_BUILD_ANNOTATIONS.contains(&key)
-            || name.is_some_and(|name| BUILD_ANNOTATIONS.split_whitespace().any(|known| known == name))
+            || name.is_some_and(|name| {
+                BUILD_ANNOTATIONS
+                    .split_whitespace()
+                    .any(|known| known == name)
+            })
     }
 
     pub(super) fn set_name(&mut self, name: &str) -> Result<()> {
-        set_text(lookup_or_create_map(&mut self.node, "metadata")?, "name", name);
+        set_text(
+            lookup_or_create_map(&mut self.node, "metadata")?,
+            "name",
+            name,
+        );
         Ok(())
     }
 
     /// Sets the namespace. An empty string removes it.
     pub(super) fn set_namespace(&mut self, namespace: &str) -> Result<()> {
         if !namespace.is_empty() {
-            set_text(lookup_or_create_map(&mut self.node, "metadata")?, "namespace", namespace);
-        } else if let Some(Node::Map(metadata)) = self.node.as_map_mut().and_then(|map| map.get_mut("metadata")) {
+            set_text(
+                lookup_or_create_map(&mut self.node, "metadata")?,
+                "namespace",
+                namespace,
+            );
+        } else if let Some(Node::Map(metadata)) = self
+            .node
+            .as_map_mut()
+            .and_then(|map| map.get_mut("metadata"))
+        {
             metadata.remove("namespace");
         }
         Ok(())
@@ -107,7 +134,10 @@ impl Object {
     }
 
     fn metadata_text(&self, field: &str) -> &str {
-        let field = self.node.get("metadata").and_then(|metadata| metadata.get(field));
+        let field = self
+            .node
+            .get("metadata")
+            .and_then(|metadata| metadata.get(field));
         field.filter(|node| !node.is_empty()).map_or("", Node::text)
     }
 
@@ -120,14 +150,25 @@ impl Object {
     pub fn id(&self) -> Id {
         let gvk = self.gvk();
         let is_cluster_scoped = gvk.is_cluster_scoped();
-        Id { gvk, name: self.name().into(), namespace: self.namespace().into(), is_cluster_scoped }
+        Id {
+            gvk,
+            name: self.name().into(),
+            namespace: self.namespace().into(),
+            is_cluster_scoped,
+        }
     }
 
     /// Returns `labels` or `annotations`, with the raw text of each value.
     pub(super) fn metadata_map(&self, field: &str) -> StringMap {
-        let map = self.node.get("metadata").and_then(|node| node.get(field)).and_then(Node::as_map);
-        let entry = |(key, value): &(Scalar, Node)| (Arc::clone(&key.value), Arc::from(value.text()));
-        map.map(|map| map.entries.iter().map(entry).collect()).unwrap_or_default()
+        let map = self
+            .node
+            .get("metadata")
+            .and_then(|node| node.get(field))
+            .and_then(Node::as_map);
+        let entry =
+            |(key, value): &(Scalar, Node)| (Arc::clone(&key.value), Arc::from(value.text()));
+        map.map(|map| map.entries.iter().map(entry).collect())
+            .unwrap_or_default()
     }
 
     /// Replaces a map in `metadata`; every value becomes a string, and an empty set removes the field.
@@ -142,24 +183,35 @@ impl Object {
 
     /// Returns the raw text of an annotation.
     pub(super) fn annotation(&self, key: &str) -> Option<&str> {
-        self.node.get("metadata")?.get("annotations")?.get(key).map(Node::text)
+        self.node
+            .get("metadata")?
+            .get("annotations")?
+            .get(key)
+            .map(Node::text)
     }
 
     /// Returns the items of a comma-separated annotation.
     pub(super) fn annotation_list(&self, key: &str) -> Vec<&str> {
-        self.annotation(key).map(|text| text.split(',').collect()).unwrap_or_default()
+        self.annotation(key)
+            .map(|text| text.split(',').collect())
+            .unwrap_or_default()
     }
 
     /// Returns the previous ids, oldest first, followed by the current id.
     pub(super) fn all_ids(&self) -> Vec<Id> {
-        let [names, namespaces, kinds] =
-            [PREVIOUS_NAMES, PREVIOUS_NAMESPACES, PREVIOUS_KINDS].map(|key| self.annotation_list(key));
-        let previous = names.into_iter().zip(namespaces).zip(kinds).map(|((name, namespace), kind)| Id {
-            gvk: Gvk::new(self.api_version(), kind),
-            name: name.into(),
-            namespace: namespace.into(),
-            is_cluster_scoped: false,
-        });
+        let [names, namespaces, kinds] = [PREVIOUS_NAMES, PREVIOUS_NAMESPACES, PREVIOUS_KINDS]
+            .map(|key| self.annotation_list(key));
+        let previous =
+            names
+                .into_iter()
+                .zip(namespaces)
+                .zip(kinds)
+                .map(|((name, namespace), kind)| Id {
+                    gvk: Gvk::new(self.api_version(), kind),
+                    name: name.into(),
+                    namespace: namespace.into(),
+                    is_cluster_scoped: false,
+                });
         previous.chain([self.id()]).collect()
     }
 
@@ -171,9 +223,14 @@ impl Object {
     /// Records the current id before it changes.
     pub(super) fn store_previous_id(&mut self) -> Result<()> {
         let id = self.id();
-        if [&*id.name, &*id.gvk.kind].iter().any(|part| part.is_empty() || part.contains(',')) {
+        if [&*id.name, &*id.gvk.kind]
+            .iter()
+            .any(|part| part.is_empty() || part.contains(','))
+        {
             // kustomize stores these in parallel comma-separated lists, which would get different lengths.
-            return Err(unsupported("an object whose name or kind is empty or has a comma"));
+            return Err(unsupported(
+                "an object whose name or kind is empty or has a comma",
+            ));
         }
         self.append_to_annotation(PREVIOUS_NAMES, &id.name)?;
         self.append_to_annotation(PREVIOUS_NAMESPACES, id.effective_namespace())?;
@@ -185,27 +242,38 @@ impl Object {
         if value.is_empty() {
             return Ok(());
         }
-        let text = self.annotation(key).map_or_else(|| value.to_owned(), |old| format!("{old},{value}"));
+        let text = self
+            .annotation(key)
+            .map_or_else(|| value.to_owned(), |old| format!("{old},{value}"));
         field_write::set_annotation(&mut self.node, key, &text)
     }
 
     /// Returns the build annotations, so that they can be restored after a patch.
     pub(super) fn build_annotations(&self) -> StringMap {
         let mut annotations = self.metadata_map("annotations");
-        annotations.retain(|key, _| key.starts_with(BUILD_PREFIX) || LEGACY_BUILD_ANNOTATIONS.contains(&&**key));
+        annotations.retain(|key, _| {
+            key.starts_with(BUILD_PREFIX) || LEGACY_BUILD_ANNOTATIONS.contains(&&**key)
+        });
         annotations
     }
 
     /// Removes the build annotations and converts the remaining values to strings.
     pub(super) fn strip_build_annotations(&mut self) -> Result<()> {
         let mut annotations = self.metadata_map("annotations");
-        annotations.retain(|key, _| !Self::is_build_annotation(key) && !BUILD_METADATA.contains(&&**key));
+        annotations
+            .retain(|key, _| !Self::is_build_annotation(key) && !BUILD_METADATA.contains(&&**key));
         self.set_metadata_map("annotations", &annotations)
     }
 }
 
 /// Returns a mapping of strings.
 pub(super) fn string_map_node(texts: &StringMap) -> Node {
-    let entries = texts.iter().map(|(key, value)| (Scalar::untagged(key), string_node(value))).collect();
-    Node::Map(Map { entries, is_flow: false })
+    let entries = texts
+        .iter()
+        .map(|(key, value)| (Scalar::untagged(key), string_node(value)))
+        .collect();
+    Node::Map(Map {
+        entries,
+        is_flow: false,
+    })
 }

@@ -30,9 +30,13 @@ struct KindOrder {
 impl SortOptions {
     pub(super) fn check(&self) -> Result<()> {
         match (self.order.as_str(), &self.legacy_sort_options) {
-            ("fifo", Some(_)) => Err(invalid("`sortOptions.legacySortOptions` is set but the order is `fifo`")),
+            ("fifo", Some(_)) => Err(invalid(
+                "`sortOptions.legacySortOptions` is set but the order is `fifo`",
+            )),
             ("fifo" | "legacy", _) => Ok(()),
-            (other, _) => Err(invalid(format!("`sortOptions.order` is `{other}`, not `fifo` or `legacy`"))),
+            (other, _) => Err(invalid(format!(
+                "`sortOptions.order` is `{other}`, not `fifo` or `legacy`"
+            ))),
         }
     }
 }
@@ -42,10 +46,17 @@ const FIRST_KINDS: &str = "Namespace ResourceQuota StorageClass CustomResourceDe
     ClusterRole RoleBinding ClusterRoleBinding ConfigMap Secret Endpoints Service LimitRange PriorityClass \
     PersistentVolume PersistentVolumeClaim Deployment StatefulSet CronJob PodDisruptionBudget";
 /// Kinds that come last by default.
-const LAST_KINDS: [&str; 2] = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"];
+const LAST_KINDS: [&str; 2] = [
+    "MutatingWebhookConfiguration",
+    "ValidatingWebhookConfiguration",
+];
 /// The ranks of the kinds listed above.
-static RANKS: LazyLock<HashMap<String, i64>> =
-    LazyLock::new(|| rank_kinds(&FIRST_KINDS.split_whitespace().collect::<Vec<_>>(), &LAST_KINDS));
+static RANKS: LazyLock<HashMap<String, i64>> = LazyLock::new(|| {
+    rank_kinds(
+        &FIRST_KINDS.split_whitespace().collect::<Vec<_>>(),
+        &LAST_KINDS,
+    )
+});
 
 /// Sorts the objects. Without options, this uses kustomize's `legacy` order.
 pub(super) fn sort(collection: &mut ObjectCollection, options: Option<&SortOptions>) {
@@ -56,7 +67,11 @@ pub(super) fn sort(collection: &mut ObjectCollection, options: Option<&SortOptio
     let custom = custom.map(|order| rank_kinds(&order.order_first, &order.order_last));
     let ranks = custom.as_ref().unwrap_or(&RANKS);
     collection.objects.sort_by_cached_key(|object| {
-        let name = format!("{}|{}", or_placeholder(object.namespace(), "~X"), or_placeholder(object.name(), "~N"));
+        let name = format!(
+            "{}|{}",
+            or_placeholder(object.namespace(), "~X"),
+            or_placeholder(object.name(), "~N")
+        );
         (sort_key(ranks, object.gvk().parts()), name)
     });
 }
@@ -70,7 +85,8 @@ pub(super) fn default_sort_key(gvk: [&str; 3]) -> (i64, String) {
 fn rank_kinds<T: AsRef<str>>(first: &[T], last: &[T]) -> HashMap<String, i64> {
     let first = first.iter().rev().zip((1..).map(|position: i64| -position));
     let all = first.chain(last.iter().zip(1..));
-    all.map(|(kind, rank)| (kind.as_ref().to_owned(), rank)).collect()
+    all.map(|(kind, rank)| (kind.as_ref().to_owned(), rank))
+        .collect()
 }
 
 /// Returns the rank of a kind, and a string that orders kinds of equal rank.
@@ -78,8 +94,20 @@ fn sort_key(ranks: &HashMap<String, i64>, gvk: [&str; 3]) -> (i64, String) {
     let [group, version, kind] = gvk;
     let rank = ranks.get(kind).copied().unwrap_or(0);
     // The core Namespace comes before namespaces of other groups.
-    let core = if rank != 0 && kind == "Namespace" { " " } else { "~G" };
-    (rank, format!("{}_{}_{}", or_placeholder(group, core), or_placeholder(version, "~V"), or_placeholder(kind, "~K")))
+    let core = if rank != 0 && kind == "Namespace" {
+        " "
+    } else {
+        "~G"
+    };
+    (
+        rank,
+        format!(
+            "{}_{}_{}",
+            or_placeholder(group, core),
+            or_placeholder(version, "~V"),
+            or_placeholder(kind, "~K")
+        ),
+    )
 }
 
 fn or_placeholder<'a>(text: &'a str, placeholder: &'a str) -> &'a str {

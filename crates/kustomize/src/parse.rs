@@ -42,7 +42,12 @@ struct TreeBuilder<'a> {
 }
 
 /// Returns the first document of `text`, if any. A duplicate key is an error if `is_strict`.
-pub(super) fn document(text: &str, dialect: Dialect, is_strict: bool, budget: &NodeBudget<'_>) -> Result<Option<Node>> {
+pub(super) fn document(
+    text: &str,
+    dialect: Dialect,
+    is_strict: bool,
+    budget: &NodeBudget<'_>,
+) -> Result<Option<Node>> {
     let mut text = Cow::Borrowed(text);
     let mut last_fixed = None;
     for _ in 0..=MAX_REINDENTED {
@@ -51,12 +56,19 @@ pub(super) fn document(text: &str, dialect: Dialect, is_strict: bool, budget: &N
             Err(error) => error,
         };
         let index = error.marker().index();
-        let reindented = if last_fixed < Some(index) { indent_quoted(&text, index) } else { None };
-        let reindented = reindented.ok_or_else(|| unsupported(format!("YAML that does not parse: {error}")))?;
+        let reindented = if last_fixed < Some(index) {
+            indent_quoted(&text, index)
+        } else {
+            None
+        };
+        let reindented =
+            reindented.ok_or_else(|| unsupported(format!("YAML that does not parse: {error}")))?;
         text = Cow::Owned(reindented);
         last_fixed = Some(index);
     }
-    Err(unsupported(format!("more than {MAX_REINDENTED} texts in quotes that go on further left than they begin")))
+    Err(unsupported(format!(
+        "more than {MAX_REINDENTED} texts in quotes that go on further left than they begin"
+    )))
 }
 
 /// Indents the continuation lines of the quoted string at character `index`. Returns `None` if there are none.
@@ -64,8 +76,15 @@ pub(super) fn document(text: &str, dialect: Dialect, is_strict: bool, budget: &N
 /// saphyr requires this indentation and go-yaml does not. It does not change the string's value.
 fn indent_quoted(text: &str, index: usize) -> Option<String> {
     let (start, _) = text.char_indices().nth(index)?;
-    let quote = text[start..].chars().next().filter(|character| matches!(character, '"' | '\''))?;
-    let column = text[..start].chars().rev().take_while(|character| *character != '\n').count();
+    let quote = text[start..]
+        .chars()
+        .next()
+        .filter(|character| matches!(character, '"' | '\''))?;
+    let column = text[..start]
+        .chars()
+        .rev()
+        .take_while(|character| *character != '\n')
+        .count();
     let mut out = text[..=start].to_owned();
     let mut is_escaped = false;
     let mut rest = text[start + 1..].chars();
@@ -92,7 +111,15 @@ fn try_parse(
 ) -> Result<Result<Option<Node>, ScanError>> {
     let open = Vec::new();
     let anchors = HashMap::new();
-    let mut builder = TreeBuilder { dialect, is_strict, budget, open, anchors, copied: 0, root: None };
+    let mut builder = TreeBuilder {
+        dialect,
+        is_strict,
+        budget,
+        open,
+        anchors,
+        copied: 0,
+        root: None,
+    };
     let mut parser = Parser::new_from_str(text);
     let chars: Vec<char> = text.chars().collect();
     while let Some(event) = parser.next_event() {
@@ -109,7 +136,9 @@ fn try_parse(
                     return Err(unsupported("a mapping key of several lines"));
                 }
                 if builder.expects_key() && builder.is_flow() && ends_line(&chars[end..]) {
-                    return Err(unsupported("a key in brackets whose colon is not on its line"));
+                    return Err(unsupported(
+                        "a key in brackets whose colon is not on its line",
+                    ));
                 }
                 // saphyr adds a line break to a block scalar at the end of a file that lacks one. go-yaml does not.
                 let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
@@ -124,12 +153,24 @@ fn try_parse(
             Event::MappingStart(anchor, tag) => {
                 check_tag(tag, "map")?;
                 let is_flow = is_bracket(&chars[start..end]);
-                builder.enter(Node::Map(Map { entries: Vec::new(), is_flow }), anchor)?;
+                builder.enter(
+                    Node::Map(Map {
+                        entries: Vec::new(),
+                        is_flow,
+                    }),
+                    anchor,
+                )?;
             }
             Event::SequenceStart(anchor, tag) => {
                 check_tag(tag, "seq")?;
                 let is_flow = is_bracket(&chars[start..end]);
-                builder.enter(Node::List(List { items: Vec::new(), is_flow }), anchor)?;
+                builder.enter(
+                    Node::List(List {
+                        items: Vec::new(),
+                        is_flow,
+                    }),
+                    anchor,
+                )?;
             }
             Event::MappingEnd | Event::SequenceEnd => builder.leave()?,
             _ => {}
@@ -141,7 +182,9 @@ fn try_parse(
 /// Whether a collection starts with a bracket, after any anchor and tag.
 fn is_bracket(chars: &[char]) -> bool {
     let text: String = chars.iter().collect();
-    let first = text.split_whitespace().find(|word| !word.starts_with(['&', '!']));
+    let first = text
+        .split_whitespace()
+        .find(|word| !word.starts_with(['&', '!']));
     first.is_some_and(|word| word.starts_with(['[', '{']))
 }
 
@@ -156,7 +199,14 @@ fn ends_line(chars: &[char]) -> bool {
 impl TreeBuilder<'_> {
     /// Whether the next node is a key.
     fn expects_key(&self) -> bool {
-        matches!(self.open.last(), Some(OpenCollection { node: Node::Map(_), key: None, .. }))
+        matches!(
+            self.open.last(),
+            Some(OpenCollection {
+                node: Node::Map(_),
+                key: None,
+                ..
+            })
+        )
     }
 
     /// Whether the next node is inside a flow collection.
@@ -169,12 +219,21 @@ impl TreeBuilder<'_> {
         if self.expects_key() {
             return Err(unsupported("a mapping key that is not a scalar"));
         }
-        self.open.push(OpenCollection { node, key: None, anchor });
+        self.open.push(OpenCollection {
+            node,
+            key: None,
+            anchor,
+        });
         self.budget.take(1)
     }
 
     fn leave(&mut self) -> Result<()> {
-        let Some(OpenCollection { mut node, anchor, .. }) = self.open.pop() else { return Ok(()) };
+        let Some(OpenCollection {
+            mut node, anchor, ..
+        }) = self.open.pop()
+        else {
+            return Ok(());
+        };
         if let Node::Map(map) = node {
             let map = merge_key::expand(map, self.dialect)?;
             if self.is_strict {
@@ -197,7 +256,9 @@ impl TreeBuilder<'_> {
         };
         match (&mut open.node, node) {
             (Node::List(list), node) => list.items.push(node),
-            (Node::Map(map), node) if open.key.is_some() => map.entries.extend(open.key.take().map(|key| (key, node))),
+            (Node::Map(map), node) if open.key.is_some() => {
+                map.entries.extend(open.key.take().map(|key| (key, node)))
+            }
             (_, Node::Scalar(key)) if key.value.is_empty() && key.style == Style::Plain => {
                 return Err(unsupported("an empty mapping key"));
             }
@@ -209,7 +270,11 @@ impl TreeBuilder<'_> {
 
     /// Copies an anchored node.
     fn expand_alias(&mut self, anchor: usize) -> Result<()> {
-        let node = self.anchors.get(&anchor).ok_or_else(|| invalid("an anchor contains itself"))?.clone();
+        let node = self
+            .anchors
+            .get(&anchor)
+            .ok_or_else(|| invalid("an anchor contains itself"))?
+            .clone();
         self.count_copy(node.size())?;
         self.check_depth(node.depth())?;
         self.attach(node, 0)
@@ -218,21 +283,36 @@ impl TreeBuilder<'_> {
     /// Fails if `extra_levels` more levels of nesting would exceed the limit.
     fn check_depth(&self, extra_levels: usize) -> Result<()> {
         let limit = self.budget.limits.depth;
-        if self.open.len() + extra_levels > limit { Err(over_limit(format!("{limit} nested levels"))) } else { Ok(()) }
+        if self.open.len() + extra_levels > limit {
+            Err(over_limit(format!("{limit} nested levels")))
+        } else {
+            Ok(())
+        }
     }
 
     /// Counts nodes made by anchors and aliases.
     fn count_copy(&mut self, nodes: usize) -> Result<()> {
         self.copied = self.copied.saturating_add(nodes);
         if self.copied > self.budget.limits.alias_nodes {
-            return Err(over_limit(format!("{} nodes from aliases", self.budget.limits.alias_nodes)));
+            return Err(over_limit(format!(
+                "{} nodes from aliases",
+                self.budget.limits.alias_nodes
+            )));
         }
         self.budget.take(nodes)
     }
 
-    fn build_scalar(&self, value: &str, style: ScalarStyle, tag: Option<Cow<'_, YamlTag>>) -> Result<Scalar> {
+    fn build_scalar(
+        &self,
+        value: &str,
+        style: ScalarStyle,
+        tag: Option<Cow<'_, YamlTag>>,
+    ) -> Result<Scalar> {
         // saphyr and go-yaml read a lone colon in a flow collection differently.
-        if self.is_flow() && style == ScalarStyle::Plain && (value.is_empty() || value.starts_with(':')) {
+        if self.is_flow()
+            && style == ScalarStyle::Plain
+            && (value.is_empty() || value.starts_with(':'))
+        {
             return Err(unsupported("nothing, or a leading colon, inside brackets"));
         }
         let style = match style {
@@ -248,15 +328,25 @@ impl TreeBuilder<'_> {
             "<<" => Tag::Merge,
             value => resolve(value, self.dialect).tag(),
         };
-        Ok(Scalar { value: value.into(), tag, style, shared_id: 0 })
+        Ok(Scalar {
+            value: value.into(),
+            tag,
+            style,
+            shared_id: 0,
+        })
     }
 }
 
 /// Refuses any explicit tag other than `!!name`.
 fn check_tag(tag: Option<Cow<'_, YamlTag>>, name: &str) -> Result<()> {
-    let is_known = |tag: &YamlTag| ["tag:yaml.org,2002:", "!!"].contains(&tag.handle.as_str()) && tag.suffix == name;
+    let is_known = |tag: &YamlTag| {
+        ["tag:yaml.org,2002:", "!!"].contains(&tag.handle.as_str()) && tag.suffix == name
+    };
     match tag {
-        Some(tag) if !is_known(&tag) => Err(unsupported(format!("the tag `{}{}`", tag.handle, tag.suffix))),
+        Some(tag) if !is_known(&tag) => Err(unsupported(format!(
+            "the tag `{}{}`",
+            tag.handle, tag.suffix
+        ))),
         _ => Ok(()),
     }
 }
@@ -264,7 +354,11 @@ fn check_tag(tag: Option<Cow<'_, YamlTag>>, name: &str) -> Result<()> {
 /// Refuses duplicate keys. kustomize fails on most of them, but silently drops some.
 fn check_duplicates(map: &Map) -> Result<()> {
     let mut seen = HashSet::with_capacity(map.entries.len());
-    match map.entries.iter().find(|(key, _)| !seen.insert(&*key.value)) {
+    match map
+        .entries
+        .iter()
+        .find(|(key, _)| !seen.insert(&*key.value))
+    {
         Some((key, _)) => Err(unsupported(format!("the duplicate key `{}`", key.value))),
         None => Ok(()),
     }
@@ -280,11 +374,15 @@ mod tests {
         match node {
             Node::Scalar(_) => {}
             Node::Map(map) => {
-                map.entries.iter().for_each(|(_, value)| collect_flow_flags(value, out));
+                map.entries
+                    .iter()
+                    .for_each(|(_, value)| collect_flow_flags(value, out));
                 out.push(map.is_flow);
             }
             Node::List(list) => {
-                list.items.iter().for_each(|item| collect_flow_flags(item, out));
+                list.items
+                    .iter()
+                    .for_each(|item| collect_flow_flags(item, out));
                 out.push(list.is_flow);
             }
         }
@@ -294,7 +392,9 @@ mod tests {
     fn refuses_a_flow_key_whose_colon_is_on_another_line() {
         let limits = Limits::default();
         let read = |text| document(text, Dialect::V3, true, &NodeBudget::new(&limits)).map(|_| ());
-        let refused = Err(unsupported("a key in brackets whose colon is not on its line"));
+        let refused = Err(unsupported(
+            "a key in brackets whose colon is not on its line",
+        ));
         assert_eq!(read("a: {b\n : 1}"), refused);
         assert_eq!(read("a: {\"b\" # x\n : 1}"), refused);
         assert_eq!(read("a: {b :\n 1, c: [d,\n e], 'f' : {g: h}\n}"), Ok(()));
@@ -303,12 +403,22 @@ mod tests {
     #[test]
     fn detects_flow_and_block_style() {
         for (text, expected) in [
-            ("a:\n- []\n- b: {c: 1}\n", &[true, true, false, false, false][..]),
+            (
+                "a:\n- []\n- b: {c: 1}\n",
+                &[true, true, false, false, false][..],
+            ),
             ("- &x [1]\n- é: !!seq [ 2 ]\n", &[true, true, false, false]),
             ("{a: [1]}\n", &[true, true]),
             ("a: &b\n  c: 1\n", &[false, false]),
         ] {
-            let node = document(text, Dialect::V3, true, &NodeBudget::new(&Limits::default())).unwrap().unwrap();
+            let node = document(
+                text,
+                Dialect::V3,
+                true,
+                &NodeBudget::new(&Limits::default()),
+            )
+            .unwrap()
+            .unwrap();
             let mut actual = Vec::new();
             collect_flow_flags(&node, &mut actual);
             assert_eq!(actual, expected, "{text}");

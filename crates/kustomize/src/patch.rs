@@ -22,8 +22,14 @@ use super::version::Version;
 
 /// Each option of a patch, and the build annotation that records it.
 const OPTIONS: [(&str, &str); 2] = [
-    ("allowNameChange", "internal.config.kubernetes.io/allowNameChange"),
-    ("allowKindChange", "internal.config.kubernetes.io/allowKindChange"),
+    (
+        "allowNameChange",
+        "internal.config.kubernetes.io/allowNameChange",
+    ),
+    (
+        "allowKindChange",
+        "internal.config.kubernetes.io/allowKindChange",
+    ),
 ];
 
 /// An entry of `patches` or `patchesJson6902`.
@@ -42,7 +48,11 @@ pub(super) type LoadedPatch<'a> = Box<dyn Fn(&mut ObjectCollection) -> Result<()
 
 impl PatchEntry {
     pub(super) fn check(&self) -> Result<()> {
-        match self.options.keys().find(|key| OPTIONS.iter().all(|(name, _)| name != key)) {
+        match self
+            .options
+            .keys()
+            .find(|key| OPTIONS.iter().all(|(name, _)| name != key))
+        {
             Some(key) => Err(unsupported(format!("patches.options.{key}"))),
             None => Ok(()),
         }
@@ -51,7 +61,12 @@ impl PatchEntry {
 
 impl Accumulator<'_> {
     /// Returns the text of a patch and the path of the file that contains it.
-    fn patch_text(&self, target: &BuildTarget, inline: &str, path: &str) -> Result<(String, String)> {
+    fn patch_text(
+        &self,
+        target: &BuildTarget,
+        inline: &str,
+        path: &str,
+    ) -> Result<(String, String)> {
         match (inline.is_empty(), path.is_empty()) {
             (true, true) => return Err(invalid("a patch needs one of `patch` and `path`")),
             (false, false) => return Err(invalid("a patch has both `patch` and `path`")),
@@ -59,17 +74,33 @@ impl Accumulator<'_> {
             (true, false) => {}
         }
         let loaded = self.loader.load(&target.root, path)?;
-        let text = documents::decode_text(&loaded.bytes).map_err(|error| error.in_file(&loaded.path))?;
+        let text =
+            documents::decode_text(&loaded.bytes).map_err(|error| error.in_file(&loaded.path))?;
         // Keep the byte order mark, because it makes kustomize parse even a JSON patch as YAML.
         let has_mark = loaded.bytes.first().is_some_and(|byte| *byte >= 0xEF);
-        Ok((if has_mark { format!("\u{FEFF}{text}") } else { text }, loaded.path))
+        Ok((
+            if has_mark {
+                format!("\u{FEFF}{text}")
+            } else {
+                text
+            },
+            loaded.path,
+        ))
     }
 
     /// Reads an entry of `patches`.
-    pub(super) fn load_patch<'a>(&'a self, target: &BuildTarget, patch: &'a PatchEntry) -> Result<LoadedPatch<'a>> {
+    pub(super) fn load_patch<'a>(
+        &'a self,
+        target: &BuildTarget,
+        patch: &'a PatchEntry,
+    ) -> Result<LoadedPatch<'a>> {
         let (text, source) = self.patch_text(target, patch.text.trim(), &patch.path)?;
-        let step = self.parse_patch(&text, patch, &source).map_err(|error| error.in_file(&source))?;
-        Ok(Box::new(move |collection| step(collection).map_err(|error| error.in_file(&source))))
+        let step = self
+            .parse_patch(&text, patch, &source)
+            .map_err(|error| error.in_file(&source))?;
+        Ok(Box::new(move |collection| {
+            step(collection).map_err(|error| error.in_file(&source))
+        }))
     }
 
     /// Reads an entry of `patchesJson6902`.
@@ -78,8 +109,14 @@ impl Accumulator<'_> {
         target: &BuildTarget,
         patch: &'a PatchEntry,
     ) -> Result<LoadedPatch<'a>> {
-        let Some(selector) = patch.target.as_ref().filter(|selector| !selector.name.is_empty()) else {
-            return Err(invalid("an entry of `patchesJson6902` needs the name of its target"));
+        let Some(selector) = patch
+            .target
+            .as_ref()
+            .filter(|selector| !selector.name.is_empty())
+        else {
+            return Err(invalid(
+                "an entry of `patchesJson6902` needs the name of its target",
+            ));
         };
         let (text, source) = self.patch_text(target, &patch.text, &patch.path)?;
         let json = JsonPatch::read(&text, &self.budget).map_err(|error| error.in_file(&source))?;
@@ -88,8 +125,9 @@ impl Accumulator<'_> {
         }
         Ok(Box::new(move |collection| {
             let mut selected = selector.select(collection)?.into_iter();
-            let patched =
-                selected.try_for_each(|index| apply_json(&mut collection.objects[index], &json, &self.budget));
+            let patched = selected.try_for_each(|index| {
+                apply_json(&mut collection.objects[index], &json, &self.budget)
+            });
             patched.map_err(|error| error.in_file(&source))
         }))
     }
@@ -123,37 +161,71 @@ impl Accumulator<'_> {
     pub(super) fn parse_inline(&self, entry: &str) -> Result<Option<ParsedResources>> {
         match parse_resource_text(entry, &self.budget) {
             Ok(resources) => Ok(Some(resources)),
-            Err(error) if matches!(error, BuildError::Limit { .. }) || entry.contains('\n') => Err(error),
+            Err(error) if matches!(error, BuildError::Limit { .. }) || entry.contains('\n') => {
+                Err(error)
+            }
             Err(_) => Ok(None),
         }
     }
 
     /// Parses a patch both as a strategic merge patch and as a JSON patch. Exactly one must succeed.
-    fn parse_patch<'a>(&'a self, text: &str, patch: &'a PatchEntry, source: &str) -> Result<LoadedPatch<'a>> {
-        let merges = documents::decode_text(text.as_bytes()).and_then(|text| parse_resource_text(&text, &self.budget));
+    fn parse_patch<'a>(
+        &'a self,
+        text: &str,
+        patch: &'a PatchEntry,
+        source: &str,
+    ) -> Result<LoadedPatch<'a>> {
+        let merges = documents::decode_text(text.as_bytes())
+            .and_then(|text| parse_resource_text(&text, &self.budget));
         match (merges, JsonPatch::read(text, &self.budget)) {
-            (Err(error), _) if !matches!(error, BuildError::Invalid { .. }) && !text.starts_with('[') => Err(error),
+            (Err(error), _)
+                if !matches!(error, BuildError::Invalid { .. }) && !text.starts_with('[') =>
+            {
+                Err(error)
+            }
             (_, Err(error)) if !matches!(error, BuildError::Invalid { .. }) => Err(error),
             (Ok(resources), Ok(json)) if resources.nodes.is_empty() || json.is_empty() => {
                 let description = "a patch without content";
                 let is_allowed = self.versions.supports(Version::V5_8_1, description);
-                if is_allowed { Ok(Box::new(|_| Ok(()))) } else { Err(invalid(description)) }
+                if is_allowed {
+                    Ok(Box::new(|_| Ok(())))
+                } else {
+                    Err(invalid(description))
+                }
             }
-            (Ok(_), Ok(_)) => Err(invalid("it is both a strategic merge patch and a JSON patch")),
-            (Err(merge), Err(json)) => Err(if text.starts_with(['[', '-']) { json } else { merge }),
-            (Ok(resources), Err(_)) if resources.nodes.is_empty() => Err(unsupported("a patch without content")),
+            (Ok(_), Ok(_)) => Err(invalid(
+                "it is both a strategic merge patch and a JSON patch",
+            )),
+            (Err(merge), Err(json)) => Err(if text.starts_with(['[', '-']) {
+                json
+            } else {
+                merge
+            }),
+            (Ok(resources), Err(_)) if resources.nodes.is_empty() => {
+                Err(unsupported("a patch without content"))
+            }
             (Ok(resources), Err(_)) => {
                 let mut patches = into_objects(resources, source);
-                patches.iter_mut().try_for_each(|object| annotate_options(object, &patch.options))?;
-                Ok(Box::new(move |collection| self.apply_merge_patches(&patches, patch.target.as_ref(), collection)))
+                patches
+                    .iter_mut()
+                    .try_for_each(|object| annotate_options(object, &patch.options))?;
+                Ok(Box::new(move |collection| {
+                    self.apply_merge_patches(&patches, patch.target.as_ref(), collection)
+                }))
             }
             (Err(_), Ok(json)) => {
-                let target = patch.target.as_ref().ok_or_else(|| invalid("a JSON patch needs a target"))?;
+                let target = patch
+                    .target
+                    .as_ref()
+                    .ok_or_else(|| invalid("a JSON patch needs a target"))?;
                 Ok(Box::new(move |collection| {
-                    target.select(collection)?.into_iter().try_for_each(|index| {
-                        collection.objects[index].store_previous_id()?;
-                        apply_json(&mut collection.objects[index], &json, &self.budget)
-                    })
+                    target
+                        .select(collection)?
+                        .into_iter()
+                        .try_for_each(|index| {
+                            collection.objects[index].store_previous_id()?;
+                            apply_json(&mut collection.objects[index], &json, &self.budget)
+                        })
                 }))
             }
         }
@@ -168,20 +240,35 @@ impl Accumulator<'_> {
     ) -> Result<()> {
         if let Some(target) = target {
             let [patch] = patches else {
-                return Err(invalid("several strategic merge patches cannot share one `target`"));
+                return Err(invalid(
+                    "several strategic merge patches cannot share one `target`",
+                ));
             };
             let selected = target.select(collection)?;
             return merge_into(collection, &selected, patch, &self.budget);
         }
         patches.iter().try_for_each(|patch| {
             // Older versions crash here.
-            let has_deleted = collection.objects.iter().any(|object| object.node.is_empty());
-            if has_deleted && !self.versions.supports(Version::V5_7, "a patch that follows one that deletes an object")
+            let has_deleted = collection
+                .objects
+                .iter()
+                .any(|object| object.node.is_empty());
+            if has_deleted
+                && !self.versions.supports(
+                    Version::V5_7,
+                    "a patch that follows one that deletes an object",
+                )
             {
-                return Err(invalid("a patch follows one that deletes an object, in the same entry of `patches`"));
+                return Err(invalid(
+                    "a patch follows one that deletes an object, in the same entry of `patches`",
+                ));
             }
             let index = collection.find_by_id(&patch.original_id())?;
-            merge(&mut collection.objects[index], &mut patch.clone(), &self.budget)
+            merge(
+                &mut collection.objects[index],
+                &mut patch.clone(),
+                &self.budget,
+            )
         })
     }
 }
@@ -192,13 +279,19 @@ pub(super) fn into_objects(resources: ParsedResources, origin: &str) -> Vec<Obje
     resources
         .nodes
         .into_iter()
-        .map(|node| Object { has_schema_comment, ..Object::new(node, origin.to_owned()) })
+        .map(|node| Object {
+            has_schema_comment,
+            ..Object::new(node, origin.to_owned())
+        })
         .collect()
 }
 
 /// Records the enabled options as build annotations. As a side effect, all annotations of the patch become strings.
 fn annotate_options(patch: &mut Object, options: &BTreeMap<String, bool>) -> Result<()> {
-    for (_, annotation) in OPTIONS.iter().filter(|(name, _)| options.get(*name) == Some(&true)) {
+    for (_, annotation) in OPTIONS
+        .iter()
+        .filter(|(name, _)| options.get(*name) == Some(&true))
+    {
         let mut annotations = patch.metadata_map("annotations");
         annotations.insert((*annotation).into(), ENABLED.into());
         patch.set_metadata_map("annotations", &annotations)?;
@@ -228,12 +321,15 @@ fn merge_into(
 /// Merges a patch into an object. The namespace never changes, and name and kind only if the patch's options allow it.
 fn merge(object: &mut Object, patch: &mut Object, budget: &NodeBudget<'_>) -> Result<()> {
     if object.has_schema_comment || patch.has_schema_comment {
-        return Err(unsupported("a comment that may be a schema hint, in a merge"));
+        return Err(unsupported(
+            "a comment that may be a schema hint, in a merge",
+        ));
     }
     let name = object.name().to_owned();
     let namespace = object.namespace().to_owned();
     let kind = object.kind().to_owned();
-    let [may_rename, may_change_kind] = OPTIONS.map(|(_, annotation)| patch.annotation(annotation) == Some(ENABLED));
+    let [may_rename, may_change_kind] =
+        OPTIONS.map(|(_, annotation)| patch.annotation(annotation) == Some(ENABLED));
     if may_rename || may_change_kind {
         object.store_previous_id()?;
     }

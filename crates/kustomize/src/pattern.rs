@@ -12,30 +12,51 @@ use super::error::{Result, unsupported};
 static PORTABLE_SYNTAX: LazyLock<Regex> = LazyLock::new(|| {
     let escaped_punctuation = r"\\[!-/:-@\[\]-`{-~]";
     let class = format!(r"\[\^?-?(?:(?:{escaped_punctuation}|[^\\\[\]&~-])-?)+\]");
-    Regex::new(&format!(r"^(?:[^\\\[\]{{}}]|\\[dw]|{escaped_punctuation}|{class})*$")).expect("the pattern is constant")
+    Regex::new(&format!(
+        r"^(?:[^\\\[\]{{}}]|\\[dw]|{escaped_punctuation}|{class})*$"
+    ))
+    .expect("the pattern is constant")
 });
 
 /// Compiles a Go pattern with a size limit. `before` and `after` are trusted Rust patterns that surround it.
 pub(super) fn compile(before: &str, pattern: &str, after: &str) -> Result<Regex> {
     let is_portable = PORTABLE_SYNTAX.is_match(pattern) && !pattern.contains("(?");
     // In Go, these classes match only ASCII.
-    let rust = pattern.replace(r"\d", "[0-9]").replace(r"\w", "[0-9A-Za-z_]");
+    let rust = pattern
+        .replace(r"\d", "[0-9]")
+        .replace(r"\w", "[0-9A-Za-z_]");
     let mut builder = RegexBuilder::new(&format!("{before}{rust}{after}"));
-    let built = builder.size_limit(1 << 20).dfa_size_limit(1 << 20).nest_limit(50).build();
+    let built = builder
+        .size_limit(1 << 20)
+        .dfa_size_limit(1 << 20)
+        .nest_limit(50)
+        .build();
     let unsupported_error = || unsupported(format!("the regular expression `{pattern}`"));
-    built.ok().filter(|_| is_portable).ok_or_else(unsupported_error)
+    built
+        .ok()
+        .filter(|_| is_portable)
+        .ok_or_else(unsupported_error)
 }
 
 /// Returns a predicate that tests whether a Go pattern matches a whole string. An empty pattern matches any single line.
 pub(super) fn full_matcher(pattern: &str) -> Result<impl Fn(&str) -> bool + '_> {
     // Most patterns are plain names with dots. Compiling those would take longer than the rest of a small build.
-    let is_plain = pattern.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
-    let compiled = if is_plain { None } else { Some(compile("^(?:", pattern, ")$")?) };
+    let is_plain = pattern
+        .bytes()
+        .all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
+    let compiled = if is_plain {
+        None
+    } else {
+        Some(compile("^(?:", pattern, ")$")?)
+    };
     let char_matches = |(pattern, c): (char, char)| pattern == c || pattern == '.' && c != '\n';
     Ok(move |text: &str| match &compiled {
         Some(compiled) => compiled.is_match(text),
         None if pattern.is_empty() => !text.contains('\n'),
-        None => text.chars().count() == pattern.len() && pattern.chars().zip(text.chars()).all(char_matches),
+        None => {
+            text.chars().count() == pattern.len()
+                && pattern.chars().zip(text.chars()).all(char_matches)
+        }
     })
 }
 
@@ -45,9 +66,12 @@ mod tests {
 
     #[test]
     fn accepts_only_syntax_that_means_the_same_in_go() {
-        for (pattern, text) in
-            [("a.*", "abc"), (r"app-\d+", "app-12"), (r"a\.b|[^a-z_-]", "a.b"), ("[a-z0-9.-]+", "a-1.b")]
-        {
+        for (pattern, text) in [
+            ("a.*", "abc"),
+            (r"app-\d+", "app-12"),
+            (r"a\.b|[^a-z_-]", "a.b"),
+            ("[a-z0-9.-]+", "a-1.b"),
+        ] {
             assert!(full_matcher(pattern).unwrap()(text), "{pattern}");
         }
         for (pattern, text, is_match) in [
@@ -57,9 +81,22 @@ mod tests {
             ("a.c", "abcd", false),
             ("a-c", "abc", false),
         ] {
-            assert_eq!(full_matcher(pattern).unwrap()(text), is_match, "{pattern} {text}");
+            assert_eq!(
+                full_matcher(pattern).unwrap()(text),
+                is_match,
+                "{pattern} {text}"
+            );
         }
-        for pattern in ["(?i)a", "a{2}", r"\pL", r"\\d", "[a&&b]", "[[:alpha:]]", "[", "a--[b--c]"] {
+        for pattern in [
+            "(?i)a",
+            "a{2}",
+            r"\pL",
+            r"\\d",
+            "[a&&b]",
+            "[[:alpha:]]",
+            "[",
+            "a--[b--c]",
+        ] {
             assert!(compile("", pattern, "").is_err(), "{pattern}");
         }
     }

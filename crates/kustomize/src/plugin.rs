@@ -46,25 +46,37 @@ impl Accumulator<'_> {
         let mut paths = Vec::new();
         for entry in entries {
             match self.parse_inline(entry)? {
-                Some(resources) => {
-                    found.collection.append(into_objects(resources, &target.file), self.options.limits.objects)?
-                }
+                Some(resources) => found.collection.append(
+                    into_objects(resources, &target.file),
+                    self.options.limits.objects,
+                )?,
                 None => paths.push(entry),
             }
         }
         for path in paths {
             self.add_resource(target, path, &mut found)?;
         }
-        let external = found.collection.objects.iter().find(|object| object.api_version() != "builtin");
+        let external = found
+            .collection
+            .objects
+            .iter()
+            .find(|object| object.api_version() != "builtin");
         match external {
-            Some(object) => Err(unsupported(format!("the plugin `{}`", object.kind())).in_file(&object.origin)),
+            Some(object) => {
+                Err(unsupported(format!("the plugin `{}`", object.kind())).in_file(&object.origin))
+            }
             None => Ok(found.collection.objects),
         }
     }
 
-    pub(super) fn run_generator_plugins(&self, target: &BuildTarget, collection: &mut ObjectCollection) -> Result<()> {
+    pub(super) fn run_generator_plugins(
+        &self,
+        target: &BuildTarget,
+        collection: &mut ObjectCollection,
+    ) -> Result<()> {
         for plugin in self.load_plugins(target, &target.kustomization.generators)? {
-            let (kind, generator) = convert_generator(&plugin).map_err(|error| error.in_file(&plugin.origin))?;
+            let (kind, generator) =
+                convert_generator(&plugin).map_err(|error| error.in_file(&plugin.origin))?;
             self.generate(target, kind, &generator, collection)?;
         }
         Ok(())
@@ -76,12 +88,17 @@ impl Accumulator<'_> {
         collection: &mut ObjectCollection,
     ) -> Result<()> {
         for plugin in self.load_plugins(target, &target.kustomization.transformers)? {
-            let transformed = convert_transformer(&plugin).and_then(|(kustomization, configuration)| {
-                let file = plugin.origin.clone();
-                let kustomization = Arc::new(kustomization);
-                let target = BuildTarget { file, kustomization, ..target.clone() };
-                self.transform(&target, collection, &configuration)
-            });
+            let transformed =
+                convert_transformer(&plugin).and_then(|(kustomization, configuration)| {
+                    let file = plugin.origin.clone();
+                    let kustomization = Arc::new(kustomization);
+                    let target = BuildTarget {
+                        file,
+                        kustomization,
+                        ..target.clone()
+                    };
+                    self.transform(&target, collection, &configuration)
+                });
             transformed.map_err(|error| error.in_file(&plugin.origin))?;
         }
         Ok(())
@@ -104,7 +121,10 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
     let mut configuration = TransformerConfig::default();
     if let kind @ ("PatchTransformer" | "PatchJson6902Transformer") = plugin.kind() {
         // `PatchJson6902Transformer` calls its inline patch `jsonOp`.
-        if let Some(text) = data.as_object_mut().and_then(|fields| fields.remove("jsonOp")) {
+        if let Some(text) = data
+            .as_object_mut()
+            .and_then(|fields| fields.remove("jsonOp"))
+        {
             data["patch"] = text;
         }
         let patch: PatchEntry = decode_lenient(&data, "")?;
@@ -120,7 +140,9 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
     match plugin.kind() {
         "PatchStrategicMergeTransformer" => {
             kustomization.patches_strategic_merge = fields.paths;
-            kustomization.patches_strategic_merge.extend(Some(fields.patches).filter(|text| !text.is_empty()));
+            kustomization
+                .patches_strategic_merge
+                .extend(Some(fields.patches).filter(|text| !text.is_empty()));
             if kustomization.patches_strategic_merge.is_empty() {
                 return Err(invalid("it holds neither `paths` nor `patches`"));
             }
@@ -135,14 +157,25 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
             if fields.field_specs.is_none() {
                 return Err(invalid("it has no `fieldSpecs`"));
             }
-            kustomization.name_prefix = if kind.starts_with("Prefix") { fields.prefix } else { String::new() };
-            kustomization.name_suffix = if kind.contains("Suffix") { fields.suffix } else { String::new() };
+            kustomization.name_prefix = if kind.starts_with("Prefix") {
+                fields.prefix
+            } else {
+                String::new()
+            };
+            kustomization.name_suffix = if kind.contains("Suffix") {
+                fields.suffix
+            } else {
+                String::new()
+            };
         }
         other => return Err(unsupported(format!("the transformer `{other}`"))),
     }
     let specs = fields.field_specs.unwrap_or_default();
     specs.iter().try_for_each(FieldSpec::check)?;
-    configuration.spec_lists_mut().into_iter().for_each(|list| list.clone_from(&specs));
+    configuration
+        .spec_lists_mut()
+        .into_iter()
+        .for_each(|list| list.clone_from(&specs));
     Ok((kustomization, configuration))
 }
 

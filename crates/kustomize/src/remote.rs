@@ -11,8 +11,12 @@ pub fn is_remote(entry: &str) -> bool {
         || entry.contains("?version=")
         || entry.contains(".git/")
         || entry.strip_suffix(".git").is_some()
-        || ["git::", "gh:", "gitlab.com/", "bitbucket.org/"].iter().any(|start| entry.starts_with(start))
-        || entry.split_once(':').is_some_and(|(host, _)| host.contains('@'))
+        || ["git::", "gh:", "gitlab.com/", "bitbucket.org/"]
+            .iter()
+            .any(|start| entry.starts_with(start))
+        || entry
+            .split_once(':')
+            .is_some_and(|(host, _)| host.contains('@'))
         || entry.trim_start_matches('/').contains("//")
 }
 
@@ -20,12 +24,20 @@ pub fn is_remote(entry: &str) -> bool {
 pub(super) fn is_always_remote(path: &str) -> bool {
     let lower = path.to_ascii_lowercase();
     let lower = lower.strip_prefix("git::").unwrap_or(&lower);
-    let has_scheme = ["ssh://", "https://", "http://", "file://"].iter().any(|scheme| lower.starts_with(scheme));
+    let has_scheme = ["ssh://", "https://", "http://", "file://"]
+        .iter()
+        .any(|scheme| lower.starts_with(scheme));
     let user = lower.split('@').next().unwrap_or("");
     let has_user = user.len() < lower.len()
         && user.starts_with(|character: char| character.is_ascii_alphabetic())
-        && user.chars().all(|character| character.is_ascii_alphanumeric() || character == '-');
-    is_url(path) || has_scheme || has_user || lower.starts_with("github.com/") || lower.starts_with("github.com:")
+        && user
+            .chars()
+            .all(|character| character.is_ascii_alphanumeric() || character == '-');
+    is_url(path)
+        || has_scheme
+        || has_user
+        || lower.starts_with("github.com/")
+        || lower.starts_with("github.com:")
 }
 
 /// Whether a path is an HTTP address.
@@ -56,7 +68,14 @@ mod tests {
         ] {
             assert!(is_remote(remote), "{remote}");
         }
-        for local in ["../base", "cr.yaml", "./a/b", "/abs", "a=b.env", "{\"a\": \"http://x\"}"] {
+        for local in [
+            "../base",
+            "cr.yaml",
+            "./a/b",
+            "/abs",
+            "a=b.env",
+            "{\"a\": \"http://x\"}",
+        ] {
             assert!(!is_remote(local), "{local}");
         }
     }

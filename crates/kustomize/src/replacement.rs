@@ -87,7 +87,10 @@ pub(super) fn read_file(data: &Value) -> Result<Vec<Replacement>> {
     match data {
         Value::Array(_) => decode_lenient(data, "replacements"),
         Value::Object(_) => Ok(vec![decode_lenient(data, "replacements")?]),
-        other => Err(invalid(format!("a file of replacements holds {}", type_name(other)))),
+        other => Err(invalid(format!(
+            "a file of replacements holds {}",
+            type_name(other)
+        ))),
     }
 }
 
@@ -96,10 +99,17 @@ impl Replacement {
     pub(super) fn check(&self) -> Result<()> {
         let has_inline_fields = self.source.is_some()
             || self.source_value.is_some()
-            || self.targets.as_ref().is_some_and(|targets| !targets.is_empty());
+            || self
+                .targets
+                .as_ref()
+                .is_some_and(|targets| !targets.is_empty());
         match (self.path.is_empty(), has_inline_fields) {
-            (false, true) => Err(invalid("an entry of `replacements` has both `path` and a replacement")),
-            (true, _) if self.targets.as_ref().is_some_and(Vec::is_empty) => Err(incomplete_error()),
+            (false, true) => Err(invalid(
+                "an entry of `replacements` has both `path` and a replacement",
+            )),
+            (true, _) if self.targets.as_ref().is_some_and(Vec::is_empty) => {
+                Err(incomplete_error())
+            }
             _ => Ok(()),
         }
     }
@@ -111,7 +121,9 @@ impl Replacement {
         budget: &NodeBudget<'_>,
         versions: &VersionTracker,
     ) -> Result<()> {
-        if self.source_value.is_some() && !versions.supports(Version::V5_7, "`sourceValue` in `replacements`") {
+        if self.source_value.is_some()
+            && !versions.supports(Version::V5_7, "`sourceValue` in `replacements`")
+        {
             return Err(invalid("unknown field `sourceValue` in `replacements`"));
         }
         let targets = self.targets.as_ref().ok_or_else(incomplete_error)?;
@@ -119,15 +131,23 @@ impl Replacement {
             (Some(source), None) => source.value(collection)?,
             (None, Some(value)) => SourceValue::Fixed(Node::Scalar(Scalar::untagged(value))),
             (None, None) => return Err(incomplete_error()),
-            (Some(_), Some(_)) => return Err(invalid("a replacement has both `source` and `sourceValue`")),
+            (Some(_), Some(_)) => {
+                return Err(invalid("a replacement has both `source` and `sourceValue`"));
+            }
         };
         for target in targets {
             if target.reject.iter().any(Option::is_none) {
                 return Err(unsupported("an empty entry of `reject`"));
             }
-            let select = target.select.as_ref().ok_or_else(|| invalid("a target has no `select`"))?;
+            let select = target
+                .select
+                .as_ref()
+                .ok_or_else(|| invalid("a target has no `select`"))?;
             let select_patterns = select.patterns()?;
-            let reject_patterns = target.rejected().map(ObjectSelector::patterns).collect::<Result<Vec<_>>>()?;
+            let reject_patterns = target
+                .rejected()
+                .map(ObjectSelector::patterns)
+                .collect::<Result<Vec<_>>>()?;
             for object_index in 0..collection.objects.len() {
                 let object = &collection.objects[object_index];
                 if target.selects(select, &select_patterns, &reject_patterns, object, versions)? {
@@ -146,27 +166,56 @@ fn incomplete_error() -> BuildError {
 impl ReplacementSource {
     /// Finds the source field. Exactly one object must match.
     fn value(&self, collection: &ObjectCollection) -> Result<SourceValue> {
-        let selector = ObjectSelector::new([&self.group, &self.version, &self.kind], &self.name, &self.namespace);
-        let is_match =
-            |object_index: &usize| ids(&collection.objects[*object_index]).iter().any(|id| selector.is_match(id));
+        let selector = ObjectSelector::new(
+            [&self.group, &self.version, &self.kind],
+            &self.name,
+            &self.namespace,
+        );
+        let is_match = |object_index: &usize| {
+            ids(&collection.objects[*object_index])
+                .iter()
+                .any(|id| selector.is_match(id))
+        };
         let found: Vec<usize> = (0..collection.objects.len()).filter(is_match).collect();
         let [object_index] = found.as_slice() else {
-            return Err(invalid(format!("{} objects are selected as source of a replacement", found.len())));
+            return Err(invalid(format!(
+                "{} objects are selected as source of a replacement",
+                found.len()
+            )));
         };
-        let path = if self.field_path.is_empty() { DEFAULT_PATH } else { &self.field_path };
-        let missing = || invalid(format!("the field `{path}` of the source of a replacement is missing"));
+        let path = if self.field_path.is_empty() {
+            DEFAULT_PATH
+        } else {
+            &self.field_path
+        };
+        let missing = || {
+            invalid(format!(
+                "the field `{path}` of the source of a replacement is missing"
+            ))
+        };
         let object = &collection.objects[*object_index].node;
         let address = lookup(object, &split(path))?.ok_or_else(missing)?;
-        let node = node_at(object, &address).filter(|node| !node.is_empty()).ok_or_else(missing)?;
-        let FieldOptions { delimiter, index, .. } = &self.options;
+        let node = node_at(object, &address)
+            .filter(|node| !node.is_empty())
+            .ok_or_else(missing)?;
+        let FieldOptions {
+            delimiter, index, ..
+        } = &self.options;
         if delimiter.is_empty() {
             return Ok(SourceValue::Node(*object_index, address));
         }
-        let Node::Scalar(scalar) = node else { return Err(not_a_scalar()) };
-        let part =
-            usize::try_from(*index).ok().and_then(|position| scalar.value.split(delimiter.as_str()).nth(position));
-        let part = part.ok_or_else(|| invalid(format!("the source of a replacement has no part {index}")))?;
-        Ok(SourceValue::Fixed(Node::Scalar(Scalar { value: part.into(), ..scalar.clone() })))
+        let Node::Scalar(scalar) = node else {
+            return Err(not_a_scalar());
+        };
+        let part = usize::try_from(*index)
+            .ok()
+            .and_then(|position| scalar.value.split(delimiter.as_str()).nth(position));
+        let part = part
+            .ok_or_else(|| invalid(format!("the source of a replacement has no part {index}")))?;
+        Ok(SourceValue::Fixed(Node::Scalar(Scalar {
+            value: part.into(),
+            ..scalar.clone()
+        })))
     }
 }
 
@@ -176,13 +225,23 @@ fn not_a_scalar() -> BuildError {
 
 /// Returns the previous and current ids of an object. Replacements treat all of them as namespaced.
 fn ids(object: &Object) -> Vec<Id> {
-    object.all_ids().into_iter().map(|id| Id { is_cluster_scoped: false, ..id }).collect()
+    object
+        .all_ids()
+        .into_iter()
+        .map(|id| Id {
+            is_cluster_scoped: false,
+            ..id
+        })
+        .collect()
 }
 
 impl ReplacementTarget {
     /// Returns the entries of `reject` that select by id.
     fn rejected(&self) -> impl Iterator<Item = &ObjectSelector> {
-        self.reject.iter().flatten().filter(|reject| reject.has_id())
+        self.reject
+            .iter()
+            .flatten()
+            .filter(|reject| reject.has_id())
     }
 
     /// Whether an object is selected and not rejected. Newer versions compare ids as patterns, older ones literally.
@@ -207,8 +266,8 @@ impl ReplacementTarget {
         let by_text = is_match(select) && !self.rejected().any(is_match);
         let fits = |patterns: &SelectorPatterns<'_>| ids.iter().any(|id| patterns.is_match(id));
         let by_pattern = fits(select_patterns) && !reject_patterns.iter().any(fits);
-        let uses_patterns =
-            by_text != by_pattern && versions.supports(Version::V5_8_1, "patterns in the targets of `replacements`");
+        let uses_patterns = by_text != by_pattern
+            && versions.supports(Version::V5_8_1, "patterns in the targets of `replacements`");
         Ok(if uses_patterns { by_pattern } else { by_text })
     }
 
@@ -222,31 +281,52 @@ impl ReplacementTarget {
         versions: &VersionTracker,
     ) -> Result<()> {
         let default = [DEFAULT_PATH.to_owned()];
-        for path in if self.field_paths.is_empty() { &default[..] } else { &self.field_paths } {
+        for path in if self.field_paths.is_empty() {
+            &default[..]
+        } else {
+            &self.field_paths
+        } {
             let new = match source_value.value(collection)? {
                 Node::Scalar(_) => Node::Scalar(Scalar::untagged("")),
                 Node::Map(_) => Node::empty_map(),
                 Node::List(_) => Node::List(List::default()),
             };
             let new = self.options.create.then_some(new);
-            if let Some(embedded) =
-                EmbeddedDocument::find(&collection.objects[object_index].node, &split(path), budget)?
-                && versions.supports(Version::V5_8_1, "a replacement inside JSON or YAML that is a text")
-            {
+            if let Some(embedded) = EmbeddedDocument::find(
+                &collection.objects[object_index].node,
+                &split(path),
+                budget,
+            )? && versions.supports(
+                Version::V5_8_1,
+                "a replacement inside JSON or YAML that is a text",
+            ) {
                 let value = source_value.value(collection)?.clone();
                 let text = embedded.replace_value(&value, new, &self.options, versions)?;
-                overwrite(&mut collection.objects[object_index], &embedded.address, &text);
+                overwrite(
+                    &mut collection.objects[object_index],
+                    &embedded.address,
+                    &text,
+                );
                 continue;
             }
-            let addresses = find_matches(&mut collection.objects[object_index].node, &split(path), new)?;
+            let addresses = find_matches(
+                &mut collection.objects[object_index].node,
+                &split(path),
+                new,
+            )?;
             if addresses.is_empty() {
-                return Err(invalid(format!("the target of a replacement has no field `{path}`")));
+                return Err(invalid(format!(
+                    "the target of a replacement has no field `{path}`"
+                )));
             }
             for address in addresses {
                 let value = source_value.value(collection)?.clone();
                 budget.take(value.size())?;
                 if value.text().len() > budget.limits.file_bytes {
-                    return Err(over_limit(format!("{} bytes in one text", budget.limits.file_bytes)));
+                    return Err(over_limit(format!(
+                        "{} bytes in one text",
+                        budget.limits.file_bytes
+                    )));
                 }
                 self.write_field(collection, object_index, &address, value, source_value)?;
             }
@@ -263,9 +343,12 @@ impl ReplacementTarget {
         source_value: &SourceValue,
     ) -> Result<()> {
         let object = &collection.objects[object_index];
-        let target = node_at(&object.node, address).ok_or_else(|| invalid("a field path leads to nothing"))?;
+        let target = node_at(&object.node, address)
+            .ok_or_else(|| invalid("a field path leads to nothing"))?;
         if !self.options.delimiter.is_empty() {
-            let Node::Scalar(old) = target else { return Err(not_a_scalar()) };
+            let Node::Scalar(old) = target else {
+                return Err(not_a_scalar());
+            };
             let text = if value.is_null() { "" } else { value.text() };
             let joined = self.options.replace_part(&old.value, text);
             let Node::Scalar(new) = &mut value else {
@@ -283,7 +366,9 @@ impl ReplacementTarget {
             && source_address.starts_with(address)
         {
             // kustomize would keep reading the old source node, which is no longer part of the object.
-            return Err(unsupported("a replacement of a list or map that holds its source"));
+            return Err(unsupported(
+                "a replacement of a list or map that holds its source",
+            ));
         }
         value.each_scalar(&mut |scalar| scalar.shared_id = 0);
         if let Some(target) = node_at_mut(&mut collection.objects[object_index].node, address) {
@@ -315,14 +400,23 @@ impl EmbeddedDocument {
     /// Returns the document in the first scalar along `path`, if it parses as a map or a list.
     fn find(object: &Node, path: &[String], budget: &NodeBudget<'_>) -> Result<Option<Self>> {
         for end in 1..path.len() {
-            let Ok(Some(address)) = lookup(object, &path[..end]) else { continue };
-            let Some(Node::Scalar(scalar)) = node_at(object, &address) else { continue };
+            let Ok(Some(address)) = lookup(object, &path[..end]) else {
+                continue;
+            };
+            let Some(Node::Scalar(scalar)) = node_at(object, &address) else {
+                continue;
+            };
             let data = match parse::document(&scalar.value, Dialect::V3, false, budget) {
                 Ok(Some(data @ (Node::Map(_) | Node::List(_)))) => data,
                 Err(error @ BuildError::Limit { .. }) => return Err(error),
                 _ => return Ok(None),
             };
-            return Ok(Some(Self { address, text: Arc::clone(&scalar.value), data, path: path[end..].to_vec() }));
+            return Ok(Some(Self {
+                address,
+                text: Arc::clone(&scalar.value),
+                data,
+                path: path[end..].to_vec(),
+            }));
         }
         Ok(None)
     }
@@ -341,9 +435,13 @@ impl EmbeddedDocument {
         let mut data = self.data.clone();
         let addresses = find_matches(&mut data, &self.path, new)?;
         if addresses.is_empty() {
-            return Err(invalid(format!("the JSON in the target of a replacement has no `{}`", self.path.join("."))));
+            return Err(invalid(format!(
+                "the JSON in the target of a replacement has no `{}`",
+                self.path.join(".")
+            )));
         }
-        let has_part = !options.delimiter.is_empty() && versions.supports(Version::V5_8_3, "a delimiter inside a text");
+        let has_part = !options.delimiter.is_empty()
+            && versions.supports(Version::V5_8_3, "a delimiter inside a text");
         for address in addresses {
             match (node_at_mut(&mut data, &address), value) {
                 (Some(Node::Scalar(target)), Node::Scalar(value)) if has_part => {
@@ -354,9 +452,14 @@ impl EmbeddedDocument {
                 _ => return Err(not_a_scalar()),
             }
         }
-        let data = json::from_node(&data, RoundTrip::Flow).map_err(|_| unsupported("another type inside JSON"))?;
+        let data = json::from_node(&data, RoundTrip::Flow)
+            .map_err(|_| unsupported("another type inside JSON"))?;
         let is_indented = self.text.contains('\n') && self.text.contains("  ");
-        let text = if is_indented { format!("{data:#}") } else { data.to_string() };
+        let text = if is_indented {
+            format!("{data:#}")
+        } else {
+            data.to_string()
+        };
         Ok(json::escape_like_go(&text))
     }
 }
@@ -379,8 +482,10 @@ impl SourceValue {
     fn value<'a>(&'a self, collection: &'a ObjectCollection) -> Result<&'a Node> {
         match self {
             Self::Fixed(node) => Ok(node),
-            Self::Node(object_index, address) => node_at(&collection.objects[*object_index].node, address)
-                .ok_or_else(|| invalid("the source of a replacement is no longer there")),
+            Self::Node(object_index, address) => {
+                node_at(&collection.objects[*object_index].node, address)
+                    .ok_or_else(|| invalid("the source of a replacement is no longer there"))
+            }
         }
     }
 }

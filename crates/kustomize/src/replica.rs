@@ -18,19 +18,32 @@ pub(super) struct Replica {
 }
 
 /// Sets a replica count. Fails if no workload has or had the name.
-pub(super) fn set_replicas(collection: &mut ObjectCollection, replica: &Replica, specs: &[FieldSpec]) -> Result<()> {
+pub(super) fn set_replicas(
+    collection: &mut ObjectCollection,
+    replica: &Replica,
+    specs: &[FieldSpec],
+) -> Result<()> {
     let Replica { name, count } = replica;
     let mut is_found = false;
     for spec in specs {
-        for index in
-            collection.matching_any_id(|id| *id.name == **name && is_selected(id.gvk.parts(), spec.gvk_parts()))
-        {
+        for index in collection.matching_any_id(|id| {
+            *id.name == **name && is_selected(id.gvk.parts(), spec.gvk_parts())
+        }) {
             is_found = true;
             let object = &mut collection.objects[index];
             let gvk = object.gvk();
             let mut set = |node: &mut Node| set_scalar(node, &count.to_string(), Tag::Int);
-            spec.apply(&gvk, &mut object.node, CreateMode::Scalar(Tag::Int), &mut set)?;
+            spec.apply(
+                &gvk,
+                &mut object.node,
+                CreateMode::Scalar(Tag::Int),
+                &mut set,
+            )?;
         }
     }
-    if is_found { Ok(()) } else { Err(invalid(format!("no object named `{name}` has replicas"))) }
+    if is_found {
+        Ok(())
+    } else {
+        Err(invalid(format!("no object named `{name}` has replicas")))
+    }
 }

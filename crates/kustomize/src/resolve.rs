@@ -48,7 +48,9 @@ impl ResolvedScalar {
 
 /// Returns the value of `text` as an unquoted scalar.
 pub(super) fn resolve(text: &str, dialect: Dialect) -> ResolvedScalar {
-    let Some(&first) = text.as_bytes().first() else { return ResolvedScalar::Null };
+    let Some(&first) = text.as_bytes().first() else {
+        return ResolvedScalar::Null;
+    };
     if !b"yYnNtTfFoO~.+-0123456789".contains(&first) {
         return ResolvedScalar::Str;
     }
@@ -77,11 +79,17 @@ fn resolve_keyword(text: &str, dialect: Dialect) -> Option<ResolvedScalar> {
     Some(match text {
         "true" | "True" | "TRUE" => ResolvedScalar::Bool(true),
         "false" | "False" | "FALSE" => ResolvedScalar::Bool(false),
-        "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" if dialect == Dialect::V2 => ResolvedScalar::Bool(true),
-        "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" if dialect == Dialect::V2 => ResolvedScalar::Bool(false),
+        "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" if dialect == Dialect::V2 => {
+            ResolvedScalar::Bool(true)
+        }
+        "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" if dialect == Dialect::V2 => {
+            ResolvedScalar::Bool(false)
+        }
         "~" | "null" | "Null" | "NULL" => ResolvedScalar::Null,
         ".nan" | ".NaN" | ".NAN" => ResolvedScalar::Float(f64::NAN),
-        ".inf" | ".Inf" | ".INF" | "+.inf" | "+.Inf" | "+.INF" => ResolvedScalar::Float(f64::INFINITY),
+        ".inf" | ".Inf" | ".INF" | "+.inf" | "+.Inf" | "+.INF" => {
+            ResolvedScalar::Float(f64::INFINITY)
+        }
         "-.inf" | "-.Inf" | "-.INF" => ResolvedScalar::Float(f64::NEG_INFINITY),
         _ => return None,
     })
@@ -93,7 +101,8 @@ fn parse_time(text: &str) -> Option<String> {
         let date = "([0-9]{4})-([0-9]{1,2})-([0-9]{1,2})";
         let clock = "([0-9]{1,2}):([0-9]{1,2}):([0-9]{1,2})(?:[.,]([0-9]+))?";
         let zone = "Z|[-+](?:[01][0-9]|2[0-4]):[0-5][0-9]";
-        Regex::new(&format!("^{date}(?:(?:[Tt]| +){clock}({zone})?)?$")).expect("the pattern is constant")
+        Regex::new(&format!("^{date}(?:(?:[Tt]| +){clock}({zone})?)?$"))
+            .expect("the pattern is constant")
     });
     if text.as_bytes().get(4) != Some(&b'-') {
         return None;
@@ -132,7 +141,10 @@ mod tests {
             ("+12", ResolvedScalar::Int(12)),
             ("1e3", ResolvedScalar::Float(1000.0)),
             ("18446744073709551615", ResolvedScalar::Int(u64::MAX.into())),
-            ("18446744073709551616", ResolvedScalar::Float(18_446_744_073_709_551_616.0)),
+            (
+                "18446744073709551616",
+                ResolvedScalar::Float(18_446_744_073_709_551_616.0),
+            ),
             (".5", ResolvedScalar::Float(0.5)),
             ("", ResolvedScalar::Null),
             ("yes", ResolvedScalar::Str),
@@ -141,7 +153,10 @@ mod tests {
             assert_eq!(resolve(text, Dialect::V3), expected, "{text}");
         }
         assert_eq!(resolve("yes", Dialect::V2), ResolvedScalar::Bool(true));
-        assert_eq!(resolve("2001-01-01", Dialect::V3), ResolvedScalar::Time("2001-01-01T00:00:00Z".to_owned()));
+        assert_eq!(
+            resolve("2001-01-01", Dialect::V3),
+            ResolvedScalar::Time("2001-01-01T00:00:00Z".to_owned())
+        );
     }
 
     #[test]
@@ -149,7 +164,10 @@ mod tests {
         for (text, expected) in [
             ("2001-01-01", Some("2001-01-01T00:00:00Z")),
             ("2001-1-1", Some("2001-01-01T00:00:00Z")),
-            ("2001-12-14t21:59:43.10-05:00", Some("2001-12-14T21:59:43.1-05:00")),
+            (
+                "2001-12-14t21:59:43.10-05:00",
+                Some("2001-12-14T21:59:43.1-05:00"),
+            ),
             ("2024-01-01 00:00:00", Some("2024-01-01T00:00:00Z")),
             ("2024-01-01T00:00:00", None),
             ("2024-01-01 00:00:00Z", None),

@@ -39,7 +39,10 @@ pub(super) fn parse_resource_text(text: &str, budget: &NodeBudget<'_>) -> Result
         }
     }
     nodes.iter().try_for_each(check_metadata)?;
-    Ok(ParsedResources { nodes: flatten_lists(nodes, budget)?, has_schema_comment: has_schema_comment(text) })
+    Ok(ParsedResources {
+        nodes: flatten_lists(nodes, budget)?,
+        has_schema_comment: has_schema_comment(text),
+    })
 }
 
 /// Whether a comment consists of a JSON object, which is the form of an inline schema.
@@ -53,11 +56,14 @@ fn has_schema_comment(text: &str) -> bool {
 
 /// Adds a document to `nodes` unless it is empty. If the only document of a file is a `List`, adds its items instead.
 fn add_document(mut node: Node, is_only: bool, nodes: &mut Vec<Node>) -> Result<()> {
-    let is_unwrapped = is_only && (node.get("items").is_some() || node.get("functionConfig").is_some());
+    let is_unwrapped =
+        is_only && (node.get("items").is_some() || node.get("functionConfig").is_some());
     match node.get("kind").map_or("", Node::text) {
         "ResourceList" if is_unwrapped => return Err(unsupported("kind `ResourceList`")),
         "List" if is_unwrapped => match node.as_map_mut().and_then(|map| map.remove("items")) {
-            Some(Node::List(list)) => nodes.extend(list.items.into_iter().filter(|item| !item.is_empty())),
+            Some(Node::List(list)) => {
+                nodes.extend(list.items.into_iter().filter(|item| !item.is_empty()))
+            }
             Some(Node::Map(_)) => return Err(unsupported("`items` of a `List` that is a mapping")),
             _ => {}
         },
@@ -69,14 +75,24 @@ fn add_document(mut node: Node, is_only: bool, nodes: &mut Vec<Node>) -> Result<
 
 /// Refuses a tree without kind or name.
 pub(super) fn check_metadata(node: &Node) -> Result<()> {
-    let text =
-        |node: Option<&Node>| node.filter(|node| !node.is_empty()).map_or(String::new(), |node| node.text().to_owned());
+    let text = |node: Option<&Node>| {
+        node.filter(|node| !node.is_empty())
+            .map_or(String::new(), |node| node.text().to_owned())
+    };
     let kind = text(node.get("kind"));
     if kind.is_empty() {
         return Err(invalid("an object has no `kind`"));
     }
-    if !kind.ends_with("List") && text(node.get("metadata").and_then(|metadata| metadata.get("name"))).is_empty() {
-        return Err(invalid(format!("an object of kind `{kind}` has no `metadata.name`")));
+    if !kind.ends_with("List")
+        && text(
+            node.get("metadata")
+                .and_then(|metadata| metadata.get("name")),
+        )
+        .is_empty()
+    {
+        return Err(invalid(format!(
+            "an object of kind `{kind}` has no `metadata.name`"
+        )));
     }
     Ok(())
 }
@@ -103,7 +119,10 @@ fn flatten_lists(nodes: Vec<Node>, budget: &NodeBudget<'_>) -> Result<Vec<Node>>
                 queue.extend(elements);
             }
             Some(other) => {
-                return Err(invalid(format!("`items` is {}, not a list", json::type_name(other))));
+                return Err(invalid(format!(
+                    "`items` is {}, not a list",
+                    json::type_name(other)
+                )));
             }
         }
         if queue.len() + out.len() > budget.limits.objects {

@@ -21,13 +21,18 @@ pub(super) enum ScalarForm {
 /// Returns go-yaml's preferred form for a single-line string: plain, unless a parser could read it as another type.
 pub(super) fn preferred_form(text: &str, dialect: Dialect) -> ScalarForm {
     static BASE_60: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$").expect("the pattern is constant")
+        Regex::new(r"^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$")
+            .expect("the pattern is constant")
     });
     let is_base_60 = || text.contains(':') && BASE_60.is_match(text);
     let is_string = |dialect| resolve(text, dialect) == ResolvedScalar::Str;
     // v3 also quotes the booleans of YAML 1.1, such as `yes`.
     let is_plain = text != "<<" && is_string(dialect) && is_string(Dialect::V2) && !is_base_60();
-    if is_plain { ScalarForm::Plain } else { ScalarForm::DoubleQuoted }
+    if is_plain {
+        ScalarForm::Plain
+    } else {
+        ScalarForm::DoubleQuoted
+    }
 }
 
 /// Returns `preferred` if `text` can be written in that form, and otherwise a quoted form.
@@ -36,11 +41,20 @@ pub(super) fn choose_form(text: &str, preferred: ScalarForm, is_simple_key: bool
     let has_blank_end = text.starts_with(' ') || text.ends_with(' ');
     match preferred {
         _ if is_special => ScalarForm::DoubleQuoted,
-        ScalarForm::Plain if !(text.is_empty() || has_blank_end || text.contains('\n') || has_indicator(text)) => {
+        ScalarForm::Plain
+            if !(text.is_empty()
+                || has_blank_end
+                || text.contains('\n')
+                || has_indicator(text)) =>
+        {
             ScalarForm::Plain
         }
-        ScalarForm::Plain | ScalarForm::SingleQuoted if !text.contains("\n ") => ScalarForm::SingleQuoted,
-        ScalarForm::Literal if !text.is_empty() && !text.ends_with(' ') && !is_simple_key => ScalarForm::Literal,
+        ScalarForm::Plain | ScalarForm::SingleQuoted if !text.contains("\n ") => {
+            ScalarForm::SingleQuoted
+        }
+        ScalarForm::Literal if !text.is_empty() && !text.ends_with(' ') && !is_simple_key => {
+            ScalarForm::Literal
+        }
         _ => ScalarForm::DoubleQuoted,
     }
 }
@@ -58,11 +72,19 @@ pub(super) fn is_printable(character: char) -> bool {
 /// Whether the text contains YAML syntax that an unquoted scalar in block style must not contain.
 fn has_indicator(text: &str) -> bool {
     let bytes = text.as_bytes();
-    let is_blank = |index: usize| bytes.get(index).is_none_or(|byte| b" \t\n\r".contains(byte));
+    let is_blank = |index: usize| {
+        bytes
+            .get(index)
+            .is_none_or(|byte| b" \t\n\r".contains(byte))
+    };
     text.starts_with("---")
         || text.starts_with("...")
-        || text.starts_with(['#', ',', '[', ']', '{', '}', '&', '*', '!', '|', '>', '\'', '"', '%', '@', '`'])
+        || text.starts_with([
+            '#', ',', '[', ']', '{', '}', '&', '*', '!', '|', '>', '\'', '"', '%', '@', '`',
+        ])
         || (text.starts_with(['?', ':', '-']) && is_blank(1))
-        || (1..bytes.len())
-            .any(|index| (bytes[index] == b':' && is_blank(index + 1)) || (bytes[index] == b'#' && is_blank(index - 1)))
+        || (1..bytes.len()).any(|index| {
+            (bytes[index] == b':' && is_blank(index + 1))
+                || (bytes[index] == b'#' && is_blank(index - 1))
+        })
 }

@@ -40,7 +40,9 @@ pub(super) struct MergeSchema(&'static str);
 
 impl MergeSchema {
     pub(super) fn for_kind(api_version: &str, kind: &str) -> Option<Self> {
-        TABLE.get(&("K", format!("{api_version} {kind}").as_str())).map(|number| Self(number))
+        TABLE
+            .get(&("K", format!("{api_version} {kind}").as_str()))
+            .map(|number| Self(number))
     }
 
     /// Returns the schema of a field.
@@ -49,7 +51,10 @@ impl MergeSchema {
             return Some(Self(inner));
         }
         let definition = self.0.trim_start_matches('>');
-        TABLE.get(&(definition, name)).or_else(|| TABLE.get(&(definition, ""))).map(|schema| Self(schema))
+        TABLE
+            .get(&(definition, name))
+            .or_else(|| TABLE.get(&(definition, "")))
+            .map(|schema| Self(schema))
     }
 
     /// Returns the schema of the elements of a list.
@@ -61,7 +66,11 @@ impl MergeSchema {
     pub(super) fn merge_keys(self) -> Option<Vec<&'static str>> {
         let mut words = self.0.strip_prefix('[')?.split(' ').skip(1);
         let is_merged = words.next()?.split(',').any(|word| word == "merge");
-        let keys = words.next().unwrap_or_default().split(',').filter(|key| !key.is_empty());
+        let keys = words
+            .next()
+            .unwrap_or_default()
+            .split(',')
+            .filter(|key| !key.is_empty());
         is_merged.then(|| keys.collect())
     }
 }

@@ -37,7 +37,10 @@ pub(super) struct SelectorPatterns<'a> {
 
 impl SelectorPatterns<'_> {
     fn has_kind(&self, id: &Id) -> bool {
-        self.kind.iter().zip(id.gvk.parts()).all(|(is_match, part)| is_match(part))
+        self.kind
+            .iter()
+            .zip(id.gvk.parts())
+            .all(|(is_match, part)| is_match(part))
     }
 
     /// Whether an id matches. A missing namespace is not treated as `default`.
@@ -49,8 +52,16 @@ impl SelectorPatterns<'_> {
 impl ObjectSelector {
     pub(super) fn new(gvk: [&str; 3], name: &str, namespace: &str) -> Self {
         let [group, version, kind] = gvk;
-        let [group, version, kind, name, namespace] = [group, version, kind, name, namespace].map(str::to_owned);
-        Self { group, version, kind, name, namespace, ..Self::default() }
+        let [group, version, kind, name, namespace] =
+            [group, version, kind, name, namespace].map(str::to_owned);
+        Self {
+            group,
+            version,
+            kind,
+            name,
+            namespace,
+            ..Self::default()
+        }
     }
 
     /// Returns the indices of the objects that a patch target selects. All parts are anchored regular expressions.
@@ -68,14 +79,22 @@ impl ObjectSelector {
                 && patterns.has_kind(&current)
                 && has_labels(object)
         };
-        Ok((0..collection.objects.len()).filter(|index| is_selected(&collection.objects[*index])).collect())
+        Ok((0..collection.objects.len())
+            .filter(|index| is_selected(&collection.objects[*index]))
+            .collect())
     }
 
     /// Returns the parts as anchored patterns.
     pub(super) fn patterns(&self) -> Result<SelectorPatterns<'_>> {
-        let compile = |pattern| pattern::full_matcher(pattern).map(|matcher| Box::new(matcher) as StringMatcher<'_>);
+        let compile = |pattern| {
+            pattern::full_matcher(pattern).map(|matcher| Box::new(matcher) as StringMatcher<'_>)
+        };
         Ok(SelectorPatterns {
-            kind: [compile(&self.group)?, compile(&self.version)?, compile(&self.kind)?],
+            kind: [
+                compile(&self.group)?,
+                compile(&self.version)?,
+                compile(&self.kind)?,
+            ],
             name: compile(&self.name)?,
             namespace: compile(&self.namespace)?,
         })
@@ -90,7 +109,15 @@ impl ObjectSelector {
 
     /// Whether any part of an id is set.
     pub(super) fn has_id(&self) -> bool {
-        [&self.group, &self.version, &self.kind, &self.name, &self.namespace].iter().any(|part| !part.is_empty())
+        [
+            &self.group,
+            &self.version,
+            &self.kind,
+            &self.name,
+            &self.namespace,
+        ]
+        .iter()
+        .any(|part| !part.is_empty())
     }
 
     /// Whether a label selector or an annotation selector is set.
@@ -103,7 +130,8 @@ impl ObjectSelector {
         let annotations = LabelSelector::read(&self.annotations)?;
         let labels = LabelSelector::read(&self.labels)?;
         Ok(move |object: &Object| {
-            labels.matches(&object.metadata_map("labels")) && annotations.matches(&object.metadata_map("annotations"))
+            labels.matches(&object.metadata_map("labels"))
+                && annotations.matches(&object.metadata_map("annotations"))
         })
     }
 }

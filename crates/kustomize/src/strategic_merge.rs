@@ -40,7 +40,10 @@ pub(super) struct Merger {
 pub(super) fn apply(target: &mut Node, patch: &mut Node) -> Result<bool> {
     let mut merger = Merger::default();
     // kustomize ignores `$patch: replace` at the top level and leaves the target unchanged.
-    let is_kept = !matches!(merger.walk(Some(target), PatchSource::Present(patch), None)?, MergeOutcome::Removed);
+    let is_kept = !matches!(
+        merger.walk(Some(target), PatchSource::Present(patch), None)?,
+        MergeOutcome::Removed
+    );
     merger.shared_writes.propagate(target);
     Ok(is_kept)
 }
@@ -53,42 +56,83 @@ impl Merger {
         patch: PatchSource<'_, Node>,
         schema: Option<MergeSchema>,
     ) -> Result<MergeOutcome> {
-        let patch_node = if let PatchSource::Present(node) = &patch { Some(&**node) } else { None };
-        let schema = schema.or_else(|| infer_schema(dest.as_deref()?)).or_else(|| infer_schema(patch_node?));
+        let patch_node = if let PatchSource::Present(node) = &patch {
+            Some(&**node)
+        } else {
+            None
+        };
+        let schema = schema
+            .or_else(|| infer_schema(dest.as_deref()?))
+            .or_else(|| infer_schema(patch_node?));
         let has_dest = dest.as_ref().is_some_and(|dest| !dest.is_null());
         match (dest, patch) {
             (None, PatchSource::Absent | PatchSource::SameNode) => Ok(MergeOutcome::Removed),
             // An explicit `null` survives if the patch does not mention it. An empty value does not.
-            (Some(dest), PatchSource::Absent) if !has_dest && !dest.text().is_empty() => Ok(MergeOutcome::Kept),
-            (Some(_), PatchSource::Absent | PatchSource::SameNode) if !has_dest => Ok(MergeOutcome::Removed),
+            (Some(dest), PatchSource::Absent) if !has_dest && !dest.text().is_empty() => {
+                Ok(MergeOutcome::Kept)
+            }
+            (Some(_), PatchSource::Absent | PatchSource::SameNode) if !has_dest => {
+                Ok(MergeOutcome::Removed)
+            }
             (Some(dest), PatchSource::Absent) => self.walk_alone(dest, false, schema),
             (Some(dest), PatchSource::SameNode) => self.walk_alone(dest, true, schema),
-            (_, PatchSource::Present(patch_node)) if patch_node.is_null() => Ok(MergeOutcome::Removed),
-            (Some(dest), PatchSource::Present(patch_node)) if has_dest => self.walk_both(dest, patch_node, schema),
+            (_, PatchSource::Present(patch_node)) if patch_node.is_null() => {
+                Ok(MergeOutcome::Removed)
+            }
+            (Some(dest), PatchSource::Present(patch_node)) if has_dest => {
+                self.walk_both(dest, patch_node, schema)
+            }
             // kustomize does not process the directive of a list that the target lacks.
-            (_, PatchSource::Present(Node::List(list))) => self.merge_lists(list, PatchSource::SameNode, schema),
-            (_, PatchSource::Present(patch_node)) => match self.walk_alone(patch_node, true, schema)? {
-                MergeOutcome::Removed => Ok(MergeOutcome::Removed),
-                _ => Ok(MergeOutcome::Replaced(patch_node.clone())),
-            },
+            (_, PatchSource::Present(Node::List(list))) => {
+                self.merge_lists(list, PatchSource::SameNode, schema)
+            }
+            (_, PatchSource::Present(patch_node)) => {
+                match self.walk_alone(patch_node, true, schema)? {
+                    MergeOutcome::Removed => Ok(MergeOutcome::Removed),
+                    _ => Ok(MergeOutcome::Replaced(patch_node.clone())),
+                }
+            }
         }
     }
 
     /// Walks a node that exists only in the target, or only in the patch.
-    fn walk_alone(&mut self, node: &mut Node, is_patch: bool, schema: Option<MergeSchema>) -> Result<MergeOutcome> {
+    fn walk_alone(
+        &mut self,
+        node: &mut Node,
+        is_patch: bool,
+        schema: Option<MergeSchema>,
+    ) -> Result<MergeOutcome> {
         match (node, schema.and_then(MergeSchema::merge_keys)) {
             (Node::Map(map), _) => {
                 if is_patch && take_from_map(map)? == PatchDirective::Delete {
                     return Ok(MergeOutcome::Removed);
                 }
-                self.merge_fields(map, if is_patch { PatchSource::SameNode } else { PatchSource::Absent }, schema)?;
+                self.merge_fields(
+                    map,
+                    if is_patch {
+                        PatchSource::SameNode
+                    } else {
+                        PatchSource::Absent
+                    },
+                    schema,
+                )?;
             }
             (Node::List(list), Some(keys)) => {
                 if is_patch && take_from_list(&mut list.items)? == PatchDirective::Delete {
                     return Ok(MergeOutcome::Removed);
                 }
-                let patch = if is_patch { PatchSource::SameNode } else { PatchSource::Absent };
-                list.items = merge(self, &mut list.items, patch, schema.and_then(MergeSchema::elements), &keys)?;
+                let patch = if is_patch {
+                    PatchSource::SameNode
+                } else {
+                    PatchSource::Absent
+                };
+                list.items = merge(
+                    self,
+                    &mut list.items,
+                    patch,
+                    schema.and_then(MergeSchema::elements),
+                    &keys,
+                )?;
             }
             _ => {}
         }
@@ -103,7 +147,9 @@ impl Merger {
         schema: Option<MergeSchema>,
     ) -> Result<MergeOutcome> {
         match (dest, patch_node) {
-            (Node::Scalar(_), Node::Scalar(scalar)) => Ok(MergeOutcome::Replaced(Node::Scalar(scalar.clone()))),
+            (Node::Scalar(_), Node::Scalar(scalar)) => {
+                Ok(MergeOutcome::Replaced(Node::Scalar(scalar.clone())))
+            }
             (Node::Map(dest), Node::Map(patch_node)) => {
                 if dest.entries.is_empty() {
                     dest.is_flow = patch_node.is_flow;
@@ -114,18 +160,28 @@ impl Merger {
                         self.merge_fields(patch_node, PatchSource::SameNode, schema)?;
                         return Ok(MergeOutcome::Replaced(Node::Map(patch_node.clone())));
                     }
-                    PatchDirective::Merge => self.merge_fields(dest, PatchSource::Present(patch_node), schema)?,
+                    PatchDirective::Merge => {
+                        self.merge_fields(dest, PatchSource::Present(patch_node), schema)?
+                    }
                 }
                 Ok(MergeOutcome::Kept)
             }
-            (Node::List(_), Node::List(list)) if schema.and_then(MergeSchema::merge_keys).is_none() => {
+            (Node::List(_), Node::List(list))
+                if schema.and_then(MergeSchema::merge_keys).is_none() =>
+            {
                 Ok(MergeOutcome::Replaced(Node::List(list.clone())))
             }
-            (Node::List(dest), Node::List(patch_node)) => match take_from_list(&mut patch_node.items)? {
-                PatchDirective::Delete => Ok(MergeOutcome::Removed),
-                PatchDirective::Replace => self.merge_lists(patch_node, PatchSource::SameNode, schema),
-                PatchDirective::Merge => self.merge_lists(dest, PatchSource::Present(&mut patch_node.items), schema),
-            },
+            (Node::List(dest), Node::List(patch_node)) => {
+                match take_from_list(&mut patch_node.items)? {
+                    PatchDirective::Delete => Ok(MergeOutcome::Removed),
+                    PatchDirective::Replace => {
+                        self.merge_lists(patch_node, PatchSource::SameNode, schema)
+                    }
+                    PatchDirective::Merge => {
+                        self.merge_lists(dest, PatchSource::Present(&mut patch_node.items), schema)
+                    }
+                }
+            }
             (dest, patch_node) => Err(wrong_kind(dest.type_name(), patch_node)),
         }
     }
@@ -140,8 +196,17 @@ impl Merger {
         let Some(keys) = schema.and_then(MergeSchema::merge_keys) else {
             return Ok(MergeOutcome::Replaced(Node::List(dest.clone())));
         };
-        let items = merge(self, &mut dest.items, patch, schema.and_then(MergeSchema::elements), &keys)?;
-        Ok(MergeOutcome::Replaced(Node::List(List { items, is_flow: false })))
+        let items = merge(
+            self,
+            &mut dest.items,
+            patch,
+            schema.and_then(MergeSchema::elements),
+            &keys,
+        )?;
+        Ok(MergeOutcome::Replaced(Node::List(List {
+            items,
+            is_flow: false,
+        })))
     }
 
     fn merge_fields(
@@ -150,9 +215,16 @@ impl Merger {
         mut patch: PatchSource<'_, Map>,
         schema: Option<MergeSchema>,
     ) -> Result<()> {
-        let patch_node = if let PatchSource::Present(map) = &patch { Some(&**map) } else { None };
-        let keys =
-            [Some(&*dest), patch_node].into_iter().flatten().flat_map(|map| &map.entries).map(|(key, _)| &key.value);
+        let patch_node = if let PatchSource::Present(map) = &patch {
+            Some(&**map)
+        } else {
+            None
+        };
+        let keys = [Some(&*dest), patch_node]
+            .into_iter()
+            .flatten()
+            .flat_map(|map| &map.entries)
+            .map(|(key, _)| &key.value);
         let mut names: Vec<_> = keys.cloned().collect();
         names.sort();
         names.dedup();
@@ -161,21 +233,35 @@ impl Merger {
             let field_patch = match &mut patch {
                 PatchSource::SameNode => PatchSource::SameNode,
                 PatchSource::Absent => PatchSource::Absent,
-                PatchSource::Present(map) => match map.entries.iter_mut().find(|(key, _)| key.value == name) {
-                    Some((key, value)) => {
-                        style = key.style;
-                        PatchSource::Present(value)
+                PatchSource::Present(map) => {
+                    match map.entries.iter_mut().find(|(key, _)| key.value == name) {
+                        Some((key, value)) => {
+                            style = key.style;
+                            PatchSource::Present(value)
+                        }
+                        None => PatchSource::Absent,
                     }
-                    None => PatchSource::Absent,
-                },
+                }
             };
-            let outcome = self.walk(dest.get_mut(&name), field_patch, schema.and_then(|schema| schema.field(&name)))?;
+            let outcome = self.walk(
+                dest.get_mut(&name),
+                field_patch,
+                schema.and_then(|schema| schema.field(&name)),
+            )?;
             match (outcome, dest.get_mut(&name)) {
                 (MergeOutcome::Kept, field) => field.into_iter().for_each(quote_if_ambiguous),
-                (MergeOutcome::Replaced(node), Some(field)) => self.shared_writes.overwrite(field, node),
+                (MergeOutcome::Replaced(node), Some(field)) => {
+                    self.shared_writes.overwrite(field, node)
+                }
                 (MergeOutcome::Replaced(mut node), None) => {
                     quote_if_ambiguous(&mut node);
-                    dest.entries.push((Scalar { style, ..Scalar::untagged(&name) }, node));
+                    dest.entries.push((
+                        Scalar {
+                            style,
+                            ..Scalar::untagged(&name)
+                        },
+                        node,
+                    ));
                 }
                 (MergeOutcome::Removed, _) => drop(dest.remove(&name)),
             }
@@ -186,6 +272,10 @@ impl Merger {
 
 /// Returns the schema of a mapping that has its own `apiVersion` and `kind`.
 fn infer_schema(node: &Node) -> Option<MergeSchema> {
-    let field = |name| node.get(name).filter(|value| !value.is_empty()).map(Node::text);
+    let field = |name| {
+        node.get(name)
+            .filter(|value| !value.is_empty())
+            .map(Node::text)
+    };
     MergeSchema::for_kind(field("apiVersion")?, field("kind")?)
 }

@@ -23,7 +23,11 @@ impl Accumulator<'_> {
         collection: &mut ObjectCollection,
         fields: &TransformerConfig,
     ) -> Result<()> {
-        let BuildTarget { kustomization, extent, .. } = target;
+        let BuildTarget {
+            kustomization,
+            extent,
+            ..
+        } = target;
         if *extent == Extent::Accumulated {
             return Ok(());
         }
@@ -42,13 +46,28 @@ impl Accumulator<'_> {
         if *extent != Extent::Whole {
             return Ok(());
         }
-        self.budget.take(count_added_nodes(kustomization).saturating_mul(collection.objects.len()))?;
+        self.budget
+            .take(count_added_nodes(kustomization).saturating_mul(collection.objects.len()))?;
         set_namespace(collection, &kustomization.namespace, &fields.namespace)?;
-        add_affix(collection, true, &kustomization.name_prefix, &fields.name_prefix)?;
-        add_affix(collection, false, &kustomization.name_suffix, &fields.name_suffix)?;
+        add_affix(
+            collection,
+            true,
+            &kustomization.name_prefix,
+            &fields.name_prefix,
+        )?;
+        add_affix(
+            collection,
+            false,
+            &kustomization.name_suffix,
+            &fields.name_suffix,
+        )?;
         let has_claims = collection.objects.iter().any(|object| {
             object.kind() == "StatefulSet"
-                && object.node.get("spec").and_then(|spec| spec.get("volumeClaimTemplates")).is_some()
+                && object
+                    .node
+                    .get("spec")
+                    .and_then(|spec| spec.get("volumeClaimTemplates"))
+                    .is_some()
         });
         for label in &kustomization.labels {
             add_entries(
@@ -58,8 +77,18 @@ impl Accumulator<'_> {
                 &self.last_shared_id,
             )?;
         }
-        add_entries(collection, &kustomization.common_labels, &fields.common_labels, &self.last_shared_id)?;
-        add_entries(collection, &kustomization.common_annotations, &fields.common_annotations, &self.last_shared_id)?;
+        add_entries(
+            collection,
+            &kustomization.common_labels,
+            &fields.common_labels,
+            &self.last_shared_id,
+        )?;
+        add_entries(
+            collection,
+            &kustomization.common_annotations,
+            &fields.common_annotations,
+            &self.last_shared_id,
+        )?;
         apply_patches(&json_patches, collection)?;
         for replica in &kustomization.replicas {
             set_replicas(collection, replica, &fields.replicas)?;
@@ -71,7 +100,11 @@ impl Accumulator<'_> {
     }
 
     /// Runs the replacements; all files are read before the first one runs.
-    fn apply_replacements(&self, target: &BuildTarget, collection: &mut ObjectCollection) -> Result<()> {
+    fn apply_replacements(
+        &self,
+        target: &BuildTarget,
+        collection: &mut ObjectCollection,
+    ) -> Result<()> {
         let mut replacements: Vec<Replacement> = Vec::new();
         for entry in &target.kustomization.replacements {
             if entry.path.is_empty() {
@@ -80,9 +113,14 @@ impl Accumulator<'_> {
             }
             let loaded = self.loader.load(&target.root, &entry.path)?;
             let data = json::read(&loaded.bytes, false, &self.budget);
-            replacements.extend(data.and_then(|data| read_file(&data)).map_err(|error| error.in_file(&loaded.path))?);
+            replacements.extend(
+                data.and_then(|data| read_file(&data))
+                    .map_err(|error| error.in_file(&loaded.path))?,
+            );
         }
-        replacements.iter().try_for_each(|replacement| replacement.apply(collection, &self.budget, self.versions))?;
+        replacements.iter().try_for_each(|replacement| {
+            replacement.apply(collection, &self.budget, self.versions)
+        })?;
         collection.drop_empty();
         Ok(())
     }
@@ -99,9 +137,15 @@ fn apply_patches(patches: &[LoadedPatch<'_>], collection: &mut ObjectCollection)
 
 /// Returns a lower bound of the nodes that a kustomization's labels, annotations and names add to each object.
 fn count_added_nodes(kustomization: &KustomizationFile) -> usize {
-    let names = [&kustomization.namespace, &kustomization.name_prefix, &kustomization.name_suffix];
+    let names = [
+        &kustomization.namespace,
+        &kustomization.name_prefix,
+        &kustomization.name_suffix,
+    ];
     let labels = kustomization.labels.iter().flat_map(|label| &label.pairs);
-    let pairs = labels.chain(&kustomization.common_labels).chain(&kustomization.common_annotations);
+    let pairs = labels
+        .chain(&kustomization.common_labels)
+        .chain(&kustomization.common_annotations);
     let pairs = pairs.map(|(key, value)| 2 + string_cost(key) + string_cost(value));
     pairs.chain(names.map(|name| string_cost(name))).sum()
 }

@@ -57,7 +57,12 @@ impl ObjectReference {
         }
         let name = self.name.as_str().into();
         let namespace = self.namespace.as_str().into();
-        Id { gvk, name, namespace, is_cluster_scoped: false }
+        Id {
+            gvk,
+            name,
+            namespace,
+            is_cluster_scoped: false,
+        }
     }
 }
 
@@ -65,7 +70,10 @@ impl ObjectReference {
 pub(super) fn merge(known: &mut Vec<VarEntry>, incoming: &[VarEntry]) -> Result<()> {
     for variable in incoming {
         if known.iter().any(|other| other.name == variable.name) {
-            return Err(invalid(format!("the variable `{}` is there twice", variable.name)));
+            return Err(invalid(format!(
+                "the variable `{}` is there twice",
+                variable.name
+            )));
         }
         known.push(variable.clone());
     }
@@ -73,17 +81,28 @@ pub(super) fn merge(known: &mut Vec<VarEntry>, incoming: &[VarEntry]) -> Result<
 }
 
 /// Records each variable in the object that it refers to, so that the link survives later renames.
-pub(super) fn bind_to_objects(collection: &mut ObjectCollection, variables: &[VarEntry]) -> Result<()> {
+pub(super) fn bind_to_objects(
+    collection: &mut ObjectCollection,
+    variables: &[VarEntry],
+) -> Result<()> {
     for variable in variables {
         let id = variable.objref.id();
         let found = collection.matching_any_id(|other| {
-            let is_in_namespace = id.namespace.is_empty() || id.effective_namespace() == other.effective_namespace();
+            let is_in_namespace =
+                id.namespace.is_empty() || id.effective_namespace() == other.effective_namespace();
             is_in_namespace && id.name == other.name && id.gvk == other.gvk
         });
         match found.as_slice() {
             [] => {}
-            [index] => collection.objects[*index].variables.push(variable.name.clone()),
-            _ => return Err(invalid(format!("the variable `{}` may mean several objects", variable.name))),
+            [index] => collection.objects[*index]
+                .variables
+                .push(variable.name.clone()),
+            _ => {
+                return Err(invalid(format!(
+                    "the variable `{}` may mean several objects",
+                    variable.name
+                )));
+            }
         }
     }
     Ok(())
@@ -104,7 +123,10 @@ pub(super) fn resolve(
         return Ok(());
     }
     let expander = Expander { values, budget };
-    collection.objects.iter_mut().try_for_each(|object| expander.expand_object(object, specs))
+    collection
+        .objects
+        .iter_mut()
+        .try_for_each(|object| expander.expand_object(object, specs))
 }
 
 /// The text and type of a variable's value. `None` for a list or a map, which leaves `$(NAME)` unexpanded.
@@ -113,16 +135,42 @@ type VariableValue = Option<(String, Tag)>;
 impl VarEntry {
     /// Reads the value from the first object that the variable is bound to.
     fn value(&self, collection: &ObjectCollection) -> Result<VariableValue> {
-        let missing = |subject| invalid(format!("the variable `{}` names {subject} that is not there", self.name));
-        let object = collection.objects.iter().find(|object| object.variables.contains(&self.name));
+        let missing = |subject| {
+            invalid(format!(
+                "the variable `{}` names {subject} that is not there",
+                self.name
+            ))
+        };
+        let object = collection
+            .objects
+            .iter()
+            .find(|object| object.variables.contains(&self.name));
         let object = object.ok_or_else(|| missing("an object"))?;
-        let path = Some(self.fieldref.field_path.as_str()).filter(|path| !path.is_empty()).unwrap_or("metadata.name");
+        let path = Some(self.fieldref.field_path.as_str())
+            .filter(|path| !path.is_empty())
+            .unwrap_or("metadata.name");
         let address = lookup(&object.node, &split_indices(split(path)))?;
-        let node = address.and_then(|address| node_at(&object.node, &address)).ok_or_else(|| missing("a field"))?;
-        let Node::Scalar(scalar) = node else { return Ok(None) };
-        let unsupported_number = || unsupported(format!("the variable `{}` for a number that is not plain", self.name));
+        let node = address
+            .and_then(|address| node_at(&object.node, &address))
+            .ok_or_else(|| missing("a field"))?;
+        let Node::Scalar(scalar) = node else {
+            return Ok(None);
+        };
+        let unsupported_number = || {
+            unsupported(format!(
+                "the variable `{}` for a number that is not plain",
+                self.name
+            ))
+        };
         Ok(Some(match scalar.tag {
-            Tag::Int => (scalar.value.parse::<i64>().map_err(|_| unsupported_number())?.to_string(), Tag::Int),
+            Tag::Int => (
+                scalar
+                    .value
+                    .parse::<i64>()
+                    .map_err(|_| unsupported_number())?
+                    .to_string(),
+                Tag::Int,
+            ),
             Tag::Float => return Err(unsupported_number()),
             Tag::Bool => (scalar.value.to_ascii_lowercase(), Tag::Bool),
             _ => (scalar.value.to_string(), Tag::Str),
@@ -134,8 +182,12 @@ impl VarEntry {
 fn split_indices(parts: Vec<String>) -> Vec<String> {
     let mut out = Vec::with_capacity(parts.len());
     for part in parts {
-        let name_and_index = part.strip_suffix(']').and_then(|rest| rest.rsplit_once('['));
-        match name_and_index.filter(|(_, index)| !index.is_empty() && index.bytes().all(|byte| byte.is_ascii_digit())) {
+        let name_and_index = part
+            .strip_suffix(']')
+            .and_then(|rest| rest.rsplit_once('['));
+        match name_and_index.filter(|(_, index)| {
+            !index.is_empty() && index.bytes().all(|byte| byte.is_ascii_digit())
+        }) {
             Some((name, index)) => {
                 out.extend(Some(name.to_owned()).filter(|name| !name.is_empty()));
                 out.push(index.to_owned());
@@ -157,9 +209,12 @@ impl Expander<'_> {
         let gvk = object.gvk();
         for spec in specs.iter().filter(|spec| spec.applies_to(&gvk)) {
             let mut shared_writes = SharedWrites::default();
-            descend(&mut object.node, &spec.path, CreateMode::Nothing, &mut |node| {
-                self.expand_field(node, &mut shared_writes)
-            })?;
+            descend(
+                &mut object.node,
+                &spec.path,
+                CreateMode::Nothing,
+                &mut |node| self.expand_field(node, &mut shared_writes),
+            )?;
             shared_writes.propagate(&mut object.node);
         }
         Ok(())
@@ -170,14 +225,26 @@ impl Expander<'_> {
         match node {
             Node::Scalar(scalar) if is_string(scalar) => self.expand_scalar(scalar, shared_writes),
             Node::Scalar(_) => Ok(()),
-            Node::Map(map) => map.entries.iter_mut().try_for_each(|(key, value)| match value {
-                _ if !is_string(key) => Err(invalid(format!("the map key `{}` is not a string", key.value))),
-                Node::Scalar(scalar) if is_string(scalar) => self.expand_scalar(scalar, shared_writes),
-                _ => Ok(()),
-            }),
+            Node::Map(map) => map
+                .entries
+                .iter_mut()
+                .try_for_each(|(key, value)| match value {
+                    _ if !is_string(key) => Err(invalid(format!(
+                        "the map key `{}` is not a string",
+                        key.value
+                    ))),
+                    Node::Scalar(scalar) if is_string(scalar) => {
+                        self.expand_scalar(scalar, shared_writes)
+                    }
+                    _ => Ok(()),
+                }),
             Node::List(list) => list.items.iter_mut().try_for_each(|item| match item {
-                Node::Scalar(scalar) if is_string(scalar) => self.expand_scalar(scalar, shared_writes),
-                _ => Err(invalid("a list in which variables may stand holds more than strings")),
+                Node::Scalar(scalar) if is_string(scalar) => {
+                    self.expand_scalar(scalar, shared_writes)
+                }
+                _ => Err(invalid(
+                    "a list in which variables may stand holds more than strings",
+                )),
             }),
         }
     }
@@ -195,8 +262,9 @@ impl Expander<'_> {
 
     /// Returns the expanded text and its type. Text that is exactly one reference gets the type of that variable.
     fn expand_text(&self, text: &str) -> Result<(String, Tag)> {
-        static REFERENCE: LazyLock<Regex> =
-            LazyLock::new(|| Regex::new(r"(?s)\$(?:\(([^)]*)\)|(.))").expect("the pattern is constant"));
+        static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
+            Regex::new(r"(?s)\$(?:\(([^)]*)\)|(.))").expect("the pattern is constant")
+        });
         let mut out = String::new();
         let mut end = 0;
         for found in REFERENCE.captures_iter(text) {
@@ -204,18 +272,31 @@ impl Expander<'_> {
             out.push_str(&text[end..whole.start()]);
             end = whole.end();
 
-            let variable = found.get(1).and_then(|name| self.values.iter().find(|(known, _)| *known == name.as_str()));
+            let variable = found.get(1).and_then(|name| {
+                self.values
+                    .iter()
+                    .find(|(known, _)| *known == name.as_str())
+            });
             let after_dollar = found.get(2).map_or("", |character| character.as_str());
             match variable.and_then(|(_, value)| value.as_ref()) {
-                Some((value, tag)) if whole.len() == text.len() => return Ok((value.clone(), *tag)),
+                Some((value, tag)) if whole.len() == text.len() => {
+                    return Ok((value.clone(), *tag));
+                }
                 Some((value, _)) => out.push_str(value),
                 None if after_dollar == "$" => out.push('$'),
                 None if after_dollar.is_ascii() => out.push_str(whole.as_str()),
                 // kustomize would corrupt the character by treating its first byte as a whole character.
-                None => return Err(unsupported("`$` in front of a letter beyond ASCII where variables may stand")),
+                None => {
+                    return Err(unsupported(
+                        "`$` in front of a letter beyond ASCII where variables may stand",
+                    ));
+                }
             }
             if out.len() > self.budget.limits.file_bytes {
-                return Err(over_limit(format!("{} bytes in one text", self.budget.limits.file_bytes)));
+                return Err(over_limit(format!(
+                    "{} bytes in one text",
+                    self.budget.limits.file_bytes
+                )));
             }
         }
         out.push_str(&text[end..]);
@@ -236,9 +317,15 @@ mod tests {
     fn expands_as_kustomize_does() {
         let limits = Limits::default();
         let budget = NodeBudget::new(&limits);
-        let values =
-            vec![("A", Some(("a".to_owned(), Tag::Str))), ("N", Some(("8".to_owned(), Tag::Int))), ("M", None)];
-        let expander = Expander { values, budget: &budget };
+        let values = vec![
+            ("A", Some(("a".to_owned(), Tag::Str))),
+            ("N", Some(("8".to_owned(), Tag::Int))),
+            ("M", None),
+        ];
+        let expander = Expander {
+            values,
+            budget: &budget,
+        };
         for (text, expected) in [
             ("$(A)", "a"),
             ("$(A)-$(A)", "a-a"),
@@ -252,7 +339,11 @@ mod tests {
             ("x$(N)", "x8"),
             ("$(", "$("),
         ] {
-            assert_eq!(expander.expand_text(text), Ok((expected.to_owned(), Tag::Str)), "{text}");
+            assert_eq!(
+                expander.expand_text(text),
+                Ok((expected.to_owned(), Tag::Str)),
+                "{text}"
+            );
         }
         assert_eq!(expander.expand_text("$(N)"), Ok(("8".to_owned(), Tag::Int)));
     }

@@ -23,7 +23,10 @@ impl Version {
 
     /// Returns the range that contains a release such as `v5.8.1`.
     pub fn of_release(number: &str) -> Option<Self> {
-        let mut parts = number.trim_start_matches('v').split('.').map(|part| part.parse::<u32>().ok());
+        let mut parts = number
+            .trim_start_matches('v')
+            .split('.')
+            .map(|part| part.parse::<u32>().ok());
         match (parts.next()??, parts.next()??, parts.next().flatten()) {
             (5, 5 | 6, _) => Some(Self::V5_6),
             (5, 7, _) => Some(Self::V5_7),
@@ -52,7 +55,10 @@ pub(super) struct VersionTracker {
 
 impl VersionTracker {
     pub(super) fn new(version: Version) -> Self {
-        Self { version, differences: RefCell::default() }
+        Self {
+            version,
+            differences: RefCell::default(),
+        }
     }
 
     /// Returns whether the version is at least `since`, and records `feature`. Call it only if the output depends on it.

@@ -5,22 +5,42 @@ use crate::failure::{external, refused};
 
 #[test]
 fn formats_outputs_for_github_and_gitlab() {
-    let values = [("branch", String::new()), ("exit-meaning", "refused".to_owned())];
-    assert_eq!(format_github_outputs(&values, "X"), "branch<<X\n\nX\nexit-meaning<<X\nrefused\nX\n");
+    let values = [
+        ("branch", String::new()),
+        ("exit-meaning", "refused".to_owned()),
+    ];
+    assert_eq!(
+        format_github_outputs(&values, "X"),
+        "branch<<X\n\nX\nexit-meaning<<X\nrefused\nX\n"
+    );
     assert_ne!(random_delimiter().unwrap(), random_delimiter().unwrap());
-    assert_eq!(format_dotenv(&values), "PROPOSAL_BRANCH=\nPROPOSAL_EXIT_MEANING=refused\n");
+    assert_eq!(
+        format_dotenv(&values),
+        "PROPOSAL_BRANCH=\nPROPOSAL_EXIT_MEANING=refused\n"
+    );
 }
 
 #[test]
 fn a_value_cannot_inject_a_variable() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("dotenv");
-    let args =
-        PipelineArgs { dotenv: Some(path.clone()), github_output: None, github_step_summary: None, annotations: None };
-    let step = StepOutputs { values: vec![("url", "x\nPATH=/evil\r\u{1b}[2J".to_owned())], ..StepOutputs::default() };
-    let output = CommandOutput { exit_code: 1, ..CommandOutput::success(String::new()) };
+    let args = PipelineArgs {
+        dotenv: Some(path.clone()),
+        github_output: None,
+        github_step_summary: None,
+        annotations: None,
+    };
+    let step = StepOutputs {
+        values: vec![("url", "x\nPATH=/evil\r\u{1b}[2J".to_owned())],
+        ..StepOutputs::default()
+    };
+    let output = CommandOutput {
+        exit_code: 1,
+        ..CommandOutput::success(String::new())
+    };
     finish_step(&args, &["branch", "url"], Ok((output, step))).unwrap();
-    let expected = "PROPOSAL_BRANCH=\nPROPOSAL_URL=x PATH=/evil  [2J\nPROPOSAL_EXIT_MEANING=differences\n";
+    let expected =
+        "PROPOSAL_BRANCH=\nPROPOSAL_URL=x PATH=/evil  [2J\nPROPOSAL_EXIT_MEANING=differences\n";
     assert_eq!(std::fs::read_to_string(path).unwrap(), expected);
 }
 
@@ -29,8 +49,14 @@ fn an_annotation_cannot_inject_a_command() {
     let hostile = "100%\n::add-mask::x\r\n##[group]y";
     let line = format_annotation("warning", "a:b,c%", hostile, Some("type this"));
     assert_eq!(line.matches('\n').count(), 1, "{line}");
-    assert!(line.starts_with("::warning title=a%3Ab%2Cc%25::100%25"), "{line}");
-    assert!(line.ends_with("%0Ahint: type this\n") && !line.contains('\r'), "{line}");
+    assert!(
+        line.starts_with("::warning title=a%3Ab%2Cc%25::100%25"),
+        "{line}"
+    );
+    assert!(
+        line.ends_with("%0Ahint: type this\n") && !line.contains('\r'),
+        "{line}"
+    );
 }
 
 #[test]
@@ -49,7 +75,8 @@ fn annotates_failures_warnings_and_notes_once_each() {
                 ::warning title=retention-frozen::backups stay\n\
                 ::notice title=leeward::closed by a person\n";
     assert_eq!(format_annotations(&Ok((output, step))), expected);
-    let refused = anyhow::Error::new(refused("no storage `x`").hint("--storage y")).context("failed to plan");
+    let refused =
+        anyhow::Error::new(refused("no storage `x`").hint("--storage y")).context("failed to plan");
     assert_eq!(
         format_annotations(&Err(refused)),
         "::error title=leeward::failed to plan: no storage `x`%0Ahint: --storage y\n"

@@ -26,7 +26,10 @@ fn new_description_has_the_body_between_two_markers() {
     let text = new_description(&spec("title", "\n## What\n\ndone\n\n"), &marker());
     let (start, end) = text.split_once("\n## What\n\ndone\n\n").unwrap();
     assert_eq!(start, "<!-- leeward:minio-a-1122/protect -->");
-    assert_eq!(end, "<!-- /leeward:minio-a-1122/protect title=aaf232064610 text=e2825adfd670 asked=e3b0c44298fc -->");
+    assert_eq!(
+        end,
+        "<!-- /leeward:minio-a-1122/protect title=aaf232064610 text=e2825adfd670 asked=e3b0c44298fc -->"
+    );
     assert!(has_marker(&text, &marker()));
 }
 
@@ -46,7 +49,12 @@ fn unchanged_content_causes_no_edit_even_after_manual_changes() {
             "{text}"
         );
         assert_eq!(
-            plan_edit("Another title", &text, &spec("title", "body\nmore"), &marker()),
+            plan_edit(
+                "Another title",
+                &text,
+                &spec("title", "body\nmore"),
+                &marker()
+            ),
             PullRequestEdit::default(),
             "{text}"
         );
@@ -55,10 +63,16 @@ fn unchanged_content_causes_no_edit_even_after_manual_changes() {
 
 #[test]
 fn new_content_replaces_only_the_generated_section() {
-    let text = format!("Before.\n{}\nAfter.", new_description(&spec("title", "body"), &marker()));
+    let text = format!(
+        "Before.\n{}\nAfter.",
+        new_description(&spec("title", "body"), &marker())
+    );
     let edit = plan_edit("title", &text, &spec("new title", "new body"), &marker());
     assert_eq!(edit.title.as_deref(), Some("new title"));
-    let expected = format!("Before.\n{}\nAfter.", new_description(&spec("new title", "new body"), &marker()));
+    let expected = format!(
+        "Before.\n{}\nAfter.",
+        new_description(&spec("new title", "new body"), &marker())
+    );
     assert_eq!(edit.body, Some(expected));
 }
 
@@ -67,10 +81,20 @@ fn title_changed_by_a_user_is_never_overwritten() {
     let text = new_description(&spec("title", "body"), &marker());
     let once = plan_edit("theirs", &text, &spec("new title", "new body"), &marker());
     assert_eq!(once.title, None);
-    let twice = plan_edit("theirs", &once.body.unwrap(), &spec("newer title", "newer body"), &marker());
+    let twice = plan_edit(
+        "theirs",
+        &once.body.unwrap(),
+        &spec("newer title", "newer body"),
+        &marker(),
+    );
     assert_eq!(twice.title, None);
     assert_eq!(
-        plan_edit("theirs", &twice.body.unwrap(), &spec("newest", "newer body"), &marker()),
+        plan_edit(
+            "theirs",
+            &twice.body.unwrap(),
+            &spec("newest", "newer body"),
+            &marker()
+        ),
         PullRequestEdit::default()
     );
 }
@@ -80,7 +104,10 @@ fn description_without_both_markers_is_not_edited() {
     let text = new_description(&spec("title", "body"), &marker());
     let truncated = &text[..text.find("<!-- /").unwrap()];
     assert!(has_marker(truncated, &marker()));
-    assert_eq!(plan_edit("title", truncated, &spec("new", "new"), &marker()), PullRequestEdit::default());
+    assert_eq!(
+        plan_edit("title", truncated, &spec("new", "new"), &marker()),
+        PullRequestEdit::default()
+    );
     let quoted = format!("> {}", text.replace('\n', "\n> "));
     assert!(!has_marker(&quoted, &marker()));
     assert!(!has_marker("", &marker()));
@@ -89,18 +116,27 @@ fn description_without_both_markers_is_not_edited() {
 #[test]
 fn ignores_markers_of_other_stages_and_incidents() {
     let other = Marker::new(&IncidentId::parse("minio-a-1122").unwrap(), Stage::Resume);
-    let longer = Marker::new(&IncidentId::parse("minio-a-1122-2").unwrap(), Stage::Protect);
+    let longer = Marker::new(
+        &IncidentId::parse("minio-a-1122-2").unwrap(),
+        Stage::Protect,
+    );
     let text = new_description(&spec("title", "body"), &marker());
     assert!(!has_marker(&text, &other) && !has_marker(&text, &longer));
 }
 
 #[test]
 fn requests_reviews_only_when_the_reviewers_change() {
-    let with_reviewer = PullRequestSpec { reviewers: vec!["ann".to_owned()], ..spec("title", "body") };
+    let with_reviewer = PullRequestSpec {
+        reviewers: vec!["ann".to_owned()],
+        ..spec("title", "body")
+    };
     let text = new_description(&spec("title", "body"), &marker());
     let update = plan_edit("title", &text, &with_reviewer, &marker());
     assert!(update.reviewers_changed);
-    assert_eq!(plan_edit("title", &update.body.unwrap(), &with_reviewer, &marker()), PullRequestEdit::default());
+    assert_eq!(
+        plan_edit("title", &update.body.unwrap(), &with_reviewer, &marker()),
+        PullRequestEdit::default()
+    );
 }
 
 proptest::proptest! {

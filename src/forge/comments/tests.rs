@@ -4,7 +4,14 @@ use super::*;
 use crate::forge::types::Author;
 
 fn comment(id: u64, name: &str, body: &str) -> Comment {
-    Comment { id, body: body.to_owned(), author: Author { name: name.to_owned(), is_bot: false } }
+    Comment {
+        id,
+        body: body.to_owned(),
+        author: Author {
+            name: name.to_owned(),
+            is_bot: false,
+        },
+    }
 }
 
 fn part(number: usize, total: usize, text: &str) -> String {
@@ -13,7 +20,12 @@ fn part(number: usize, total: usize, text: &str) -> String {
 
 /// Plans the updates of the `preview` comments, as the user `bot`.
 fn plan(comments: &[Comment], parts: &[String]) -> Vec<CommentStep> {
-    plan_steps(comments, &TokenUser::Named("bot".to_owned()), "preview", parts)
+    plan_steps(
+        comments,
+        &TokenUser::Named("bot".to_owned()),
+        "preview",
+        parts,
+    )
 }
 
 #[test]
@@ -24,19 +36,42 @@ fn creates_missing_updates_changed_and_deletes_surplus_comments() {
         comment(3, "bot", &part(2, 3, "two")),
         comment(4, "bot", &part(3, 3, "three")),
     ];
-    assert_eq!(plan(&existing, &[1, 2, 3].map(|n| part(n, 3, ["one", "two", "three"][n - 1]))), []);
+    assert_eq!(
+        plan(
+            &existing,
+            &[1, 2, 3].map(|n| part(n, 3, ["one", "two", "three"][n - 1]))
+        ),
+        []
+    );
     assert_eq!(
         plan(&existing, &[part(1, 2, "one"), part(2, 2, "more")]),
-        [CommentStep::Update(2, part(1, 2, "one")), CommentStep::Update(3, part(2, 2, "more")), CommentStep::Delete(4)]
+        [
+            CommentStep::Update(2, part(1, 2, "one")),
+            CommentStep::Update(3, part(2, 2, "more")),
+            CommentStep::Delete(4)
+        ]
     );
-    assert_eq!(plan(&existing[..1], &[part(1, 1, "one")]), [CommentStep::Create(part(1, 1, "one"))]);
-    assert_eq!(plan(&existing, &[]), [CommentStep::Delete(2), CommentStep::Delete(3), CommentStep::Delete(4)]);
+    assert_eq!(
+        plan(&existing[..1], &[part(1, 1, "one")]),
+        [CommentStep::Create(part(1, 1, "one"))]
+    );
+    assert_eq!(
+        plan(&existing, &[]),
+        [
+            CommentStep::Delete(2),
+            CommentStep::Delete(3),
+            CommentStep::Delete(4)
+        ]
+    );
 }
 
 #[test]
 fn keeps_the_oldest_duplicate() {
     let existing = [9, 5, 7].map(|id| comment(id, "bot", &part(1, 1, "one")));
-    assert_eq!(plan(&existing, &[part(1, 1, "one")]), [CommentStep::Delete(7), CommentStep::Delete(9)]);
+    assert_eq!(
+        plan(&existing, &[part(1, 1, "one")]),
+        [CommentStep::Delete(7), CommentStep::Delete(9)]
+    );
 }
 
 #[test]
@@ -45,10 +80,17 @@ fn ignores_comments_of_other_users_and_other_kinds() {
     let existing = [
         comment(1, "ann", &part(1, 1, "copied")),
         comment(2, "bot", &quoted),
-        comment(3, "bot", &part(1, 1, "other").replace(":preview", ":previews")),
+        comment(
+            3,
+            "bot",
+            &part(1, 1, "other").replace(":preview", ":previews"),
+        ),
         comment(4, "bot", "<!-- leeward:preview part=x of=1 -->"),
     ];
-    assert_eq!(plan(&existing, &[part(1, 1, "one")]), [CommentStep::Create(part(1, 1, "one"))]);
+    assert_eq!(
+        plan(&existing, &[part(1, 1, "one")]),
+        [CommentStep::Create(part(1, 1, "one"))]
+    );
 }
 
 #[test]

@@ -5,7 +5,13 @@ use super::*;
 /// Returns the detected project as `KIND WEB_URL API_URL PATH`, or an error as `! MESSAGE`.
 fn detect(url: &str, requested_kind: Option<ForgeKind>, environment: &ForgeEnvironment) -> String {
     match Project::detect(url, requested_kind, environment) {
-        Ok(project) => format!("{} {} {} {}", project.kind.profile().name, project.web, project.api, project.path),
+        Ok(project) => format!(
+            "{} {} {} {}",
+            project.kind.profile().name,
+            project.web,
+            project.api,
+            project.path
+        ),
         Err(failure) => format!("! {}", failure.message),
     }
 }
@@ -36,9 +42,18 @@ fn detects_the_project_from_the_remote_url() {
         ("ssh://git@altssh.gitlab.com:443/g/s/r.git", gitlab),
         ("https://gitlab-ci-token:t0k@gitlab.com/g/s/r.git", gitlab),
         ("https://oauth2@gitlab.com/g/s/r.git?x=1#y", gitlab),
-        ("git@codeberg.org:o/r.git", "Gitea https://codeberg.org https://codeberg.org/api/v1 o/r"),
-        ("https://gitea.com/o/r.git", "Gitea https://gitea.com https://gitea.com/api/v1 o/r"),
-        ("https://acme.ghe.com/o/r.git", "GitHub https://acme.ghe.com https://api.acme.ghe.com o/r"),
+        (
+            "git@codeberg.org:o/r.git",
+            "Gitea https://codeberg.org https://codeberg.org/api/v1 o/r",
+        ),
+        (
+            "https://gitea.com/o/r.git",
+            "Gitea https://gitea.com https://gitea.com/api/v1 o/r",
+        ),
+        (
+            "https://acme.ghe.com/o/r.git",
+            "GitHub https://acme.ghe.com https://api.acme.ghe.com o/r",
+        ),
         (
             "git@github.acme.example:o/r.git",
             "GitHub https://github.acme.example https://github.acme.example/api/v3 o/r",
@@ -51,9 +66,18 @@ fn detects_the_project_from_the_remote_url() {
             "ssh://git@gitea.acme.example:2222/o/r.git",
             "Gitea https://gitea.acme.example https://gitea.acme.example/api/v1 o/r",
         ),
-        ("http://forgejo.lan:3000/o/r", "Gitea http://forgejo.lan:3000 http://forgejo.lan:3000/api/v1 o/r"),
-        ("http://[::1]:3000/o/r.git", "! the type of the forge `[::1]` is not known: github, gitlab or gitea"),
-        ("git@[fd00::1]:o/r.git", "! the type of the forge `[fd00::1]` is not known: github, gitlab or gitea"),
+        (
+            "http://forgejo.lan:3000/o/r",
+            "Gitea http://forgejo.lan:3000 http://forgejo.lan:3000/api/v1 o/r",
+        ),
+        (
+            "http://[::1]:3000/o/r.git",
+            "! the type of the forge `[::1]` is not known: github, gitlab or gitea",
+        ),
+        (
+            "git@[fd00::1]:o/r.git",
+            "! the type of the forge `[fd00::1]` is not known: github, gitlab or gitea",
+        ),
         (
             "ssh://git@git.acme.example/o/r.git",
             "! the type of the forge `git.acme.example` is not known: github, gitlab or gitea",
@@ -66,10 +90,20 @@ fn detects_the_project_from_the_remote_url() {
             "https://dev.azure.com/o/p/_git/r",
             "! the type of the forge `dev.azure.com` is not known: github, gitlab or gitea",
         ),
-        ("https://github.com/o", "! `o` on `github.com` is not a project of GitHub: it has to be OWNER/NAME"),
-        ("https://github.com/o/r/s", "! `o/r/s` on `github.com` is not a project of GitHub: it has to be OWNER/NAME"),
+        (
+            "https://github.com/o",
+            "! `o` on `github.com` is not a project of GitHub: it has to be OWNER/NAME",
+        ),
+        (
+            "https://github.com/o/r/s",
+            "! `o/r/s` on `github.com` is not a project of GitHub: it has to be OWNER/NAME",
+        ),
     ] {
-        assert_eq!(detect(url, None, &ForgeEnvironment::default()), expected, "{url}");
+        assert_eq!(
+            detect(url, None, &ForgeEnvironment::default()),
+            expected,
+            "{url}"
+        );
     }
 }
 
@@ -95,21 +129,37 @@ fn rejects_local_paths_and_invalid_urls() {
         "https://github.com:x/o/r",
         "ext::sh -c x",
     ] {
-        assert_eq!(detect(url, None, &ForgeEnvironment::default()), message, "{url}");
-        assert_eq!(detect(url, Some(ForgeKind::GitHub), &ForgeEnvironment::default()), message, "{url}");
+        assert_eq!(
+            detect(url, None, &ForgeEnvironment::default()),
+            message,
+            "{url}"
+        );
+        assert_eq!(
+            detect(url, Some(ForgeKind::GitHub), &ForgeEnvironment::default()),
+            message,
+            "{url}"
+        );
     }
 }
 
 fn environment(variables: &[(&str, &str)]) -> ForgeEnvironment {
-    ForgeEnvironment::from_variables(variables.iter().map(|(name, value)| (*name, (*value).to_owned())))
+    ForgeEnvironment::from_variables(
+        variables
+            .iter()
+            .map(|(name, value)| (*name, (*value).to_owned())),
+    )
 }
 
 #[test]
 fn ci_variables_identify_self_hosted_forges() {
-    let github =
-        [("GITHUB_SERVER_URL", "https://code.acme.example"), ("GITHUB_API_URL", "https://code.acme.example/api/v3")];
-    let gitea =
-        [("GITHUB_SERVER_URL", "https://code.acme.example"), ("GITHUB_API_URL", "https://code.acme.example/api/v1")];
+    let github = [
+        ("GITHUB_SERVER_URL", "https://code.acme.example"),
+        ("GITHUB_API_URL", "https://code.acme.example/api/v3"),
+    ];
+    let gitea = [
+        ("GITHUB_SERVER_URL", "https://code.acme.example"),
+        ("GITHUB_API_URL", "https://code.acme.example/api/v1"),
+    ];
     let gitlab = [
         ("CI_SERVER_URL", "https://code.acme.example:8443/lab"),
         ("CI_API_V4_URL", "https://code.acme.example:8443/lab/api/v4"),
@@ -118,8 +168,18 @@ fn ci_variables_identify_self_hosted_forges() {
     let plain_http = [("GITEA_SERVER_URL", "http://code.acme.example")];
     let ssh = "git@code.acme.example:o/r.git";
     for (url, requested_kind, variables, expected) in [
-        (ssh, None, &github[..], "GitHub https://code.acme.example https://code.acme.example/api/v3 o/r"),
-        (ssh, None, &gitea[..], "Gitea https://code.acme.example https://code.acme.example/api/v1 o/r"),
+        (
+            ssh,
+            None,
+            &github[..],
+            "GitHub https://code.acme.example https://code.acme.example/api/v3 o/r",
+        ),
+        (
+            ssh,
+            None,
+            &gitea[..],
+            "Gitea https://code.acme.example https://code.acme.example/api/v1 o/r",
+        ),
         (
             ssh,
             None,
@@ -138,7 +198,12 @@ fn ci_variables_identify_self_hosted_forges() {
             &port[..],
             "Gitea https://code.acme.example:3000/git https://code.acme.example:3000/git/api/v1 o/r",
         ),
-        (ssh, None, &plain_http[..], "! `http://code.acme.example` would receive the token unencrypted"),
+        (
+            ssh,
+            None,
+            &plain_http[..],
+            "! `http://code.acme.example` would receive the token unencrypted",
+        ),
         (
             ssh,
             Some(ForgeKind::GitLab),
@@ -152,8 +217,18 @@ fn ci_variables_identify_self_hosted_forges() {
             "Gitea https://code.acme.example https://code.acme.example/api/v1 o/r",
         ),
         // Variables for another host are ignored.
-        ("git@github.com:o/r.git", None, &github[..], "GitHub https://github.com https://api.github.com o/r"),
-        ("git@gitlab.com:o/r.git", None, &gitlab[..], "GitLab https://gitlab.com https://gitlab.com/api/v4 o/r"),
+        (
+            "git@github.com:o/r.git",
+            None,
+            &github[..],
+            "GitHub https://github.com https://api.github.com o/r",
+        ),
+        (
+            "git@gitlab.com:o/r.git",
+            None,
+            &gitlab[..],
+            "GitLab https://gitlab.com https://gitlab.com/api/v4 o/r",
+        ),
         (
             "http://127.0.0.1:4711/o/r.git",
             Some(ForgeKind::GitHub),
@@ -161,7 +236,11 @@ fn ci_variables_identify_self_hosted_forges() {
             "GitHub http://127.0.0.1:4711 http://127.0.0.1:4711/api/v3 o/r",
         ),
     ] {
-        assert_eq!(detect(url, requested_kind, &environment(variables)), expected, "{url} {variables:?}");
+        assert_eq!(
+            detect(url, requested_kind, &environment(variables)),
+            expected,
+            "{url} {variables:?}"
+        );
     }
 }
 

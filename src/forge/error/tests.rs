@@ -55,7 +55,10 @@ fn error_message_is_one_line_without_tokens_or_control_characters() {
             r#"{"message":["Another open merge request already exists: !6"]}"#,
             "Another open merge request already exists: !6",
         ),
-        (r#"{"message":{"title":["can't be blank"],"base":["is odd"]}}"#, "base is odd; title can't be blank"),
+        (
+            r#"{"message":{"title":["can't be blank"],"base":["is odd"]}}"#,
+            "base is odd; title can't be blank",
+        ),
         (
             r#"{"error":"insufficient_scope","error_description":"needs more","scope":"api"}"#,
             "insufficient_scope; needs more",
@@ -66,12 +69,22 @@ fn error_message_is_one_line_without_tokens_or_control_characters() {
         ),
         ("{}", ""),
     ] {
-        let line = if expected.is_empty() { String::new() } else { format!(": {expected}") };
-        assert_eq!(parse_error(422, json, body).1, format!("`GET /x` on `h` returned 422{line}"));
+        let line = if expected.is_empty() {
+            String::new()
+        } else {
+            format!(": {expected}")
+        };
+        assert_eq!(
+            parse_error(422, json, body).1,
+            format!("`GET /x` on `h` returned 422{line}")
+        );
     }
     assert_eq!(
         parse_error(502, "text/html", "<html><title>Bad c4nary-c4nary</title>").1,
         "`GET /x` on `h` returned 502: Bad ***"
     );
-    assert_eq!(parse_error(200, "text/html", "<html>").1, "`GET /x` on `h` returned a non-JSON response (`text/html`)");
+    assert_eq!(
+        parse_error(200, "text/html", "<html>").1,
+        "`GET /x` on `h` returned a non-JSON response (`text/html`)"
+    );
 }

@@ -3,7 +3,12 @@
 use super::*;
 
 fn wait_for_headers(headers: &[(&str, &'static str)]) -> Option<Duration> {
-    requested_wait(|name| headers.iter().find(|(known, _)| *known == name).map(|(_, value)| *value))
+    requested_wait(|name| {
+        headers
+            .iter()
+            .find(|(known, _)| *known == name)
+            .map(|(_, value)| *value)
+    })
 }
 
 #[test]
@@ -12,14 +17,51 @@ fn computes_the_wait_from_the_response_headers() {
     let seconds = |seconds| Some(Duration::from_secs(seconds));
     for (headers, wait) in [
         (vec![("retry-after", "7")], seconds(7)),
-        (vec![("retry-after", "Mon, 23 Nov 2026 03:00:09 GMT"), date], seconds(9)),
+        (
+            vec![("retry-after", "Mon, 23 Nov 2026 03:00:09 GMT"), date],
+            seconds(9),
+        ),
         (vec![("retry-after", "Mon, 23 Nov 2026 03:00:09 GMT")], None),
         (vec![("retry-after", "soon")], None),
-        (vec![("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "1795402830"), date], seconds(31)),
-        (vec![("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "1795402830")], None),
-        (vec![("x-ratelimit-remaining", "3"), ("x-ratelimit-reset", "1795402830"), date], None),
-        (vec![("ratelimit-remaining", "0"), ("ratelimit-reset", "1795402810"), date], seconds(11)),
-        (vec![("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "99999999999999999"), date], None),
+        (
+            vec![
+                ("x-ratelimit-remaining", "0"),
+                ("x-ratelimit-reset", "1795402830"),
+                date,
+            ],
+            seconds(31),
+        ),
+        (
+            vec![
+                ("x-ratelimit-remaining", "0"),
+                ("x-ratelimit-reset", "1795402830"),
+            ],
+            None,
+        ),
+        (
+            vec![
+                ("x-ratelimit-remaining", "3"),
+                ("x-ratelimit-reset", "1795402830"),
+                date,
+            ],
+            None,
+        ),
+        (
+            vec![
+                ("ratelimit-remaining", "0"),
+                ("ratelimit-reset", "1795402810"),
+                date,
+            ],
+            seconds(11),
+        ),
+        (
+            vec![
+                ("x-ratelimit-remaining", "0"),
+                ("x-ratelimit-reset", "99999999999999999"),
+                date,
+            ],
+            None,
+        ),
     ] {
         assert_eq!(wait_for_headers(&headers), wait, "{headers:?}");
     }
@@ -30,7 +72,11 @@ fn distinguishes_rate_limits_from_missing_permissions() {
     let none = None;
     let seven = Some(Duration::from_secs(7));
     assert_eq!(
-        detect_rate_limit(403, none, b"{\"message\":\"Resource not accessible by integration\"}"),
+        detect_rate_limit(
+            403,
+            none,
+            b"{\"message\":\"Resource not accessible by integration\"}"
+        ),
         (false, None)
     );
     assert_eq!(detect_rate_limit(403, seven, b"{}"), (true, seven));
@@ -38,7 +84,10 @@ fn distinguishes_rate_limits_from_missing_permissions() {
         detect_rate_limit(403, none, b"You have exceeded a secondary rate limit."),
         (true, Some(SECONDARY_LIMIT_WAIT))
     );
-    assert_eq!(detect_rate_limit(403, none, b"API rate limit exceeded for 1.2.3.4"), (true, None));
+    assert_eq!(
+        detect_rate_limit(403, none, b"API rate limit exceeded for 1.2.3.4"),
+        (true, None)
+    );
     assert_eq!(detect_rate_limit(429, none, b""), (true, None));
     assert_eq!(detect_rate_limit(503, seven, b""), (false, seven));
 }

@@ -3,13 +3,24 @@
 use super::*;
 
 /// Returns the name of the chosen variable, or an error as `! MESSAGE > HINT`.
-fn chosen_variable(url: &str, requested_kind: Option<ForgeKind>, variables: &[(&str, &str)]) -> String {
-    let environment =
-        ForgeEnvironment::from_variables(variables.iter().map(|(name, value)| (*name, (*value).to_owned())));
+fn chosen_variable(
+    url: &str,
+    requested_kind: Option<ForgeKind>,
+    variables: &[(&str, &str)],
+) -> String {
+    let environment = ForgeEnvironment::from_variables(
+        variables
+            .iter()
+            .map(|(name, value)| (*name, (*value).to_owned())),
+    );
     let project = Project::detect(url, requested_kind, &environment).unwrap();
     match Token::choose(&project, &environment) {
         Ok(token) => token.variable,
-        Err(failure) => format!("! {} > {}", failure.message, failure.hint_text().unwrap_or_default()),
+        Err(failure) => format!(
+            "! {} > {}",
+            failure.message,
+            failure.hint_text().unwrap_or_default()
+        ),
     }
 }
 
@@ -31,14 +42,32 @@ fn each_host_gets_the_token_of_its_own_forge() {
     let gitlab = "git@gitlab.acme.example:o/r";
     let gitea = "git@codeberg.org:o/r";
     assert_eq!(chosen_variable(github, None, &ALL_TOKENS), "GH_TOKEN");
-    assert_eq!(chosen_variable(github, None, &ALL_TOKENS[1..]), "GITHUB_TOKEN");
-    assert_eq!(chosen_variable("git@acme.ghe.com:o/r", None, &ALL_TOKENS), "GH_TOKEN");
-    assert_eq!(chosen_variable(enterprise, None, &ALL_TOKENS), "GH_ENTERPRISE_TOKEN");
-    assert_eq!(chosen_variable(enterprise, None, &ALL_TOKENS[3..]), "GITHUB_ENTERPRISE_TOKEN");
+    assert_eq!(
+        chosen_variable(github, None, &ALL_TOKENS[1..]),
+        "GITHUB_TOKEN"
+    );
+    assert_eq!(
+        chosen_variable("git@acme.ghe.com:o/r", None, &ALL_TOKENS),
+        "GH_TOKEN"
+    );
+    assert_eq!(
+        chosen_variable(enterprise, None, &ALL_TOKENS),
+        "GH_ENTERPRISE_TOKEN"
+    );
+    assert_eq!(
+        chosen_variable(enterprise, None, &ALL_TOKENS[3..]),
+        "GITHUB_ENTERPRISE_TOKEN"
+    );
     assert_eq!(chosen_variable(gitlab, None, &ALL_TOKENS), "GITLAB_TOKEN");
     assert_eq!(chosen_variable(gitea, None, &ALL_TOKENS), "GITEA_TOKEN");
-    assert_eq!(chosen_variable(gitea, None, &ALL_TOKENS[6..]), "FORGEJO_TOKEN");
-    assert_eq!(chosen_variable(github, None, &[("GH_TOKEN", " "), ("GITHUB_TOKEN", "b\n")]), "GITHUB_TOKEN");
+    assert_eq!(
+        chosen_variable(gitea, None, &ALL_TOKENS[6..]),
+        "FORGEJO_TOKEN"
+    );
+    assert_eq!(
+        chosen_variable(github, None, &[("GH_TOKEN", " "), ("GITHUB_TOKEN", "b\n")]),
+        "GITHUB_TOKEN"
+    );
 }
 
 #[test]
@@ -47,10 +76,20 @@ fn ci_token_is_used_only_for_the_ci_host() {
     let api = ("GITHUB_API_URL", "https://code.acme.example:8443/api/v3");
     let gitea = ("GITHUB_API_URL", "https://code.acme.example/api/v1");
     let remote = "https://code.acme.example:8443/o/r.git";
-    assert_eq!(chosen_variable(remote, None, &[server, api, ("GITHUB_TOKEN", "a")]), "GITHUB_TOKEN");
-    assert_eq!(chosen_variable(remote, None, &[server, gitea, ("GITHUB_TOKEN", "a")]), "GITHUB_TOKEN");
     assert_eq!(
-        chosen_variable("git@github.evil.example:o/r", None, &[server, api, ("GITHUB_TOKEN", "a"), ("GH_TOKEN", "a")]),
+        chosen_variable(remote, None, &[server, api, ("GITHUB_TOKEN", "a")]),
+        "GITHUB_TOKEN"
+    );
+    assert_eq!(
+        chosen_variable(remote, None, &[server, gitea, ("GITHUB_TOKEN", "a")]),
+        "GITHUB_TOKEN"
+    );
+    assert_eq!(
+        chosen_variable(
+            "git@github.evil.example:o/r",
+            None,
+            &[server, api, ("GITHUB_TOKEN", "a"), ("GH_TOKEN", "a")]
+        ),
         "! no token for `github.evil.example`: `GH_ENTERPRISE_TOKEN`, `GITHUB_ENTERPRISE_TOKEN` not set > \
          export GH_ENTERPRISE_TOKEN=\"$(gh auth token --hostname github.evil.example)\""
     );
@@ -64,15 +103,25 @@ fn token_for_a_configured_host_is_not_used_for_another() {
         ("CI_API_V4_URL", "https://gitlab.acme.example/api/v4"),
     ] {
         let variables = [(name, value), ("GITLAB_TOKEN", "e")];
-        assert_eq!(chosen_variable("git@gitlab.acme.example:o/r", None, &variables), "GITLAB_TOKEN", "{name}");
+        assert_eq!(
+            chosen_variable("git@gitlab.acme.example:o/r", None, &variables),
+            "GITLAB_TOKEN",
+            "{name}"
+        );
         assert_eq!(
             chosen_variable("git@gitlab.evil.example:o/r", None, &variables),
             "! the token in the environment is for another GitLab than `gitlab.evil.example`, so it is not sent there > export GITLAB_HOST=https://gitlab.evil.example",
             "{name}"
         );
     }
-    let variables = [("GITEA_SERVER_URL", "https://git.acme.example"), ("GITEA_TOKEN", "f")];
-    assert_eq!(chosen_variable("git@git.acme.example:o/r", None, &variables), "GITEA_TOKEN");
+    let variables = [
+        ("GITEA_SERVER_URL", "https://git.acme.example"),
+        ("GITEA_TOKEN", "f"),
+    ];
+    assert_eq!(
+        chosen_variable("git@git.acme.example:o/r", None, &variables),
+        "GITEA_TOKEN"
+    );
     assert!(
         chosen_variable("git@gitea.evil.example:o/r", None, &variables)
             .starts_with("! the token in the environment is for another Gitea")
@@ -94,10 +143,15 @@ fn missing_token_error_suggests_the_export_command() {
 
 #[test]
 fn debug_output_hides_tokens() {
-    let environment =
-        ForgeEnvironment::from_variables([("GH_TOKEN", "c4nary-c4nary".to_owned()), ("GH_HOST", "h".to_owned())]);
+    let environment = ForgeEnvironment::from_variables([
+        ("GH_TOKEN", "c4nary-c4nary".to_owned()),
+        ("GH_HOST", "h".to_owned()),
+    ]);
     let project = Project::detect("git@github.com:o/r", None, &environment).unwrap();
     let token = Token::choose(&project, &environment).unwrap();
     assert_eq!(format!("{token:?}"), "Token(GH_TOKEN)");
-    assert_eq!(format!("{environment:?}"), "Environment { tokens: [\"GH_TOKEN\"], plain: {\"GH_HOST\": \"h\"} }");
+    assert_eq!(
+        format!("{environment:?}"),
+        "Environment { tokens: [\"GH_TOKEN\"], plain: {\"GH_HOST\": \"h\"} }"
+    );
 }

@@ -11,8 +11,8 @@ use crate::model::name::parse_object_name;
 use crate::model::observed::ClusterState;
 use crate::model::target::{SecretKeyRef, parse_prefix};
 use crate::render::copy::{
-    BackupCopy, BinlogCopy, CopyScript, Destinations, RcloneRemote, RestoreSource, render_copy_restore,
-    render_pitr_section,
+    BackupCopy, BinlogCopy, CopyScript, Destinations, RcloneRemote, RestoreSource,
+    render_copy_restore, render_pitr_section,
 };
 use crate::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 use crate::suggestion::{Hint, placeholder};
@@ -53,46 +53,82 @@ pub(super) fn plan_copies(
     };
     let remote = rclone_remote("TO", &target).map_err(unusable)?;
 
-    let folder = format!("{}/copies/{namespace}/{cluster_name}", storage_folder(&target));
+    let folder = format!(
+        "{}/copies/{namespace}/{cluster_name}",
+        storage_folder(&target)
+    );
     let copies_location = format!("{}/{folder}/", target.endpoint());
-    let binlog_location =
-        spec.pitr.storage.as_deref().and_then(|name| spec.storages.get(name)).and_then(Storage::location);
-    if binlog_location.is_some_and(|location| format!("{location}/").starts_with(&copies_location)) {
-        return Err(unusable(format!("the binlog collector writes below `{folder}`, where copies go")).into());
+    let binlog_location = spec
+        .pitr
+        .storage
+        .as_deref()
+        .and_then(|name| spec.storages.get(name))
+        .and_then(Storage::location);
+    if binlog_location.is_some_and(|location| format!("{location}/").starts_with(&copies_location))
+    {
+        return Err(unusable(format!(
+            "the binlog collector writes below `{folder}`, where copies go"
+        ))
+        .into());
     }
 
     let instance = instance_id(live, state);
     // The script may run in another directory.
-    let kubeconfig = request.access.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
+    let kubeconfig = request
+        .access
+        .kubeconfig
+        .as_ref()
+        .map(std::path::absolute)
+        .transpose()?;
     let copies = CopyScript {
         cluster: format!("{namespace}/{cluster_name}"),
         target: target_name.to_owned(),
         namespace: namespace.to_owned(),
         context: live.client.context().unwrap_or_default().to_owned(),
         restores: format!("restores/{namespace}/{cluster_name}/{instance}"),
-        kubeconfig: kubeconfig.map(|file| file.to_string_lossy().into_owned()).unwrap_or_default(),
+        kubeconfig: kubeconfig
+            .map(|file| file.to_string_lossy().into_owned())
+            .unwrap_or_default(),
         left_out: Vec::new(),
         remotes: vec![remote],
         backups: Vec::new(),
         binlogs: Vec::new(),
     };
-    let mut planner =
-        CopyPlanner { namespace, cluster_name, target, folder, instance, server: live.client.describe(), copies };
+    let mut planner = CopyPlanner {
+        namespace,
+        cluster_name,
+        target,
+        folder,
+        instance,
+        server: live.client.describe(),
+        copies,
+    };
     for entry in retained {
         if planner.is_source(&request.storages, &recorded_storage(&entry.backup, spec)) {
             planner.add_backup(entry, spec)?;
         }
     }
-    for storage in spec.storages.values().filter(|storage| storage.kind() == "s3") {
+    for storage in spec
+        .storages
+        .values()
+        .filter(|storage| storage.kind() == "s3")
+    {
         if planner.is_source(&request.storages, storage) {
             planner.add_binlogs(storage, spec)?;
         }
     }
     if planner.copies.backups.is_empty() && planner.copies.binlogs.is_empty() {
-        let reason = planner.copies.left_out.first().map(|reason| format!(": {reason}")).unwrap_or_default();
-        return Err(refused(format!("there is nothing to copy to `{target_name}`{reason}"))
-            .hint(Hint::flag("--storage", placeholder("NAME")))
-            .into());
+        let reason = planner
+            .copies
+            .left_out
+            .first()
+            .map(|reason| format!(": {reason}"))
+            .unwrap_or_default();
+        return Err(refused(format!(
+            "there is nothing to copy to `{target_name}`{reason}"
+        ))
+        .hint(Hint::flag("--storage", placeholder("NAME")))
+        .into());
     }
     Ok(planner.copies)
 }
@@ -111,13 +147,21 @@ fn storage_folder(storage: &Storage) -> String {
 }
 
 pub(super) fn join_bucket(bucket: &str, path: &str) -> String {
-    if path.is_empty() { bucket.to_owned() } else { format!("{bucket}/{path}") }
+    if path.is_empty() {
+        bucket.to_owned()
+    } else {
+        format!("{bucket}/{path}")
+    }
 }
 
 /// Splits the destination of a Backup into its folder and the name with which its objects start.
 fn split_destination(destination: &str) -> Result<(String, String), String> {
-    let destination = BackupDestination::parse(destination).ok_or("its location is not in a bucket")?;
-    let (path, name) = destination.path.rsplit_once('/').unwrap_or(("", &destination.path));
+    let destination =
+        BackupDestination::parse(destination).ok_or("its location is not in a bucket")?;
+    let (path, name) = destination
+        .path
+        .rsplit_once('/')
+        .unwrap_or(("", &destination.path));
 
     // Both become rclone patterns, so they must not contain special characters.
     parse_prefix(path).map_err(|failure| failure.message)?;
@@ -142,9 +186,14 @@ impl CopyPlanner<'_> {
         let backup = &retained.backup;
         let name = &backup.meta.name;
         if !retained.is_restorable() {
-            let state =
-                if backup.meta.deleted.is_some() { "being deleted".to_owned() } else { backup.state.to_string() };
-            self.copies.left_out.push(format!("Backup `{name}` is {state}"));
+            let state = if backup.meta.deleted.is_some() {
+                "being deleted".to_owned()
+            } else {
+                backup.state.to_string()
+            };
+            self.copies
+                .left_out
+                .push(format!("Backup `{name}` is {state}"));
             return Ok(());
         }
         let remote = self.add_remote(&recorded_storage(backup, spec));
@@ -155,11 +204,20 @@ impl CopyPlanner<'_> {
                 remote,
                 from,
                 to: self.destinations(&backup.storage, |source| {
-                    render_copy_restore(self.namespace, self.cluster_name, name, source, &object_prefix)
+                    render_copy_restore(
+                        self.namespace,
+                        self.cluster_name,
+                        name,
+                        source,
+                        &object_prefix,
+                    )
                 })?,
                 name: object_prefix,
             }),
-            (Err(reason), _) | (_, Err(reason)) => self.copies.left_out.push(format!("Backup `{name}`: {reason}")),
+            (Err(reason), _) | (_, Err(reason)) => self
+                .copies
+                .left_out
+                .push(format!("Backup `{name}`: {reason}")),
         }
         Ok(())
     }
@@ -167,17 +225,30 @@ impl CopyPlanner<'_> {
     /// Adds any binlogs on a storage to the plan, or records why they cannot be copied.
     fn add_binlogs(&mut self, storage: &Storage, spec: &BackupSpec) -> anyhow::Result<()> {
         if spec.active_pitr_storage() == Some(&storage.name) {
-            let message = format!("binlogs on `{}`: they are still collected there", storage.name);
+            let message = format!(
+                "binlogs on `{}`: they are still collected there",
+                storage.name
+            );
             self.copies.left_out.push(message);
             return Ok(());
         }
         match self.add_remote(storage) {
             Ok(remote) => {
                 let from = storage_folder(storage);
-                let to = self.destinations(&storage.name, |source| render_pitr_section(&storage.name, source))?;
-                self.copies.binlogs.push(BinlogCopy { storage: storage.name.clone(), remote, from, to });
+                let to = self.destinations(&storage.name, |source| {
+                    render_pitr_section(&storage.name, source)
+                })?;
+                self.copies.binlogs.push(BinlogCopy {
+                    storage: storage.name.clone(),
+                    remote,
+                    from,
+                    to,
+                });
             }
-            Err(reason) => self.copies.left_out.push(format!("binlogs on `{}`: {reason}", storage.name)),
+            Err(reason) => self
+                .copies
+                .left_out
+                .push(format!("binlogs on `{}`: {reason}", storage.name)),
         }
         Ok(())
     }
@@ -190,14 +261,20 @@ impl CopyPlanner<'_> {
         // The first remote is the target.
         let remotes = &mut self.copies.remotes;
         for existing in &remotes[1..] {
-            let candidate = RcloneRemote { name: existing.name.clone(), ..unnamed.clone() };
+            let candidate = RcloneRemote {
+                name: existing.name.clone(),
+                ..unnamed.clone()
+            };
             if candidate == *existing {
                 return Ok(candidate.name);
             }
         }
 
         let name = format!("FROM_{}", remotes.len());
-        remotes.push(RcloneRemote { name: name.clone(), ..unnamed });
+        remotes.push(RcloneRemote {
+            name: name.clone(),
+            ..unnamed
+        });
         Ok(name)
     }
 
@@ -220,10 +297,17 @@ impl CopyPlanner<'_> {
 
     /// Returns the storage settings with which a restore reads a folder on the target.
     fn restore_source(&self, folder: &str) -> RestoreSource {
-        let mut s3 = self.target.value["s3"].as_object().cloned().unwrap_or_default();
+        let mut s3 = self.target.value["s3"]
+            .as_object()
+            .cloned()
+            .unwrap_or_default();
         s3.retain(|field, value| field != "prefix" && !value.is_null() && value != "");
         s3.insert("bucket".to_owned(), folder.into());
-        RestoreSource { server: self.server.clone(), verifies_tls: self.target.verifies_tls(), s3 }
+        RestoreSource {
+            server: self.server.clone(),
+            verifies_tls: self.target.verifies_tls(),
+            s3,
+        }
     }
 }
 
@@ -233,7 +317,10 @@ fn rclone_remote(name: &str, storage: &Storage) -> Result<RcloneRemote, String> 
         UnsupportedStorage::Kind(kind) => format!("it is on a storage of type `{kind}`"),
         UnsupportedStorage::Setting(reason) => reason,
     })?;
-    let secret = storage.credentials_secret().map(|name| parse_object_name("Secret", name)).transpose();
+    let secret = storage
+        .credentials_secret()
+        .map(|name| parse_object_name("Secret", name))
+        .transpose();
     let ca = match &location.trust {
         TlsTrust::UnreadBundle { secret, key } => {
             Some(SecretKeyRef::new(secret, key).map_err(|failure| failure.message)?)
@@ -242,10 +329,16 @@ fn rclone_remote(name: &str, storage: &Storage) -> Result<RcloneRemote, String> 
     };
     Ok(RcloneRemote {
         name: name.to_owned(),
-        provider: if location.style == AddressingStyle::Host { "AWS" } else { "Other" },
+        provider: if location.style == AddressingStyle::Host {
+            "AWS"
+        } else {
+            "Other"
+        },
         endpoint: location.endpoint.url().to_owned(),
         region: location.region,
-        secret: secret.map_err(|failure| failure.message)?.unwrap_or_default(),
+        secret: secret
+            .map_err(|failure| failure.message)?
+            .unwrap_or_default(),
         ca,
         trusts_any: location.trust == TlsTrust::Any,
     })

@@ -53,13 +53,26 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         access: request.access.clone(),
     };
     let live = selector.connect()?;
-    let LiveCluster { client, namespace, name, .. } = &live;
+    let LiveCluster {
+        client,
+        namespace,
+        name,
+        ..
+    } = &live;
     let (state, backups) = cluster_lookup::read(client, namespace, name)?
         .ok_or_else(|| cluster_lookup::not_found_error(client, namespace, name))?;
     let spec = state.backup()?;
 
-    let operator = live.id.as_ref().and_then(|id| live.fleet.config().cluster(id)?.operator_version.as_deref());
-    let mut retained = list_retained(&state, &backups, operator.map(Version::parse).transpose()?, now)?;
+    let operator = live
+        .id
+        .as_ref()
+        .and_then(|id| live.fleet.config().cluster(id)?.operator_version.as_deref());
+    let mut retained = list_retained(
+        &state,
+        &backups,
+        operator.map(Version::parse).transpose()?,
+        now,
+    )?;
     if !request.storages.is_empty() {
         check_storage_names(&request.storages, &spec, &retained)?;
         retained.retain(|entry| request.storages.contains(&entry.backup.storage));
@@ -70,43 +83,79 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
     let mut sizes = BackupSizes::default();
     if let Some(target) = &request.copy_to {
         let copies = copy::plan_copies(request, &live, &state, &spec, &retained, target)?;
-        notes.extend(copies.left_out.iter().map(|reason| format!("not copied: {reason}")));
+        notes.extend(
+            copies
+                .left_out
+                .iter()
+                .map(|reason| format!("not copied: {reason}")),
+        );
         script = Some(crate::render::copy::render_copy_script(&copies)?);
     } else if request.reads_secrets {
         sizes = measure_sizes(&live, &retained, &spec, now);
     }
 
-    let storages: BTreeSet<&str> = retained.iter().map(|entry| entry.backup.storage.as_str()).collect();
+    let storages: BTreeSet<&str> = retained
+        .iter()
+        .map(|entry| entry.backup.storage.as_str())
+        .collect();
     let report = BackupsReport {
         cluster: format!("{namespace}/{name}"),
         live: client.describe(),
         at: now,
-        storages: storages.into_iter().map(|name| StorageLine::new(name, spec.uses(name), &retained)).collect(),
+        storages: storages
+            .into_iter()
+            .map(|name| StorageLine::new(name, spec.uses(name), &retained))
+            .collect(),
         backups: retained
             .iter()
-            .map(|entry| RetainedBackupLine::new(entry, sizes.bytes.get(&entry.backup.meta.name).copied()))
+            .map(|entry| {
+                RetainedBackupLine::new(entry, sizes.bytes.get(&entry.backup.meta.name).copied())
+            })
             .collect(),
         next: suggest_copy(request, &live, &retained, &spec).map(Into::into),
-        trouble: sizes.errors.values().map(|error| error.message.clone()).collect(),
+        trouble: sizes
+            .errors
+            .values()
+            .map(|error| error.message.clone())
+            .collect(),
         script,
     };
     let failure = sizes.errors.into_values().next().map(|error| Failure {
         hint: error.hint,
-        ..external(format!("failed to list the objects of backups: {}", error.message))
+        ..external(format!(
+            "failed to list the objects of backups: {}",
+            error.message
+        ))
     });
-    Ok(BackupsOutcome { report, notes, failure })
+    Ok(BackupsOutcome {
+        report,
+        notes,
+        failure,
+    })
 }
 
 /// Refuses a storage that neither the cluster nor a Backup names.
-fn check_storage_names(requested: &[String], spec: &BackupSpec, retained: &[RetainedBackup]) -> Result<(), Failure> {
+fn check_storage_names(
+    requested: &[String],
+    spec: &BackupSpec,
+    retained: &[RetainedBackup],
+) -> Result<(), Failure> {
     let mut names: BTreeSet<&str> = spec.storages.keys().map(String::as_str).collect();
     names.extend(retained.iter().map(|entry| entry.backup.storage.as_str()));
-    let Some(unknown) = requested.iter().find(|name| !names.contains(name.as_str())) else { return Ok(()) };
+    let Some(unknown) = requested.iter().find(|name| !names.contains(name.as_str())) else {
+        return Ok(());
+    };
 
     let listed = names.iter().copied().collect::<Vec<_>>().join("`, `");
-    let message = format!("neither the cluster nor a Backup has storage `{}`, only `{listed}`", unknown.escape_debug());
+    let message = format!(
+        "neither the cluster nor a Backup has storage `{}`, only `{listed}`",
+        unknown.escape_debug()
+    );
     let suggestion = closest_name(unknown, names.iter().copied()).or(names.first().copied());
-    Err(refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(suggestion, "NAME"))))
+    Err(refused(message).hint(Hint::flag(
+        "--storage",
+        ArgumentValue::known_or(suggestion, "NAME"),
+    )))
 }
 
 #[derive(Default)]
@@ -118,7 +167,12 @@ struct BackupSizes {
 }
 
 /// Adds up the S3 objects of each backup. A storage is not contacted again after its first error.
-fn measure_sizes(live: &LiveCluster, retained: &[RetainedBackup], spec: &BackupSpec, now: Timestamp) -> BackupSizes {
+fn measure_sizes(
+    live: &LiveCluster,
+    retained: &[RetainedBackup],
+    spec: &BackupSpec,
+    now: Timestamp,
+) -> BackupSizes {
     let lister = ObjectLister {
         client: &live.client,
         namespace: &live.namespace,
@@ -135,11 +189,16 @@ fn measure_sizes(live: &LiveCluster, retained: &[RetainedBackup], spec: &BackupS
         if sizes.errors.contains_key(&backup.storage) {
             continue;
         }
-        let Some(destination) = BackupDestination::parse(&backup.destination) else { continue };
+        let Some(destination) = BackupDestination::parse(&backup.destination) else {
+            continue;
+        };
 
         match lister.list(&recorded_storage(backup, spec), &destination.path) {
             Ok(objects) => {
-                sizes.bytes.insert(backup.meta.name.clone(), count_backup_objects(&objects, &destination.path).bytes);
+                sizes.bytes.insert(
+                    backup.meta.name.clone(),
+                    count_backup_objects(&objects, &destination.path).bytes,
+                );
             }
             Err(mut error) => {
                 error.message = format!("`{}`: {}", backup.storage, error.message);
@@ -166,9 +225,12 @@ fn suggest_copy(
         return None;
     }
 
-    let name = live.qualified_name().unwrap_or_else(|| format!("{}/{}", live.namespace, live.name));
-    let mut command =
-        request.repository.apply_to(SuggestedCommand::leeward(Subcommand::Backups).flag("--cluster", name));
+    let name = live
+        .qualified_name()
+        .unwrap_or_else(|| format!("{}/{}", live.namespace, live.name));
+    let mut command = request
+        .repository
+        .apply_to(SuggestedCommand::leeward(Subcommand::Backups).flag("--cluster", name));
     for storage in unused_storages {
         command = command.flag("--storage", storage);
     }
@@ -179,11 +241,21 @@ fn suggest_copy(
         .filter_map(|schedule| spec.storages.get(&schedule.storage))
         .find(|storage| storage.kind() == "s3");
     let access = &request.access;
-    let context = if access.is_explicit() { access.context.as_deref() } else { live.client.context() };
+    let context = if access.is_explicit() {
+        access.context.as_deref()
+    } else {
+        live.client.context()
+    };
     Some(
         command
-            .flag("--copy-to", ArgumentValue::known_or(target.map(|storage| &storage.name), "TARGET"))
+            .flag(
+                "--copy-to",
+                ArgumentValue::known_or(target.map(|storage| &storage.name), "TARGET"),
+            )
             .optional_flag("--context", context)
-            .optional_flag("--kubeconfig", access.kubeconfig.as_deref().map(Path::display)),
+            .optional_flag(
+                "--kubeconfig",
+                access.kubeconfig.as_deref().map(Path::display),
+            ),
     )
 }

@@ -28,7 +28,11 @@ pub(super) fn find(
             .hint(Hint::flag("--copy-to", placeholder("NAME")))
     };
     if let Some(storage) = spec.storages.get(target_name) {
-        return if storage.kind() == "s3" { Ok(storage.clone()) } else { Err(not_s3().into()) };
+        return if storage.kind() == "s3" {
+            Ok(storage.clone())
+        } else {
+            Err(not_s3().into())
+        };
     }
     // Outside a repository, only the cluster's storages are available.
     let config = if Repository::is_inside_repository(&options.path) {
@@ -41,40 +45,64 @@ pub(super) fn find(
     match find_configured_target(&config, live, target_name)? {
         Some(Target::S3(target)) => {
             let path = join_bucket(&target.bucket, &target.prefix);
-            Ok(Storage { name: target_name.to_owned(), value: target.storage_entry(&path) })
+            Ok(Storage {
+                name: target_name.to_owned(),
+                value: target.storage_entry(&path),
+            })
         }
         Some(_) => Err(not_s3().into()),
         None => {
-            let known: Vec<&str> = spec.storages.keys().chain(config.targets.keys()).map(String::as_str).collect();
+            let known: Vec<&str> = spec
+                .storages
+                .keys()
+                .chain(config.targets.keys())
+                .map(String::as_str)
+                .collect();
             let message = format!(
                 "neither the cluster nor leeward.yaml has a storage `{}` (known: `{}`)",
                 target_name.escape_debug(),
                 known.join("`, `")
             );
-            let suggestion = closest_name(target_name, known.iter().copied()).or(known.first().copied());
-            Err(refused(message).hint(Hint::flag("--copy-to", ArgumentValue::known_or(suggestion, "NAME"))).into())
+            let suggestion =
+                closest_name(target_name, known.iter().copied()).or(known.first().copied());
+            Err(refused(message)
+                .hint(Hint::flag(
+                    "--copy-to",
+                    ArgumentValue::known_or(suggestion, "NAME"),
+                ))
+                .into())
         }
     }
 }
 
 /// Looks up a target in `leeward.yaml`, where a cluster's entry overrides the global one. If the cluster's root is
 /// unknown, the entries of all clusters with its name have to agree.
-fn find_configured_target(config: &Config, live: &LiveCluster, target_name: &str) -> Result<Option<Target>, Failure> {
+fn find_configured_target(
+    config: &Config,
+    live: &LiveCluster,
+    target_name: &str,
+) -> Result<Option<Target>, Failure> {
     if let Some(id) = &live.id {
-        let overrides = config.cluster(id).and_then(|entry| entry.targets.get(target_name));
+        let overrides = config
+            .cluster(id)
+            .and_then(|entry| entry.targets.get(target_name));
         return overrides
             .or(config.targets.get(target_name))
             .map(|entry| entry.to_target(target_name, TargetSyntax::Fields))
             .transpose();
     }
 
-    let LiveCluster { namespace, name, .. } = live;
+    let LiveCluster {
+        namespace, name, ..
+    } = live;
     let matches_cluster = |key: &str| {
         let without_root = key.rsplit(':').next().unwrap_or_default();
         without_root == name || without_root == format!("{namespace}/{name}")
     };
-    let overrides =
-        config.clusters.iter().filter(|(key, entry)| matches_cluster(key) && entry.targets.contains_key(target_name));
+    let overrides = config
+        .clusters
+        .iter()
+        .filter(|(key, entry)| matches_cluster(key) && entry.targets.contains_key(target_name));
     let mut overrides = overrides.map(|(key, entry)| (key, &entry.targets[target_name]));
     let Some((first, entry)) = overrides.next() else {
         return config
@@ -84,8 +112,9 @@ fn find_configured_target(config: &Config, live: &LiveCluster, target_name: &str
             .transpose();
     };
     if let Some((other, _)) = overrides.find(|(_, other)| *other != entry) {
-        let message =
-            format!("leeward.yaml has two different targets `{target_name}` for this cluster: `{first}` and `{other}`");
+        let message = format!(
+            "leeward.yaml has two different targets `{target_name}` for this cluster: `{first}` and `{other}`"
+        );
         return Err(refused(message).hint(Hint::flag("--copy-to", placeholder("NAME"))));
     }
     entry.to_target(target_name, TargetSyntax::Fields).map(Some)

@@ -64,18 +64,34 @@ impl BundleWriter {
             .with_context(|| save_error_context(folder))?;
         std::fs::create_dir_all(folder.join("logs")).with_context(|| save_error_context(folder))?;
 
-        let mut created = if is_new { vec![folder.to_owned()] } else { Vec::new() };
+        let mut created = if is_new {
+            vec![folder.to_owned()]
+        } else {
+            Vec::new()
+        };
         created.push(folder.join("logs"));
-        Ok(Self { folder: folder.to_owned(), logs: Vec::new(), created })
+        Ok(Self {
+            folder: folder.to_owned(),
+            logs: Vec::new(),
+            created,
+        })
     }
 
     /// Adds a log to the index, and returns the file to write it to.
-    pub(super) fn add_log(&mut self, name: &str, origin: Option<&ContainerLogId>) -> anyhow::Result<File> {
+    pub(super) fn add_log(
+        &mut self,
+        name: &str,
+        origin: Option<&ContainerLogId>,
+    ) -> anyhow::Result<File> {
         let file = format!("logs/{:02}.log", self.logs.len() + 1);
         let path = self.folder.join(&file);
         let created = File::create(&path).with_context(|| save_error_context(&self.folder))?;
         self.created.push(path);
-        self.logs.push(BundledLog { name: name.to_owned(), file, origin: origin.cloned() });
+        self.logs.push(BundledLog {
+            name: name.to_owned(),
+            file,
+            origin: origin.cloned(),
+        });
         Ok(created)
     }
 
@@ -88,14 +104,21 @@ impl BundleWriter {
         let folder = self.folder.clone();
         let mut write = |file: &str, text: String| {
             self.created.push(folder.join(file));
-            std::fs::write(folder.join(file), text + "\n").with_context(|| save_error_context(&folder))
+            std::fs::write(folder.join(file), text + "\n")
+                .with_context(|| save_error_context(&folder))
         };
         if let Some(snapshot) = snapshot {
             write(OBJECTS_FILE, serde_json::to_string_pretty(snapshot)?)?;
         }
         let objects = snapshot.map(|_| OBJECTS_FILE.to_owned());
         let logs = std::mem::take(&mut self.logs);
-        let index = BundleIndex { version: VERSION, kind: "Evidence".to_owned(), subject, objects, logs };
+        let index = BundleIndex {
+            version: VERSION,
+            kind: "Evidence".to_owned(),
+            subject,
+            objects,
+            logs,
+        };
         write(INDEX_FILE, serde_json::to_string_pretty(&index)?)?;
         self.created.clear();
         Ok(())
@@ -107,7 +130,11 @@ impl Drop for BundleWriter {
     fn drop(&mut self) {
         for path in self.created.iter().rev() {
             // `remove_dir` keeps a folder to which another program has added files.
-            drop(if path.is_dir() { std::fs::remove_dir(path) } else { std::fs::remove_file(path) });
+            drop(if path.is_dir() {
+                std::fs::remove_dir(path)
+            } else {
+                std::fs::remove_file(path)
+            });
         }
     }
 }
@@ -139,8 +166,11 @@ pub(super) fn open(
         let path = resolve_file(folder, &log.file).with_context(context)?;
         inputs.push(LogInput::from_bundle(log.name, path, log.origin));
     }
-    let snapshot =
-        index.objects.map(|file| read_json(folder, &file, MAX_OBJECTS_BYTES)).transpose().with_context(context)?;
+    let snapshot = index
+        .objects
+        .map(|file| read_json(folder, &file, MAX_OBJECTS_BYTES))
+        .transpose()
+        .with_context(context)?;
     Ok((inputs, snapshot))
 }
 
@@ -148,29 +178,54 @@ fn read_index(folder: &Path) -> Result<BundleIndex, Failure> {
     let value: serde_json::Value = read_json(folder, INDEX_FILE, MAX_INDEX_BYTES)?;
     let version = value["version"].as_u64().unwrap_or_default();
     if value["kind"] != "Evidence" || version == 0 || version > u64::from(VERSION) {
-        let display_field = |field: &str| value[field].to_string().replace('"', "").escape_debug().to_string();
-        let found = format!("`{}` of version `{}`", display_field("kind"), display_field("version"));
-        let message = format!("`{INDEX_FILE}` is {found}, not `Evidence` of version `1` or `{VERSION}`");
+        let display_field = |field: &str| {
+            value[field]
+                .to_string()
+                .replace('"', "")
+                .escape_debug()
+                .to_string()
+        };
+        let found = format!(
+            "`{}` of version `{}`",
+            display_field("kind"),
+            display_field("version")
+        );
+        let message =
+            format!("`{INDEX_FILE}` is {found}, not `Evidence` of version `1` or `{VERSION}`");
         return Err(refused(message).hint(evidence_hint()));
     }
-    let invalid_json = |error: serde_json::Error| refused(format!("`{INDEX_FILE}`: {error}")).hint(evidence_hint());
+    let invalid_json = |error: serde_json::Error| {
+        refused(format!("`{INDEX_FILE}`: {error}")).hint(evidence_hint())
+    };
     serde_json::from_value(value).map_err(invalid_json)
 }
 
-fn read_json<T: serde::de::DeserializeOwned>(folder: &Path, file: &str, max_bytes: u64) -> Result<T, Failure> {
+fn read_json<T: serde::de::DeserializeOwned>(
+    folder: &Path,
+    file: &str,
+    max_bytes: u64,
+) -> Result<T, Failure> {
     let bytes = read(&resolve_file(folder, file)?, max_bytes, evidence_hint())?;
-    let invalid_json = |error: serde_json::Error| refused(format!("`{file}`: {error}")).hint(evidence_hint());
+    let invalid_json =
+        |error: serde_json::Error| refused(format!("`{file}`: {error}")).hint(evidence_hint());
     serde_json::from_slice(&bytes).map_err(invalid_json)
 }
 
 /// Returns the path of a file in a bundle. Refuses links, and paths that leave the folder.
 fn resolve_file(folder: &Path, file: &str) -> Result<PathBuf, Failure> {
-    let outside = |_| refused(format!("`{}` is not a file of the folder", file.escape_debug())).hint(evidence_hint());
+    let outside = |_| {
+        refused(format!(
+            "`{}` is not a file of the folder",
+            file.escape_debug()
+        ))
+        .hint(evidence_hint())
+    };
     let path = RepoPath::parse(file).map_err(outside)?;
     let mut resolved = folder.to_owned();
     for part in path.as_str().split('/') {
         resolved.push(part);
-        let is_link = std::fs::symlink_metadata(&resolved).is_ok_and(|found| found.file_type().is_symlink());
+        let is_link =
+            std::fs::symlink_metadata(&resolved).is_ok_and(|found| found.file_type().is_symlink());
         if is_link {
             return Err(refused(format!("`{file}` is a link")).hint(evidence_hint()));
         }

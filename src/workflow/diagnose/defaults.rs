@@ -41,21 +41,31 @@ pub(super) fn complete_subject(
     }
 
     let mut advice = TargetAdvice::default();
-    let history = OutageHistory { diagnosis, observed, declared };
+    let history = OutageHistory {
+        diagnosis,
+        observed,
+        declared,
+    };
     let needs_target = diagnosis.leading.cause.remedy().action() == Some(Action::Failover);
     if needs_target
         && subject.target.is_none()
         && let Some(cluster) = clusters.first()
     {
         let s3_targets = list_s3_targets(cluster, subject, &history, &mut advice.notes);
-        subject.target = choose_target(&s3_targets, &list_volume_targets(cluster, declared), &mut advice);
+        subject.target = choose_target(
+            &s3_targets,
+            &list_volume_targets(cluster, declared),
+            &mut advice,
+        );
     }
     if subject.storage.is_none()
         && let Some(endpoint) = &diagnosis.leading.endpoint
         && let Some(incident) = history.find_ongoing_outage(endpoint, None)
     {
-        advice.already_recovered =
-            Some(format!("incident `{}` has already moved backups away from `{endpoint}`", incident.id));
+        advice.already_recovered = Some(format!(
+            "incident `{}` has already moved backups away from `{endpoint}`",
+            incident.id
+        ));
     }
     advice
 }
@@ -63,9 +73,18 @@ pub(super) fn complete_subject(
 /// Returns the storage that failed: the only one in use on the endpoint of the diagnosis, or the only S3 storage in use.
 fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<String> {
     let failed = diagnosis.leading.endpoint.as_deref();
-    let is_failed = |storage: &Storage| failed.map_or(storage.kind() == "s3", |failed| storage.endpoint() == failed);
+    let is_failed = |storage: &Storage| {
+        failed.map_or(storage.kind() == "s3", |failed| {
+            storage.endpoint() == failed
+        })
+    };
     let mut names = storages_in_use(clusters);
-    names.retain(|name| clusters.iter().filter_map(|cluster| cluster.backup.storages.get(name)).any(is_failed));
+    names.retain(|name| {
+        clusters
+            .iter()
+            .filter_map(|cluster| cluster.backup.storages.get(name))
+            .any(is_failed)
+    });
     if names.len() == 1 { names.pop() } else { None }
 }
 
@@ -78,13 +97,16 @@ fn list_s3_targets<'a>(
 ) -> Vec<&'a str> {
     let storages = &cluster.backup.storages;
     let failing_storage = subject.storage.as_ref().and_then(|name| storages.get(name));
-    let failing_endpoint =
-        failing_storage.map(Storage::endpoint).or_else(|| history.diagnosis.leading.endpoint.clone());
+    let failing_endpoint = failing_storage
+        .map(Storage::endpoint)
+        .or_else(|| history.diagnosis.leading.endpoint.clone());
     let mut check_usable = |name: &str, endpoint: &str, bucket: Option<&str>| {
         if failing_endpoint.as_deref() == Some(endpoint) {
             return false;
         }
-        let Some(incident) = history.find_ongoing_outage(endpoint, bucket) else { return true };
+        let Some(incident) = history.find_ongoing_outage(endpoint, bucket) else {
+            return true;
+        };
         notes.push(format!(
             "`{name}` is not proposed: incident `{}` moved backups away from it, \
              and no successful write there is known since",
@@ -95,8 +117,16 @@ fn list_s3_targets<'a>(
 
     let mut names = Vec::new();
     for (name, entry) in history.declared.targets(cluster) {
-        let bucket = entry.bucket.as_deref().and_then(|bucket| bucket.split('/').next());
-        if entry.r#type == TargetType::S3 && check_usable(name, &entry.canonical_endpoint().unwrap_or_default(), bucket)
+        let bucket = entry
+            .bucket
+            .as_deref()
+            .and_then(|bucket| bucket.split('/').next());
+        if entry.r#type == TargetType::S3
+            && check_usable(
+                name,
+                &entry.canonical_endpoint().unwrap_or_default(),
+                bucket,
+            )
         {
             names.push(name);
         }
@@ -118,18 +148,28 @@ fn list_s3_targets<'a>(
 /// Lists the volume targets in `leeward.yaml`, or else the cluster's own volume storages.
 fn list_volume_targets<'a>(cluster: &'a Cluster, declared: &'a DeclaredClusters) -> Vec<&'a str> {
     let targets = declared.targets(cluster).into_iter();
-    let names: Vec<&str> =
-        targets.filter(|(_, entry)| entry.r#type == TargetType::Filesystem).map(|(name, _)| name).collect();
+    let names: Vec<&str> = targets
+        .filter(|(_, entry)| entry.r#type == TargetType::Filesystem)
+        .map(|(name, _)| name)
+        .collect();
     if !names.is_empty() {
         return names;
     }
 
-    let volumes = cluster.backup.storages.values().filter(|storage| storage.kind() == "filesystem");
+    let volumes = cluster
+        .backup
+        .storages
+        .values()
+        .filter(|storage| storage.kind() == "filesystem");
     volumes.map(|storage| storage.name.as_str()).collect()
 }
 
 /// Returns the only candidate, preferring S3 to volumes. Otherwise adds a note that asks the user to choose.
-fn choose_target(s3_targets: &[&str], volumes: &[&str], advice: &mut TargetAdvice) -> Option<String> {
+fn choose_target(
+    s3_targets: &[&str],
+    volumes: &[&str],
+    advice: &mut TargetAdvice,
+) -> Option<String> {
     if s3_targets.is_empty() && !volumes.is_empty() {
         advice.remedy = Some(Remedy::Buffer);
     }
@@ -139,7 +179,10 @@ fn choose_target(s3_targets: &[&str], volumes: &[&str], advice: &mut TargetAdvic
         ([], []) => "no other storage is known: add one to `leeward.yaml`, \
                      or pass --endpoint URL --bucket NAME --credentials-secret NAME"
             .to_owned(),
-        ([], _) => format!("no other S3 storage is known; backups could go to volumes: `{}`", volumes.join("`, `")),
+        ([], _) => format!(
+            "no other S3 storage is known; backups could go to volumes: `{}`",
+            volumes.join("`, `")
+        ),
         _ => format!("backups could move to: `{}`", s3_targets.join("`, `")),
     };
     advice.notes.push(note);
@@ -180,11 +223,16 @@ impl OutageHistory<'_> {
 
     fn has_successful_write_probe(&self, endpoint: &str) -> bool {
         let is_at_endpoint = |name: &str| {
-            let mut storages = self.declared.clusters.iter().filter_map(|cluster| cluster.backup.storages.get(name));
+            let mut storages = self
+                .declared
+                .clusters
+                .iter()
+                .filter_map(|cluster| cluster.backup.storages.get(name));
             storages.any(|storage| storage.endpoint() == endpoint)
         };
-        let was_written =
-            |probed: &&ProbeSummary| probed.cause == Cause::Healthy && probed.confidence == Confidence::Certain;
+        let was_written = |probed: &&ProbeSummary| {
+            probed.cause == Cause::Healthy && probed.confidence == Confidence::Certain
+        };
         self.diagnosis
             .probes
             .iter()
@@ -195,10 +243,17 @@ impl OutageHistory<'_> {
 
     /// Returns whether a Backup succeeded at `endpoint` after an incident was opened.
     fn has_backup_since(&self, endpoint: &str, opened: &str) -> bool {
-        let Some((observed, opened)) = self.observed.zip(opened.parse::<Timestamp>().ok()) else { return false };
-        let mut succeeded = observed.backups.iter().filter(|backup| backup.state == BackupState::Succeeded);
-        succeeded
-            .any(|backup| backup.meta.created > Some(opened) && observed.storage_location(&backup.storage) == endpoint)
+        let Some((observed, opened)) = self.observed.zip(opened.parse::<Timestamp>().ok()) else {
+            return false;
+        };
+        let mut succeeded = observed
+            .backups
+            .iter()
+            .filter(|backup| backup.state == BackupState::Succeeded);
+        succeeded.any(|backup| {
+            backup.meta.created > Some(opened)
+                && observed.storage_location(&backup.storage) == endpoint
+        })
     }
 }
 
@@ -207,5 +262,7 @@ fn has_failed_probe(storage: &str, diagnosis: &Diagnosis) -> bool {
         .probes
         .iter()
         .filter(|probed| probed.storage.as_deref() == Some(storage))
-        .any(|probed| probed.has_errors || !matches!(probed.cause, Cause::Healthy | Cause::CannotTell))
+        .any(|probed| {
+            probed.has_errors || !matches!(probed.cause, Cause::Healthy | Cause::CannotTell)
+        })
 }

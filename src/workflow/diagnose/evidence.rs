@@ -39,7 +39,11 @@ pub(super) fn collect(
 
     let (mut inputs, mut snapshot) = open_bundles(request, subject)?;
     inputs.extend(LogInput::from_user_paths(&request.logs)?);
-    let mut bundle = request.save_to.as_deref().map(BundleWriter::create).transpose()?;
+    let mut bundle = request
+        .save_to
+        .as_deref()
+        .map(BundleWriter::create)
+        .transpose()?;
     let mut observed = snapshot.as_ref().map(Observed::from_snapshot);
     let mut logs = scan_logs(&inputs, observed.as_ref(), bundle.as_mut())?;
 
@@ -61,8 +65,16 @@ pub(super) fn collect(
         (ProbeScope::Off, _) => Vec::new(),
         (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &request.probe, now)?],
         (_, Some(observed)) if request.live.is_some() => {
-            let seconds_left = request.probe.timeout.saturating_sub(started.elapsed()).as_secs().max(1);
-            let options = ProbeOptions { timeout: Duration::from_secs(seconds_left), ..request.probe.clone() };
+            let seconds_left = request
+                .probe
+                .timeout
+                .saturating_sub(started.elapsed())
+                .as_secs()
+                .max(1);
+            let options = ProbeOptions {
+                timeout: Duration::from_secs(seconds_left),
+                ..request.probe.clone()
+            };
             probe::probe_live_cluster(observed, git, &secrets, &logs, &options, subject, now)?
         }
         (ProbeScope::Auto, _) if request.has_files() => Vec::new(),
@@ -76,8 +88,19 @@ pub(super) fn collect(
     if request.is_stdin_implied && logs.iter().all(|log| log.bytes == 0) {
         return Err(usage("stdin is empty").hint(diagnose_log_file()).into());
     }
-    let evidence = Evidence { logs, observed, storage: subject.storage.clone(), endpoints: Vec::new() };
-    Ok(CollectedEvidence { evidence, snapshot, bundle, target_region, identity_note })
+    let evidence = Evidence {
+        logs,
+        observed,
+        storage: subject.storage.clone(),
+        endpoints: Vec::new(),
+    };
+    Ok(CollectedEvidence {
+        evidence,
+        snapshot,
+        bundle,
+        target_region,
+        identity_note,
+    })
 }
 
 fn check_request(request: &DiagnoseRequest) -> Result<(), Failure> {
@@ -109,8 +132,16 @@ fn open_bundles(
 
     let is_live = request.live.is_some();
     if snapshots.len() + usize::from(is_live) > 1 {
-        let hint = if is_live { "leave out --evidence".into() } else { bundle::evidence_hint() };
-        return Err(refused("two parts of the evidence have the objects of a cluster").hint(hint).into());
+        let hint = if is_live {
+            "leave out --evidence".into()
+        } else {
+            bundle::evidence_hint()
+        };
+        return Err(
+            refused("two parts of the evidence have the objects of a cluster")
+                .hint(hint)
+                .into(),
+        );
     }
     Ok((inputs, snapshots.pop()))
 }
@@ -123,7 +154,10 @@ fn scan_logs(
 ) -> anyhow::Result<Vec<Log>> {
     let mut logs = Vec::new();
     for input in inputs {
-        let file = bundle.as_mut().map(|bundle| bundle.add_log(&input.name, input.origin.as_ref())).transpose()?;
+        let file = bundle
+            .as_mut()
+            .map(|bundle| bundle.add_log(&input.name, input.origin.as_ref()))
+            .transpose()?;
         logs.push(input.scan(observed, file)?);
     }
     Ok(logs)
@@ -131,15 +165,23 @@ fn scan_logs(
 
 /// Refuses a storage that neither the cluster nor one of its Backups names.
 fn check_storage_exists(observed: &Observed, subject: &DiagnosisSubject) -> Result<(), Failure> {
-    let (Some(storage), Some(spec)) = (&subject.storage, &observed.backup_spec) else { return Ok(()) };
-    let has_backups = observed.backups.iter().any(|backup| backup.storage == *storage);
+    let (Some(storage), Some(spec)) = (&subject.storage, &observed.backup_spec) else {
+        return Ok(());
+    };
+    let has_backups = observed
+        .backups
+        .iter()
+        .any(|backup| backup.storage == *storage);
     if has_backups || spec.storages.contains_key(storage) {
         return Ok(());
     }
 
     let names: Vec<&str> = spec.storages.keys().map(String::as_str).collect();
-    let message =
-        format!("`{}` has no storage `{storage}`; it has `{}`", observed.qualified_name(), names.join("`, `"));
+    let message = format!(
+        "`{}` has no storage `{storage}`; it has `{}`",
+        observed.qualified_name(),
+        names.join("`, `")
+    );
     let suggestion = ArgumentValue::known_or(closest_name(storage, names), "NAME");
     Err(refused(message).hint(Hint::flag("--storage", suggestion)))
 }

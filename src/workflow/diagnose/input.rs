@@ -18,8 +18,11 @@ const BLOCK_BYTES: usize = 256 << 10;
 /// A saved probe log is cut off at this size.
 const MAX_PROBE_BYTES: usize = 256 << 10;
 /// The magic bytes of compressed files, each with the program that decompresses them.
-const COMPRESSION_FORMATS: [(&[u8], &str); 3] =
-    [(&[0x1f, 0x8b], "gzip"), (&[0x28, 0xb5, 0x2f, 0xfd], "zstd"), (b"BZh", "bzip2")];
+const COMPRESSION_FORMATS: [(&[u8], &str); 3] = [
+    (&[0x1f, 0x8b], "gzip"),
+    (&[0x28, 0xb5, 0x2f, 0xfd], "zstd"),
+    (b"BZh", "bzip2"),
+];
 
 /// A log that has not been read yet.
 pub(super) struct LogInput {
@@ -43,28 +46,57 @@ impl LogInput {
     pub(super) fn from_user_paths(paths: &[PathBuf]) -> anyhow::Result<Vec<Self>> {
         let stdin = Path::new("-");
         if paths.iter().filter(|path| *path == stdin).count() > 1 {
-            return Err(refused("stdin is given twice").hint(Hint::flag("--log", "-")).into());
+            return Err(refused("stdin is given twice")
+                .hint(Hint::flag("--log", "-"))
+                .into());
         }
 
         let inputs = paths.iter().map(|path| {
-            let name = if path == stdin { "stdin".to_owned() } else { path.display().to_string() };
-            let reader = if path == stdin { LogReader::Stdin } else { LogReader::File(path.clone()) };
-            Self { name, reader, origin: None, may_be_pasted: true }
+            let name = if path == stdin {
+                "stdin".to_owned()
+            } else {
+                path.display().to_string()
+            };
+            let reader = if path == stdin {
+                LogReader::Stdin
+            } else {
+                LogReader::File(path.clone())
+            };
+            Self {
+                name,
+                reader,
+                origin: None,
+                may_be_pasted: true,
+            }
         });
         Ok(inputs.collect())
     }
 
     pub(super) fn from_bundle(name: String, path: PathBuf, origin: Option<ContainerLogId>) -> Self {
-        Self { name, reader: LogReader::File(path), origin, may_be_pasted: false }
+        Self {
+            name,
+            reader: LogReader::File(path),
+            origin,
+            may_be_pasted: false,
+        }
     }
 
     pub(super) fn from_probe(name: &str, log: ProbeLog) -> Self {
-        Self { name: name.to_owned(), reader: LogReader::Probe(log), origin: None, may_be_pasted: false }
+        Self {
+            name: name.to_owned(),
+            reader: LogReader::Probe(log),
+            origin: None,
+            may_be_pasted: false,
+        }
     }
 
     /// Returns the region with which a new target was probed.
     pub(super) fn target_region(&self) -> Option<String> {
-        if let LogReader::Probe(log) = &self.reader { log.region.clone() } else { None }
+        if let LogReader::Probe(log) = &self.reader {
+            log.region.clone()
+        } else {
+            None
+        }
     }
 
     /// Passes the whole log to `consume`, one block at a time.
@@ -84,25 +116,38 @@ impl LogInput {
             LogReader::File(_) if !self.may_be_pasted && is_probe(&self.name) => {
                 let mut bytes = Vec::new();
                 self.read(|block| {
-                    bytes.extend_from_slice(&block[..block.len().min(MAX_PROBE_BYTES - bytes.len())]);
+                    bytes.extend_from_slice(
+                        &block[..block.len().min(MAX_PROBE_BYTES - bytes.len())],
+                    );
                     Ok(())
                 })?;
-                Ok(Some(ProbeLog::from_saved_text(&String::from_utf8_lossy(&bytes))))
+                Ok(Some(ProbeLog::from_saved_text(&String::from_utf8_lossy(
+                    &bytes,
+                ))))
             }
             _ => Ok(None),
         }
     }
 
     /// Scans the log for errors. If there is a `file`, saves the log there with its secrets masked.
-    pub(super) fn scan(&self, observed: Option<&Observed>, file: Option<File>) -> anyhow::Result<Log> {
+    pub(super) fn scan(
+        &self,
+        observed: Option<&Observed>,
+        file: Option<File>,
+    ) -> anyhow::Result<Log> {
         if let Some(probe) = self.probe_log()? {
             let masked = probe.masked(redact_line);
             if let Some(mut file) = file {
-                file.write_all(masked.text().as_bytes()).context("failed to save a log")?;
+                file.write_all(masked.text().as_bytes())
+                    .context("failed to save a log")?;
             }
             return Ok(scan_probe(&self.name, &masked));
         }
-        let context = self.origin.as_ref().zip(observed).map(|(origin, observed)| observed.log_context(origin));
+        let context = self
+            .origin
+            .as_ref()
+            .zip(observed)
+            .map(|(origin, observed)| observed.log_context(origin));
         let mut sink = LogSink::new(&self.name, context.unwrap_or_default(), file);
         if self.may_be_pasted {
             sink = sink.with_paste_cleanup();
@@ -117,10 +162,14 @@ impl LogInput {
 
 fn open(path: &Path) -> anyhow::Result<File> {
     if !path.exists() {
-        return Err(refused("no such file").hint(Hint::flag("--log", placeholder("FILE"))).into());
+        return Err(refused("no such file")
+            .hint(Hint::flag("--log", placeholder("FILE")))
+            .into());
     }
     if path.is_dir() {
-        return Err(refused("it is a folder").hint(Hint::flag("--log", placeholder("FILE"))).into());
+        return Err(refused("it is a folder")
+            .hint(Hint::flag("--log", placeholder("FILE")))
+            .into());
     }
     Ok(File::open(path)?)
 }
@@ -142,9 +191,15 @@ fn for_each_block(
         if length == 0 {
             return Ok(());
         }
-        let compression = COMPRESSION_FORMATS.iter().find(|(magic, _)| block[..length].starts_with(magic));
+        let compression = COMPRESSION_FORMATS
+            .iter()
+            .find(|(magic, _)| block[..length].starts_with(magic));
         if is_first && let Some((_, program)) = compression {
-            let hint = diagnose_output_of(SuggestedCommand::program(program).switch("-dc").operand(name));
+            let hint = diagnose_output_of(
+                SuggestedCommand::program(program)
+                    .switch("-dc")
+                    .operand(name),
+            );
             return Err(refused("it is compressed").hint(hint).into());
         }
         is_first = false;

@@ -17,17 +17,28 @@ pub(super) fn diagnose_with_git(
     let blames_storage = std::iter::once(&diagnosis.leading)
         .chain(&diagnosis.others)
         .any(|suspect| suspect.cause.side() == Side::Storage);
-    let has_live_storages = evidence.observed.as_ref().is_some_and(|observed| observed.backup_spec.is_some());
+    let has_live_storages = evidence
+        .observed
+        .as_ref()
+        .is_some_and(|observed| observed.backup_spec.is_some());
     // Saved evidence has to give the same result on a machine without the repository.
     let uses_bundle = !request.bundles.is_empty() || request.save_to.is_some();
     if !blames_storage || has_live_storages || uses_bundle || request.logs.is_empty() {
         return diagnosis;
     }
-    let Ok(declared) = git.declared() else { return diagnosis };
+    let Ok(declared) = git.declared() else {
+        return diagnosis;
+    };
 
     let clusters = declared.select(&subject.clusters);
-    let endpoints = clusters.iter().flat_map(|cluster| cluster.backup.storages.values()).map(Storage::endpoint);
-    let with_endpoints = diagnose(&Evidence { endpoints: endpoints.collect(), ..evidence.clone() });
+    let endpoints = clusters
+        .iter()
+        .flat_map(|cluster| cluster.backup.storages.values())
+        .map(Storage::endpoint);
+    let with_endpoints = diagnose(&Evidence {
+        endpoints: endpoints.collect(),
+        ..evidence.clone()
+    });
     if !request.subject.clusters.is_empty() || request.has_explicit_repository() {
         return with_endpoints;
     }

@@ -20,14 +20,25 @@ pub(super) struct LogSink {
 
 impl LogSink {
     pub(super) fn new(name: &str, context: LogContext, file: Option<File>) -> Self {
-        Self { masker: Masker::new(), scanner: Scanner::with_context(name, context), file, write_error: None }
+        Self {
+            masker: Masker::new(),
+            scanner: Scanner::with_context(name, context),
+            file,
+            write_error: None,
+        }
     }
 
     /// Removes the artifacts of copying and pasting before the log is saved or scanned.
     pub(super) fn with_paste_cleanup(self) -> Self {
         match self.file {
-            Some(_) => Self { masker: self.masker.pasted(), ..self },
-            None => Self { scanner: self.scanner.pasted(), ..self },
+            Some(_) => Self {
+                masker: self.masker.pasted(),
+                ..self
+            },
+            None => Self {
+                scanner: self.scanner.pasted(),
+                ..self
+            },
         }
     }
 

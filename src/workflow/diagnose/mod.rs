@@ -28,7 +28,9 @@ use crate::workflow::declared_clusters::LazyRepository;
 use defaults::TargetAdvice;
 use evidence::CollectedEvidence;
 use next_command::FollowUps;
-pub(crate) use request::{CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope};
+pub(crate) use request::{
+    CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
+};
 use subject_checks::CLUSTER_PLACEHOLDER;
 
 pub(crate) struct DiagnoseOutcome {
@@ -42,31 +44,59 @@ pub(crate) struct DiagnoseOutcome {
 pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<DiagnoseOutcome> {
     let git = LazyRepository::new(&request.repository.path, request.repository.base.as_deref());
     let mut subject = request.subject.clone();
-    let CollectedEvidence { evidence, snapshot, bundle, target_region, identity_note } =
-        evidence::collect(request, &git, &mut subject, now)?;
+    let CollectedEvidence {
+        evidence,
+        snapshot,
+        bundle,
+        target_region,
+        identity_note,
+    } = evidence::collect(request, &git, &mut subject, now)?;
 
     let mut notes = if request.live.is_some() {
-        Vec::from_iter(subject_checks::describe_probe_fallback(request, &git, &evidence, &subject))
+        Vec::from_iter(subject_checks::describe_probe_fallback(
+            request, &git, &evidence, &subject,
+        ))
     } else {
         subject_checks::check_names(request, &git, &mut subject)
     };
     notes.extend(identity_note);
 
     let diagnosis = known_hosts::diagnose_with_git(request, &git, &subject, &evidence);
-    notes.extend(subject_checks::drop_mismatched_storage(request, &git, &diagnosis, &mut subject));
+    notes.extend(subject_checks::drop_mismatched_storage(
+        request,
+        &git,
+        &diagnosis,
+        &mut subject,
+    ));
 
     // The storage influences the diagnosis, so a bundle must not record one that was derived from the result.
     let diagnosed_storage = subject.storage.clone();
     fill_from_live_cluster(&mut subject, &diagnosis);
-    let advice = fill_from_git(request, &git, &mut subject, &diagnosis, evidence.observed.as_ref());
+    let advice = fill_from_git(
+        request,
+        &git,
+        &mut subject,
+        &diagnosis,
+        evidence.observed.as_ref(),
+    );
     if let Some(bundle) = bundle {
-        bundle.finish(DiagnosisSubject { storage: diagnosed_storage, ..subject.clone() }, snapshot.as_ref())?;
+        bundle.finish(
+            DiagnosisSubject {
+                storage: diagnosed_storage,
+                ..subject.clone()
+            },
+            snapshot.as_ref(),
+        )?;
     }
 
     let cluster = find_declared_cluster(request, &git, &subject);
     let follow_ups = FollowUps::new(request, cluster, &subject);
-    let cluster_names: Vec<String> =
-        subject.clusters.iter().filter(|name| *name != CLUSTER_PLACEHOLDER).cloned().collect();
+    let cluster_names: Vec<String> = subject
+        .clusters
+        .iter()
+        .filter(|name| *name != CLUSTER_PLACEHOLDER)
+        .cloned()
+        .collect();
 
     let mut report = DiagnosisReport::new(&diagnosis, &evidence, None);
     report.set_subject(&cluster_names, subject.storage.as_ref());
@@ -82,17 +112,28 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     if let Some(message) = advice.already_recovered {
         report.mark_already_recovered(
             message,
-            request.repository.apply_to(SuggestedCommand::leeward(Subcommand::Status)),
+            request
+                .repository
+                .apply_to(SuggestedCommand::leeward(Subcommand::Status)),
         );
     }
 
     let is_inconclusive = diagnosis.leading.cause == Cause::CannotTell;
-    let failure = is_inconclusive.then(|| Failure { hint: report.next.clone(), ..external(Cause::CannotTell.claim()) });
-    Ok(DiagnoseOutcome { report, notes, failure })
+    let failure = is_inconclusive.then(|| Failure {
+        hint: report.next.clone(),
+        ..external(Cause::CannotTell.claim())
+    });
+    Ok(DiagnoseOutcome {
+        report,
+        notes,
+        failure,
+    })
 }
 
 fn fill_from_live_cluster(subject: &mut DiagnosisSubject, diagnosis: &Diagnosis) {
-    let Some(site) = &diagnosis.context else { return };
+    let Some(site) = &diagnosis.context else {
+        return;
+    };
     if subject.clusters.is_empty() {
         subject.clusters.push(site.cluster.clone());
     }
@@ -113,7 +154,9 @@ fn fill_from_git(
     if !needs_recovery || !request.bundles.is_empty() {
         return TargetAdvice::default();
     }
-    let Ok(declared) = git.declared() else { return TargetAdvice::default() };
+    let Ok(declared) = git.declared() else {
+        return TargetAdvice::default();
+    };
 
     let mut completed = subject.clone();
     let advice = defaults::complete_subject(&mut completed, diagnosis, observed, declared);
@@ -143,9 +186,19 @@ fn find_declared_cluster<'a>(
 
 /// Computes the time until backups or binlogs are lost, from the live cluster.
 fn live_risk_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockReport> {
-    let (Some(observed), Some(site)) = (&evidence.observed, &diagnosis.context) else { return Vec::new() };
-    let failed = if site.since.is_some() { site.storages.as_slice() } else { &[] };
-    observed.risk_clock(failed).iter().map(|clock| ClockReport::new(clock, &site.cluster)).collect()
+    let (Some(observed), Some(site)) = (&evidence.observed, &diagnosis.context) else {
+        return Vec::new();
+    };
+    let failed = if site.since.is_some() {
+        site.storages.as_slice()
+    } else {
+        &[]
+    };
+    observed
+        .risk_clock(failed)
+        .iter()
+        .map(|clock| ClockReport::new(clock, &site.cluster))
+        .collect()
 }
 
 /// Estimates the time until backups or binlogs are lost, from the settings in Git.
@@ -156,8 +209,12 @@ fn declared_risk_clock(
     subject: &DiagnosisSubject,
     now: Timestamp,
 ) -> Vec<ClockReport> {
-    let Some(cluster) = cluster else { return Vec::new() };
-    let Ok(declared) = git.declared() else { return Vec::new() };
+    let Some(cluster) = cluster else {
+        return Vec::new();
+    };
+    let Ok(declared) = git.declared() else {
+        return Vec::new();
+    };
 
     let facts = ClockFacts {
         failed_storages: subject.storage.as_slice(),
@@ -165,5 +222,8 @@ fn declared_risk_clock(
         read_failed: request.live.is_some(),
         ..ClockFacts::from_git(now, &cluster.backup, cluster.binlog_expiry)
     };
-    vec![ClockReport::new(&clock::compute(&facts), &declared.display_name(&cluster.id))]
+    vec![ClockReport::new(
+        &clock::compute(&facts),
+        &declared.display_name(&cluster.id),
+    )]
 }

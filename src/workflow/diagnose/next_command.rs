@@ -29,11 +29,17 @@ pub(super) struct FollowUps {
 }
 
 impl FollowUps {
-    pub(super) fn new(request: &DiagnoseRequest, cluster: Option<&Cluster>, subject: &DiagnosisSubject) -> Self {
+    pub(super) fn new(
+        request: &DiagnoseRequest,
+        cluster: Option<&Cluster>,
+        subject: &DiagnosisSubject,
+    ) -> Self {
         let url = request.probe.url();
         let has_cluster = !subject.clusters.is_empty();
-        let cluster_flag =
-            Arguments::new().optional_flag("--cluster", subject.clusters.first().map(|name| cluster_argument(name)));
+        let cluster_flag = Arguments::new().optional_flag(
+            "--cluster",
+            subject.clusters.first().map(|name| cluster_argument(name)),
+        );
         let diagnose_with = |source: Arguments| {
             let command = SuggestedCommand::leeward(Subcommand::Diagnose)
                 .append(&cluster_flag)
@@ -44,12 +50,13 @@ impl FollowUps {
         };
 
         let is_live = request.live.is_some();
-        let live =
-            (is_live && has_cluster).then(|| diagnose_with(request.access_flags.clone().optional_flag("--probe", url)));
+        let live = (is_live && has_cluster)
+            .then(|| diagnose_with(request.access_flags.clone().optional_flag("--probe", url)));
 
-        let storage = cluster.and_then(|cluster| cluster.backup.storages.get(subject.storage.as_ref()?));
-        let can_probe_storage =
-            request.probe.scope != ProbeScope::Off && storage.is_some_and(|storage| storage.kind() == "s3");
+        let storage =
+            cluster.and_then(|cluster| cluster.backup.storages.get(subject.storage.as_ref()?));
+        let can_probe_storage = request.probe.scope != ProbeScope::Off
+            && storage.is_some_and(|storage| storage.kind() == "s3");
         let probe = match url {
             Some(url) => Some(diagnose_with(Arguments::new().flag("--probe", url))),
             None if can_probe_storage => Some(diagnose_with(Arguments::new().switch("--probe"))),
@@ -59,7 +66,9 @@ impl FollowUps {
         let rerun = match &live {
             Some(live) => live.clone(),
             None if has_cluster => diagnose_with(Arguments::new().optional_flag("--probe", url)),
-            None => diagnose_with(Arguments::new().flag("--probe", ArgumentValue::known_or(url, URL_PLACEHOLDER))),
+            None => diagnose_with(
+                Arguments::new().flag("--probe", ArgumentValue::known_or(url, URL_PLACEHOLDER)),
+            ),
         };
 
         let logs = match cluster.and_then(kubectl_backup_logs) {
@@ -97,11 +106,15 @@ impl FollowUps {
     }
 
     fn rerun_with_keys(&self) -> SuggestedCommand {
-        self.rerun.clone().flag("--credentials", placeholder("FILE"))
+        self.rerun
+            .clone()
+            .flag("--credentials", placeholder("FILE"))
     }
 
     fn rerun_with_write_probe(&self) -> SuggestedCommand {
-        self.rerun.clone().switch_if("--write-probe", !self.has_write_probe)
+        self.rerun
+            .clone()
+            .switch_if("--write-probe", !self.has_write_probe)
     }
 }
 
@@ -117,13 +130,20 @@ pub(super) fn choose(
     }
 
     // The logs blame a storage that has just passed the probe. Check a newer backup before leaving that storage.
-    if diagnosis.contradiction.is_some_and(|contradiction| contradiction.kind == Mismatch::OnlyTheLogs) {
+    if diagnosis
+        .contradiction
+        .is_some_and(|contradiction| contradiction.kind == Mismatch::OnlyTheLogs)
+    {
         return Some(follow_ups.more_evidence());
     }
 
     // If a server responds without errors and the result is still open, the probe had no keys to test permissions with.
-    let lacks_keys = |probed: &ProbeSummary| probed.cause == Cause::CannotTell && probed.answers && !probed.has_errors;
-    if leading.may_be_a_proxy() || (follow_ups.is_url_only && diagnosis.probes.iter().any(lacks_keys)) {
+    let lacks_keys = |probed: &ProbeSummary| {
+        probed.cause == Cause::CannotTell && probed.answers && !probed.has_errors
+    };
+    if leading.may_be_a_proxy()
+        || (follow_ups.is_url_only && diagnosis.probes.iter().any(lacks_keys))
+    {
         return Some(follow_ups.rerun_with_keys());
     }
 
@@ -132,14 +152,20 @@ pub(super) fn choose(
             // The rejected keys may belong to something else, which is no reason for a rotation.
             Some(Action::Rotate) => return Some(follow_ups.rerun_with_keys()),
             Some(_) => return Some(follow_ups.more_evidence()),
-            None if leading.cause == Cause::Healthy => return Some(follow_ups.rerun_with_write_probe()),
+            None if leading.cause == Cause::Healthy => {
+                return Some(follow_ups.rerun_with_write_probe());
+            }
             None => {}
         }
     }
     command_for_cause(leading.cause, subject, follow_ups)
 }
 
-fn command_for_cause(cause: Cause, subject: &DiagnosisSubject, follow_ups: &FollowUps) -> Option<SuggestedCommand> {
+fn command_for_cause(
+    cause: Cause,
+    subject: &DiagnosisSubject,
+    follow_ups: &FollowUps,
+) -> Option<SuggestedCommand> {
     let Some(action) = cause.remedy().action() else {
         return match cause {
             Cause::Healthy => None,
@@ -152,23 +178,39 @@ fn command_for_cause(cause: Cause, subject: &DiagnosisSubject, follow_ups: &Foll
     for name in &subject.clusters {
         plan = plan.flag("--cluster", cluster_argument(name));
     }
-    plan = plan.flag("--storage", ArgumentValue::known_or(subject.storage.as_ref(), "STORAGE"));
+    plan = plan.flag(
+        "--storage",
+        ArgumentValue::known_or(subject.storage.as_ref(), "STORAGE"),
+    );
     plan = match action {
         Action::Rotate => plan.flag("--action", action.as_str()),
-        _ => plan.flag("--to", ArgumentValue::known_or(subject.target.as_ref(), "TARGET")),
+        _ => plan.flag(
+            "--to",
+            ArgumentValue::known_or(subject.target.as_ref(), "TARGET"),
+        ),
     };
     Some(follow_ups.repository.apply_to(plan))
 }
 
 fn cluster_argument(name: &str) -> ArgumentValue {
-    if name == CLUSTER_PLACEHOLDER { placeholder(name) } else { name.into() }
+    if name == CLUSTER_PLACEHOLDER {
+        placeholder(name)
+    } else {
+        name.into()
+    }
 }
 
 /// Returns the command that prints the logs of all backup pods, if the cluster's namespace is known.
 fn kubectl_backup_logs(cluster: &Cluster) -> Option<SuggestedCommand> {
     let command = SuggestedCommand::kubectl("logs")
         .flag("-n", cluster.id.namespace.as_ref()?)
-        .flag("-l", format!("percona.com/cluster={},percona.com/backup-type=xtrabackup", cluster.id.name))
+        .flag(
+            "-l",
+            format!(
+                "percona.com/cluster={},percona.com/backup-type=xtrabackup",
+                cluster.id.name
+            ),
+        )
         .switch("--all-containers")
         .switch("--prefix")
         .flag("--tail", -1);
@@ -177,12 +219,17 @@ fn kubectl_backup_logs(cluster: &Cluster) -> Option<SuggestedCommand> {
 
 fn diagnose_any_pod() -> SuggestedCommand {
     diagnose_output_of(
-        SuggestedCommand::kubectl("logs").switch("--all-containers").switch("--prefix").operand(placeholder("POD")),
+        SuggestedCommand::kubectl("logs")
+            .switch("--all-containers")
+            .switch("--prefix")
+            .operand(placeholder("POD")),
     )
 }
 
 pub(super) fn diagnose_output_of(input: SuggestedCommand) -> SuggestedCommand {
-    SuggestedCommand::leeward(Subcommand::Diagnose).flag("--log", "-").piped_from(input)
+    SuggestedCommand::leeward(Subcommand::Diagnose)
+        .flag("--log", "-")
+        .piped_from(input)
 }
 
 pub(super) fn diagnose_log_file() -> SuggestedCommand {
@@ -202,12 +249,17 @@ mod tests {
             has_write_probe: false,
             is_url_only: false,
             is_target_test: false,
-            repository: RepositoryOptions { path: ".".into(), base: None },
+            repository: RepositoryOptions {
+                path: ".".into(),
+                base: None,
+            },
         }
     }
 
     fn next_line(cause: Cause, subject: &DiagnosisSubject, follow_ups: &FollowUps) -> String {
-        command_for_cause(cause, subject, follow_ups).map(|command| command.to_string()).unwrap_or_default()
+        command_for_cause(cause, subject, follow_ups)
+            .map(|command| command.to_string())
+            .unwrap_or_default()
     }
 
     #[test]
@@ -220,10 +272,26 @@ mod tests {
         };
 
         for (cause, subject, expected) in [
-            (Cause::StorageFull, &unknown, "leeward plan --storage STORAGE --to TARGET"),
-            (Cause::EndpointUnreachable, &known, "leeward plan --cluster pxc/cluster1 --storage minio-a --to minio-b"),
-            (Cause::SecretKeyWrong, &known, "leeward plan --cluster pxc/cluster1 --storage minio-a --action rotate"),
-            (Cause::AccessDenied, &known, "kubectl logs --all-containers --prefix POD | leeward diagnose --log -"),
+            (
+                Cause::StorageFull,
+                &unknown,
+                "leeward plan --storage STORAGE --to TARGET",
+            ),
+            (
+                Cause::EndpointUnreachable,
+                &known,
+                "leeward plan --cluster pxc/cluster1 --storage minio-a --to minio-b",
+            ),
+            (
+                Cause::SecretKeyWrong,
+                &known,
+                "leeward plan --cluster pxc/cluster1 --storage minio-a --action rotate",
+            ),
+            (
+                Cause::AccessDenied,
+                &known,
+                "kubectl logs --all-containers --prefix POD | leeward diagnose --log -",
+            ),
             (Cause::Healthy, &known, ""),
         ] {
             assert_eq!(next_line(cause, subject, &log_follow_ups()), expected);
@@ -243,7 +311,10 @@ mod tests {
             assert_eq!(next_line(cause, &subject, &offline), "logs");
         }
 
-        let live = FollowUps { live: Some(SuggestedCommand::program("live")), ..offline };
+        let live = FollowUps {
+            live: Some(SuggestedCommand::program("live")),
+            ..offline
+        };
         for cause in [Cause::AccessDenied, Cause::DatabaseSide, Cause::CannotTell] {
             assert_eq!(next_line(cause, &subject, &live), "live");
         }

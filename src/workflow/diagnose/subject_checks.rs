@@ -29,7 +29,11 @@ pub(super) fn check_names(
         Ok(declared) => drop_unknown_names(declared, subject),
         Err(error) if request.has_explicit_repository() => {
             let repo = request.repository.path.display().to_string();
-            vec![format!("repository `{}` was not read: {}", repo.escape_debug(), error.root_cause())]
+            vec![format!(
+                "repository `{}` was not read: {}",
+                repo.escape_debug(),
+                error.root_cause()
+            )]
         }
         // Without `--repo` or `--base`, a missing repository is fine.
         Err(_) => Vec::new(),
@@ -38,8 +42,11 @@ pub(super) fn check_names(
 
 fn drop_unknown_names(declared: &DeclaredClusters, subject: &mut DiagnosisSubject) -> Vec<String> {
     let mut notes = Vec::new();
-    let cluster_names: Vec<String> =
-        declared.clusters.iter().map(|cluster| declared.display_name(&cluster.id)).collect();
+    let cluster_names: Vec<String> = declared
+        .clusters
+        .iter()
+        .map(|cluster| declared.display_name(&cluster.id))
+        .collect();
     for name in &mut subject.clusters {
         if declared.select(std::slice::from_ref(name)).is_empty() {
             notes.push(format!(
@@ -51,13 +58,27 @@ fn drop_unknown_names(declared: &DeclaredClusters, subject: &mut DiagnosisSubjec
         }
     }
     let clusters = declared.select(&subject.clusters);
-    let has_storage = |name: &String| clusters.iter().any(|cluster| cluster.backup.storages.contains_key(name));
-    if let Some(name) = subject.storage.take_if(|name| !clusters.is_empty() && !has_storage(name)) {
-        let mut storage_names: Vec<&str> =
-            clusters.iter().flat_map(|cluster| cluster.backup.storages.keys()).map(String::as_str).collect();
+    let has_storage = |name: &String| {
+        clusters
+            .iter()
+            .any(|cluster| cluster.backup.storages.contains_key(name))
+    };
+    if let Some(name) = subject
+        .storage
+        .take_if(|name| !clusters.is_empty() && !has_storage(name))
+    {
+        let mut storage_names: Vec<&str> = clusters
+            .iter()
+            .flat_map(|cluster| cluster.backup.storages.keys())
+            .map(String::as_str)
+            .collect();
         storage_names.sort_unstable();
         storage_names.dedup();
-        notes.push(format!("Git has no storage `{}`: there are `{}`", name.escape_debug(), storage_names.join("`, `")));
+        notes.push(format!(
+            "Git has no storage `{}`: there are `{}`",
+            name.escape_debug(),
+            storage_names.join("`, `")
+        ));
     }
     notes
 }
@@ -75,20 +96,39 @@ pub(super) fn drop_mismatched_storage(
         return None;
     }
     let clusters = git.declared().ok()?.select(&subject.clusters);
-    let storages = || clusters.iter().flat_map(|cluster| cluster.backup.storages.values());
-    let failed: BTreeSet<&str> =
-        storages().filter(|storage| storage.endpoint() == *endpoint).map(|storage| storage.name.as_str()).collect();
+    let storages = || {
+        clusters
+            .iter()
+            .flat_map(|cluster| cluster.backup.storages.values())
+    };
+    let failed: BTreeSet<&str> = storages()
+        .filter(|storage| storage.endpoint() == *endpoint)
+        .map(|storage| storage.name.as_str())
+        .collect();
 
     // The lines that support one cause may mention several storages.
     let is_cited = |storage: &Storage| {
         let storage_endpoint = storage.endpoint();
         let host = storage_endpoint.split(':').next().unwrap_or_default();
-        storage_endpoint == *endpoint || leading.citations.iter().any(|cite| cite.text.contains(host))
+        storage_endpoint == *endpoint
+            || leading
+                .citations
+                .iter()
+                .any(|cite| cite.text.contains(host))
     };
-    let is_unrelated = |name: &mut String| !storages().filter(|storage| storage.name == *name).any(is_cited);
-    let name = subject.storage.take_if(|name| !failed.is_empty() && is_unrelated(name))?;
+    let is_unrelated = |name: &mut String| {
+        !storages()
+            .filter(|storage| storage.name == *name)
+            .any(is_cited)
+    };
+    let name = subject
+        .storage
+        .take_if(|name| !failed.is_empty() && is_unrelated(name))?;
     let failed = failed.into_iter().collect::<Vec<_>>().join("`, `");
-    Some(format!("the evidence is about storage `{failed}`, not about `{}`", name.escape_debug()))
+    Some(format!(
+        "the evidence is about storage `{failed}`, not about `{}`",
+        name.escape_debug()
+    ))
 }
 
 /// Returns a note on which storages were probed, if the live cluster object could not be read.
@@ -98,12 +138,21 @@ pub(super) fn describe_probe_fallback(
     evidence: &Evidence,
     subject: &DiagnosisSubject,
 ) -> Option<String> {
-    let is_unread = evidence.observed.as_ref().is_some_and(|observed| observed.cluster.is_none());
+    let is_unread = evidence
+        .observed
+        .as_ref()
+        .is_some_and(|observed| observed.cluster.is_none());
     if !is_unread || matches!(request.probe.scope, ProbeScope::Off | ProbeScope::Url(_)) {
         return None;
     }
-    match git.declared().and_then(|declared| Ok(declared.select_one(&subject.clusters)?)) {
-        Ok(_) => Some("leeward probed the storages as Git has them, because the cluster could not be read".to_owned()),
+    match git
+        .declared()
+        .and_then(|declared| Ok(declared.select_one(&subject.clusters)?))
+    {
+        Ok(_) => Some(
+            "leeward probed the storages as Git has them, because the cluster could not be read"
+                .to_owned(),
+        ),
         Err(error) if request.probe.scope == ProbeScope::Storages => Some(format!(
             "leeward probed no storage: the cluster could not be read, and neither could Git: {}",
             error.root_cause()

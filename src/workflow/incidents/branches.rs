@@ -53,7 +53,10 @@ impl IncidentBranches {
 }
 
 fn valid_incident_ids(tips: &BTreeMap<String, Commit>) -> BTreeSet<&str> {
-    tips.keys().filter_map(|branch| incident_id_of(branch)).filter(|id| IncidentId::parse(id).is_ok()).collect()
+    tips.keys()
+        .filter_map(|branch| incident_id_of(branch))
+        .filter(|id| IncidentId::parse(id).is_ok())
+        .collect()
 }
 
 /// Reads leeward's branches.
@@ -68,7 +71,9 @@ pub(crate) fn read_branches(
     let mut branches = IncidentBranches::default();
 
     for (name, tip) in repository.leeward_branches()? {
-        let Some(id) = incident_id_of(&name) else { continue };
+        let Some(id) = incident_id_of(&name) else {
+            continue;
+        };
         branches.used_ids.insert(id.to_owned());
 
         match read_branch(repository, base, id, &tip) {
@@ -76,15 +81,24 @@ pub(crate) fn read_branches(
                 branches.merged_tips.insert(name, tip);
             }
             Ok(BranchContent::Open(incidents)) => {
-                branches.open.extend(incidents.into_iter().map(|incident| (name.clone(), incident)));
+                branches.open.extend(
+                    incidents
+                        .into_iter()
+                        .map(|incident| (name.clone(), incident)),
+                );
                 branches.open_tips.insert(name, tip);
             }
             Err(error) if required_id == Some(id) => {
                 return Err(error.context(format!("failed to read branch `{name}`")));
             }
             Err(error) => {
-                let message = format!("branch `{name}` cannot be read and is left out: {}", error.root_cause());
-                branches.findings.push(Finding::warn("branch-unreadable", message));
+                let message = format!(
+                    "branch `{name}` cannot be read and is left out: {}",
+                    error.root_cause()
+                );
+                branches
+                    .findings
+                    .push(Finding::warn("branch-unreadable", message));
             }
         }
     }
@@ -98,7 +112,12 @@ enum BranchContent {
     Open(Vec<Incident>),
 }
 
-fn read_branch(repository: &Repository, base: &Base, id: &str, tip: &Commit) -> anyhow::Result<BranchContent> {
+fn read_branch(
+    repository: &Repository,
+    base: &Base,
+    id: &str,
+    tip: &Commit,
+) -> anyhow::Result<BranchContent> {
     if repository.is_ancestor(tip, &base.commit)? || was_squashed(repository, base, id, tip)? {
         return Ok(BranchContent::Merged);
     }
@@ -111,7 +130,8 @@ fn read_branch(repository: &Repository, base: &Base, id: &str, tip: &Commit) -> 
         }
 
         let bytes = tree.read(&path)?;
-        let text = std::str::from_utf8(&bytes).with_context(|| format!("failed to read `{path}`"))?;
+        let text =
+            std::str::from_utf8(&bytes).with_context(|| format!("failed to read `{path}`"))?;
         let incident = Incident::parse(text).with_context(|| format!("failed to read `{path}`"))?;
         if is_overlay_folder(&RepoPath::parse(&path)?.parent(), &incident) {
             incidents.push(incident);
@@ -122,8 +142,15 @@ fn read_branch(repository: &Repository, base: &Base, id: &str, tip: &Commit) -> 
 }
 
 /// Returns whether the base ever received the stages of a branch without its commits, as in a squash or rebase merge.
-fn was_squashed(repository: &Repository, base: &Base, id: &str, tip: &Commit) -> anyhow::Result<bool> {
-    let Some(merge_base) = repository.merge_base(tip, &base.commit)? else { return Ok(false) };
+fn was_squashed(
+    repository: &Repository,
+    base: &Base,
+    id: &str,
+    tip: &Commit,
+) -> anyhow::Result<bool> {
+    let Some(merge_base) = repository.merge_base(tip, &base.commit)? else {
+        return Ok(false);
+    };
 
     let tree = repository.tree(tip)?;
     let mut proposed_stages = BTreeMap::new();

@@ -47,12 +47,17 @@ pub(super) fn ensure_readable(tree: &Tree<'_>, incident_id: Option<&str>) -> any
 
 /// Returns the command that shows every change to a file.
 pub(crate) fn file_history_command(path: &str) -> SuggestedCommand {
-    SuggestedCommand::git("log").switch("-p").switch("--").operand(path)
+    SuggestedCommand::git("log")
+        .switch("-p")
+        .switch("--")
+        .operand(path)
 }
 
 /// Returns the stage in an incident file, or `None` if the file is missing or invalid.
 pub(super) fn read_stage(tree: &Tree<'_>, path: &str) -> anyhow::Result<Option<Stage>> {
-    let Some(Entry::File { .. }) = tree.entry(path)? else { return Ok(None) };
+    let Some(Entry::File { .. }) = tree.entry(path)? else {
+        return Ok(None);
+    };
     Ok(parse_stage(&tree.read(path)?))
 }
 
@@ -61,10 +66,17 @@ pub(super) fn parse_stage(incident_file: &[u8]) -> Option<Stage> {
 }
 
 /// Returns the path of the root's kustomization if it leaves out the overlay, or of the root if it has none.
-pub(super) fn find_missing_include(tree: &Tree<'_>, overlay: &FoundIncident) -> anyhow::Result<Option<String>> {
+pub(super) fn find_missing_include(
+    tree: &Tree<'_>,
+    overlay: &FoundIncident,
+) -> anyhow::Result<Option<String>> {
     let root = RepoPath::parse(&overlay.incident.cluster.root)?;
-    let Some(path) = kustomization::find_in_folder(tree, &root)? else { return Ok(Some(root.to_string())) };
-    let Some(resolved) = discovery::resolve(tree, &path)? else { return Ok(Some(path.to_string())) };
+    let Some(path) = kustomization::find_in_folder(tree, &root)? else {
+        return Ok(Some(root.to_string()));
+    };
+    let Some(resolved) = discovery::resolve(tree, &path)? else {
+        return Ok(Some(path.to_string()));
+    };
     let parsed = kustomization::Kustomization::parse(&path, &tree.read(resolved.real.as_str())?)?;
 
     let overlay_paths = overlay.activation_entries();
@@ -73,8 +85,17 @@ pub(super) fn find_missing_include(tree: &Tree<'_>, overlay: &FoundIncident) -> 
         overlay_paths.iter().any(|path| entry == path)
     };
 
-    let patches = parsed.field("patches").and_then(|patches| patches.as_array()).into_iter().flatten();
+    let patches = parsed
+        .field("patches")
+        .and_then(|patches| patches.as_array())
+        .into_iter()
+        .flatten();
     let mut patch_paths = patches.filter_map(|patch| patch["path"].as_str());
-    let is_included = parsed.includes().any(refers_to_overlay) || patch_paths.any(refers_to_overlay);
-    Ok(if is_included { None } else { Some(path.to_string()) })
+    let is_included =
+        parsed.includes().any(refers_to_overlay) || patch_paths.any(refers_to_overlay);
+    Ok(if is_included {
+        None
+    } else {
+        Some(path.to_string())
+    })
 }

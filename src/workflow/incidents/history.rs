@@ -24,7 +24,9 @@ pub(super) struct StageRevert {
 impl OverlayHistory<'_> {
     /// Finds out when the incident reached `stage` or a later stage.
     pub(super) fn trace_stage(&self, stage: Stage) -> anyhow::Result<ChangeStatus> {
-        self.trace_incident_file(&|bytes| parse_stage(bytes).is_some_and(|found| found.has_reached(stage)))
+        self.trace_incident_file(&|bytes| {
+            parse_stage(bytes).is_some_and(|found| found.has_reached(stage))
+        })
     }
 
     /// Returns the commit that added the incident to the base, at any stage.
@@ -44,15 +46,24 @@ impl OverlayHistory<'_> {
     pub(super) fn find_stage_revert(&self) -> anyhow::Result<Option<StageRevert>> {
         let current_stage = self.incident.stage;
         let trace = self.trace_incident_file(&|bytes| parse_stage(bytes) == Some(current_stage))?;
-        let Some(commit) = merging_commit(trace) else { return Ok(None) };
+        let Some(commit) = merging_commit(trace) else {
+            return Ok(None);
+        };
 
         // The first commit of a repository has no parent.
-        let Ok(parent) = self.repository.base(Some(&format!("{}^", commit.id))) else { return Ok(None) };
+        let Ok(parent) = self.repository.base(Some(&format!("{}^", commit.id))) else {
+            return Ok(None);
+        };
         let file = self.folder.join(INCIDENT_FILE)?;
-        let Ok(previous_file) = self.repository.tree(&parent.commit)?.read(file.as_str()) else { return Ok(None) };
+        let Ok(previous_file) = self.repository.tree(&parent.commit)?.read(file.as_str()) else {
+            return Ok(None);
+        };
 
         Ok(match parse_stage(&previous_file) {
-            Some(stage) if !current_stage.has_reached(stage) => Some(StageRevert { removed_stage: stage, commit }),
+            Some(stage) if !current_stage.has_reached(stage) => Some(StageRevert {
+                removed_stage: stage,
+                commit,
+            }),
             _ => None,
         })
     }
@@ -62,7 +73,9 @@ impl OverlayHistory<'_> {
         let tree = self.repository.tree(&self.base.commit)?;
 
         for file in self.overlay_files()? {
-            let Ok(content) = tree.read(file.as_str()) else { return Ok(Some(format!("`{file}` is gone"))) };
+            let Ok(content) = tree.read(file.as_str()) else {
+                return Ok(Some(format!("`{file}` is gone")));
+            };
             let trace = self.trace_file(&file, &|bytes| has_same_values(bytes, &content))?;
 
             if let Some(commit) = merging_commit(trace)
@@ -79,7 +92,10 @@ impl OverlayHistory<'_> {
     /// Returns whether a commit comes from leeward. A squash merge can drop leeward's trailer, so a commit that changes
     /// all overlay files together counts too.
     fn is_generated_commit(&self, commit: &Commit) -> anyhow::Result<bool> {
-        if self.repository.is_incident_commit(commit, &self.incident.id)? {
+        if self
+            .repository
+            .is_incident_commit(commit, &self.incident.id)?
+        {
             return Ok(true);
         }
 
@@ -95,11 +111,15 @@ impl OverlayHistory<'_> {
     /// Returns whether a file has the content that leeward last wrote, as it does after a manual edit was reverted.
     fn has_generated_content(&self, file: &RepoPath, content: &[u8]) -> anyhow::Result<bool> {
         let stage_merge = merging_commit(self.trace_stage(self.incident.stage)?);
-        let newest_with_trailer = self.repository.latest_incident_commit(&self.base.commit, &self.incident.id)?;
+        let newest_with_trailer = self
+            .repository
+            .latest_incident_commit(&self.base.commit, &self.incident.id)?;
 
         for commit in newest_with_trailer.into_iter().chain(stage_merge) {
             let earlier = self.repository.tree(&commit)?.read(file.as_str());
-            if earlier.is_ok_and(|earlier| has_same_values(&earlier, content)) && self.is_generated_commit(&commit)? {
+            if earlier.is_ok_and(|earlier| has_same_values(&earlier, content))
+                && self.is_generated_commit(&commit)?
+            {
                 return Ok(true);
             }
         }
@@ -108,16 +128,31 @@ impl OverlayHistory<'_> {
     }
 
     fn overlay_files(&self) -> anyhow::Result<[RepoPath; 2]> {
-        Ok([self.folder.join("backup-patch.yaml")?, self.folder.join(INCIDENT_FILE)?])
+        Ok([
+            self.folder.join("backup-patch.yaml")?,
+            self.folder.join(INCIDENT_FILE)?,
+        ])
     }
 
-    fn trace_incident_file(&self, condition: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<ChangeStatus> {
+    fn trace_incident_file(
+        &self,
+        condition: &dyn Fn(&[u8]) -> bool,
+    ) -> anyhow::Result<ChangeStatus> {
         self.trace_file(&self.folder.join(INCIDENT_FILE)?, condition)
     }
 
     /// Finds the commit since which the content of a file meets `condition`, or no longer does.
-    fn trace_file(&self, file: &RepoPath, condition: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<ChangeStatus> {
-        self.repository.change_status(&self.base.commit, file.as_str(), &self.incident.id, condition)
+    fn trace_file(
+        &self,
+        file: &RepoPath,
+        condition: &dyn Fn(&[u8]) -> bool,
+    ) -> anyhow::Result<ChangeStatus> {
+        self.repository.change_status(
+            &self.base.commit,
+            file.as_str(),
+            &self.incident.id,
+            condition,
+        )
     }
 }
 

@@ -43,7 +43,11 @@ pub(crate) fn list_incidents(
     // An incident with an unreadable file is still merged, so it must not also be listed as proposed or removed.
     let unreadable = records.iter().filter(|record| record.incident.is_none());
     let unreadable_folders: Vec<_> = unreadable.map(|record| record.folder.clone()).collect();
-    let is_new = |record: &IncidentRecord| !unreadable_folders.iter().any(|folder| record.has_overlay_in(folder));
+    let is_new = |record: &IncidentRecord| {
+        !unreadable_folders
+            .iter()
+            .any(|folder| record.has_overlay_in(folder))
+    };
 
     let proposed = search.find_proposed(&record_keys(&records))?;
     records.extend(proposed.into_iter().filter(is_new));
@@ -53,27 +57,47 @@ pub(crate) fn list_incidents(
     let merged = group_merged_by_cluster(&records);
     mark_superseded(&mut records, &merged);
     records.sort_by_key(|record| {
-        let opened_at = record.incident.as_ref().map(|incident| incident.opened_at.clone());
+        let opened_at = record
+            .incident
+            .as_ref()
+            .map(|incident| incident.opened_at.clone());
         (opened_at, record.id.clone(), record.folder.clone())
     });
 
-    Ok(IncidentList { multi_cluster_ids: repeated_ids(&records), records, findings, merged })
+    Ok(IncidentList {
+        multi_cluster_ids: repeated_ids(&records),
+        records,
+        findings,
+        merged,
+    })
 }
 
 fn record_keys(records: &[IncidentRecord]) -> BTreeSet<RecordKey> {
-    records.iter().filter_map(|record| record.incident.as_ref()).map(RecordKey::new).collect()
+    records
+        .iter()
+        .filter_map(|record| record.incident.as_ref())
+        .map(RecordKey::new)
+        .collect()
 }
 
 fn repeated_ids(records: &[IncidentRecord]) -> BTreeSet<String> {
     let mut seen = BTreeSet::new();
-    records.iter().map(|record| &record.id).filter(|id| !seen.insert(*id)).cloned().collect()
+    records
+        .iter()
+        .map(|record| &record.id)
+        .filter(|id| !seen.insert(*id))
+        .cloned()
+        .collect()
 }
 
 fn group_merged_by_cluster(records: &[IncidentRecord]) -> IncidentsByCluster {
     let mut merged = IncidentsByCluster::new();
     for record in records.iter().filter(|record| record.is_active()) {
         if let Some(incident) = &record.incident {
-            merged.entry(incident.cluster.group_key()).or_default().push(incident.clone());
+            merged
+                .entry(incident.cluster.group_key())
+                .or_default()
+                .push(incident.clone());
         }
     }
 
@@ -83,13 +107,21 @@ fn group_merged_by_cluster(records: &[IncidentRecord]) -> IncidentsByCluster {
 /// Marks each incident whose backups were moved again, or given new keys, by a later incident.
 fn mark_superseded(records: &mut [IncidentRecord], merged: &IncidentsByCluster) {
     for record in records.iter_mut().filter(|record| record.is_active()) {
-        let Some(incident) = &record.incident else { continue };
-        let successors = merged[&incident.cluster.group_key()].iter().filter(|other| other.supersedes(incident));
-        let Some(latest) = successors.max_by_key(|successor| &successor.opened_at) else { continue };
+        let Some(incident) = &record.incident else {
+            continue;
+        };
+        let successors = merged[&incident.cluster.group_key()]
+            .iter()
+            .filter(|other| other.supersedes(incident));
+        let Some(latest) = successors.max_by_key(|successor| &successor.opened_at) else {
+            continue;
+        };
 
         let change = match latest.action {
             Action::Rotate => "changed the keys".to_owned(),
-            Action::Failover | Action::Buffer | Action::Move => format!("moved the backups to `{}`", latest.to.target),
+            Action::Failover | Action::Buffer | Action::Move => {
+                format!("moved the backups to `{}`", latest.to.target)
+            }
         };
         record.append_to_message(&format!("incident {} {change}", latest.id));
         record.state = IncidentGitState::Superseded;

@@ -3,7 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use super::files::{INCIDENT_FILE, ensure_readable, find_missing_include, read_stage, read_valid_incidents};
+use super::files::{
+    INCIDENT_FILE, ensure_readable, find_missing_include, read_stage, read_valid_incidents,
+};
 use super::history::OverlayHistory;
 use super::{IncidentBranches, ProposalQuery, branch_name, read_branches};
 use crate::failure::{Failure, refused, usage};
@@ -37,10 +39,17 @@ impl Proposal {
     ///
     /// # Errors
     /// Fails unless exactly one proposal matches.
-    pub(crate) fn find(repository: &Repository, query: &ProposalQuery, context: Option<&str>) -> anyhow::Result<Self> {
+    pub(crate) fn find(
+        repository: &Repository,
+        query: &ProposalQuery,
+        context: Option<&str>,
+    ) -> anyhow::Result<Self> {
         if query.stage == Some(Stage::Cleanup) {
-            let failure = usage("stage cleanup changes nothing in the cluster that can be verified");
-            return Err(failure.hint(SuggestedCommand::leeward(Subcommand::Status)).into());
+            let failure =
+                usage("stage cleanup changes nothing in the cluster that can be verified");
+            return Err(failure
+                .hint(SuggestedCommand::leeward(Subcommand::Status))
+                .into());
         }
 
         let base = repository.base(query.repository.base.as_deref())?;
@@ -60,7 +69,13 @@ impl Proposal {
         let id = query.select_incident(repository, &base, &merged, &branches)?;
         ensure_readable(&tree, Some(&id))?;
 
-        let search = ProposalSearch { repository, base: &base, branches: &branches, query, id: &id };
+        let search = ProposalSearch {
+            repository,
+            base: &base,
+            branches: &branches,
+            query,
+            id: &id,
+        };
         let (overlay, stage) = search.select_overlay(&tree, &merged, context)?;
         let state = search.merge_state(&tree, &overlay, stage)?;
 
@@ -68,8 +83,17 @@ impl Proposal {
         moves.retain(|other| other.has_moved());
 
         Ok(Self {
-            merge: ProposalMerge { base: base.name.clone(), branch: branch_name(&id, stage), state },
-            bounds: find_backup_bounds(repository, &base.commit, &overlay.folder, &overlay.incident)?,
+            merge: ProposalMerge {
+                base: base.name.clone(),
+                branch: branch_name(&id, stage),
+                state,
+            },
+            bounds: find_backup_bounds(
+                repository,
+                &base.commit,
+                &overlay.folder,
+                &overlay.incident,
+            )?,
             target_storages: overlay.incident.destination_storages(),
             original_storages: find_original_storages(&moves, &overlay.incident),
             first_incident_id: first_in_chain(&moves, &overlay.incident).id.clone(),
@@ -84,12 +108,19 @@ impl Proposal {
     }
 
     /// Checks whether a commit that Flux or Argo CD reports contains this proposal.
-    pub(crate) fn check_commit(&self, repository: &Repository, commit_id: &str) -> anyhow::Result<ContainsChange> {
-        let Some(commit) = repository.commit_by_id(commit_id) else { return Ok(ContainsChange::Unknown) };
+    pub(crate) fn check_commit(
+        &self,
+        repository: &Repository,
+        commit_id: &str,
+    ) -> anyhow::Result<ContainsChange> {
+        let Some(commit) = repository.commit_by_id(commit_id) else {
+            return Ok(ContainsChange::Unknown);
+        };
         let tree = repository.tree(&commit)?;
 
         let file = self.overlay.folder.join(INCIDENT_FILE)?;
-        let has_stage = read_stage(&tree, file.as_str())?.is_some_and(|stage| stage.has_reached(self.stage));
+        let has_stage =
+            read_stage(&tree, file.as_str())?.is_some_and(|stage| stage.has_reached(self.stage));
         if has_stage && find_missing_include(&tree, &self.overlay)?.is_none() {
             return Ok(ContainsChange::Yes);
         }
@@ -123,31 +154,52 @@ impl ProposalSearch<'_> {
         all_merged: &[FoundIncident],
         context: Option<&str>,
     ) -> anyhow::Result<(FoundIncident, Stage)> {
-        let merged: Vec<&FoundIncident> = all_merged.iter().filter(|overlay| overlay.incident.id == self.id).collect();
+        let merged: Vec<&FoundIncident> = all_merged
+            .iter()
+            .filter(|overlay| overlay.incident.id == self.id)
+            .collect();
         let mut proposed = self.read_stages_from_branches()?;
         if merged.is_empty() && proposed.is_empty() {
             proposed.extend(self.read_stage_from_history()?);
         }
 
-        let overlays = merged.iter().copied().chain(proposed.iter().flat_map(|proposal| &proposal.overlays));
+        let overlays = merged
+            .iter()
+            .copied()
+            .chain(proposed.iter().flat_map(|proposal| &proposal.overlays));
         let clusters = overlays.map(|overlay| &overlay.incident.cluster).collect();
-        let cluster =
-            self.query.select_cluster(clusters, &read_committed_config(base_tree)?.unwrap_or_default(), context)?;
-        let is_for_cluster = |overlay: &&FoundIncident| overlay.incident.cluster.to_selector() == cluster;
+        let cluster = self.query.select_cluster(
+            clusters,
+            &read_committed_config(base_tree)?.unwrap_or_default(),
+            context,
+        )?;
+        let is_for_cluster =
+            |overlay: &&FoundIncident| overlay.incident.cluster.to_selector() == cluster;
 
         let in_base = merged.into_iter().find(is_for_cluster);
         let merged_stage = in_base.map(|overlay| overlay.incident.stage);
         let latest_proposed_stage = proposed.last().map(|proposal| proposal.stage);
-        let stage = self.query.stage.or(merged_stage).or(latest_proposed_stage).unwrap_or(Stage::Protect);
+        let stage = self
+            .query
+            .stage
+            .or(merged_stage)
+            .or(latest_proposed_stage)
+            .unwrap_or(Stage::Protect);
 
         let proposal = proposed.iter().find(|proposal| proposal.stage == stage);
         let on_branch = proposal.and_then(|proposal| proposal.overlays.iter().find(is_for_cluster));
         let is_stage_merged = merged_stage.is_some_and(|merged| merged.has_reached(stage));
-        let overlay = if is_stage_merged { in_base } else { on_branch.or(in_base) };
+        let overlay = if is_stage_merged {
+            in_base
+        } else {
+            on_branch.or(in_base)
+        };
 
         let Some(overlay) = overlay else {
             let message = format!("incident `{}` has no stage {}", self.id, stage.as_str());
-            return Err(refused(message).hint(self.query.suggest(Subcommand::Status)).into());
+            return Err(refused(message)
+                .hint(self.query.suggest(Subcommand::Status))
+                .into());
         };
         Ok((overlay.clone(), stage))
     }
@@ -165,7 +217,10 @@ impl ProposalSearch<'_> {
             }
 
             if let Some(tip) = tip {
-                proposed.push(ProposedStage { stage, overlays: self.read_overlays(tip)? });
+                proposed.push(ProposedStage {
+                    stage,
+                    overlays: self.read_overlays(tip)?,
+                });
             }
         }
 
@@ -174,11 +229,22 @@ impl ProposalSearch<'_> {
 
     /// Reads leeward's last commit for an incident whose files and branches are gone.
     fn read_stage_from_history(&self) -> anyhow::Result<Option<ProposedStage>> {
-        let Some(commit) = self.repository.latest_incident_commit(&self.base.commit, self.id)? else { return Ok(None) };
+        let Some(commit) = self
+            .repository
+            .latest_incident_commit(&self.base.commit, self.id)?
+        else {
+            return Ok(None);
+        };
         let overlays = self.read_overlays(&commit)?;
-        let latest = overlays.iter().map(|overlay| overlay.incident.stage).max_by_key(|stage| stage.position());
+        let latest = overlays
+            .iter()
+            .map(|overlay| overlay.incident.stage)
+            .max_by_key(|stage| stage.position());
 
-        Ok(Some(ProposedStage { stage: latest.unwrap_or(Stage::Protect), overlays }))
+        Ok(Some(ProposedStage {
+            stage: latest.unwrap_or(Stage::Protect),
+            overlays,
+        }))
     }
 
     fn read_overlays(&self, commit: &Commit) -> anyhow::Result<Vec<FoundIncident>> {
@@ -187,30 +253,51 @@ impl ProposalSearch<'_> {
         Ok(overlays)
     }
 
-    fn merge_state(&self, base_tree: &Tree<'_>, overlay: &FoundIncident, stage: Stage) -> anyhow::Result<MergedState> {
+    fn merge_state(
+        &self,
+        base_tree: &Tree<'_>,
+        overlay: &FoundIncident,
+        stage: Stage,
+    ) -> anyhow::Result<MergedState> {
         let FoundIncident { folder, incident } = overlay;
-        let history = OverlayHistory { repository: self.repository, base: self.base, folder, incident };
+        let history = OverlayHistory {
+            repository: self.repository,
+            base: self.base,
+            folder,
+            incident,
+        };
         let open_tip = self.branches.open_tips.get(&branch_name(self.id, stage));
         let short_id = |commit: &Commit| commit.short().to_owned();
 
         Ok(match (history.trace_stage(stage)?, open_tip) {
-            (ChangeStatus::Merged { commit, merge }, _) => match find_missing_include(base_tree, overlay)? {
-                Some(kustomization) => {
-                    let repair = self.query.repository.apply_to(repair_command(incident));
-                    MergedState::Inactive { kustomization, repair: repair.into() }
+            (ChangeStatus::Merged { commit, merge }, _) => {
+                match find_missing_include(base_tree, overlay)? {
+                    Some(kustomization) => {
+                        let repair = self.query.repository.apply_to(repair_command(incident));
+                        MergedState::Inactive {
+                            kustomization,
+                            repair: repair.into(),
+                        }
+                    }
+                    None => MergedState::Active {
+                        commit: commit.as_ref().map(short_id),
+                        merge: merge.as_ref().map(short_id),
+                    },
                 }
-                None => {
-                    MergedState::Active { commit: commit.as_ref().map(short_id), merge: merge.as_ref().map(short_id) }
-                }
-            },
+            }
             (ChangeStatus::Reverted(_) | ChangeStatus::NeverMerged, Some(tip)) => {
                 MergedState::Open { tip: short_id(tip) }
             }
-            (ChangeStatus::Reverted(commit), None) => {
-                MergedState::Reverted { by: short_id(&commit), summary: commit.summary }
+            (ChangeStatus::Reverted(commit), None) => MergedState::Reverted {
+                by: short_id(&commit),
+                summary: commit.summary,
+            },
+            (ChangeStatus::NeverMerged, None) if self.repository.is_shallow() => {
+                MergedState::ShallowHistory
             }
-            (ChangeStatus::NeverMerged, None) if self.repository.is_shallow() => MergedState::ShallowHistory,
-            (ChangeStatus::NeverMerged, None) => return Err(self.not_proposed_error(incident, stage).into()),
+            (ChangeStatus::NeverMerged, None) => {
+                return Err(self.not_proposed_error(incident, stage).into());
+            }
         })
     }
 
@@ -218,15 +305,25 @@ impl ProposalSearch<'_> {
         let current = incident.stage.as_str();
         let requested = stage.as_str();
 
-        refused(format!("incident `{}` is at stage {current}, and {requested} is not proposed", self.id))
-            .hint(self.query.suggest(Subcommand::Propose).flag("--incident", self.id).flag("--stage", requested))
+        refused(format!(
+            "incident `{}` is at stage {current}, and {requested} is not proposed",
+            self.id
+        ))
+        .hint(
+            self.query
+                .suggest(Subcommand::Propose)
+                .flag("--incident", self.id)
+                .flag("--stage", requested),
+        )
     }
 }
 
 /// Returns the source commit, if the tree holds manifests that Argo CD's source hydrator rendered.
 fn read_hydrator_source(tree: &Tree<'_>) -> anyhow::Result<Option<String>> {
     let path = "hydrator.metadata";
-    let Some(Entry::File { .. }) = tree.entry(path)? else { return Ok(None) };
+    let Some(Entry::File { .. }) = tree.entry(path)? else {
+        return Ok(None);
+    };
 
     let metadata: serde_json::Value = serde_json::from_slice(&tree.read(path)?).unwrap_or_default();
     Ok(metadata["drySha"].as_str().map(str::to_owned))
@@ -234,7 +331,10 @@ fn read_hydrator_source(tree: &Tree<'_>) -> anyhow::Result<Option<String>> {
 
 fn find_original_storages(moves: &[&Incident], incident: &Incident) -> BTreeMap<String, String> {
     let mut storages = BTreeMap::new();
-    for other in moves.iter().filter(|other| other.cluster.is_same_cluster(&incident.cluster)) {
+    for other in moves
+        .iter()
+        .filter(|other| other.cluster.is_same_cluster(&incident.cluster))
+    {
         for storage in other.original_storages() {
             storages.insert(storage, other.id.clone());
         }

@@ -30,7 +30,9 @@ pub(crate) struct ProposalQuery {
 impl ProposalQuery {
     /// Starts a suggested command for the same repository and builder.
     pub(crate) fn suggest(&self, subcommand: Subcommand) -> SuggestedCommand {
-        self.repository.apply_to(SuggestedCommand::leeward(subcommand)).append(&self.build_flags)
+        self.repository
+            .apply_to(SuggestedCommand::leeward(subcommand))
+            .append(&self.build_flags)
     }
 
     /// Returns the id of the named incident, or else of the only one that is open and not superseded.
@@ -43,35 +45,57 @@ impl ProposalQuery {
     ) -> anyhow::Result<String> {
         let successors = find_successors(merged);
         let merged_ids = merged.iter().map(|overlay| overlay.incident.id.as_str());
-        let proposed_ids = branches.open.iter().map(|(_, incident)| incident.id.as_str());
-        let open_ids: BTreeSet<&str> =
-            merged_ids.chain(proposed_ids).filter(|id| !successors.contains_key(id)).collect();
+        let proposed_ids = branches
+            .open
+            .iter()
+            .map(|(_, incident)| incident.id.as_str());
+        let open_ids: BTreeSet<&str> = merged_ids
+            .chain(proposed_ids)
+            .filter(|id| !successors.contains_key(id))
+            .collect();
 
-        let Some(id) = self.incident.as_deref() else { return Ok(self.only_open_incident(&open_ids, branches)?) };
+        let Some(id) = self.incident.as_deref() else {
+            return Ok(self.only_open_incident(&open_ids, branches)?);
+        };
 
         if let Some(successor) = successors.get(id) {
-            let message = format!("incident `{id}` is superseded: `{successor}` moved the backups again");
-            return Err(refused(message).hint(Hint::flag("--incident", successor)).into());
+            let message =
+                format!("incident `{id}` is superseded: `{successor}` moved the backups again");
+            return Err(refused(message)
+                .hint(Hint::flag("--incident", successor))
+                .into());
         }
 
         // An incident that was removed can still be selected by name.
         if open_ids.contains(id)
             || branches.used_ids.contains(id)
-            || repository.latest_incident_commit(&base.commit, id)?.is_some()
+            || repository
+                .latest_incident_commit(&base.commit, id)?
+                .is_some()
         {
             return Ok(id.to_owned());
         }
 
-        let failure = match closest_name(id, open_ids.iter().copied()).or(open_ids.first().copied()) {
-            Some(similar) => refused(format!("no incident `{id}` {IS_IN_GIT}, only {}", list_names(&open_ids)))
-                .hint(Hint::flag("--incident", similar)),
-            None => refused(format!("no incident `{id}` {IS_IN_GIT}, as of the last fetch"))
-                .hint(self.suggest(Subcommand::Status)),
+        let failure = match closest_name(id, open_ids.iter().copied()).or(open_ids.first().copied())
+        {
+            Some(similar) => refused(format!(
+                "no incident `{id}` {IS_IN_GIT}, only {}",
+                list_names(&open_ids)
+            ))
+            .hint(Hint::flag("--incident", similar)),
+            None => refused(format!(
+                "no incident `{id}` {IS_IN_GIT}, as of the last fetch"
+            ))
+            .hint(self.suggest(Subcommand::Status)),
         };
         Err(failure.into())
     }
 
-    fn only_open_incident(&self, open_ids: &BTreeSet<&str>, branches: &IncidentBranches) -> Result<String, Failure> {
+    fn only_open_incident(
+        &self,
+        open_ids: &BTreeSet<&str>,
+        branches: &IncidentBranches,
+    ) -> Result<String, Failure> {
         if let Some(&first) = open_ids.first() {
             if open_ids.len() == 1 {
                 return Ok(first.to_owned());
@@ -84,11 +108,15 @@ impl ProposalQuery {
         let removed_ids = branches.merged_incident_ids();
         if let Some(last) = removed_ids.last() {
             let names = list_names(&removed_ids);
-            let message = format!("no incident {IS_IN_GIT}; these were merged and removed again: {names}");
+            let message =
+                format!("no incident {IS_IN_GIT}; these were merged and removed again: {names}");
             return Err(refused(message).hint(Hint::flag("--incident", last)));
         }
 
-        Err(refused(format!("no incident {IS_IN_GIT}, as of the last fetch")).hint(self.suggest(Subcommand::Status)))
+        Err(
+            refused(format!("no incident {IS_IN_GIT}, as of the last fetch"))
+                .hint(self.suggest(Subcommand::Status)),
+        )
     }
 
     /// Returns the full name of the only matching cluster. Prefers clusters that `leeward.yaml` does not assign to a
@@ -99,8 +127,11 @@ impl ProposalQuery {
         config: &Config,
         context: Option<&str>,
     ) -> Result<String, Failure> {
-        let has_name =
-            |cluster: &&IncidentCluster| self.cluster.as_deref().is_none_or(|name| cluster.matches_selector(name));
+        let has_name = |cluster: &&IncidentCluster| {
+            self.cluster
+                .as_deref()
+                .is_none_or(|name| cluster.matches_selector(name))
+        };
         let is_preferred = |cluster: &&IncidentCluster| {
             has_name(cluster) && config.conflicting_context(&cluster.id(), context).is_none()
         };
@@ -108,7 +139,10 @@ impl ProposalQuery {
             candidates.retain(is_preferred);
         }
 
-        let by_name: BTreeMap<_, _> = candidates.into_iter().map(|cluster| (cluster.to_selector(), cluster)).collect();
+        let by_name: BTreeMap<_, _> = candidates
+            .into_iter()
+            .map(|cluster| (cluster.to_selector(), cluster))
+            .collect();
         let matching: Vec<&IncidentCluster> = by_name.values().copied().filter(has_name).collect();
         let names: Vec<&str> = by_name.keys().map(String::as_str).collect();
         let listed = list_names(&names);
@@ -116,15 +150,25 @@ impl ProposalQuery {
         let message = match (matching.as_slice(), &self.cluster) {
             ([only], _) => return Ok(only.to_selector()),
             ([], None) => {
-                let history = SuggestedCommand::git("log").switch("--").operand("*/recovery/*");
+                let history = SuggestedCommand::git("log")
+                    .switch("--")
+                    .operand("*/recovery/*");
                 return Err(refused("the incident names no cluster").hint(history));
             }
-            ([], Some(name)) => format!("no cluster `{}` in the incident, only {listed}", name.escape_debug()),
-            _ => format!("the incident has several clusters, but only one can be verified at a time: {listed}"),
+            ([], Some(name)) => format!(
+                "no cluster `{}` in the incident, only {listed}",
+                name.escape_debug()
+            ),
+            _ => format!(
+                "the incident has several clusters, but only one can be verified at a time: {listed}"
+            ),
         };
 
         let similar = closest_cluster_name(self.cluster.as_deref().unwrap_or_default(), &names);
-        Err(refused(message).hint(Hint::flag("--cluster", ArgumentValue::known_or(similar, "NAME"))))
+        Err(refused(message).hint(Hint::flag(
+            "--cluster",
+            ArgumentValue::known_or(similar, "NAME"),
+        )))
     }
 }
 
@@ -134,7 +178,10 @@ fn find_successors(merged: &[FoundIncident]) -> BTreeMap<&str, &str> {
     let mut still_current = BTreeSet::new();
 
     for FoundIncident { incident, .. } in merged {
-        if let Some(later) = merged.iter().find(|other| other.incident.supersedes(incident)) {
+        if let Some(later) = merged
+            .iter()
+            .find(|other| other.incident.supersedes(incident))
+        {
             successors.insert(incident.id.as_str(), later.incident.id.as_str());
         } else {
             still_current.insert(incident.id.as_str());
@@ -146,5 +193,9 @@ fn find_successors(merged: &[FoundIncident]) -> BTreeMap<&str, &str> {
 }
 
 fn list_names(names: impl IntoIterator<Item = impl std::fmt::Display>) -> String {
-    names.into_iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ")
+    names
+        .into_iter()
+        .map(|name| format!("`{name}`"))
+        .collect::<Vec<_>>()
+        .join(", ")
 }

@@ -29,7 +29,12 @@ pub(crate) struct IncidentRecord {
 }
 
 impl IncidentRecord {
-    pub(super) fn new(incident: Incident, folder: RepoPath, state: IncidentGitState, message: String) -> Self {
+    pub(super) fn new(
+        incident: Incident,
+        folder: RepoPath,
+        state: IncidentGitState,
+        message: String,
+    ) -> Self {
         Self {
             id: incident.id.clone(),
             before_revert: (state == IncidentGitState::TakenOut).then(|| incident.clone()),
@@ -48,7 +53,11 @@ impl IncidentRecord {
         let relative_path = folder.relative_to(root).unwrap_or_default();
 
         Self {
-            id: relative_path.split('/').nth(1).unwrap_or(relative_path).to_owned(),
+            id: relative_path
+                .split('/')
+                .nth(1)
+                .unwrap_or(relative_path)
+                .to_owned(),
             incident: None,
             folder: folder.clone(),
             state: IncidentGitState::Unreadable,
@@ -67,7 +76,10 @@ impl IncidentRecord {
 
     /// Returns the name of the branch that proposed the current stage.
     pub(crate) fn branch(&self) -> String {
-        let stage = self.incident.as_ref().map_or(Stage::Protect, |incident| incident.stage);
+        let stage = self
+            .incident
+            .as_ref()
+            .map_or(Stage::Protect, |incident| incident.stage);
         branch_name(&self.id, stage)
     }
 
@@ -77,21 +89,35 @@ impl IncidentRecord {
 
     /// Returns the folder of the kustomization that the overlay belongs to.
     pub(crate) fn root(&self) -> &str {
-        let (root, _) = self.folder.as_str().rsplit_once(&format!("recovery/{}", self.id)).unwrap_or_default();
+        let (root, _) = self
+            .folder
+            .as_str()
+            .rsplit_once(&format!("recovery/{}", self.id))
+            .unwrap_or_default();
         root.trim_end_matches('/')
     }
 
     /// Returns whether the overlay is merged and, as far as is known, in effect.
     pub(crate) fn is_active(&self) -> bool {
-        matches!(self.state, IncidentGitState::InBase | IncidentGitState::Edited)
+        matches!(
+            self.state,
+            IncidentGitState::InBase | IncidentGitState::Edited
+        )
     }
 
     /// Returns whether `folder` holds this overlay. The record of a branch only knows `recovery/<id>`, which can have
     /// a subfolder for each cluster.
     pub(super) fn has_overlay_in(&self, folder: &RepoPath) -> bool {
-        let Some(Incident { cluster, .. }) = &self.incident else { return false };
-        let namespace = if cluster.namespace.is_empty() { "-" } else { cluster.namespace.as_str() };
-        let names_cluster = folder.name() == cluster.name || folder.name() == format!("{namespace}.{}", cluster.name);
+        let Some(Incident { cluster, .. }) = &self.incident else {
+            return false;
+        };
+        let namespace = if cluster.namespace.is_empty() {
+            "-"
+        } else {
+            cluster.namespace.as_str()
+        };
+        let names_cluster = folder.name() == cluster.name
+            || folder.name() == format!("{namespace}.{}", cluster.name);
 
         *folder == self.folder || (names_cluster && folder.parent() == self.folder)
     }
@@ -125,6 +151,9 @@ pub(super) struct RecordKey {
 
 impl RecordKey {
     pub(super) fn new(incident: &Incident) -> Self {
-        Self { incident_id: incident.id.clone(), cluster: incident.cluster.to_selector() }
+        Self {
+            incident_id: incident.id.clone(),
+            cluster: incident.cluster.to_selector(),
+        }
     }
 }

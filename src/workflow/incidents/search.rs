@@ -43,12 +43,21 @@ impl<'a> IncidentSearch<'a> {
         let mut latest_proposals: BTreeMap<RecordKey, (&str, &Incident)> = BTreeMap::new();
         for (branch, incident) in &branches.open {
             let key = RecordKey::new(incident);
-            if latest_proposals.get(&key).is_none_or(|(_, other)| incident.stage.has_reached(other.stage)) {
+            if latest_proposals
+                .get(&key)
+                .is_none_or(|(_, other)| incident.stage.has_reached(other.stage))
+            {
                 latest_proposals.insert(key, (branch, incident));
             }
         }
 
-        Self { repository, base, branches, now, latest_proposals }
+        Self {
+            repository,
+            base,
+            branches,
+            now,
+            latest_proposals,
+        }
     }
 
     /// Returns the incidents of the base, and a finding for each incident file in an unexpected folder.
@@ -74,11 +83,21 @@ impl<'a> IncidentSearch<'a> {
         Ok((records, findings))
     }
 
-    fn merged_record(&self, folder: &RepoPath, incident: &Incident) -> anyhow::Result<IncidentRecord> {
+    fn merged_record(
+        &self,
+        folder: &RepoPath,
+        incident: &Incident,
+    ) -> anyhow::Result<IncidentRecord> {
         let history = self.history(folder, incident);
         let (state, message) = match history.describe_manual_edit()? {
-            Some(edit) => (IncidentGitState::Edited, format!("in {}, edited by hand since: {edit}", self.base.name)),
-            None => (IncidentGitState::InBase, format!("in {}{}", self.base.name, merge_suffix(&history)?)),
+            Some(edit) => (
+                IncidentGitState::Edited,
+                format!("in {}, edited by hand since: {edit}", self.base.name),
+            ),
+            None => (
+                IncidentGitState::InBase,
+                format!("in {}{}", self.base.name, merge_suffix(&history)?),
+            ),
         };
         let mut record = IncidentRecord::new(incident.clone(), folder.clone(), state, message);
 
@@ -89,20 +108,30 @@ impl<'a> IncidentSearch<'a> {
         if let Some(branch) = &proposed
             && branch.is_abandoned()
         {
-            record.append_to_message(&format!("{} is proposed{}", branch.name, staleness_suffix(branch)));
+            record.append_to_message(&format!(
+                "{} is proposed{}",
+                branch.name,
+                staleness_suffix(branch)
+            ));
         }
         record.proposed = proposed;
 
         if incident.stage == Stage::Protect
             && has_resume_stage(incident)
-            && let Some(StageRevert { removed_stage, commit }) = history.find_stage_revert()?
+            && let Some(StageRevert {
+                removed_stage,
+                commit,
+            }) = history.find_stage_revert()?
         {
             record.append_to_message(&format!(
                 "{} took stage {} out",
                 describe_commit(&commit),
                 removed_stage.as_str()
             ));
-            record.before_revert = Some(Incident { stage: removed_stage, ..incident.clone() });
+            record.before_revert = Some(Incident {
+                stage: removed_stage,
+                ..incident.clone()
+            });
         }
 
         if let Some(commit) = history.find_addition()? {
@@ -113,15 +142,24 @@ impl<'a> IncidentSearch<'a> {
     }
 
     /// Finds a branch that proposes the merged stage again: it starts after the merge and changes the cluster's root.
-    fn find_repair_branch(&self, history: &OverlayHistory<'_>) -> anyhow::Result<Option<ProposedBranch>> {
+    fn find_repair_branch(
+        &self,
+        history: &OverlayHistory<'_>,
+    ) -> anyhow::Result<Option<ProposedBranch>> {
         let incident = history.incident;
         let branch = branch_name(&incident.id, incident.stage);
-        let Some(tip) = self.branches.open_tips.get(&branch) else { return Ok(None) };
-        let Some(merge) = history.find_addition()? else { return Ok(None) };
+        let Some(tip) = self.branches.open_tips.get(&branch) else {
+            return Ok(None);
+        };
+        let Some(merge) = history.find_addition()? else {
+            return Ok(None);
+        };
 
         let root = RepoPath::parse(&incident.cluster.root)?;
         let changed_paths = self.repository.changed_paths(&self.base.commit, tip)?;
-        let changes_root = changed_paths.iter().any(|path| RepoPath::parse(path).is_ok_and(|path| path.is_in(&root)));
+        let changes_root = changed_paths
+            .iter()
+            .any(|path| RepoPath::parse(path).is_ok_and(|path| path.is_in(&root)));
         if !changes_root || !self.repository.is_ancestor(&merge, tip)? {
             return Ok(None);
         }
@@ -144,7 +182,10 @@ impl<'a> IncidentSearch<'a> {
     }
 
     /// Returns the incidents on unmerged branches, except the `known` ones.
-    pub(super) fn find_proposed(&self, known: &BTreeSet<RecordKey>) -> anyhow::Result<Vec<IncidentRecord>> {
+    pub(super) fn find_proposed(
+        &self,
+        known: &BTreeSet<RecordKey>,
+    ) -> anyhow::Result<Vec<IncidentRecord>> {
         let mut records = Vec::new();
 
         for (key, &(name, incident)) in &self.latest_proposals {
@@ -153,29 +194,54 @@ impl<'a> IncidentSearch<'a> {
             }
 
             let branch = self.proposed_branch(name, incident.stage)?;
-            let folder = RepoPath::parse(&incident.cluster.root)?.join("recovery")?.join(&incident.id)?;
-            let state = if branch.is_abandoned() { IncidentGitState::Abandoned } else { IncidentGitState::Proposed };
+            let folder = RepoPath::parse(&incident.cluster.root)?
+                .join("recovery")?
+                .join(&incident.id)?;
+            let state = if branch.is_abandoned() {
+                IncidentGitState::Abandoned
+            } else {
+                IncidentGitState::Proposed
+            };
 
             let staleness = staleness_suffix(&branch);
             let removal = removal_suffix(&self.history(&folder, incident))?;
-            let message = format!("proposed on {name}{staleness}, not in {}{removal}", self.base.name);
+            let message = format!(
+                "proposed on {name}{staleness}, not in {}{removal}",
+                self.base.name
+            );
 
             let record = IncidentRecord::new(incident.clone(), folder, state, message);
-            records.push(IncidentRecord { proposed: Some(branch), ..record });
+            records.push(IncidentRecord {
+                proposed: Some(branch),
+                ..record
+            });
         }
 
         Ok(records)
     }
 
     /// Returns the incidents that were merged and removed again, except the `known` ones, each at its latest stage.
-    pub(super) fn find_removed(&self, known: &BTreeSet<RecordKey>) -> anyhow::Result<Vec<IncidentRecord>> {
+    pub(super) fn find_removed(
+        &self,
+        known: &BTreeSet<RecordKey>,
+    ) -> anyhow::Result<Vec<IncidentRecord>> {
         let mut records = self.find_on_merged_branches(known)?;
 
         // Forges often delete merged branches, so the recent history is searched too.
-        let since = self.now.checked_sub(REMOVAL_SEARCH_PERIOD).unwrap_or(Timestamp::MIN);
-        for file in self.repository.deleted_files(&self.base.commit, INCIDENT_FILE, since)? {
-            let Some(incident) = Incident::from_bytes(&file.bytes) else { continue };
-            let Ok(path) = RepoPath::parse(&file.path) else { continue };
+        let since = self
+            .now
+            .checked_sub(REMOVAL_SEARCH_PERIOD)
+            .unwrap_or(Timestamp::MIN);
+        for file in self
+            .repository
+            .deleted_files(&self.base.commit, INCIDENT_FILE, since)?
+        {
+            let Some(incident) = Incident::from_bytes(&file.bytes) else {
+                continue;
+            };
+            let Ok(path) = RepoPath::parse(&file.path) else {
+                continue;
+            };
             let folder = path.parent();
             let key = RecordKey::new(&incident);
             if known.contains(&key)
@@ -187,9 +253,16 @@ impl<'a> IncidentSearch<'a> {
 
             let message = match records.get(&key) {
                 Some(earlier) => earlier.message.clone(),
-                None => format!("it was in {}; {} removed it", self.base.name, describe_commit(&file.commit)),
+                None => format!(
+                    "it was in {}; {} removed it",
+                    self.base.name,
+                    describe_commit(&file.commit)
+                ),
             };
-            records.insert(key, IncidentRecord::new(incident, folder, IncidentGitState::TakenOut, message));
+            records.insert(
+                key,
+                IncidentRecord::new(incident, folder, IncidentGitState::TakenOut, message),
+            );
         }
 
         Ok(records.into_values().collect())
@@ -204,18 +277,29 @@ impl<'a> IncidentSearch<'a> {
         for (branch, tip) in &self.branches.merged_tips {
             let tree = self.repository.tree(tip)?;
             for file in discovery::find_incident_files(&tree, &tree.walk()?)? {
-                let Some(incident) = Incident::from_bytes(&file.bytes) else { continue };
+                let Some(incident) = Incident::from_bytes(&file.bytes) else {
+                    continue;
+                };
                 let folder = file.path.parent();
                 let key = RecordKey::new(&incident);
-                let belongs_to_branch =
-                    incident_id_of(branch) == Some(incident.id.as_str()) && is_overlay_folder(&folder, &incident);
-                if !belongs_to_branch || known.contains(&key) || covers_stage(records.get(&key), incident.stage) {
+                let belongs_to_branch = incident_id_of(branch) == Some(incident.id.as_str())
+                    && is_overlay_folder(&folder, &incident);
+                if !belongs_to_branch
+                    || known.contains(&key)
+                    || covers_stage(records.get(&key), incident.stage)
+                {
                     continue;
                 }
 
                 let removal = removal_suffix(&self.history(&folder, &incident))?;
-                let message = format!("{branch} was merged, but is no longer in {}{removal}", self.base.name);
-                records.insert(key, IncidentRecord::new(incident, folder, IncidentGitState::TakenOut, message));
+                let message = format!(
+                    "{branch} was merged, but is no longer in {}{removal}",
+                    self.base.name
+                );
+                records.insert(
+                    key,
+                    IncidentRecord::new(incident, folder, IncidentGitState::TakenOut, message),
+                );
             }
         }
 
@@ -223,7 +307,12 @@ impl<'a> IncidentSearch<'a> {
     }
 
     fn history<'b>(&'b self, folder: &'b RepoPath, incident: &'b Incident) -> OverlayHistory<'b> {
-        OverlayHistory { repository: self.repository, base: self.base, folder, incident }
+        OverlayHistory {
+            repository: self.repository,
+            base: self.base,
+            folder,
+            incident,
+        }
     }
 }
 
@@ -236,20 +325,30 @@ fn covers_stage(record: Option<&IncidentRecord>, stage: Stage) -> bool {
 // Each suffix below continues a message, and is empty if there is nothing to add.
 
 fn merge_suffix(history: &OverlayHistory<'_>) -> anyhow::Result<String> {
-    let ChangeStatus::Merged { commit, merge } = history.trace_stage(history.incident.stage)? else {
+    let ChangeStatus::Merged { commit, merge } = history.trace_stage(history.incident.stage)?
+    else {
         return Ok(String::new());
     };
 
-    let since = commit.map(|commit| format!(" since {}", commit.short())).unwrap_or_default();
-    let merged_by = merge.map(|merge| format!(", merged by {}", merge.short())).unwrap_or_default();
+    let since = commit
+        .map(|commit| format!(" since {}", commit.short()))
+        .unwrap_or_default();
+    let merged_by = merge
+        .map(|merge| format!(", merged by {}", merge.short()))
+        .unwrap_or_default();
     Ok(since + &merged_by)
 }
 
 fn removal_suffix(history: &OverlayHistory<'_>) -> anyhow::Result<String> {
     let removal = history.find_removal()?;
-    Ok(removal.map(|commit| format!("; {} removed it", describe_commit(&commit))).unwrap_or_default())
+    Ok(removal
+        .map(|commit| format!("; {} removed it", describe_commit(&commit)))
+        .unwrap_or_default())
 }
 
 fn staleness_suffix(branch: &ProposedBranch) -> String {
-    branch.stale_for.map(|age| format!(" and unchanged for {}", format_duration(age.as_secs()))).unwrap_or_default()
+    branch
+        .stale_for
+        .map(|age| format!(" and unchanged for {}", format_duration(age.as_secs())))
+        .unwrap_or_default()
 }

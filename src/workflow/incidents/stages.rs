@@ -30,23 +30,35 @@ impl IncidentStages {
         let mut merged = Vec::new();
         for file in discovery::find_incident_files(&tree, &tree.walk()?)? {
             if is_in_overlay_of(file.path.as_str(), id) {
-                merged.push(file.parse().with_context(|| format!("failed to read `{}`", file.path))?);
+                merged.push(
+                    file.parse()
+                        .with_context(|| format!("failed to read `{}`", file.path))?,
+                );
             }
         }
 
         let on_branches = branches.open.iter().map(|(_, incident)| incident);
-        let outage = merged.iter().chain(on_branches).find(|incident| incident.id == id && incident.action.is_outage());
-        let has_open_branch = |stage: &Stage| branches.open_tips.contains_key(&branch_name(id, *stage));
+        let outage = merged
+            .iter()
+            .chain(on_branches)
+            .find(|incident| incident.id == id && incident.action.is_outage());
+        let has_open_branch =
+            |stage: &Stage| branches.open_tips.contains_key(&branch_name(id, *stage));
 
         Ok(Self {
             proposed: Stage::ALL.into_iter().filter(has_open_branch).collect(),
-            failed_storage: outage.and_then(|incident| incident.original_storages().into_iter().next()),
-            latest_merged: merged.into_iter().max_by_key(|incident| incident.stage.position()),
+            failed_storage: outage
+                .and_then(|incident| incident.original_storages().into_iter().next()),
+            latest_merged: merged
+                .into_iter()
+                .max_by_key(|incident| incident.stage.position()),
         })
     }
 
     /// Returns whether `stage` or a later one is merged.
     pub(crate) fn is_merged(&self, stage: Stage) -> bool {
-        self.latest_merged.as_ref().is_some_and(|incident| incident.stage.has_reached(stage))
+        self.latest_merged
+            .as_ref()
+            .is_some_and(|incident| incident.stage.has_reached(stage))
     }
 }

@@ -3,7 +3,9 @@
 use super::extra_folders::{FolderPurpose, RequiredFolder};
 use super::{KeyAction, KeyContext};
 use crate::failure::external;
-use crate::s3::{PermissionReport, S3Credentials, S3Location, backup_policy, list_objects, test_permissions};
+use crate::s3::{
+    PermissionReport, S3Credentials, S3Location, backup_policy, list_objects, test_permissions,
+};
 
 /// The error code for a bucket that does not exist.
 pub(super) const MISSING_BUCKET: &str = "NoSuchBucket";
@@ -16,40 +18,56 @@ pub(super) struct FolderTest {
 
 impl FolderTest {
     pub(super) fn has_passed(&self) -> bool {
-        self.result.operations.iter().all(|call| call.result == Ok(Ok(())))
+        self.result
+            .operations
+            .iter()
+            .all(|call| call.result == Ok(Ok(())))
     }
 
     /// Returns whether any call failed with this S3 error code.
     pub(super) fn has_code(&self, code: &str) -> bool {
-        self.result.operations.iter().any(|call| call.denial_code() == Some(code))
+        self.result
+            .operations
+            .iter()
+            .any(|call| call.denial_code() == Some(code))
     }
 
     fn is_refused(&self) -> bool {
-        self.result.operations.iter().any(|call| call.denial_code().is_some())
+        self.result
+            .operations
+            .iter()
+            .any(|call| call.denial_code().is_some())
     }
 
     /// Returns whether nothing but `HeadBucket` is refused. An older MinIO needs a wider policy for that call.
     fn lacks_only_head(&self) -> bool {
         self.is_refused()
-            && self.result.operations.iter().all(|call| call.denial_code().is_none() || call.operation == "HeadBucket")
+            && self
+                .result
+                .operations
+                .iter()
+                .all(|call| call.denial_code().is_none() || call.operation == "HeadBucket")
     }
 }
 
 impl KeyContext<'_> {
     /// Returns the folders of the storages, then all others.
     pub(super) fn list_folders(&self) -> Vec<RequiredFolder> {
-        let storages = self
-            .scope
-            .locations
-            .iter()
-            .map(|location| RequiredFolder { location: location.clone(), purpose: FolderPurpose::Storage });
-        storages.chain(self.extra_folders.folders.values().cloned()).collect()
+        let storages = self.scope.locations.iter().map(|location| RequiredFolder {
+            location: location.clone(),
+            purpose: FolderPurpose::Storage,
+        });
+        storages
+            .chain(self.extra_folders.folders.values().cloned())
+            .collect()
     }
 
     /// Tests a key. A missing bucket matters only if a storage writes to it.
     pub(super) fn test_key(&self, keys: &S3Credentials) -> anyhow::Result<Vec<FolderTest>> {
         let mut tests = self.test_folders(self.list_folders(), keys)?;
-        tests.retain(|test| test.folder.purpose == FolderPurpose::Storage || !test.has_code(MISSING_BUCKET));
+        tests.retain(|test| {
+            test.folder.purpose == FolderPurpose::Storage || !test.has_code(MISSING_BUCKET)
+        });
         Ok(tests)
     }
 
@@ -59,7 +77,11 @@ impl KeyContext<'_> {
         keys: &S3Credentials,
         tests: &mut Vec<FolderTest>,
     ) -> anyhow::Result<Vec<String>> {
-        let storages = || tests.iter().filter(|test| test.folder.purpose == FolderPurpose::Storage);
+        let storages = || {
+            tests
+                .iter()
+                .filter(|test| test.folder.purpose == FolderPurpose::Storage)
+        };
         let mut notes = Vec::new();
 
         // No backup can use such a key yet, so replacing its policy takes nothing away.
@@ -67,9 +89,15 @@ impl KeyContext<'_> {
             && storages().all(|test| test.lacks_only_head() || !test.is_refused());
         if is_unusable {
             let wider = backup_policy(&list_locations(&self.list_folders()), true);
-            match self.connect_admin().and_then(|admin| admin.set_policy(keys, &wider)) {
+            match self
+                .connect_admin()
+                .and_then(|admin| admin.set_policy(keys, &wider))
+            {
                 Ok(()) => *tests = self.test_key(keys)?,
-                Err(error) => notes.push(format!("the policy of the key could not be changed: {}", error.message)),
+                Err(error) => notes.push(format!(
+                    "the policy of the key could not be changed: {}",
+                    error.message
+                )),
             }
             return Ok(notes);
         }
@@ -81,22 +109,31 @@ impl KeyContext<'_> {
 
         // Add the missing folders. If only `HeadBucket` still fails, use the wider policy for older servers.
         for is_old_server in [false, true] {
-            let needs_rights = |test: &&FolderTest| test.is_refused() && test.lacks_only_head() == is_old_server;
-            let missing: Vec<S3Location> =
-                tests.iter().filter(needs_rights).map(|test| test.folder.location.clone()).collect();
+            let needs_rights =
+                |test: &&FolderTest| test.is_refused() && test.lacks_only_head() == is_old_server;
+            let missing: Vec<S3Location> = tests
+                .iter()
+                .filter(needs_rights)
+                .map(|test| test.folder.location.clone())
+                .collect();
             if missing.is_empty() {
                 continue;
             }
 
-            if let Err(error) = self
-                .connect_admin()
-                .and_then(|admin| admin.extend_policy(keys, &backup_policy(&missing, is_old_server)))
-            {
-                notes.push(format!("the policy of the key could not be changed: {}", error.message));
+            if let Err(error) = self.connect_admin().and_then(|admin| {
+                admin.extend_policy(keys, &backup_policy(&missing, is_old_server))
+            }) {
+                notes.push(format!(
+                    "the policy of the key could not be changed: {}",
+                    error.message
+                ));
                 break;
             }
             let paths: Vec<String> = missing.iter().map(S3Location::path).collect();
-            notes.push(format!("added `{}` to the policy of the key", paths.join("`, `")));
+            notes.push(format!(
+                "added `{}` to the policy of the key",
+                paths.join("`, `")
+            ));
             *tests = self.test_key(keys)?;
         }
 
@@ -108,13 +145,17 @@ impl KeyContext<'_> {
     pub(super) fn drop_unneeded_copy_folders(&self, tests: &mut Vec<FolderTest>) -> Vec<String> {
         let mut warnings = Vec::new();
         tests.retain(|test| {
-            if test.folder.purpose != FolderPurpose::Copies || !test.is_refused() || test.result.leftover_key.is_some()
+            if test.folder.purpose != FolderPurpose::Copies
+                || !test.is_refused()
+                || test.result.leftover_key.is_some()
             {
                 return true;
             }
 
             // Only the old key can read the copies, so `--revoke` has to be sure that there are none.
-            let is_needed = self.has_objects(&test.folder).unwrap_or(self.request.action == KeyAction::Revoke);
+            let is_needed = self
+                .has_objects(&test.folder)
+                .unwrap_or(self.request.action == KeyAction::Revoke);
             if !is_needed {
                 warnings.push(format!(
                     "the key does not work in {}, where copies of backups go",
@@ -143,8 +184,13 @@ impl KeyContext<'_> {
         test.has_code(MISSING_BUCKET).then_some(false)
     }
 
-    fn test_folders(&self, folders: Vec<RequiredFolder>, keys: &S3Credentials) -> anyhow::Result<Vec<FolderTest>> {
-        let random = getrandom::u64().map_err(|error| external(format!("no random bytes: {error}")))?;
+    fn test_folders(
+        &self,
+        folders: Vec<RequiredFolder>,
+        keys: &S3Credentials,
+    ) -> anyhow::Result<Vec<FolderTest>> {
+        let random =
+            getrandom::u64().map_err(|error| external(format!("no random bytes: {error}")))?;
         let results = test_permissions(
             &list_locations(&folders),
             keys,
@@ -152,10 +198,17 @@ impl KeyContext<'_> {
             self.request.timeout,
             self.now,
         )?;
-        Ok(folders.into_iter().zip(results).map(|(folder, result)| FolderTest { folder, result }).collect())
+        Ok(folders
+            .into_iter()
+            .zip(results)
+            .map(|(folder, result)| FolderTest { folder, result })
+            .collect())
     }
 }
 
 pub(super) fn list_locations(folders: &[RequiredFolder]) -> Vec<S3Location> {
-    folders.iter().map(|folder| folder.location.clone()).collect()
+    folders
+        .iter()
+        .map(|folder| folder.location.clone())
+        .collect()
 }

@@ -15,21 +15,42 @@ use crate::s3::S3Credentials;
 
 impl KeyContext<'_> {
     /// Returns the commands or the advice for each Secret.
-    pub(super) fn plan_deliveries(&self, git: &GitState, keys: &S3Credentials) -> anyhow::Result<Vec<Delivery>> {
+    pub(super) fn plan_deliveries(
+        &self,
+        git: &GitState,
+        keys: &S3Credentials,
+    ) -> anyhow::Result<Vec<Delivery>> {
         // The commands run in the top folder of the repository.
-        let key_file = self.request.key_file.canonicalize().unwrap_or_else(|_| self.request.key_file.clone());
-        let kubeconfig = self.request.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
+        let key_file = self
+            .request
+            .key_file
+            .canonicalize()
+            .unwrap_or_else(|_| self.request.key_file.clone());
+        let kubeconfig = self
+            .request
+            .kubeconfig
+            .as_ref()
+            .map(std::path::absolute)
+            .transpose()?;
         let kubeconfig = kubeconfig.as_ref().map(|file| file.to_string_lossy());
 
         let ids = self.scope.clusters.iter().map(|scoped| &scoped.cluster.id);
         let unconfigured = ids.filter(|id| git.fleet.config().context(id).is_none());
-        let has_several_roots = unconfigured.map(|id| &id.root).collect::<BTreeSet<_>>().len() > 1;
+        let has_several_roots = unconfigured
+            .map(|id| &id.root)
+            .collect::<BTreeSet<_>>()
+            .len()
+            > 1;
 
         let mut deliveries = Vec::new();
         for (cluster, secret) in self.scope.secrets() {
             let id = &cluster.id;
             // A new Secret is encrypted like an existing one of the same cluster.
-            let mut secret_names = cluster.backup.storages.values().filter_map(Storage::credentials_secret);
+            let mut secret_names = cluster
+                .backup
+                .storages
+                .values()
+                .filter_map(Storage::credentials_secret);
             let model_source = secret_names.find_map(|name| match git.sources.find(id, name) {
                 SecretLookup::Found(source) => Some(source),
                 SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
@@ -49,16 +70,19 @@ impl KeyContext<'_> {
             };
             let mut delivery = secret_request.plan_delivery(&git.sources.find(id, secret));
 
-            if let Some(conflict) =
-                self.scope.conflicts.get(&SecretRef { cluster: id.clone(), name: secret.to_owned() })
-            {
+            if let Some(conflict) = self.scope.conflicts.get(&SecretRef {
+                cluster: id.clone(),
+                name: secret.to_owned(),
+            }) {
                 delivery.withhold(conflict.clone());
             }
             if has_several_roots
                 && secret_request.context == KubeContext::Current
                 && delivery.kept_by == SecretManagement::Cluster
             {
-                delivery.note.get_or_insert_with(|| format!("run this in the context of {}", id.root));
+                delivery
+                    .note
+                    .get_or_insert_with(|| format!("run this in the context of {}", id.root));
             }
             deliveries.push(delivery);
         }
@@ -71,13 +95,29 @@ impl KeyContext<'_> {
     }
 
     /// Returns the context for a cluster's commands. `has_several_roots` counts the roots without a configured context.
-    fn choose_context<'a>(&'a self, git: &'a GitState, id: &ClusterId, has_several_roots: bool) -> KubeContext<'a> {
+    fn choose_context<'a>(
+        &'a self,
+        git: &'a GitState,
+        id: &ClusterId,
+        has_several_roots: bool,
+    ) -> KubeContext<'a> {
         let config = git.fleet.config();
         if git.count_deployments(id) != Some(1) {
             return KubeContext::Unknown;
         }
-        match self.live.found.get(id).map(Vec::as_slice).unwrap_or_default() {
-            [live] => return live.client.context().map_or(KubeContext::Current, KubeContext::Named),
+        match self
+            .live
+            .found
+            .get(id)
+            .map(Vec::as_slice)
+            .unwrap_or_default()
+        {
+            [live] => {
+                return live
+                    .client
+                    .context()
+                    .map_or(KubeContext::Current, KubeContext::Named);
+            }
             [] if !self.live.mismatched.contains(id) => {}
             _ => return KubeContext::Unknown,
         }
@@ -95,14 +135,25 @@ impl KeyContext<'_> {
 /// Withholds commands that would seal one Secret of one file in different ways: only the last site could decrypt it.
 fn withhold_competing_seals(deliveries: &mut [Delivery]) {
     let mut by_file: BTreeMap<_, Vec<&mut Delivery>> = BTreeMap::new();
-    for delivery in deliveries.iter_mut().filter(|delivery| delivery.kept_by == SecretManagement::SealedSecrets) {
-        by_file.entry((delivery.file.clone(), delivery.secret.clone())).or_default().push(delivery);
+    for delivery in deliveries
+        .iter_mut()
+        .filter(|delivery| delivery.kept_by == SecretManagement::SealedSecrets)
+    {
+        by_file
+            .entry((delivery.file.clone(), delivery.secret.clone()))
+            .or_default()
+            .push(delivery);
     }
 
-    let competing =
-        by_file.into_values().filter(|group| group.iter().any(|delivery| delivery.commands != group[0].commands));
+    let competing = by_file.into_values().filter(|group| {
+        group
+            .iter()
+            .any(|delivery| delivery.commands != group[0].commands)
+    });
     for delivery in competing.flatten() {
-        delivery
-            .withhold("several sites or namespaces deploy this file: seal it so that all can decrypt it".to_owned());
+        delivery.withhold(
+            "several sites or namespaces deploy this file: seal it so that all can decrypt it"
+                .to_owned(),
+        );
     }
 }

@@ -49,7 +49,12 @@ pub(super) struct ExtraFolders {
 
 impl ExtraFolders {
     /// Collects the folders. A Secret that holds one of `access_keys` counts like those that get the new key.
-    pub(super) fn find(git: &GitState, scope: &KeyScope, live: &LiveClusters, access_keys: &[SecretString]) -> Self {
+    pub(super) fn find(
+        git: &GitState,
+        scope: &KeyScope,
+        live: &LiveClusters,
+        access_keys: &[SecretString],
+    ) -> Self {
         let mut extra_folders = Self::default();
         for cluster in live.clusters() {
             extra_folders.add_live(scope, cluster, access_keys);
@@ -60,34 +65,68 @@ impl ExtraFolders {
         let configured: BTreeSet<String> = scope.locations.iter().map(S3Location::path).collect();
         extra_folders.folders.retain(|path, _| {
             let parents = path.match_indices('/').map(|(end, _)| &path[..end]);
-            !parents.chain([path.as_str()]).any(|folder| configured.contains(folder))
+            !parents
+                .chain([path.as_str()])
+                .any(|folder| configured.contains(folder))
         });
         extra_folders
     }
 
-    fn add_live(&mut self, scope: &KeyScope, cluster: &DeployedCluster, access_keys: &[SecretString]) {
-        let is_rotated =
-            |storage: &Storage| storage.credentials_secret().is_some_and(|name| cluster.rotated_secrets.contains(name));
+    fn add_live(
+        &mut self,
+        scope: &KeyScope,
+        cluster: &DeployedCluster,
+        access_keys: &[SecretString],
+    ) {
+        let is_rotated = |storage: &Storage| {
+            storage
+                .credentials_secret()
+                .is_some_and(|name| cluster.rotated_secrets.contains(name))
+        };
         let uses_key = |storage: &Storage| {
-            let secret = storage.credentials_secret().and_then(|name| cluster.secrets.get(name)?.as_ref().ok());
+            let secret = storage
+                .credentials_secret()
+                .and_then(|name| cluster.secrets.get(name)?.as_ref().ok());
             let holds_key = secret.is_some_and(|secret| secrets::contains_key(secret, access_keys));
             storage.endpoint() == scope.endpoint && (holds_key || is_rotated(storage))
         };
 
-        for storage in cluster.spec.storages.values().filter(|storage| uses_key(storage)) {
-            self.add(scope, storage_locations(storage, &cluster.spec), FolderPurpose::Live);
+        for storage in cluster
+            .spec
+            .storages
+            .values()
+            .filter(|storage| uses_key(storage))
+        {
+            self.add(
+                scope,
+                storage_locations(storage, &cluster.spec),
+                FolderPurpose::Live,
+            );
         }
 
         for backup in &cluster.backups {
-            let Some(destination) = BackupDestination::parse(&backup.destination) else { continue };
-            let Some(storage) = recorded_storage(backup, cluster) else { continue };
+            let Some(destination) = BackupDestination::parse(&backup.destination) else {
+                continue;
+            };
+            let Some(storage) = recorded_storage(backup, cluster) else {
+                continue;
+            };
 
             if uses_key(&storage) {
-                let prefix = destination.path.rsplit_once('/').map_or("", |(folder, _)| folder);
-                let s3 =
-                    json!({"bucket": destination.bucket, "prefix": prefix, "region": storage.string_field("region")});
-                let folder = Storage { name: storage.name, value: json!({"type": "s3", "s3": s3}) };
-                self.add(scope, backup_location(&folder).map(|location| vec![location]), FolderPurpose::Live);
+                let prefix = destination
+                    .path
+                    .rsplit_once('/')
+                    .map_or("", |(folder, _)| folder);
+                let s3 = json!({"bucket": destination.bucket, "prefix": prefix, "region": storage.string_field("region")});
+                let folder = Storage {
+                    name: storage.name,
+                    value: json!({"type": "s3", "s3": s3}),
+                };
+                self.add(
+                    scope,
+                    backup_location(&folder).map(|location| vec![location]),
+                    FolderPurpose::Live,
+                );
             } else if is_rotated(&storage) {
                 self.other_endpoints.insert(storage.endpoint());
             }
@@ -95,35 +134,63 @@ impl ExtraFolders {
     }
 
     fn add_copies(&mut self, git: &GitState, scope: &KeyScope) {
-        for ScopedCluster { cluster, storages, .. } in &scope.clusters {
+        for ScopedCluster {
+            cluster, storages, ..
+        } in &scope.clusters
+        {
             let folder = match &cluster.id.namespace {
                 Some(namespace) => format!("copies/{namespace}/{}", cluster.id.name),
                 None => "copies".to_owned(),
             };
 
             for (name, entry) in git.declared.targets(cluster) {
-                let Ok(Target::S3(target)) = entry.to_target(name, TargetSyntax::Fields) else { continue };
+                let Ok(Target::S3(target)) = entry.to_target(name, TargetSyntax::Fields) else {
+                    continue;
+                };
                 let copies = target_storage(name, &target, &folder);
-                let uses_key =
-                    storages.iter().any(|storage| storage.credentials_secret() == copies.credentials_secret());
+                let uses_key = storages
+                    .iter()
+                    .any(|storage| storage.credentials_secret() == copies.credentials_secret());
 
                 if uses_key && copies.endpoint() == scope.endpoint {
-                    self.add(scope, backup_location(&copies).map(|location| vec![location]), FolderPurpose::Copies);
+                    self.add(
+                        scope,
+                        backup_location(&copies).map(|location| vec![location]),
+                        FolderPurpose::Copies,
+                    );
                 }
             }
         }
     }
 
-    fn add(&mut self, scope: &KeyScope, locations: Result<Vec<S3Location>, Failure>, purpose: FolderPurpose) {
+    fn add(
+        &mut self,
+        scope: &KeyScope,
+        locations: Result<Vec<S3Location>, Failure>,
+        purpose: FolderPurpose,
+    ) {
         let locations = locations.unwrap_or_else(|failure| {
             self.untestable.insert(failure.message);
             Vec::new()
         });
 
-        for S3Location { bucket, prefix, region, .. } in locations {
+        for S3Location {
+            bucket,
+            prefix,
+            region,
+            ..
+        } in locations
+        {
             // The key goes only to the server that Git or the flags name.
-            let location = S3Location { bucket, prefix, region, ..scope.locations[0].clone() };
-            self.folders.entry(location.path()).or_insert(RequiredFolder { location, purpose });
+            let location = S3Location {
+                bucket,
+                prefix,
+                region,
+                ..scope.locations[0].clone()
+            };
+            self.folders
+                .entry(location.path())
+                .or_insert(RequiredFolder { location, purpose });
         }
     }
 }
@@ -138,5 +205,8 @@ fn recorded_storage(backup: &BackupObject, cluster: &DeployedCluster) -> Option<
             .filter(|_| backup.cluster == cluster.state.meta.name)
             .cloned();
     }
-    Some(Storage { name: backup.storage.clone(), value: json!({"type": "s3", "s3": backup.s3}) })
+    Some(Storage {
+        name: backup.storage.clone(),
+        value: json!({"type": "s3", "s3": backup.s3}),
+    })
 }

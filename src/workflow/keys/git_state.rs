@@ -34,19 +34,37 @@ impl GitState {
         let deployed = surveyed.deployed_roots()?;
         let inventory = surveyed.inventory(&[])?;
 
-        let broken =
-            declared.unread.iter().map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
-        let skipped = inventory.discovery.findings.iter().filter(|finding| finding.id == "kustomization-unreadable");
-        let unread: Vec<String> = broken.chain(skipped.map(|finding| finding.message.clone())).collect();
+        let broken = declared
+            .unread
+            .iter()
+            .map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
+        let skipped = inventory
+            .discovery
+            .findings
+            .iter()
+            .filter(|finding| finding.id == "kustomization-unreadable");
+        let unread: Vec<String> = broken
+            .chain(skipped.map(|finding| finding.message.clone()))
+            .collect();
 
         let config = read_committed_config(&tree)?.unwrap_or_default();
         let ids = declared.clusters.iter().map(|cluster| &cluster.id);
-        let contexts = ids.filter_map(|id| Some((id.clone(), config.context(id)?.to_owned()))).collect();
+        let contexts = ids
+            .filter_map(|id| Some((id.clone(), config.context(id)?.to_owned())))
+            .collect();
 
         let builder = BuildOptions::default().create_builder();
         let build = |root: &Root| {
-            let applied = build_deployed_root(&tree, root, &builder).ok()?.with_flux_changes(root);
-            Some(applied.objects.into_iter().map(|built| built.object).collect())
+            let applied = build_deployed_root(&tree, root, &builder)
+                .ok()?
+                .with_flux_changes(root);
+            Some(
+                applied
+                    .objects
+                    .into_iter()
+                    .map(|built| built.object)
+                    .collect(),
+            )
         };
         let sources = SecretSources::read(&SecretTree {
             files: &tree,
@@ -60,16 +78,29 @@ impl GitState {
         let other_clusters = find_other_clusters(&tree, &inventory, &builder);
         let fleet = load_fleet(&tree, &builder, config)?;
         let paths = paths.iter().map(|(path, _)| path.clone()).collect();
-        Ok(Self { declared: declared, fleet, sources, unread, paths, other_clusters, inventory })
+        Ok(Self {
+            declared: declared,
+            fleet,
+            sources,
+            unread,
+            paths,
+            other_clusters,
+            inventory,
+        })
     }
 
     /// Returns how often a cluster in Git is deployed: several sites can deploy one folder.
     /// Returns `None` if an `ApplicationSet` generates any number of them.
     pub(super) fn count_deployments(&self, cluster: &ClusterId) -> Option<usize> {
         let installations = self.inventory.installations(&cluster.root);
-        let distinct: BTreeSet<_> =
-            installations.iter().map(|installation| (&installation.site, &installation.owner.object)).collect();
+        let distinct: BTreeSet<_> = installations
+            .iter()
+            .map(|installation| (&installation.site, &installation.owner.object))
+            .collect();
 
-        installations.iter().all(|installation| !installation.is_template).then_some(distinct.len().max(1))
+        installations
+            .iter()
+            .all(|installation| !installation.is_template)
+            .then_some(distinct.len().max(1))
     }
 }

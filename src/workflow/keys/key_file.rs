@@ -42,8 +42,15 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Option<S3Credentials>> {
 /// # Errors
 /// Fails if the file cannot be written.
 pub(super) fn append_old_keys(path: &Path, old: &[&SecretString]) -> std::io::Result<()> {
-    let separator = if std::fs::read(path)?.ends_with(b"\n") { "" } else { "\n" };
-    let lines: Vec<String> = old.iter().map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret())).collect();
+    let separator = if std::fs::read(path)?.ends_with(b"\n") {
+        ""
+    } else {
+        "\n"
+    };
+    let lines: Vec<String> = old
+        .iter()
+        .map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret()))
+        .collect();
 
     let mut file = OpenOptions::new().append(true).open(path)?;
     file.write_all(format!("{separator}{}", lines.concat()).as_bytes())?;
@@ -52,12 +59,18 @@ pub(super) fn append_old_keys(path: &Path, old: &[&SecretString]) -> std::io::Re
 
 /// Returns the old access keys, if there are any. Skips a pipe, which cannot be read twice.
 pub(super) fn recorded_old_keys(path: &Path) -> Vec<SecretString> {
-    if path.is_file() { read_old_keys(path).unwrap_or_default() } else { Vec::new() }
+    if path.is_file() {
+        read_old_keys(path).unwrap_or_default()
+    } else {
+        Vec::new()
+    }
 }
 
 /// Returns whether leeward generated the key.
 pub(super) fn is_generated(keys: &S3Credentials) -> bool {
-    keys.access.expose_secret().starts_with(GENERATED_KEY_PREFIX)
+    keys.access
+        .expose_secret()
+        .starts_with(GENERATED_KEY_PREFIX)
 }
 
 /// Returns the last day on which the key works, if the file records one.
@@ -66,7 +79,12 @@ pub(super) fn read_expiry(path: &Path) -> Option<Date> {
         return None;
     }
     let text = std::fs::read_to_string(path).ok()?;
-    text.lines().find_map(|line| line.strip_prefix(EXPIRY_VARIABLE)?.strip_prefix('=')?.parse().ok())
+    text.lines().find_map(|line| {
+        line.strip_prefix(EXPIRY_VARIABLE)?
+            .strip_prefix('=')?
+            .parse()
+            .ok()
+    })
 }
 
 /// Returns the old access keys that the file names.
@@ -74,13 +92,20 @@ pub(super) fn read_expiry(path: &Path) -> Option<Date> {
 /// # Errors
 /// Refuses a file that names none.
 pub(super) fn read_old_keys(path: &Path) -> anyhow::Result<Vec<SecretString>> {
-    let text = files::read_text(path, MAX_FILE_BYTES, Hint::flag("--credentials", placeholder("FILE")))
-        .with_context(|| format!("failed to read credentials `{}`", path.display()))?;
+    let text = files::read_text(
+        path,
+        MAX_FILE_BYTES,
+        Hint::flag("--credentials", placeholder("FILE")),
+    )
+    .with_context(|| format!("failed to read credentials `{}`", path.display()))?;
     let old: Vec<SecretString> = text.lines().filter_map(parse_old_key).collect();
     if old.is_empty() {
         let message = format!("`{}` does not say which key is the old one", path.display());
         return Err(refused(message)
-            .hint(format!("write {OLD_KEY_VARIABLE}=… into {}", quoted(&path.to_string_lossy())))
+            .hint(format!(
+                "write {OLD_KEY_VARIABLE}=… into {}",
+                quoted(&path.to_string_lossy())
+            ))
             .into());
     }
     Ok(old)
@@ -89,7 +114,9 @@ pub(super) fn read_old_keys(path: &Path) -> anyhow::Result<Vec<SecretString>> {
 fn parse_old_key(line: &str) -> Option<SecretString> {
     let line = line.trim();
     let assignment = line.strip_prefix("export ").unwrap_or(line).trim_start();
-    let value = assignment.strip_prefix(OLD_KEY_VARIABLE)?.strip_prefix('=')?;
+    let value = assignment
+        .strip_prefix(OLD_KEY_VARIABLE)?
+        .strip_prefix('=')?;
 
     // Anything after a space is a comment.
     let value = value.split_whitespace().next()?.trim_matches(['"', '\'']);
@@ -100,37 +127,67 @@ fn parse_old_key(line: &str) -> Option<SecretString> {
 ///
 /// # Errors
 /// Refuses a path that Git could commit.
-pub(super) fn generate(path: &Path, old: &[SecretString], expiry: Option<Date>) -> anyhow::Result<S3Credentials> {
+pub(super) fn generate(
+    path: &Path,
+    old: &[SecretString],
+    expiry: Option<Date>,
+) -> anyhow::Result<S3Credentials> {
     if let Some(work_tree) = Repository::work_tree_that_would_add(path) {
         let name = path.file_name().unwrap_or_default();
         let safe_path = work_tree.parent().unwrap_or(&work_tree).join(name);
-        let message = format!("`{}` lies in a Git work tree, where its key could be committed", path.display());
-        return Err(refused(message).hint(Hint::flag("--credentials", safe_path.display())).into());
+        let message = format!(
+            "`{}` lies in a Git work tree, where its key could be committed",
+            path.display()
+        );
+        return Err(refused(message)
+            .hint(Hint::flag("--credentials", safe_path.display()))
+            .into());
     }
     // MinIO accepts up to 20 characters for an access key and 40 for a secret key.
     let mut random = [0; 38];
     getrandom::fill(&mut random).map_err(|error| external(format!("no random bytes: {error}")))?;
     let (access_bytes, secret_bytes) = random.split_at(8);
-    let hex = access_bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
+    let hex = access_bytes
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect::<Vec<_>>()
+        .concat();
 
     let mut lines = vec![
         format!("AWS_ACCESS_KEY_ID={GENERATED_KEY_PREFIX}{}\n", &hex[..13]),
-        format!("AWS_SECRET_ACCESS_KEY={}\n", URL_SAFE_NO_PAD.encode(secret_bytes)),
+        format!(
+            "AWS_SECRET_ACCESS_KEY={}\n",
+            URL_SAFE_NO_PAD.encode(secret_bytes)
+        ),
     ];
-    lines.extend(old.iter().map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret())));
+    lines.extend(
+        old.iter()
+            .map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret())),
+    );
     lines.extend(expiry.map(|day| format!("{EXPIRY_VARIABLE}={day}\n")));
     let text = lines.concat();
 
-    create_private_file(path, &text).with_context(|| format!("failed to write `{}`", path.display()))?;
-    S3Credentials::from_file(&text, None, format!("of file `{}`", path.display())).map_err(Into::into)
+    create_private_file(path, &text)
+        .with_context(|| format!("failed to write `{}`", path.display()))?;
+    S3Credentials::from_file(&text, None, format!("of file `{}`", path.display()))
+        .map_err(Into::into)
 }
 
 /// Creates a file that only its owner can read. Replaces only an empty file, and leaves no partial one after an error.
 fn create_private_file(path: &Path, text: &str) -> std::io::Result<()> {
-    if path.symlink_metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0) {
+    if path
+        .symlink_metadata()
+        .is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0)
+    {
         std::fs::remove_file(path)?;
     }
 
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).inspect_err(|_| drop(std::fs::remove_file(path)))
+    let mut file = OpenOptions::new()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(path)?;
+    file.write_all(text.as_bytes())
+        .and_then(|()| file.sync_all())
+        .inspect_err(|_| drop(std::fs::remove_file(path)))
 }

@@ -13,29 +13,50 @@ use crate::s3::S3Credentials;
 /// Checks that the printed commands would store exactly `keys`. The error says what to change in the file.
 pub(super) fn check(file: &Path, keys: &S3Credentials) -> Result<(), String> {
     // A pipe is empty when it is read again, and `/dev/stdin` is another file for each process.
-    if !file.canonicalize().is_ok_and(|path| path.is_file() && path.to_str().is_some() && !path.starts_with("/dev/fd"))
+    if !file
+        .canonicalize()
+        .is_ok_and(|path| path.is_file() && path.to_str().is_some() && !path.starts_with("/dev/fd"))
     {
         return Err("write the key to a regular file".to_owned());
     }
-    let text = std::fs::read_to_string(file).ok().filter(|text| !text.contains(['\0', '\u{feff}']));
+    let text = std::fs::read_to_string(file)
+        .ok()
+        .filter(|text| !text.contains(['\0', '\u{feff}']));
     let text = text.ok_or("save it as UTF-8 without a byte order mark")?;
 
-    for (field, value) in KEY_FIELDS.into_iter().zip([Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]) {
+    for (field, value) in
+        KEY_FIELDS
+            .into_iter()
+            .zip([Some(&keys.access), Some(&keys.secret), keys.token.as_ref()])
+    {
         let Some(value) = value else { continue };
         let value = value.expose_secret();
 
         // JSON, or Flux's variable substitution, would change these characters.
-        if !value.chars().all(|c| c.is_ascii_graphic() && !matches!(c, '"' | '\\' | '$')) {
-            return Err(format!("`{field}` has a space or a special character, so store the key yourself"));
+        if !value
+            .chars()
+            .all(|c| c.is_ascii_graphic() && !matches!(c, '"' | '\\' | '$'))
+        {
+            return Err(format!(
+                "`{field}` has a space or a special character, so store the key yourself"
+            ));
         }
 
-        let lines: Vec<&str> =
-            text.split('\n').filter_map(|line| line.strip_prefix(field)?.strip_prefix('=')).collect();
+        let lines: Vec<&str> = text
+            .split('\n')
+            .filter_map(|line| line.strip_prefix(field)?.strip_prefix('='))
+            .collect();
         match lines[..] {
             [line] if line == value => {}
-            [line] if line.ends_with('\r') => return Err("change its line ends from CRLF to LF".to_owned()),
+            [line] if line.ends_with('\r') => {
+                return Err("change its line ends from CRLF to LF".to_owned());
+            }
             [_, _, ..] => return Err(format!("keep only one line with `{field}`")),
-            _ => return Err(format!("write `{field}=VALUE` on a line of its own, without quotes, comments or Base64")),
+            _ => {
+                return Err(format!(
+                    "write `{field}=VALUE` on a line of its own, without quotes, comments or Base64"
+                ));
+            }
         }
     }
     Ok(())

@@ -50,7 +50,11 @@ impl LiveClusters {
     ///
     /// # Errors
     /// Fails if Secrets are requested and an API server does not answer.
-    pub(super) fn read(request: &KeyRequest, git: &GitState, scope: &KeyScope) -> anyhow::Result<Self> {
+    pub(super) fn read(
+        request: &KeyRequest,
+        git: &GitState,
+        scope: &KeyScope,
+    ) -> anyhow::Result<Self> {
         let mut reader = ClusterReader {
             request,
             git,
@@ -60,15 +64,28 @@ impl LiveClusters {
             live: Self::default(),
         };
 
-        for ScopedCluster { cluster, storages, .. } in &scope.clusters {
-            let rotated_secrets = storages.iter().filter_map(Storage::credentials_secret).map(str::to_owned).collect();
+        for ScopedCluster {
+            cluster, storages, ..
+        } in &scope.clusters
+        {
+            let rotated_secrets = storages
+                .iter()
+                .filter_map(Storage::credentials_secret)
+                .map(str::to_owned)
+                .collect();
             match reader.read_cluster(&cluster.id, &rotated_secrets) {
                 Ok(()) => {}
                 Err(error) if request.reads_secrets() => {
-                    return Err(error.context(format!("failed to find out which key `{}` uses", cluster.id)));
+                    return Err(error.context(format!(
+                        "failed to find out which key `{}` uses",
+                        cluster.id
+                    )));
                 }
                 Err(error) => {
-                    reader.live.unread.insert(cluster.id.clone(), refused(format!("{error:#}")));
+                    reader
+                        .live
+                        .unread
+                        .insert(cluster.id.clone(), refused(format!("{error:#}")));
                 }
             }
         }
@@ -92,17 +109,29 @@ struct ClusterReader<'a> {
 
 impl ClusterReader<'_> {
     /// Looks for a cluster on each API server that may run it, and records the result in `self.live`.
-    fn read_cluster(&mut self, id: &ClusterId, rotated_secrets: &BTreeSet<String>) -> anyhow::Result<()> {
+    fn read_cluster(
+        &mut self,
+        id: &ClusterId,
+        rotated_secrets: &BTreeSet<String>,
+    ) -> anyhow::Result<()> {
         let accesses = self.list_accesses(id);
-        let message = if accesses.is_empty() { "no --context" } else { "it is in none of the clusters that were read" };
+        let message = if accesses.is_empty() {
+            "no --context"
+        } else {
+            "it is in none of the clusters that were read"
+        };
         let mut reason = refused(message).hint(Hint::flag("--context", placeholder("NAME,OTHER")));
         let mut found = Vec::new();
         let mut unidentified = Vec::new();
 
         for access in accesses {
             let client = self.connect(&access)?;
-            let Some(namespace) = &id.namespace else { break };
-            let Some((state, backups)) = cluster_lookup::read(&client, namespace, &id.name)? else { continue };
+            let Some(namespace) = &id.namespace else {
+                break;
+            };
+            let Some((state, backups)) = cluster_lookup::read(&client, namespace, &id.name)? else {
+                continue;
+            };
 
             let identity = check_identity(&self.git.fleet, id, &client, &state);
             let spec = state.backup()?;
@@ -119,16 +148,26 @@ impl ClusterReader<'_> {
                 reason = mismatch.to_failure(id, &cluster.client.describe());
                 self.live.mismatched.insert(id.clone());
 
-                let uses_endpoint = cluster.spec.storages.values().any(|storage| storage.endpoint() == self.endpoint);
+                let uses_endpoint = cluster
+                    .spec
+                    .storages
+                    .values()
+                    .any(|storage| storage.endpoint() == self.endpoint);
                 if uses_endpoint && !mismatch.is_certain() {
                     unidentified.push(cluster);
                 }
-            } else if cluster.state.meta.uid.is_empty() || self.seen_uids.insert(cluster.state.meta.uid.clone()) {
+            } else if cluster.state.meta.uid.is_empty()
+                || self.seen_uids.insert(cluster.state.meta.uid.clone())
+            {
                 found.push(cluster);
             }
         }
 
-        let incomplete = if found.is_empty() { Some(reason) } else { self.check_count(id, found.len()).err() };
+        let incomplete = if found.is_empty() {
+            Some(reason)
+        } else {
+            self.check_count(id, found.len()).err()
+        };
         if let Some(reason) = incomplete {
             self.live.unread.insert(id.clone(), reason);
         } else {
@@ -146,14 +185,20 @@ impl ClusterReader<'_> {
     /// Checks that a cluster was found as often as it is deployed.
     fn check_count(&self, id: &ClusterId, found: usize) -> Result<(), Failure> {
         let Some(expected) = self.git.count_deployments(id) else {
-            let failure = refused(format!("Git does not show to how many sites `{}` is deployed", id.root));
+            let failure = refused(format!(
+                "Git does not show to how many sites `{}` is deployed",
+                id.root
+            ));
             return Err(failure.hint("check each site yourself, and disable the key with mc"));
         };
         if found >= expected {
             return Ok(());
         }
 
-        let message = format!("`{}` is deployed {expected} times, and leeward found {found}", id.root);
+        let message = format!(
+            "`{}` is deployed {expected} times, and leeward found {found}",
+            id.root
+        );
         Err(refused(message).hint(match self.git.fleet.config().context(id) {
             Some(_) => "remove the cluster's `context` from leeward.yaml, and name each site with --context".into(),
             None => Hint::flag("--context", placeholder("NAME,OTHER")),
@@ -179,7 +224,10 @@ impl ClusterReader<'_> {
 
     fn connect(&mut self, access: &KubeOptions) -> anyhow::Result<Rc<KubeClient>> {
         if !self.clients.contains_key(&access.context) {
-            self.clients.insert(access.context.clone(), Rc::new(KubeClient::connect(access)?));
+            self.clients.insert(
+                access.context.clone(),
+                Rc::new(KubeClient::connect(access)?),
+            );
         }
         Ok(Rc::clone(&self.clients[&access.context]))
     }
@@ -187,17 +235,30 @@ impl ClusterReader<'_> {
 
 impl DeployedCluster {
     fn read_secrets(&mut self) {
-        let storage_secrets = self.spec.storages.values().filter_map(Storage::credentials_secret);
-        let backup_secrets = self.backups.iter().filter_map(|backup| backup.s3["credentialsSecret"].as_str());
-        let names: BTreeSet<&str> =
-            storage_secrets.chain(backup_secrets).chain(self.rotated_secrets.iter().map(String::as_str)).collect();
+        let storage_secrets = self
+            .spec
+            .storages
+            .values()
+            .filter_map(Storage::credentials_secret);
+        let backup_secrets = self
+            .backups
+            .iter()
+            .filter_map(|backup| backup.s3["credentialsSecret"].as_str());
+        let names: BTreeSet<&str> = storage_secrets
+            .chain(backup_secrets)
+            .chain(self.rotated_secrets.iter().map(String::as_str))
+            .collect();
 
         let namespace = self.state.meta.namespace.as_str();
         let request = |name| ReadRequest {
             id: ObjectId::namespaced("", "v1", "Secret", namespace, name),
             detail: ReadDetail::Whole,
         };
-        let requests: Vec<ReadRequest> = names.into_iter().filter(|name| !name.is_empty()).map(request).collect();
+        let requests: Vec<ReadRequest> = names
+            .into_iter()
+            .filter(|name| !name.is_empty())
+            .map(request)
+            .collect();
 
         for (id, reading) in self.client.read(&requests) {
             let secret = match reading {

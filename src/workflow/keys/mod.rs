@@ -69,7 +69,11 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
         Some(git) => LiveClusters::read(request, git, &scope)?,
         None => LiveClusters::default(),
     };
-    let current = if request.reads_current_keys { CurrentKeys::collect(&live) } else { CurrentKeys::default() };
+    let current = if request.reads_current_keys {
+        CurrentKeys::collect(&live)
+    } else {
+        CurrentKeys::default()
+    };
 
     let mut access_keys = key_file::recorded_old_keys(&request.key_file);
     access_keys.extend_from_slice(&current.keys);
@@ -79,10 +83,21 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
         None => ExtraFolders::default(),
     };
 
-    let context = KeyContext { request, scope: &scope, live, extra_folders, current, admin_keys, now };
+    let context = KeyContext {
+        request,
+        scope: &scope,
+        live,
+        extra_folders,
+        current,
+        admin_keys,
+        now,
+    };
     match request.action {
         KeyAction::Provide => context.provide_key(new_key, git.as_ref()),
-        KeyAction::Revoke => Ok(KeyOutcome { report: context.revoke(new_key, git.as_ref())?, notes: Vec::new() }),
+        KeyAction::Revoke => Ok(KeyOutcome {
+            report: context.revoke(new_key, git.as_ref())?,
+            notes: Vec::new(),
+        }),
     }
 }
 
@@ -90,10 +105,18 @@ impl KeyContext<'_> {
     /// Connects to MinIO's admin API. Fails for other S3 servers.
     fn connect_admin(&self) -> Result<MinioAdmin<'_>, RequestError> {
         let Some(keys) = &self.admin_keys else {
-            return Err(RequestError::new(ErrorReason::NotAsked, "no admin credentials were given")
-                .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
+            return Err(RequestError::new(
+                ErrorReason::NotAsked,
+                "no admin credentials were given",
+            )
+            .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         };
-        MinioAdmin::connect(&self.scope.locations[0], keys, self.request.timeout, self.now)
+        MinioAdmin::connect(
+            &self.scope.locations[0],
+            keys,
+            self.request.timeout,
+            self.now,
+        )
     }
 
     /// Converts an error of the storage server into a failure with advice.
@@ -102,12 +125,18 @@ impl KeyContext<'_> {
         match error.reason {
             // The server has no admin API that leeward supports.
             ErrorReason::NotModelled => {
-                let hint =
-                    format!("make a key there, and write AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=… into {file}");
+                let hint = format!(
+                    "make a key there, and write AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=… into {file}"
+                );
                 refused(format!("`{}`: {}", self.scope.name, error.message)).hint(hint)
             }
-            ErrorReason::Conflict => refused(error.message).hint(SuggestedCommand::program("rm").operand(file)),
-            _ => Failure { hint: error.hint, ..external(error.message) },
+            ErrorReason::Conflict => {
+                refused(error.message).hint(SuggestedCommand::program("rm").operand(file))
+            }
+            _ => Failure {
+                hint: error.hint,
+                ..external(error.message)
+            },
         }
     }
 

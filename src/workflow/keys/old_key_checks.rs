@@ -35,35 +35,61 @@ impl KeyContext<'_> {
         new_key: &S3Credentials,
     ) -> Result<Vec<String>, Failure> {
         if let Some(reason) = self.scope.unchecked.first() {
-            let failure = refused(format!("a cluster that Git has may still use the old key: {reason}"));
+            let failure = refused(format!(
+                "a cluster that Git has may still use the old key: {reason}"
+            ));
             return Err(failure.hint("check that cluster yourself, and disable the key with mc"));
         }
 
         let mut checked = Vec::new();
-        for ScopedCluster { cluster, name: cluster_name, .. } in &self.scope.clusters {
+        for ScopedCluster {
+            cluster,
+            name: cluster_name,
+            ..
+        } in &self.scope.clusters
+        {
             if let Some(reason) = self.live.unread.get(&cluster.id) {
-                let message = format!("{cluster_name} may still use the old key: {}", reason.message);
-                return Err(Failure { message, ..reason.clone() });
+                let message = format!(
+                    "{cluster_name} may still use the old key: {}",
+                    reason.message
+                );
+                return Err(Failure {
+                    message,
+                    ..reason.clone()
+                });
             }
 
             for live in self.live.found.get(&cluster.id).into_iter().flatten() {
                 self.check_secrets(live, old_keys, new_key)?;
                 self.check_backups(live)?;
                 self.check_collector(live)?;
-                checked.extend(live.secrets.keys().map(|name| format!("{}/{name}", live.state.meta.namespace)));
+                checked.extend(
+                    live.secrets
+                        .keys()
+                        .map(|name| format!("{}/{name}", live.state.meta.namespace)),
+                );
             }
         }
         Ok(checked)
     }
 
     /// Refuses if the controller would put an old key back. Encrypted values cannot be checked.
-    pub(super) fn check_git_secrets(&self, git: &GitState, old_keys: &[SecretString]) -> Result<(), Failure> {
+    pub(super) fn check_git_secrets(
+        &self,
+        git: &GitState,
+        old_keys: &[SecretString],
+    ) -> Result<(), Failure> {
         for (cluster, name) in self.scope.secrets() {
             if let SecretLookup::Found(source) = git.sources.find(&cluster.id, name)
                 && contains_key(&source.object.value, old_keys)
             {
-                let message = format!("`{}` still has the old key, and the next sync would restore it", source.file);
-                return Err(refused(message).hint(format!("replace Secret `{name}` in Git, and merge that first")));
+                let message = format!(
+                    "`{}` still has the old key, and the next sync would restore it",
+                    source.file
+                );
+                return Err(refused(message).hint(format!(
+                    "replace Secret `{name}` in Git, and merge that first"
+                )));
             }
         }
         Ok(())
@@ -78,8 +104,14 @@ impl KeyContext<'_> {
         let namespace = &cluster.state.meta.namespace;
         for (name, secret) in &cluster.secrets {
             let secret = secret.as_ref().map_err(|error| {
-                let message = format!("a Secret in `{namespace}` may still have the old key: {}", error.message);
-                Failure { hint: error.hint.clone(), ..refused(message) }
+                let message = format!(
+                    "a Secret in `{namespace}` may still have the old key: {}",
+                    error.message
+                );
+                Failure {
+                    hint: error.hint.clone(),
+                    ..refused(message)
+                }
             })?;
 
             let problem = if contains_key(secret, old_keys) {
@@ -90,7 +122,10 @@ impl KeyContext<'_> {
                 continue;
             };
 
-            let failure = refused(format!("Secret `{namespace}/{name}` {problem} in {}", cluster.client.describe()));
+            let failure = refused(format!(
+                "Secret `{namespace}/{name}` {problem} in {}",
+                cluster.client.describe()
+            ));
             return Err(if cluster.rotated_secrets.contains(name) {
                 failure.hint(self.provide_command())
             } else {
@@ -101,8 +136,10 @@ impl KeyContext<'_> {
     }
 
     fn check_backups(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
-        let running =
-            cluster.backups.iter().find(|backup| !backup.state.is_finished() && backup.meta.deleted.is_none());
+        let running = cluster
+            .backups
+            .iter()
+            .find(|backup| !backup.state.is_finished() && backup.meta.deleted.is_none());
         let Some(backup) = running else { return Ok(()) };
         let meta = &cluster.state.meta;
 
@@ -110,30 +147,49 @@ impl KeyContext<'_> {
             .flag("--cluster", format!("{}/{}", meta.namespace, meta.name))
             .append(&self.access_flags(cluster));
 
-        let message =
-            format!("Backup `{}/{}` is not finished, and may use the old key", meta.namespace, backup.meta.name);
+        let message = format!(
+            "Backup `{}/{}` is not finished, and may use the old key",
+            meta.namespace, backup.meta.name
+        );
         Err(refused(message).hint(hint))
     }
 
     /// Refuses while the binlog collector is older than its Secret, which it reads only at its start.
     fn check_collector(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
-        let secret_name =
-            cluster.spec.active_pitr_storage().and_then(|name| cluster.spec.storages.get(name)?.credentials_secret());
-        let Some(Ok(secret)) = secret_name.and_then(|name| cluster.secrets.get(name)) else { return Ok(()) };
+        let secret_name = cluster
+            .spec
+            .active_pitr_storage()
+            .and_then(|name| cluster.spec.storages.get(name)?.credentials_secret());
+        let Some(Ok(secret)) = secret_name.and_then(|name| cluster.secrets.get(name)) else {
+            return Ok(());
+        };
         let namespace = &cluster.state.meta.namespace;
         let name = &cluster.state.meta.name;
 
-        let selector = Some(format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}"));
-        let listing = ListRequest { label_selector: selector, ..ListRequest::in_namespace("", "v1", "Pod", namespace) };
+        let selector = Some(format!(
+            "app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}"
+        ));
+        let listing = ListRequest {
+            label_selector: selector,
+            ..ListRequest::in_namespace("", "v1", "Pod", namespace)
+        };
         let pods = cluster
             .client
             .list(&listing)
-            .map_err(|error: RequestError| Failure { hint: error.hint, ..external(error.message) })?;
+            .map_err(|error: RequestError| Failure {
+                hint: error.hint,
+                ..external(error.message)
+            })?;
 
         let secret_changed_at = last_modified(secret);
-        let is_outdated = pods.iter().flat_map(|pod| PodState::from_value(pod).containers).any(|container| {
-            container.name == COLLECTOR_CONTAINER && container.is_running && container.started_at < secret_changed_at
-        });
+        let is_outdated = pods
+            .iter()
+            .flat_map(|pod| PodState::from_value(pod).containers)
+            .any(|container| {
+                container.name == COLLECTOR_CONTAINER
+                    && container.is_running
+                    && container.started_at < secret_changed_at
+            });
         if !is_outdated {
             return Ok(());
         }
@@ -154,13 +210,23 @@ impl KeyContext<'_> {
     fn access_flags(&self, cluster: &DeployedCluster) -> Arguments {
         Arguments::new()
             .optional_flag("--context", cluster.client.context())
-            .optional_flag("--kubeconfig", self.request.kubeconfig.as_deref().map(Path::display))
+            .optional_flag(
+                "--kubeconfig",
+                self.request.kubeconfig.as_deref().map(Path::display),
+            )
     }
 }
 
 /// Returns the latest time in an object's `managedFields` and `creationTimestamp`.
 fn last_modified(object: &Value) -> Option<Timestamp> {
     let meta = &object["metadata"];
-    let writes = meta["managedFields"].as_array().into_iter().flatten().map(|entry| &entry["time"]);
-    writes.chain([&meta["creationTimestamp"]]).filter_map(|time| time.as_str()?.parse().ok()).max()
+    let writes = meta["managedFields"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|entry| &entry["time"]);
+    writes
+        .chain([&meta["creationTimestamp"]])
+        .filter_map(|time| time.as_str()?.parse().ok())
+        .max()
 }

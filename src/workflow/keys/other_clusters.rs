@@ -30,15 +30,22 @@ impl SecretReach {
     pub(super) fn includes(&self, cluster: &Cluster) -> bool {
         match self {
             Self::Root(root) => cluster.id.root == *root,
-            Self::Namespace(namespace) => namespace.as_deref().is_none_or(|name| cluster.id.may_be_in(name)),
+            Self::Namespace(namespace) => namespace
+                .as_deref()
+                .is_none_or(|name| cluster.id.may_be_in(name)),
         }
     }
 }
 
-pub(super) fn find_other_clusters(files: &dyn Files, inventory: &Inventory, builder: &Builder) -> Vec<OtherCluster> {
+pub(super) fn find_other_clusters(
+    files: &dyn Files,
+    inventory: &Inventory,
+    builder: &Builder,
+) -> Vec<OtherCluster> {
     let mut other_clusters = Vec::new();
-    let mut add_root = |root: &Root, reach: fn(&Cluster) -> SecretReach| match load_root_clusters(files, root, builder)
-    {
+    let mut add_root = |root: &Root, reach: fn(&Cluster) -> SecretReach| match load_root_clusters(
+        files, root, builder,
+    ) {
         Ok(clusters) => other_clusters.extend(clusters.into_iter().map(|cluster| OtherCluster {
             description: format!("`{}`", cluster.id),
             reach: reach(&cluster),
@@ -54,17 +61,28 @@ pub(super) fn find_other_clusters(files: &dyn Files, inventory: &Inventory, buil
     };
 
     for root in &inventory.unowned {
-        add_root(root, |cluster| SecretReach::Namespace(cluster.id.namespace.clone()));
+        add_root(root, |cluster| {
+            SecretReach::Namespace(cluster.id.namespace.clone())
+        });
     }
     for root in &inventory.discovery.roots {
         for owner in &root.other_owners {
-            let installed = Root { owner: Some(owner.clone()), other_owners: Vec::new(), ..root.clone() };
-            add_root(&installed, |cluster| SecretReach::Root(cluster.id.root.clone()));
+            let installed = Root {
+                owner: Some(owner.clone()),
+                other_owners: Vec::new(),
+                ..root.clone()
+            };
+            add_root(&installed, |cluster| {
+                SecretReach::Root(cluster.id.root.clone())
+            });
         }
     }
 
     for cluster in &inventory.unmanaged {
-        let namespace = cluster.name.as_deref().and_then(|name| Some(name.split_once('/')?.0.to_owned()));
+        let namespace = cluster
+            .name
+            .as_deref()
+            .and_then(|name| Some(name.split_once('/')?.0.to_owned()));
         other_clusters.push(OtherCluster {
             description: cluster.to_string(),
             backup: cluster.backup.clone(),

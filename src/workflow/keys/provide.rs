@@ -33,22 +33,33 @@ impl KeyContext<'_> {
 
         let mut notes = self.current.notes.clone();
         notes.extend(self.record_old_keys(&keys).err());
-        for reason in self.scope.unchecked.iter().chain(&self.extra_folders.untestable) {
+        for reason in self
+            .scope
+            .unchecked
+            .iter()
+            .chain(&self.extra_folders.untestable)
+        {
             notes.push(format!("the key may miss a folder: {reason}"));
         }
         if Repository::work_tree_that_would_add(path).is_some() {
-            notes.push(format!("git does not ignore `{}`: its key could be committed", path.display()));
+            notes.push(format!(
+                "git does not ignore `{}`: its key could be committed",
+                path.display()
+            ));
         }
 
         let mut tests = self.test_key(&keys)?;
         if let Some(admin_keys) = &self.admin_keys {
             // An interrupted run may have written the file without registering the key.
             if !is_created && tests.iter().any(|test| test.has_code(UNKNOWN_KEY)) {
-                self.register_key(&keys).map_err(|error| self.storage_failure(error))?;
+                self.register_key(&keys)
+                    .map_err(|error| self.storage_failure(error))?;
                 is_created = true;
                 tests = self.test_key(&keys)?;
             }
-            if self.request.is_for_target() && tests.iter().any(|test| test.has_code(MISSING_BUCKET)) {
+            if self.request.is_for_target()
+                && tests.iter().any(|test| test.has_code(MISSING_BUCKET))
+            {
                 self.create_buckets(admin_keys)?;
                 tests = self.test_key(&keys)?;
             }
@@ -66,8 +77,15 @@ impl KeyContext<'_> {
             report.deliveries = self.plan_deliveries(git, &keys)?;
 
             if let Err(advice) = key_file_format::check(path, &keys) {
-                notes.push(format!("commands would not read the tested key from `{}`: {advice}", path.display()));
-                for delivery in report.deliveries.iter_mut().filter(|delivery| !delivery.commands.is_empty()) {
+                notes.push(format!(
+                    "commands would not read the tested key from `{}`: {advice}",
+                    path.display()
+                ));
+                for delivery in report
+                    .deliveries
+                    .iter_mut()
+                    .filter(|delivery| !delivery.commands.is_empty())
+                {
                     delivery.withhold("no command can read the key file as it is".to_owned());
                 }
             }
@@ -80,18 +98,34 @@ impl KeyContext<'_> {
     fn record_old_keys(&self, new_key: &S3Credentials) -> Result<(), String> {
         let path = &self.request.key_file;
         let recorded = key_file::recorded_old_keys(path);
-        let is_known = |key| recorded.iter().chain([&new_key.access]).any(|known| secrets::is_same_key(known, key));
-        let missing: Vec<_> = self.current.keys.iter().filter(|key| !is_known(key)).collect();
+        let is_known = |key| {
+            recorded
+                .iter()
+                .chain([&new_key.access])
+                .any(|known| secrets::is_same_key(known, key))
+        };
+        let missing: Vec<_> = self
+            .current
+            .keys
+            .iter()
+            .filter(|key| !is_known(key))
+            .collect();
 
         let result = if !missing.is_empty() {
-            key_file_format::check(path, new_key)
-                .and_then(|()| key_file::append_old_keys(path, &missing).map_err(|error| error.to_string()))
+            key_file_format::check(path, new_key).and_then(|()| {
+                key_file::append_old_keys(path, &missing).map_err(|error| error.to_string())
+            })
         } else if recorded.is_empty() && !self.current.keys.is_empty() {
             Err("the Secrets have the new key already".to_owned())
         } else {
             Ok(())
         };
-        result.map_err(|reason| format!("the old key was not written to `{}`: {reason}", path.display()))
+        result.map_err(|reason| {
+            format!(
+                "the old key was not written to `{}`: {reason}",
+                path.display()
+            )
+        })
     }
 
     /// Generates a key, writes it to the key file and registers it on the server.
@@ -100,22 +134,37 @@ impl KeyContext<'_> {
     fn create_key(&self) -> anyhow::Result<S3Credentials> {
         let path = &self.request.key_file;
         if self.admin_keys.is_none() {
-            let message =
-                format!("`{}` does not exist, and without admin credentials leeward cannot make a key", path.display());
-            return Err(refused(message).hint(Hint::flag("--admin-credentials", placeholder("FILE"))).into());
+            let message = format!(
+                "`{}` does not exist, and without admin credentials leeward cannot make a key",
+                path.display()
+            );
+            return Err(refused(message)
+                .hint(Hint::flag("--admin-credentials", placeholder("FILE")))
+                .into());
         }
         // Check that the server has an admin API before anything is written.
-        self.connect_admin().map_err(|error| self.storage_failure(error))?;
+        self.connect_admin()
+            .map_err(|error| self.storage_failure(error))?;
 
-        let lifetime = self.request.lifetime_days.map(|days| SignedDuration::from_hours(i64::from(days) * 24));
+        let lifetime = self
+            .request
+            .lifetime_days
+            .map(|days| SignedDuration::from_hours(i64::from(days) * 24));
         let expiry = lifetime.map(|lifetime| (self.now + lifetime).to_zoned(TimeZone::UTC).date());
         let keys = key_file::generate(path, &self.current.keys, expiry)?;
         self.register_key(&keys).map_err(|error| {
-            if matches!(error.reason, ErrorReason::Forbidden | ErrorReason::Rejected | ErrorReason::NotAsked) {
+            if matches!(
+                error.reason,
+                ErrorReason::Forbidden | ErrorReason::Rejected | ErrorReason::NotAsked
+            ) {
                 drop(std::fs::remove_file(path));
                 return self.storage_failure(error);
             }
-            let message = format!("{}; the storage may have the key of `{}`", error.message, path.display());
+            let message = format!(
+                "{}; the storage may have the key of `{}`",
+                error.message,
+                path.display()
+            );
             external(message).hint(self.provide_command())
         })?;
         Ok(keys)
@@ -124,9 +173,16 @@ impl KeyContext<'_> {
     /// Registers a key on the server, with a policy for the folders that it needs.
     fn register_key(&self, keys: &S3Credentials) -> Result<(), RequestError> {
         // The key works until the end of its expiry date.
-        let next_day = key_file::read_expiry(&self.request.key_file).and_then(|day| day.tomorrow().ok());
-        let expires_at = next_day.and_then(|day| day.to_zoned(TimeZone::UTC).ok()).map(|start| start.timestamp());
-        self.connect_admin()?.create_key(keys, &backup_policy(&list_locations(&self.list_folders()), false), expires_at)
+        let next_day =
+            key_file::read_expiry(&self.request.key_file).and_then(|day| day.tomorrow().ok());
+        let expires_at = next_day
+            .and_then(|day| day.to_zoned(TimeZone::UTC).ok())
+            .map(|start| start.timestamp());
+        self.connect_admin()?.create_key(
+            keys,
+            &backup_policy(&list_locations(&self.list_folders()), false),
+            expires_at,
+        )
     }
 
     fn create_buckets(&self, admin_keys: &S3Credentials) -> Result<(), Failure> {

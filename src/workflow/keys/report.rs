@@ -16,13 +16,22 @@ impl KeyContext<'_> {
             storage: self.scope.name.clone(),
             endpoint: self.scope.locations[0].endpoint.url().to_owned(),
             file: self.request.key_file.display().to_string(),
-            clusters: self.scope.clusters.iter().map(|scoped| scoped.name.clone()).collect(),
+            clusters: self
+                .scope
+                .clusters
+                .iter()
+                .map(|scoped| scoped.name.clone())
+                .collect(),
             works,
             places: folders,
             secrets: Vec::new(),
             deliveries: Vec::new(),
             warnings: Vec::new(),
-            next: if works == Some(true) { self.propose_command().map(Into::into) } else { None },
+            next: if works == Some(true) {
+                self.propose_command().map(Into::into)
+            } else {
+                None
+            },
         }
     }
 
@@ -33,30 +42,42 @@ impl KeyContext<'_> {
     fn propose_command(&self) -> Option<SuggestedCommand> {
         let request = self.request;
         let expiry = key_file::read_expiry(&request.key_file);
-        let with_collector: Vec<&ScopedCluster> =
-            self.scope.clusters.iter().filter(|scoped| scoped.has_collector()).collect();
+        let with_collector: Vec<&ScopedCluster> = self
+            .scope
+            .clusters
+            .iter()
+            .filter(|scoped| scoped.has_collector())
+            .collect();
         let only_restarts = !request.is_for_target() && expiry.is_none();
         if only_restarts && with_collector.is_empty() {
             return None;
         }
 
-        let mut command = SuggestedCommand::leeward(Subcommand::Propose).append(&request.propose_flags);
+        let mut command =
+            SuggestedCommand::leeward(Subcommand::Propose).append(&request.propose_flags);
         command = match request.storage {
-            KeyStorage::Existing(_) => command.flag("--storage", &self.scope.name).flag("--action", "rotate"),
+            KeyStorage::Existing(_) => command
+                .flag("--storage", &self.scope.name)
+                .flag("--action", "rotate"),
             KeyStorage::ConfiguredTarget(_) => command.flag("--storage", placeholder("STORAGE")),
-            KeyStorage::NewTarget { .. } => {
-                command.flag("--storage", placeholder("STORAGE")).flag("--credentials-secret", placeholder("NAME"))
-            }
+            KeyStorage::NewTarget { .. } => command
+                .flag("--storage", placeholder("STORAGE"))
+                .flag("--credentials-secret", placeholder("NAME")),
         };
         command = command.optional_flag("--key-expires", expiry);
 
-        let cluster_names: Vec<&String> = if only_restarts && with_collector.len() < self.scope.clusters.len() {
-            with_collector.iter().map(|scoped| &scoped.name).collect()
-        } else if !request.is_for_target() && !request.clusters.is_empty() {
-            request.clusters.iter().chain(&self.scope.added_clusters).collect()
-        } else {
-            request.clusters.iter().collect()
-        };
+        let cluster_names: Vec<&String> =
+            if only_restarts && with_collector.len() < self.scope.clusters.len() {
+                with_collector.iter().map(|scoped| &scoped.name).collect()
+            } else if !request.is_for_target() && !request.clusters.is_empty() {
+                request
+                    .clusters
+                    .iter()
+                    .chain(&self.scope.added_clusters)
+                    .collect()
+            } else {
+                request.clusters.iter().collect()
+            };
         for name in cluster_names {
             command = command.flag("--cluster", name);
         }
@@ -68,8 +89,17 @@ fn report_folder(test: &FolderTest) -> KeyFolder {
     let location = &test.folder.location;
     KeyFolder {
         path: location.path(),
-        calls: test.result.operations.iter().map(|call| KeyCall::new(call.operation, call.result.clone())).collect(),
+        calls: test
+            .result
+            .operations
+            .iter()
+            .map(|call| KeyCall::new(call.operation, call.result.clone()))
+            .collect(),
         is_wider: test.result.has_wider_access,
-        left: test.result.leftover_key.as_ref().map(|key| format!("{}/{key}", location.bucket)),
+        left: test
+            .result
+            .leftover_key
+            .as_ref()
+            .map(|key| format!("{}/{key}", location.bucket)),
     }
 }

@@ -60,5 +60,9 @@ pub(crate) enum KeyStorage {
     /// A target in `leeward.yaml`.
     ConfiguredTarget(String),
     /// A bucket that Git does not mention yet. `url` has the form `https://HOST[:PORT]/BUCKET[/PREFIX]`.
-    NewTarget { name: String, url: String, region: String },
+    NewTarget {
+        name: String,
+        url: String,
+        region: String,
+    },
 }

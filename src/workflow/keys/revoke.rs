@@ -18,12 +18,23 @@ impl KeyContext<'_> {
     ///
     /// # Errors
     /// Refuses while something may still use one of them.
-    pub(super) fn revoke(&self, new_key: Option<S3Credentials>, git: Option<&GitState>) -> anyhow::Result<KeyReport> {
+    pub(super) fn revoke(
+        &self,
+        new_key: Option<S3Credentials>,
+        git: Option<&GitState>,
+    ) -> anyhow::Result<KeyReport> {
         let path = &self.request.key_file;
         let old_keys = key_file::read_old_keys(path)?;
         let new_key = new_key.ok_or_else(|| refused(format!("`{}` is empty", path.display())))?;
-        if old_keys.iter().any(|key| secrets::is_same_key(key, &new_key.access)) {
-            return Err(refused(format!("`{}` has the same key as the old and the new one", path.display())).into());
+        if old_keys
+            .iter()
+            .any(|key| secrets::is_same_key(key, &new_key.access))
+        {
+            return Err(refused(format!(
+                "`{}` has the same key as the old and the new one",
+                path.display()
+            ))
+            .into());
         }
 
         // Check the clusters first, before their connections time out. But report a failing new key first, which is more useful.
@@ -41,9 +52,10 @@ impl KeyContext<'_> {
                 .and_then(|admin| admin.disable(key, &account))
                 .map_err(|error| self.storage_failure(error))?;
             if !self.is_disabled(key)? {
-                return Err(
-                    external("the storage still takes the old key, although it said that it is disabled").into()
-                );
+                return Err(external(
+                    "the storage still takes the old key, although it said that it is disabled",
+                )
+                .into());
             }
 
             report.operation = "revoked";
@@ -59,9 +71,10 @@ impl KeyContext<'_> {
     /// Tests the new key, and refuses unless it works wherever the old one is needed.
     fn require_working(&self, new_key: &S3Credentials) -> anyhow::Result<KeyReport> {
         if let Some(reason) = self.extra_folders.untestable.first() {
-            return Err(
-                refused(format!("the new key cannot be tested in every folder of the old one: {reason}")).into()
-            );
+            return Err(refused(format!(
+                "the new key cannot be tested in every folder of the old one: {reason}"
+            ))
+            .into());
         }
 
         let mut tests = self.test_key(new_key)?;
@@ -73,11 +86,19 @@ impl KeyContext<'_> {
                 self.request.key_file.display(),
                 failed.folder.location.path()
             );
-            let flags = self.request.provide_flags.clone().without(&["--read-secrets"]).switch("--read-secrets");
+            let flags = self
+                .request
+                .provide_flags
+                .clone()
+                .without(&["--read-secrets"])
+                .switch("--read-secrets");
             let hint = SuggestedCommand::leeward(Subcommand::Key).append(&flags);
             return Err(refused(message).hint(hint).into());
         }
-        Ok(KeyReport { warnings, ..self.build_report(false, &tests) })
+        Ok(KeyReport {
+            warnings,
+            ..self.build_report(false, &tests)
+        })
     }
 
     /// Returns the accounts of the old keys that still work. All are checked before the first one is disabled.
@@ -92,19 +113,25 @@ impl KeyContext<'_> {
                 continue;
             }
 
-            let account = self.connect_admin().and_then(|admin| admin.find_account(key, &new_key.access));
+            let account = self
+                .connect_admin()
+                .and_then(|admin| admin.find_account(key, &new_key.access));
             let account = account.map_err(|error| self.storage_failure(error))?;
             if let Account::User { active_keys } = &account {
                 let others = active_keys
                     .iter()
-                    .filter(|active_key| !old_keys.iter().any(|key| secrets::is_same_key(key, active_key)))
+                    .filter(|active_key| {
+                        !old_keys
+                            .iter()
+                            .any(|key| secrets::is_same_key(key, active_key))
+                    })
                     .count();
                 if others > 0 {
-                    let message =
-                        format!("the old key is a MinIO user, and {others} of its access keys would stop with it");
-                    return Err(
-                        refused(message).hint("replace and disable them first: mc admin accesskey ls ALIAS USER")
+                    let message = format!(
+                        "the old key is a MinIO user, and {others} of its access keys would stop with it"
                     );
+                    return Err(refused(message)
+                        .hint("replace and disable them first: mc admin accesskey ls ALIAS USER"));
                 }
             }
             accounts.push((key, account));
@@ -116,7 +143,12 @@ impl KeyContext<'_> {
     }
 
     fn is_disabled(&self, key: &SecretString) -> Result<bool, Failure> {
-        is_access_key_rejected(&self.scope.locations[0], key, self.request.timeout, self.now)
-            .map_err(|error| self.storage_failure(error))
+        is_access_key_rejected(
+            &self.scope.locations[0],
+            key,
+            self.request.timeout,
+            self.now,
+        )
+        .map_err(|error| self.storage_failure(error))
     }
 }

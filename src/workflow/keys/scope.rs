@@ -44,26 +44,40 @@ pub(super) struct ScopedCluster {
 impl ScopedCluster {
     /// Returns whether the cluster's binlog collector uses the key.
     pub(super) fn has_collector(&self) -> bool {
-        self.storages.iter().any(|storage| self.cluster.backup.active_pitr_storage() == Some(storage.name.as_str()))
+        self.storages
+            .iter()
+            .any(|storage| self.cluster.backup.active_pitr_storage() == Some(storage.name.as_str()))
     }
 }
 
 impl KeyScope {
     /// Returns the names of the Secrets that get the key, each with its cluster.
     pub(super) fn secrets(&self) -> impl Iterator<Item = (&Cluster, &str)> {
-        self.clusters.iter().flat_map(|ScopedCluster { cluster, storages, .. }| {
-            storages.iter().filter_map(Storage::credentials_secret).map(move |secret| (cluster, secret))
-        })
+        self.clusters.iter().flat_map(
+            |ScopedCluster {
+                 cluster, storages, ..
+             }| {
+                storages
+                    .iter()
+                    .filter_map(Storage::credentials_secret)
+                    .map(move |secret| (cluster, secret))
+            },
+        )
     }
 
     /// Adds the storages that share a Secret with the selected ones. If one is on another server, the Secret has a conflict.
     pub(super) fn add_sharing_storages(&mut self, git: &GitState) -> Result<(), Failure> {
         let selected = self.clusters.clone();
-        let mut positions: BTreeMap<_, _> = selected.iter().map(|scoped| &scoped.cluster.id).zip(0..).collect();
+        let mut positions: BTreeMap<_, _> = selected
+            .iter()
+            .map(|scoped| &scoped.cluster.id)
+            .zip(0..)
+            .collect();
 
         for group in sharing::find_groups(git, &selected) {
-            let (on_same_server, on_other_servers): (Vec<_>, Vec<_>) =
-                group.into_iter().partition(|reader| reader.storage.endpoint() == self.endpoint);
+            let (on_same_server, on_other_servers): (Vec<_>, Vec<_>) = group
+                .into_iter()
+                .partition(|reader| reader.storage.endpoint() == self.endpoint);
             let conflict = on_other_servers.first().map(|reader| {
                 format!(
                     "storage `{}` of {} would get the key too, but it is on {}, where the key was not tested: \
@@ -79,11 +93,17 @@ impl KeyScope {
                     self.conflicts.insert(reader.secret, reason.clone());
                 }
 
-                let position = *positions.entry(&reader.cluster.id).or_insert(self.clusters.len());
+                let position = *positions
+                    .entry(&reader.cluster.id)
+                    .or_insert(self.clusters.len());
                 if position == self.clusters.len() {
                     let name = git.declared.display_name(&reader.cluster.id);
                     self.added_clusters.push(name.clone());
-                    self.clusters.push(ScopedCluster { cluster: reader.cluster.clone(), name, storages: Vec::new() });
+                    self.clusters.push(ScopedCluster {
+                        cluster: reader.cluster.clone(),
+                        name,
+                        storages: Vec::new(),
+                    });
                 }
 
                 let storages = &mut self.clusters[position].storages;
@@ -102,26 +122,45 @@ impl KeyScope {
     pub(super) fn add_other_cluster(&mut self, other: &OtherCluster) {
         let name = &other.description;
         let Some(backup) = &other.backup else {
-            self.unchecked.push(format!("leeward cannot read the backup settings of {name}"));
+            self.unchecked
+                .push(format!("leeward cannot read the backup settings of {name}"));
             return;
         };
 
-        let storages: Vec<_> = backup.storages.values().filter(|storage| storage.endpoint() == self.endpoint).collect();
+        let storages: Vec<_> = backup
+            .storages
+            .values()
+            .filter(|storage| storage.endpoint() == self.endpoint)
+            .collect();
         let is_checked = matches!(other.reach, SecretReach::Root(_))
-            && self.secrets().any(|(cluster, _)| other.reach.includes(cluster));
+            && self
+                .secrets()
+                .any(|(cluster, _)| other.reach.includes(cluster));
         if !storages.is_empty() && !is_checked {
-            self.unchecked.push(format!("{name} uses the same endpoint, and leeward cannot check it"));
+            self.unchecked.push(format!(
+                "{name} uses the same endpoint, and leeward cannot check it"
+            ));
         } else if !is_checked
-            && (other.has_unread_input || backup.storages.values().any(Storage::has_unresolved_endpoint))
+            && (other.has_unread_input
+                || backup
+                    .storages
+                    .values()
+                    .any(Storage::has_unresolved_endpoint))
         {
-            self.unchecked.push(format!("Git does not show which endpoint {name} uses"));
+            self.unchecked
+                .push(format!("Git does not show which endpoint {name} uses"));
         }
 
         for storage in storages {
             let secret = storage.credentials_secret();
-            if self.secrets().any(|(cluster, name)| secret == Some(name) && other.reach.includes(cluster)) {
+            if self
+                .secrets()
+                .any(|(cluster, name)| secret == Some(name) && other.reach.includes(cluster))
+            {
                 match storage_locations(storage, backup) {
-                    Ok(locations) => locations.into_iter().for_each(|location| self.add_location(location)),
+                    Ok(locations) => locations
+                        .into_iter()
+                        .for_each(|location| self.add_location(location)),
                     Err(failure) => self.unchecked.push(format!("{name}: {}", failure.message)),
                 }
             }
@@ -137,9 +176,14 @@ impl KeyScope {
 
 /// Returns the folders to which a storage writes. There can be two, because the binlog collector ignores `s3.prefix`
 /// (docs/operator.md 12.1).
-pub(super) fn storage_locations(storage: &Storage, backup: &BackupSpec) -> Result<Vec<S3Location>, Failure> {
+pub(super) fn storage_locations(
+    storage: &Storage,
+    backup: &BackupSpec,
+) -> Result<Vec<S3Location>, Failure> {
     let mut locations = vec![backup_location(storage)?];
-    if backup.pitr.storage.as_ref() == Some(&storage.name) && storage.string_field("prefix").is_some() {
+    if backup.pitr.storage.as_ref() == Some(&storage.name)
+        && storage.string_field("prefix").is_some()
+    {
         let mut without_prefix = storage.clone();
         without_prefix.value["s3"]["prefix"] = "".into();
         locations.push(backup_location(&without_prefix)?);
@@ -150,16 +194,25 @@ pub(super) fn storage_locations(storage: &Storage, backup: &BackupSpec) -> Resul
 /// Returns the folder of a storage's full backups.
 pub(super) fn backup_location(storage: &Storage) -> Result<S3Location, Failure> {
     S3Location::from_storage(storage).map_err(|error| match error {
-        UnsupportedStorage::Kind(kind) => {
-            refused(format!("storage `{}` is of type `{}`: only S3 has such keys", storage.name, kind.escape_debug()))
+        UnsupportedStorage::Kind(kind) => refused(format!(
+            "storage `{}` is of type `{}`: only S3 has such keys",
+            storage.name,
+            kind.escape_debug()
+        )),
+        UnsupportedStorage::Setting(reason) => {
+            refused(format!("storage `{}`: {reason}", storage.name))
         }
-        UnsupportedStorage::Setting(reason) => refused(format!("storage `{}`: {reason}", storage.name)),
     })
 }
 
 /// Returns a folder of a target as a storage.
 pub(super) fn target_storage(name: &str, target: &S3Target, folder: &str) -> Storage {
-    let parts: Vec<&str> =
-        [&target.bucket, &target.prefix, folder].into_iter().filter(|part| !part.is_empty()).collect();
-    Storage { name: name.to_owned(), value: target.storage_entry(&parts.join("/")) }
+    let parts: Vec<&str> = [&target.bucket, &target.prefix, folder]
+        .into_iter()
+        .filter(|part| !part.is_empty())
+        .collect();
+    Storage {
+        name: name.to_owned(),
+        value: target.storage_entry(&parts.join("/")),
+    }
 }

@@ -21,24 +21,37 @@ impl CurrentKeys {
     pub(super) fn collect(live: &LiveClusters) -> Self {
         let mut current = Self::default();
         for (id, reason) in &live.unread {
-            current.notes.push(format!("the old key of {id} is not known: {}", reason.message));
+            current.notes.push(format!(
+                "the old key of {id} is not known: {}",
+                reason.message
+            ));
         }
 
         for (id, clusters) in &live.found {
-            for secret in clusters
-                .iter()
-                .flat_map(|cluster| cluster.rotated_secrets.iter().filter_map(|name| cluster.secrets.get(name)))
-            {
-                match secret.as_ref().map(|secret| S3Credentials::from_secret(secret, "")) {
+            for secret in clusters.iter().flat_map(|cluster| {
+                cluster
+                    .rotated_secrets
+                    .iter()
+                    .filter_map(|name| cluster.secrets.get(name))
+            }) {
+                match secret
+                    .as_ref()
+                    .map(|secret| S3Credentials::from_secret(secret, ""))
+                {
                     Ok(Ok(keys)) => current.add(keys.access.expose_secret().trim()),
                     Ok(Err(_)) => {}
-                    Err(error) => current.notes.push(format!("the old key of {id} is not known: {}", error.message)),
+                    Err(error) => current.notes.push(format!(
+                        "the old key of {id} is not known: {}",
+                        error.message
+                    )),
                 }
             }
         }
 
         if current.keys.is_empty() && current.notes.is_empty() {
-            current.notes.push("the old key is not known: its Secret does not exist, or has no key".to_owned());
+            current.notes.push(
+                "the old key is not known: its Secret does not exist, or has no key".to_owned(),
+            );
         }
         current
     }
@@ -46,8 +59,13 @@ impl CurrentKeys {
     fn add(&mut self, access_key: &str) {
         // The value becomes a line of the key file.
         if access_key.is_empty() || access_key.contains(char::is_whitespace) {
-            self.notes.push("an old key is not known: its Secret holds no valid access key".to_owned());
-        } else if !self.keys.iter().any(|known| known.expose_secret() == access_key) {
+            self.notes
+                .push("an old key is not known: its Secret holds no valid access key".to_owned());
+        } else if !self
+            .keys
+            .iter()
+            .any(|known| known.expose_secret() == access_key)
+        {
             self.keys.push(access_key.into());
         }
     }
@@ -56,11 +74,13 @@ impl CurrentKeys {
 /// Returns whether a Secret has the access key of `tested`, but differs from it in any byte.
 pub(super) fn has_altered_key(secret: &Value, tested: &S3Credentials) -> bool {
     fn expose(keys: &S3Credentials) -> [Option<&str>; 3] {
-        [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()].map(|part| part.map(SecretString::expose_secret))
+        [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]
+            .map(|part| part.map(SecretString::expose_secret))
     }
 
     contains_key(secret, std::slice::from_ref(&tested.access))
-        && !S3Credentials::from_secret(secret, "").is_ok_and(|stored| expose(&stored) == expose(tested))
+        && !S3Credentials::from_secret(secret, "")
+            .is_ok_and(|stored| expose(&stored) == expose(tested))
 }
 
 /// Returns whether any entry of a Secret holds one of the access keys.
@@ -69,12 +89,17 @@ pub(super) fn has_altered_key(secret: &Value, tested: &S3Credentials) -> bool {
 pub(super) fn contains_key(secret: &Value, keys: &[SecretString]) -> bool {
     let entries_in = |field: &'static str| {
         let entries = secret[field].as_object().into_iter().flatten();
-        entries.filter(|(name, _)| *name != OLD_KEY_VARIABLE).filter_map(|(_, value)| value.as_str())
+        entries
+            .filter(|(name, _)| *name != OLD_KEY_VARIABLE)
+            .filter_map(|(_, value)| value.as_str())
     };
 
     let decoded = entries_in("data").filter_map(|text| STANDARD.decode(text).ok());
     let mut values = decoded.chain(entries_in("stringData").map(Vec::from));
-    values.any(|value| keys.iter().any(|key| value.trim_ascii() == key.expose_secret().as_bytes()))
+    values.any(|value| {
+        keys.iter()
+            .any(|key| value.trim_ascii() == key.expose_secret().as_bytes())
+    })
 }
 
 pub(super) fn is_same_key(left: &SecretString, right: &SecretString) -> bool {

@@ -27,7 +27,10 @@ pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, O
     let (mut scope, git) = match &request.storage {
         KeyStorage::Existing(name) => {
             let git = GitState::read(&request.repository)?;
-            (scope_of_storage(request, &git.declared, name.as_ref())?, Some(git))
+            (
+                scope_of_storage(request, &git.declared, name.as_ref())?,
+                Some(git),
+            )
         }
         KeyStorage::ConfiguredTarget(name) => {
             let git = GitState::read(&request.repository)?;
@@ -35,7 +38,14 @@ pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, O
         }
         KeyStorage::NewTarget { name, url, region } => {
             let locations = vec![S3Location::parse(url, region, TlsTrust::System)?];
-            (KeyScope { name: name.clone(), locations, ..KeyScope::default() }, None)
+            (
+                KeyScope {
+                    name: name.clone(),
+                    locations,
+                    ..KeyScope::default()
+                },
+                None,
+            )
         }
     };
 
@@ -51,11 +61,20 @@ pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, O
 }
 
 /// Applies the endpoint and the CA with which this machine reaches the server.
-fn apply_connection_settings(request: &KeyRequest, locations: &mut [S3Location]) -> anyhow::Result<()> {
+fn apply_connection_settings(
+    request: &KeyRequest,
+    locations: &mut [S3Location],
+) -> anyhow::Result<()> {
     let ca_pem = read_ca_file(request.ca_file.as_deref())?;
-    let endpoint = request.endpoint.as_deref().map(Endpoint::parse).transpose().map_err(|error| {
-        refused(format!("the endpoint {error}")).hint(Hint::flag("--endpoint", placeholder("https://HOST:PORT")))
-    })?;
+    let endpoint = request
+        .endpoint
+        .as_deref()
+        .map(Endpoint::parse)
+        .transpose()
+        .map_err(|error| {
+            refused(format!("the endpoint {error}"))
+                .hint(Hint::flag("--endpoint", placeholder("https://HOST:PORT")))
+        })?;
 
     for location in locations {
         if let Some(endpoint) = &endpoint {
@@ -68,20 +87,30 @@ fn apply_connection_settings(request: &KeyRequest, locations: &mut [S3Location])
         if location.uses_tls()
             && let TlsTrust::UnreadBundle { secret, key } = &location.trust
         {
-            let message =
-                format!("the storage's certificates are in key `{key}` of Secret `{secret}`, which was not read");
-            return Err(refused(message).hint(Hint::flag("--ca-file", placeholder("FILE"))).into());
+            let message = format!(
+                "the storage's certificates are in key `{key}` of Secret `{secret}`, which was not read"
+            );
+            return Err(refused(message)
+                .hint(Hint::flag("--ca-file", placeholder("FILE")))
+                .into());
         }
     }
     Ok(())
 }
 
 /// Returns the clusters that the request names, or all clusters if it names none.
-fn select_clusters<'a>(request: &KeyRequest, declared: &'a DeclaredClusters) -> Result<Vec<&'a Cluster>, Failure> {
+fn select_clusters<'a>(
+    request: &KeyRequest,
+    declared: &'a DeclaredClusters,
+) -> Result<Vec<&'a Cluster>, Failure> {
     if request.clusters.is_empty() {
         return Ok(declared.clusters.iter().collect());
     }
-    request.clusters.iter().map(|name| select_one_cluster(&declared.clusters, Some(name))).collect()
+    request
+        .clusters
+        .iter()
+        .map(|name| select_one_cluster(&declared.clusters, Some(name)))
+        .collect()
 }
 
 /// Returns the scope for a storage that the clusters already have.
@@ -101,17 +130,27 @@ fn scope_of_storage(
         }
     };
     let has_storage = |cluster: &&&Cluster| cluster.backup.storages.contains_key(&name);
-    let Some(first) = clusters.iter().find(has_storage) else { return Err(unknown_storage(&name, &clusters)) };
+    let Some(first) = clusters.iter().find(has_storage) else {
+        return Err(unknown_storage(&name, &clusters));
+    };
     let endpoint = storage_endpoint(first, &name);
-    if let Some(other) =
-        clusters.iter().filter(has_storage).find(|cluster| storage_endpoint(cluster, &name) != endpoint)
+    if let Some(other) = clusters
+        .iter()
+        .filter(has_storage)
+        .find(|cluster| storage_endpoint(cluster, &name) != endpoint)
     {
         let first_name = declared.display_name(&first.id);
         let other_name = declared.display_name(&other.id);
-        let message = format!("storage `{name}` of `{first_name}` is on another endpoint than that of `{other_name}`");
+        let message = format!(
+            "storage `{name}` of `{first_name}` is on another endpoint than that of `{other_name}`"
+        );
         return Err(refused(message).hint(Hint::flag("--cluster", first_name)));
     }
-    let mut scope = KeyScope { name, endpoint: endpoint.unwrap_or_default(), ..KeyScope::default() };
+    let mut scope = KeyScope {
+        name,
+        endpoint: endpoint.unwrap_or_default(),
+        ..KeyScope::default()
+    };
     for cluster in clusters {
         let storages = storages_sharing_key(&cluster.backup, &scope.name, &scope.endpoint);
         for storage in &storages {
@@ -133,27 +172,47 @@ fn scope_of_storage(
 /// Returns the storages on `endpoint` that have the same Secret as the storage `name`. If the cluster has no such
 /// storage, the first one on that endpoint takes its role, preferably one in use.
 fn storages_sharing_key(spec: &BackupSpec, name: &str, endpoint: &str) -> Vec<Storage> {
-    let on_endpoint = || spec.storages.values().filter(|storage| storage.endpoint() == endpoint);
+    let on_endpoint = || {
+        spec.storages
+            .values()
+            .filter(|storage| storage.endpoint() == endpoint)
+    };
     let reference = on_endpoint()
         .find(|storage| storage.name == name)
         .or_else(|| on_endpoint().find(|storage| spec.uses(&storage.name)))
         .or_else(|| on_endpoint().next());
-    let Some(reference) = reference else { return Vec::new() };
+    let Some(reference) = reference else {
+        return Vec::new();
+    };
 
-    on_endpoint().filter(|storage| storage.credentials_secret() == reference.credentials_secret()).cloned().collect()
+    on_endpoint()
+        .filter(|storage| storage.credentials_secret() == reference.credentials_secret())
+        .cloned()
+        .collect()
 }
 
 /// Returns the scope for a target in `leeward.yaml`.
-fn scope_of_target(request: &KeyRequest, declared: &DeclaredClusters, target_name: &str) -> Result<KeyScope, Failure> {
-    let mut scope = KeyScope { name: target_name.to_owned(), ..KeyScope::default() };
+fn scope_of_target(
+    request: &KeyRequest,
+    declared: &DeclaredClusters,
+    target_name: &str,
+) -> Result<KeyScope, Failure> {
+    let mut scope = KeyScope {
+        name: target_name.to_owned(),
+        ..KeyScope::default()
+    };
     let mut names = Vec::new();
     for cluster in select_clusters(request, declared)? {
         let targets = declared.targets(cluster);
         names.extend(targets.iter().map(|(name, _)| (*name).to_owned()));
-        let Some((_, entry)) = targets.iter().find(|(name, _)| *name == target_name) else { continue };
+        let Some((_, entry)) = targets.iter().find(|(name, _)| *name == target_name) else {
+            continue;
+        };
         let Target::S3(target) = entry.to_target(target_name, TargetSyntax::Fields)? else {
-            return Err(refused(format!("target `{target_name}` is not on S3, so it has no key"))
-                .hint(Hint::flag("--to", placeholder("NAME"))));
+            return Err(refused(format!(
+                "target `{target_name}` is not on S3, so it has no key"
+            ))
+            .hint(Hint::flag("--to", placeholder("NAME"))));
         };
         let storage = target_storage(target_name, &target, "");
         scope.endpoint = storage.endpoint();
@@ -164,13 +223,21 @@ fn scope_of_target(request: &KeyRequest, declared: &DeclaredClusters, target_nam
             storages: vec![storage],
         });
     }
-    let servers: BTreeSet<_> = scope.locations.iter().map(|location| location.endpoint.authority()).collect();
+    let servers: BTreeSet<_> = scope
+        .locations
+        .iter()
+        .map(|location| location.endpoint.authority())
+        .collect();
     if servers.len() > 1 {
-        let message = format!("leeward.yaml has `{target_name}` on different servers for different clusters");
+        let message =
+            format!("leeward.yaml has `{target_name}` on different servers for different clusters");
         return Err(refused(message).hint(Hint::flag("--cluster", placeholder("NAMESPACE/NAME"))));
     }
     if scope.locations.is_empty() {
-        let message = format!("leeward.yaml has no target `{}`", target_name.escape_debug());
+        let message = format!(
+            "leeward.yaml has no target `{}`",
+            target_name.escape_debug()
+        );
         let flags = match closest_name(target_name, names.iter().map(String::as_str)) {
             Some(name) => Arguments::new().flag("--to", name),
             None => Arguments::new()
@@ -184,10 +251,20 @@ fn scope_of_target(request: &KeyRequest, declared: &DeclaredClusters, target_nam
 }
 
 fn unknown_storage(name: &str, clusters: &[&Cluster]) -> Failure {
-    let mut names: Vec<&str> =
-        clusters.iter().flat_map(|cluster| cluster.backup.storages.keys()).map(String::as_str).collect();
+    let mut names: Vec<&str> = clusters
+        .iter()
+        .flat_map(|cluster| cluster.backup.storages.keys())
+        .map(String::as_str)
+        .collect();
     names.sort_unstable();
     names.dedup();
-    let message = format!("no storage `{}`; the clusters have `{}`", name.escape_debug(), names.join("`, `"));
-    refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(closest_name(name, names), "NAME")))
+    let message = format!(
+        "no storage `{}`; the clusters have `{}`",
+        name.escape_debug(),
+        names.join("`, `")
+    );
+    refused(message).hint(Hint::flag(
+        "--storage",
+        ArgumentValue::known_or(closest_name(name, names), "NAME"),
+    ))
 }

@@ -14,7 +14,9 @@ impl KeyContext<'_> {
             ));
         }
         for endpoint in &self.extra_folders.other_endpoints {
-            warnings.push(format!("Backups on {endpoint} use the same Secret, and the key was not tested there"));
+            warnings.push(format!(
+                "Backups on {endpoint} use the same Secret, and the key was not tested there"
+            ));
         }
 
         // A new target has neither Backups nor an old key.
@@ -25,8 +27,11 @@ impl KeyContext<'_> {
         warnings.extend(self.warn_about_unread_backups());
 
         if key_file::recorded_old_keys(&self.request.key_file).is_empty() {
-            let alternative =
-                if self.request.reads_current_keys { "" } else { ", or add --context NAME --read-secrets" };
+            let alternative = if self.request.reads_current_keys {
+                ""
+            } else {
+                ", or add --context NAME --read-secrets"
+            };
             warnings.push(format!(
                 "--revoke needs the old access key. Before you overwrite it, write {OLD_KEY_VARIABLE}=… into {}{alternative}",
                 self.request.key_file.display()
@@ -37,7 +42,11 @@ impl KeyContext<'_> {
 
     fn warn_about_unread_backups(&self) -> Option<String> {
         let (_, reason) = self.live.unread.first_key_value()?;
-        let unread = self.scope.clusters.iter().filter(|scoped| self.live.unread.contains_key(&scoped.cluster.id));
+        let unread = self
+            .scope
+            .clusters
+            .iter()
+            .filter(|scoped| self.live.unread.contains_key(&scoped.cluster.id));
         let names: Vec<&String> = unread.map(|scoped| &scoped.name).collect();
 
         Some(format!(

@@ -11,8 +11,8 @@ use crate::suggestion::{Hint, placeholder};
 use crate::workflow::files::check_empty_folder;
 use crate::workflow::forges::is_on_forge;
 use crate::workflow::recovery::{
-    ConfigFile, DirectOptions, Proven, RecoveryOutcome, RecoveryRequest, build_report, command_after_merge,
-    plan_refusal, recover, uncommitted_config,
+    ConfigFile, DirectOptions, Proven, RecoveryOutcome, RecoveryRequest, build_report,
+    command_after_merge, plan_refusal, recover, uncommitted_config,
 };
 
 pub struct PlanRequest {
@@ -25,8 +25,17 @@ pub struct PlanRequest {
     pub controller_context: Option<String>,
 }
 
-pub fn run(repository: &Repository, request: PlanRequest, now: Timestamp) -> anyhow::Result<RecoveryOutcome> {
-    let PlanRequest { recovery: mut request, output_folder, direct_script, controller_context } = request;
+pub fn run(
+    repository: &Repository,
+    request: PlanRequest,
+    now: Timestamp,
+) -> anyhow::Result<RecoveryOutcome> {
+    let PlanRequest {
+        recovery: mut request,
+        output_folder,
+        direct_script,
+        controller_context,
+    } = request;
     if request.repository.base.is_none() && request.config.is_none() {
         request.config = read_uncommitted_config(repository)?;
     }
@@ -35,20 +44,32 @@ pub fn run(repository: &Repository, request: PlanRequest, now: Timestamp) -> any
     let mut report = build_report(&recovery, &request);
     if request.config.as_ref().is_some_and(|file| file.is_implicit) {
         let message = "this plan uses `leeward.yaml` of the work tree, which is not in the base";
-        report.findings.insert(0, Finding::note("config-uncommitted", message));
+        report
+            .findings
+            .insert(0, Finding::note("config-uncommitted", message));
     }
 
     let Some(proven) = &recovery.proven else {
-        return Ok(RecoveryOutcome::new(report, plan_refusal(&recovery, &request)));
+        return Ok(RecoveryOutcome::new(
+            report,
+            plan_refusal(&recovery, &request),
+        ));
     };
     if let Some(folder) = &output_folder {
-        write_files(folder, proven).with_context(|| format!("failed to write to `{}`", folder.display()))?;
+        write_files(folder, proven)
+            .with_context(|| format!("failed to write to `{}`", folder.display()))?;
     }
 
-    let propose = request.propose_command().switch_if("--pr", is_on_forge(repository));
+    let propose = request
+        .propose_command()
+        .switch_if("--pr", is_on_forge(repository));
     if direct_script {
         // The default id contains the date. Proposing on a later day would give the schedules other names.
-        let generated_id = request.incident.id.is_none().then_some(&recovery.plan.incident);
+        let generated_id = request
+            .incident
+            .id
+            .is_none()
+            .then_some(&recovery.plan.incident);
         let options = DirectOptions {
             access: request.access.clone().unwrap_or_default(),
             controller_context: controller_context.as_deref(),
@@ -58,16 +79,28 @@ pub fn run(repository: &Repository, request: PlanRequest, now: Timestamp) -> any
     }
 
     let is_merged = proven.changes.is_empty();
-    report.next = if is_merged { command_after_merge(&recovery, &request) } else { Some(propose.into()) };
-    Ok(RecoveryOutcome::new(report, plan_refusal(&recovery, &request)))
+    report.next = if is_merged {
+        command_after_merge(&recovery, &request)
+    } else {
+        Some(propose.into())
+    };
+    Ok(RecoveryOutcome::new(
+        report,
+        plan_refusal(&recovery, &request),
+    ))
 }
 
 /// Reads the work tree's `leeward.yaml` if it is not committed, so that users can try a configuration first.
 fn read_uncommitted_config(repository: &Repository) -> anyhow::Result<Option<ConfigFile>> {
     let base = repository.base(None)?;
-    let Some(path) = uncommitted_config(repository, &repository.tree(&base.commit)?)? else { return Ok(None) };
+    let Some(path) = uncommitted_config(repository, &repository.tree(&base.commit)?)? else {
+        return Ok(None);
+    };
 
-    Ok(Some(ConfigFile { is_implicit: true, ..ConfigFile::read(&path)? }))
+    Ok(Some(ConfigFile {
+        is_implicit: true,
+        ..ConfigFile::read(&path)?
+    }))
 }
 
 fn write_files(folder: &Path, proven: &Proven) -> anyhow::Result<()> {

@@ -19,7 +19,9 @@ use crate::model::finding::Finding;
 use crate::model::live::LiveData;
 use crate::model::object::PXC_GROUP;
 use crate::model::path::RepoPath;
-use crate::preview::changed_roots::{ChangedRoot, compare_owners, is_touched, parse_paths, undeployed_files_note};
+use crate::preview::changed_roots::{
+    ChangedRoot, compare_owners, is_touched, parse_paths, undeployed_files_note,
+};
 use crate::preview::{self, RootChange};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::errors::error_messages;
@@ -59,7 +61,8 @@ impl<'a> DiscoveredChanges<'a> {
         base.align_plain_roots(&head, &repository.tree(&revisions.base.commit)?)?;
         head.align_plain_roots(&base, &repository.tree(&revisions.head.commit)?)?;
 
-        let changed_files = repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
+        let changed_files =
+            repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
         let (changed_files, path_warning) = parse_paths(&changed_files);
         let mut findings: Vec<Finding> = path_warning.into_iter().collect();
 
@@ -83,7 +86,14 @@ impl<'a> DiscoveredChanges<'a> {
         if let Some(tip) = &revisions.newer_base {
             findings.extend(check_newer_base(repository, revisions, tip, &all_inputs)?);
         }
-        Ok(Self { repository, revisions, base, head, changed_roots, findings })
+        Ok(Self {
+            repository,
+            revisions,
+            base,
+            head,
+            changed_roots,
+            findings,
+        })
     }
 
     /// Returns the reads that can start before the roots are built: their Flux or Argo CD objects, and the operator's
@@ -91,7 +101,11 @@ impl<'a> DiscoveredChanges<'a> {
     pub(super) fn prefetch(&self, previews_all_roots: bool) -> Prefetch {
         let mut prefetch = Prefetch::default();
         if previews_all_roots {
-            for owner in self.changed_roots.iter().filter_map(|path| self.find_root(path)?.owner.as_ref()) {
+            for owner in self
+                .changed_roots
+                .iter()
+                .filter_map(|path| self.find_root(path)?.owner.as_ref())
+            {
                 let empty_root = RootChange {
                     path: owner.file.clone(),
                     before: Vec::new(),
@@ -106,9 +120,15 @@ impl<'a> DiscoveredChanges<'a> {
                 ));
             }
         }
-        if self.head.mentions_cluster_kind(self.repository, &self.revisions.head, &self.changed_roots)
-            || self.base.mentions_cluster_kind(self.repository, &self.revisions.base, &self.changed_roots)
-        {
+        if self.head.mentions_cluster_kind(
+            self.repository,
+            &self.revisions.head,
+            &self.changed_roots,
+        ) || self.base.mentions_cluster_kind(
+            self.repository,
+            &self.revisions.base,
+            &self.changed_roots,
+        ) {
             prefetch.api_versions.push(format!("{PXC_GROUP}/v1"));
         }
         prefetch
@@ -116,7 +136,14 @@ impl<'a> DiscoveredChanges<'a> {
 
     /// Builds the changed roots of both revisions in parallel.
     pub(super) fn build(self, builder: &Builder) -> anyhow::Result<BuiltChanges> {
-        let Self { repository, revisions, base, head, changed_roots, .. } = &self;
+        let Self {
+            repository,
+            revisions,
+            base,
+            head,
+            changed_roots,
+            ..
+        } = &self;
         let base_builder = builder.fork();
         let ((base_builder, base_results), head_results) = run_in_parallel(
             repository,
@@ -129,7 +156,10 @@ impl<'a> DiscoveredChanges<'a> {
         builder.merge_fork(base_builder);
 
         let mut changes = BuiltChanges::default();
-        for (path, results) in changed_roots.iter().zip(base_results?.into_iter().zip(head_results?)) {
+        for (path, results) in changed_roots
+            .iter()
+            .zip(base_results?.into_iter().zip(head_results?))
+        {
             match results {
                 (Ok(before), Ok(after)) => {
                     let built = RootChange {
@@ -139,8 +169,14 @@ impl<'a> DiscoveredChanges<'a> {
                         in_base: base.has_folder(path),
                         in_head: head.has_folder(path),
                     };
-                    changes.findings.extend(compare_owners(path, &base.roots, &head.roots));
-                    changes.changed.extend(ChangedRoot::per_owner(base.roots.get(path), head.roots.get(path), &built));
+                    changes
+                        .findings
+                        .extend(compare_owners(path, &base.roots, &head.roots));
+                    changes.changed.extend(ChangedRoot::per_owner(
+                        base.roots.get(path),
+                        head.roots.get(path),
+                        &built,
+                    ));
                 }
                 (Err(error), _) | (_, Err(error)) => changes.add_build_error(path, &error),
             }
@@ -150,7 +186,10 @@ impl<'a> DiscoveredChanges<'a> {
     }
 
     fn find_root(&self, path: &RepoPath) -> Option<&Root> {
-        self.head.roots.get(path).or_else(|| self.base.roots.get(path))
+        self.head
+            .roots
+            .get(path)
+            .or_else(|| self.base.roots.get(path))
     }
 }
 
@@ -159,8 +198,14 @@ impl BuiltChanges {
         let reason = error_messages(error).join(": ");
         let hint = hint_of(error).cloned();
 
-        let finding = Finding::warn("root-unbuilt", format!("`{path}` is not previewed: {reason}"));
-        self.findings.push(Finding { hint: hint.clone(), ..finding });
+        let finding = Finding::warn(
+            "root-unbuilt",
+            format!("`{path}` is not previewed: {reason}"),
+        );
+        self.findings.push(Finding {
+            hint: hint.clone(),
+            ..finding
+        });
         self.failure.get_or_insert(Failure {
             kind: kind_of(error),
             message: format!("`{path}` could not be built: {reason}"),
@@ -179,7 +224,10 @@ fn run_in_parallel<T: Send, U>(
     Ok(thread::scope(|scope| {
         let thread = scope.spawn(move || background(&second_handle));
         let foreground_result = foreground();
-        (thread.join().unwrap_or_else(|panic| resume_unwind(panic)), foreground_result)
+        (
+            thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
+            foreground_result,
+        )
     }))
 }
 
@@ -199,7 +247,10 @@ fn check_newer_base(
     inputs: &BTreeSet<RepoPath>,
 ) -> anyhow::Result<Option<Finding>> {
     let newer_paths = repository.changed_paths(&revisions.base.commit, &tip.commit)?;
-    let valid_paths: BTreeSet<RepoPath> = newer_paths.iter().filter_map(|path| RepoPath::parse(path).ok()).collect();
+    let valid_paths: BTreeSet<RepoPath> = newer_paths
+        .iter()
+        .filter_map(|path| RepoPath::parse(path).ok())
+        .collect();
     // A path that cannot be parsed might be an input.
     if valid_paths.len() == newer_paths.len() && !is_touched(inputs, &valid_paths) {
         return Ok(None);
@@ -208,18 +259,25 @@ fn check_newer_base(
         "`{}` has newer commits than `{}`, in files that are deployed: merging gives another result than shown",
         tip.name, revisions.head.name
     );
-    Ok(Some(Finding::warn("base-moved", message).hint(update_branch_hint(repository, &revisions.head, tip))))
+    Ok(Some(Finding::warn("base-moved", message).hint(
+        update_branch_hint(repository, &revisions.head, tip),
+    )))
 }
 
 fn update_branch_hint(repository: &Repository, head: &Base, tip: &Base) -> Hint {
     let segments: Vec<&str> = head.name.split('/').collect();
     if let [.., "leeward", incident, "protect"] = segments[..] {
         // A merge would conflict if both branches open an incident in the same root.
-        return SuggestedCommand::leeward(Subcommand::Propose).flag("--incident", incident).into();
+        return SuggestedCommand::leeward(Subcommand::Propose)
+            .flag("--incident", incident)
+            .into();
     }
 
     let merge = SuggestedCommand::git("merge").operand(&tip.name);
-    if repository.head(None).is_ok_and(|checked_out| checked_out.commit == head.commit) {
+    if repository
+        .head(None)
+        .is_ok_and(|checked_out| checked_out.commit == head.commit)
+    {
         return merge.into();
     }
 

@@ -18,8 +18,8 @@ use crate::model::object::{Object, ObjectId};
 use crate::preview::changed_roots::{ChangedRoot, remove_roots_of_other_clusters};
 use crate::preview::schema::KindSchema;
 use crate::preview::{
-    self, ApplyMethod, MergeTarget, PreviewOptions, RootChange, RootController, RootPreview, SecretReading,
-    SharedPreviewData, preview_among,
+    self, ApplyMethod, MergeTarget, PreviewOptions, RootChange, RootController, RootPreview,
+    SecretReading, SharedPreviewData, preview_among,
 };
 use crate::suggestion::Hint;
 
@@ -45,7 +45,12 @@ pub(super) struct Prefetch {
 impl LiveReader {
     pub(super) fn open(options: LiveOptions, prefetch: Prefetch) -> anyhow::Result<Self> {
         let source = LiveSource::open(&options)?;
-        let mut reader = Self { source, options, live: LiveData::default(), documents: SchemaDocuments::new() };
+        let mut reader = Self {
+            source,
+            options,
+            live: LiveData::default(),
+            documents: SchemaDocuments::new(),
+        };
         if let LiveSource::Cluster(_) = reader.source {
             reader.read_missing(prefetch.objects, &prefetch.api_versions);
         }
@@ -64,16 +69,29 @@ impl LiveReader {
         self.source.restart_timeout();
         self.read_root_objects(&mut changed);
         // The labels and annotations of the live objects can point to controllers that Git does not declare.
-        self.read_missing(changed.iter().flat_map(|change| self.controller_ids(change)).collect(), &[]);
-        let mut findings = remove_roots_of_other_clusters(&mut changed, &self.live, &self.source.describe())?;
+        self.read_missing(
+            changed
+                .iter()
+                .flat_map(|change| self.controller_ids(change))
+                .collect(),
+            &[],
+        );
+        let mut findings =
+            remove_roots_of_other_clusters(&mut changed, &self.live, &self.source.describe())?;
 
         let options = PreviewOptions {
             secrets: secret_reading(self.options.secrets)?,
-            operator: self.options.operator_version.clone().or_else(|| declared_operator_version(&changed)),
+            operator: self
+                .options
+                .operator_version
+                .clone()
+                .or_else(|| declared_operator_version(&changed)),
             merge_target,
         };
-        let controllers: Vec<RootController> =
-            changed.iter().map(|change| root_controller(change, &self.live, self.options.controller)).collect();
+        let controllers: Vec<RootController> = changed
+            .iter()
+            .map(|change| root_controller(change, &self.live, self.options.controller))
+            .collect();
 
         let mut wanted = BTreeSet::new();
         for (change, controller) in changed.iter().zip(&controllers) {
@@ -87,11 +105,15 @@ impl LiveReader {
         if self.options.server_dry_run {
             live.dry_runs = self.dry_runs(&changed, &controllers, &live);
         }
-        let applied: Vec<(&RootChange, &RootController)> =
-            changed.iter().map(|change| &change.built).zip(&controllers).collect();
+        let applied: Vec<(&RootChange, &RootController)> = changed
+            .iter()
+            .map(|change| &change.built)
+            .zip(&controllers)
+            .collect();
         let shared = SharedPreviewData::new(&applied, &live, &options);
-        let roots =
-            parallel_map(&applied, |(built, controller)| preview_among(built, controller, &live, &options, &shared));
+        let roots = parallel_map(&applied, |(built, controller)| {
+            preview_among(built, controller, &live, &options, &shared)
+        });
         // The process exits soon, and freeing all these JSON values would take a tenth of its run time.
         std::mem::forget(shared);
         std::mem::forget((changed, controllers, live));
@@ -100,7 +122,10 @@ impl LiveReader {
 
     /// Resolves the namespaces of the roots' objects, and reads them with their controllers and schemas.
     fn read_root_objects(&mut self, changed: &mut [ChangedRoot]) {
-        let ids: BTreeSet<ObjectId> = changed.iter().flat_map(|change| object_ids(&change.built)).collect();
+        let ids: BTreeSet<ObjectId> = changed
+            .iter()
+            .flat_map(|change| object_ids(&change.built))
+            .collect();
         let ids: Vec<ObjectId> = ids.into_iter().collect();
         let mut scopes = self.source.scopes(&ids);
         // The scope of a well-known kind is assumed at first. Read again if this API server disagrees.
@@ -127,14 +152,24 @@ impl LiveReader {
     /// Reads objects and schemas that were not read before.
     fn read_missing(&mut self, mut wanted: BTreeSet<ObjectId>, api_versions: &[String]) {
         wanted.retain(|id| !self.live.objects.contains_key(id));
-        let (allowed, skipped): (BTreeSet<_>, BTreeSet<_>) =
-            wanted.into_iter().partition(|id| may_read(id, &self.options));
-        let api_versions: Vec<String> =
-            api_versions.iter().filter(|version| !self.documents.contains_key(*version)).cloned().collect();
+        let (allowed, skipped): (BTreeSet<_>, BTreeSet<_>) = wanted
+            .into_iter()
+            .partition(|id| may_read(id, &self.options));
+        let api_versions: Vec<String> = api_versions
+            .iter()
+            .filter(|version| !self.documents.contains_key(*version))
+            .cloned()
+            .collect();
 
-        let (objects, documents) = self.source.read(&allowed, |id| read_mode(id, &self.options), &api_versions);
+        let (objects, documents) =
+            self.source
+                .read(&allowed, |id| read_mode(id, &self.options), &api_versions);
         self.live.objects.extend(objects);
-        self.live.objects.extend(skipped.into_iter().map(|id| (id, ReadResult::Unread(secret_not_requested()))));
+        self.live.objects.extend(
+            skipped
+                .into_iter()
+                .map(|id| (id, ReadResult::Unread(secret_not_requested()))),
+        );
         self.documents.extend(documents);
     }
 
@@ -162,10 +197,16 @@ impl LiveReader {
         let mut requests = Vec::new();
         for (change, controller) in changed.iter().zip(controllers) {
             let sent = preview::objects_to_dry_run(&change.built, controller, live);
-            let allowed = sent.into_iter().filter(|object| may_read(&object.id, &self.options));
+            let allowed = sent
+                .into_iter()
+                .filter(|object| may_read(&object.id, &self.options));
             requests.extend(allowed.map(|Object { id, value }| {
                 let manager = controller.method.field_manager().to_owned();
-                DryRunRequest { id, object: value, manager }
+                DryRunRequest {
+                    id,
+                    object: value,
+                    manager,
+                }
             }));
         }
         self.source.dry_runs(&requests)
@@ -187,20 +228,35 @@ fn parallel_map<T: Sync, U: Send>(values: &[T], function: impl Fn(&T) -> U + Syn
 }
 
 /// Moves each object to the namespace that its controller applies it to.
-fn assign_namespaces(changed: &mut [ChangedRoot], scopes: &BTreeMap<ObjectId, Option<ResourceScope>>) {
-    let by_kind: BTreeMap<(&str, &str, &str), Option<ResourceScope>> =
-        scopes.iter().map(|(id, scope)| ((id.group.as_str(), id.version.as_str(), id.kind.as_str()), *scope)).collect();
+fn assign_namespaces(
+    changed: &mut [ChangedRoot],
+    scopes: &BTreeMap<ObjectId, Option<ResourceScope>>,
+) {
+    let by_kind: BTreeMap<(&str, &str, &str), Option<ResourceScope>> = scopes
+        .iter()
+        .map(|(id, scope)| {
+            (
+                (id.group.as_str(), id.version.as_str(), id.kind.as_str()),
+                *scope,
+            )
+        })
+        .collect();
     for change in changed {
         let before = change.owner_before.clone();
         let after = owner_manifest(change).cloned();
         let scope = |id: &ObjectId| match scopes.get(id) {
             Some(scope) => *scope,
             // An earlier round changed the namespace in this id.
-            None => by_kind.get(&(id.group.as_str(), id.version.as_str(), id.kind.as_str())).copied().flatten(),
+            None => by_kind
+                .get(&(id.group.as_str(), id.version.as_str(), id.kind.as_str()))
+                .copied()
+                .flatten(),
         };
         let built = &mut change.built;
-        built.before = preview::resolve_namespaces(std::mem::take(&mut built.before), before.as_ref(), &scope);
-        built.after = preview::resolve_namespaces(std::mem::take(&mut built.after), after.as_ref(), &scope);
+        built.before =
+            preview::resolve_namespaces(std::mem::take(&mut built.before), before.as_ref(), &scope);
+        built.after =
+            preview::resolve_namespaces(std::mem::take(&mut built.after), after.as_ref(), &scope);
     }
 }
 
@@ -210,31 +266,57 @@ fn api_versions_to_read(changed: &[ChangedRoot]) -> Vec<String> {
         .iter()
         .flat_map(|change| change.built.before.iter().chain(&change.built.after))
         .map(|object| &object.id);
-    let kinds: BTreeMap<(&str, &str, &str), &ObjectId> =
-        ids.map(|id| ((id.group.as_str(), id.version.as_str(), id.kind.as_str()), id)).collect();
-    let unknown = kinds.into_values().filter(|id| !id.group.is_empty() && KindSchema::embedded(id, None).is_none());
+    let kinds: BTreeMap<(&str, &str, &str), &ObjectId> = ids
+        .map(|id| {
+            (
+                (id.group.as_str(), id.version.as_str(), id.kind.as_str()),
+                id,
+            )
+        })
+        .collect();
+    let unknown = kinds
+        .into_values()
+        .filter(|id| !id.group.is_empty() && KindSchema::embedded(id, None).is_none());
     let versions: BTreeSet<String> = unknown.map(ObjectId::api_version).collect();
     versions.into_iter().collect()
 }
 
 fn schema_error_note(version: &str, error: RequestError) -> Finding {
-    let message = format!("the schema of `{version}` could not be read ({}): using leeward's own", error.message);
+    let message = format!(
+        "the schema of `{version}` could not be read ({}): using leeward's own",
+        error.message
+    );
     let mut finding = Finding::note("schema-unread", message);
     finding.hint = error.hint;
     finding
 }
 
 fn object_ids(built: &RootChange) -> impl Iterator<Item = ObjectId> {
-    built.before.iter().chain(&built.after).map(|object| object.id.clone())
+    built
+        .before
+        .iter()
+        .chain(&built.after)
+        .map(|object| object.id.clone())
 }
 
 fn owner_manifest(changed: &ChangedRoot) -> Option<&Value> {
     changed.root.owner.as_ref().map(|owner| &owner.manifest)
 }
 
-fn root_controller(changed: &ChangedRoot, live: &LiveData, forced: Option<ApplyMethod>) -> RootController {
-    let owners: Vec<Value> = changed.root.owners().map(|owner| owner.manifest.clone()).collect();
-    let before = changed.owner_before.as_ref().filter(|_| changed.was_deployed);
+fn root_controller(
+    changed: &ChangedRoot,
+    live: &LiveData,
+    forced: Option<ApplyMethod>,
+) -> RootController {
+    let owners: Vec<Value> = changed
+        .root
+        .owners()
+        .map(|owner| owner.manifest.clone())
+        .collect();
+    let before = changed
+        .owner_before
+        .as_ref()
+        .filter(|_| changed.was_deployed);
     let after = owner_manifest(changed).filter(|_| changed.is_deployed);
     preview::find_controller(&owners, live, &changed.built, forced).with_git_owners(before, after)
 }
@@ -252,8 +334,11 @@ fn read_mode(id: &ObjectId, options: &LiveOptions) -> ReadDetail {
 }
 
 fn secret_not_requested() -> RequestError {
-    RequestError::new(ErrorReason::NotAsked, "Secrets are read only with --secrets")
-        .hint(Hint::flag("--secrets", "metadata"))
+    RequestError::new(
+        ErrorReason::NotAsked,
+        "Secrets are read only with --secrets",
+    )
+    .hint(Hint::flag("--secrets", "metadata"))
 }
 
 /// Converts the option for the prediction. Digests get a new random key in each run.
@@ -263,7 +348,8 @@ fn secret_reading(access: SecretAccess) -> anyhow::Result<SecretReading> {
         SecretAccess::Metadata => SecretReading::Metadata,
         SecretAccess::KeyedDigest => {
             let mut key = vec![0; 32];
-            getrandom::fill(&mut key).map_err(|error| anyhow::anyhow!("failed to generate random bytes: {error}"))?;
+            getrandom::fill(&mut key)
+                .map_err(|error| anyhow::anyhow!("failed to generate random bytes: {error}"))?;
             SecretReading::KeyedDigest(key)
         }
     })

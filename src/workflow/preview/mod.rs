@@ -40,7 +40,9 @@ impl PreviewOutcome {
     /// A failed read of an object takes precedence over a partial report, and both over differences.
     pub fn exit_code(&self) -> u8 {
         match &self.failure {
-            Some(failure) if !PreviewSummary::from_roots(&self.report.roots).failed => failure.kind.exit_code(),
+            Some(failure) if !PreviewSummary::from_roots(&self.report.roots).failed => {
+                failure.kind.exit_code()
+            }
             _ => self.report.summary().exit_code(),
         }
     }
@@ -57,9 +59,19 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
 
     // Contexts come from the base branch, so that a pull request cannot redirect its own preview. An invalid
     // `leeward.yaml` must not block the pull request that repairs it.
-    let base_tree = repository.tree(&revisions.newer_base.as_ref().unwrap_or(&revisions.base).commit)?;
+    let base_tree = repository.tree(
+        &revisions
+            .newer_base
+            .as_ref()
+            .unwrap_or(&revisions.base)
+            .commit,
+    )?;
     let reads_server = request.live.files.is_empty();
-    let (config, config_warning) = if reads_server { config_or_warning(&base_tree) } else { (Config::default(), None) };
+    let (config, config_warning) = if reads_server {
+        config_or_warning(&base_tree)
+    } else {
+        (Config::default(), None)
+    };
     let is_single_site = !config.has_contexts() || request.live.access.context.is_some();
 
     // If there is only one site, start reading it while the roots are built.
@@ -68,19 +80,42 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
         let prefetch = discovered.prefetch(request.clusters.is_empty());
         std::thread::spawn(move || LiveReader::open(options, prefetch))
     });
-    let BuiltChanges { mut changed, mut findings, failure } = discovered.build(&builder)?;
-    findings.extend(reverted::find_harmful_reverts(repository, &revisions, &changed)?);
-    let BaseBranch { branch, is_default, addresses } = repository.base_branch(&revisions.base)?;
+    let BuiltChanges {
+        mut changed,
+        mut findings,
+        failure,
+    } = discovered.build(&builder)?;
+    findings.extend(reverted::find_harmful_reverts(
+        repository, &revisions, &changed,
+    )?);
+    let BaseBranch {
+        branch,
+        is_default,
+        addresses,
+    } = repository.base_branch(&revisions.base)?;
     findings.extend(select_clusters(&mut changed, &request.clusters)?);
     findings.extend(config_warning);
 
     let has_unowned_root = changed.iter().any(|change| change.root.owner.is_none());
     let needs_fleet = config.has_contexts() || (reads_server && has_unowned_root);
-    let fleet = if needs_fleet { load_fleet(&base_tree, &builder, config)? } else { Fleet::default() };
-    let previewer = SitePreviewer::new(&fleet, MergeTarget { branch, is_default, addresses });
+    let fleet = if needs_fleet {
+        load_fleet(&base_tree, &builder, config)?
+    } else {
+        Fleet::default()
+    };
+    let previewer = SitePreviewer::new(
+        &fleet,
+        MergeTarget {
+            branch,
+            is_default,
+            addresses,
+        },
+    );
     let previews = match reader_thread {
         Some(thread) => {
-            let reader = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+            let reader = thread
+                .join()
+                .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
             previewer.preview_one_site(reader, changed)?
         }
         None => previewer.preview_configured_sites(&request.live, changed)?,
@@ -89,7 +124,10 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     let failure = previews.failure.or(failure);
     findings.extend(previews.findings);
     for finding in &mut findings {
-        finding.hint = finding.hint.take().map(|hint| request.repository.apply_to_hint(hint));
+        finding.hint = finding
+            .hint
+            .take()
+            .map(|hint| request.repository.apply_to_hint(hint));
     }
 
     let report = PreviewReport {
@@ -103,9 +141,16 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
         next: None,
         is_partial: failure.is_some(),
     };
-    Ok(PreviewOutcome { report, failure, notes: builder.notes() })
+    Ok(PreviewOutcome {
+        report,
+        failure,
+        notes: builder.notes(),
+    })
 }
 
 fn revision_line(revision: &Base) -> RevisionLine {
-    RevisionLine { name: revision.name.clone(), commit: revision.commit.id.clone() }
+    RevisionLine {
+        name: revision.name.clone(),
+        commit: revision.commit.id.clone(),
+    }
 }

@@ -27,9 +27,16 @@ pub(super) fn find_harmful_reverts(
     let reverted = find_reverted_incidents(repository, revisions)?;
 
     let mut harmful = Vec::new();
-    for RevertedIncident { incident, keeps_earlier_stage } in &reverted {
-        let Some(cluster) = find_cluster_in_head(incident, changed) else { continue };
-        if let Some(harm) = describe_revert_effects(incident, &cluster.backup, *keeps_earlier_stage) {
+    for RevertedIncident {
+        incident,
+        keeps_earlier_stage,
+    } in &reverted
+    {
+        let Some(cluster) = find_cluster_in_head(incident, changed) else {
+            continue;
+        };
+        if let Some(harm) = describe_revert_effects(incident, &cluster.backup, *keeps_earlier_stage)
+        {
             harmful.push(HarmfulRevert {
                 incident,
                 keeps_earlier_stage: *keeps_earlier_stage,
@@ -41,31 +48,55 @@ pub(super) fn find_harmful_reverts(
     Ok(revert_warnings(&harmful))
 }
 
-fn find_reverted_incidents(repository: &Repository, revisions: &Revisions) -> anyhow::Result<Vec<RevertedIncident>> {
+fn find_reverted_incidents(
+    repository: &Repository,
+    revisions: &Revisions,
+) -> anyhow::Result<Vec<RevertedIncident>> {
     let paths = repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
 
     let mut reverted = Vec::new();
     for path in paths.iter().filter(|path| path.ends_with("/incident.yaml")) {
-        let Some(before) = read_incident(repository, &revisions.base, path)? else { continue };
+        let Some(before) = read_incident(repository, &revisions.base, path)? else {
+            continue;
+        };
         let after = read_incident(repository, &revisions.head, path)?;
-        let is_reverted = after.as_ref().is_none_or(|after| !after.stage.has_reached(before.stage));
+        let is_reverted = after
+            .as_ref()
+            .is_none_or(|after| !after.stage.has_reached(before.stage));
         if is_reverted && !repository.is_incident_commit(&revisions.head.commit, &before.id)? {
-            reverted.push(RevertedIncident { incident: before, keeps_earlier_stage: after.is_some() });
+            reverted.push(RevertedIncident {
+                incident: before,
+                keeps_earlier_stage: after.is_some(),
+            });
         }
     }
     Ok(reverted)
 }
 
-fn read_incident(repository: &Repository, revision: &Base, path: &str) -> anyhow::Result<Option<Incident>> {
-    let bytes = repository.tree(&revision.commit)?.read(path).unwrap_or_default();
+fn read_incident(
+    repository: &Repository,
+    revision: &Base,
+    path: &str,
+) -> anyhow::Result<Option<Incident>> {
+    let bytes = repository
+        .tree(&revision.commit)?
+        .read(path)
+        .unwrap_or_default();
     Ok(Incident::from_bytes(&bytes))
 }
 
 fn find_cluster_in_head(incident: &Incident, changed: &[ChangedRoot]) -> Option<Cluster> {
-    let built = &changed.iter().find(|change| change.built.path.as_str() == incident.cluster.root)?.built;
+    let built = &changed
+        .iter()
+        .find(|change| change.built.path.as_str() == incident.cluster.root)?
+        .built;
     built
         .after
         .iter()
-        .filter_map(|object| Cluster::from_object(&built.path, object, None).ok().flatten())
+        .filter_map(|object| {
+            Cluster::from_object(&built.path, object, None)
+                .ok()
+                .flatten()
+        })
         .find(|cluster| incident.cluster.matches_id(&cluster.id))
 }

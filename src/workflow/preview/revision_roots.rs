@@ -44,27 +44,54 @@ impl RevisionRoots {
             roots.insert(root.path.clone(), root);
         }
         let files = paths.into_iter().map(|(path, _)| path).collect();
-        Ok(Self { roots, inputs, files, converted: BTreeSet::new() })
+        Ok(Self {
+            roots,
+            inputs,
+            files,
+            converted: BTreeSet::new(),
+        })
     }
 
     /// Makes the plain folders of this revision comparable with the roots of the other one.
     ///
     /// Adding or removing a kustomization changes which folders are roots. That must not look like objects that come or go.
-    pub(super) fn align_plain_roots(&mut self, other: &Self, tree: &Tree<'_>) -> anyhow::Result<()> {
+    pub(super) fn align_plain_roots(
+        &mut self,
+        other: &Self,
+        tree: &Tree<'_>,
+    ) -> anyhow::Result<()> {
         self.add_unowned_plain_roots(other, tree)?;
 
-        for path in other.roots.values().filter(|root| root.kustomization.is_some()).map(|root| &root.path) {
-            let Some(plain) = self.roots.get(path).filter(|root| root.kustomization.is_none()).cloned() else {
+        for path in other
+            .roots
+            .values()
+            .filter(|root| root.kustomization.is_some())
+            .map(|root| &root.path)
+        {
+            let Some(plain) = self
+                .roots
+                .get(path)
+                .filter(|root| root.kustomization.is_none())
+                .cloned()
+            else {
                 continue;
             };
 
             // In the other revision, the kustomizations in subfolders are part of this root.
             for subfolder in &plain.manifests {
-                let Some(nested) = self.roots.remove(subfolder) else { continue };
-                let mut others =
-                    nested.owners().filter(|owner| !plain.owners().any(|plain_owner| plain_owner == *owner)).cloned();
+                let Some(nested) = self.roots.remove(subfolder) else {
+                    continue;
+                };
+                let mut others = nested
+                    .owners()
+                    .filter(|owner| !plain.owners().any(|plain_owner| plain_owner == *owner))
+                    .cloned();
                 if let Some(owner) = others.next() {
-                    let root = Root { owner: Some(owner), other_owners: others.collect(), ..nested.clone() };
+                    let root = Root {
+                        owner: Some(owner),
+                        other_owners: others.collect(),
+                        ..nested.clone()
+                    };
                     self.roots.insert(subfolder.clone(), root);
                 }
             }
@@ -94,9 +121,13 @@ impl RevisionRoots {
         let paths = tree.walk()?;
         let scanned = IndexedTree::read(tree, &paths, &tree.remote_addresses()?)?;
         for counterpart in missing {
-            let root = Root { restrictor: counterpart.restrictor, ..scanned.list_plain_root(&counterpart.path)? };
+            let root = Root {
+                restrictor: counterpart.restrictor,
+                ..scanned.list_plain_root(&counterpart.path)?
+            };
             if !root.cluster_manifests.is_empty() {
-                self.inputs.insert(root.path.clone(), find_inputs(tree, &root));
+                self.inputs
+                    .insert(root.path.clone(), find_inputs(tree, &root));
                 self.roots.insert(root.path.clone(), root);
             }
         }
@@ -107,7 +138,11 @@ impl RevisionRoots {
     pub(super) fn has_folder(&self, path: &RepoPath) -> bool {
         let prefix = format!("{path}/");
         let next = self.files.partition_point(|file| *file < prefix);
-        path.as_str().is_empty() || self.files.get(next).is_some_and(|file| file.starts_with(&prefix))
+        path.as_str().is_empty()
+            || self
+                .files
+                .get(next)
+                .is_some_and(|file| file.starts_with(&prefix))
     }
 
     /// Returns the files that a root reads, or none if `path` is not a root in this revision.
@@ -117,13 +152,24 @@ impl RevisionRoots {
     }
 
     /// Returns whether an input of the roots at `paths` contains the word `PerconaXtraDBCluster`.
-    pub(super) fn mentions_cluster_kind(&self, repository: &Repository, revision: &Base, paths: &[RepoPath]) -> bool {
-        let Ok(tree) = repository.tree(&revision.commit) else { return false };
+    pub(super) fn mentions_cluster_kind(
+        &self,
+        repository: &Repository,
+        revision: &Base,
+        paths: &[RepoPath],
+    ) -> bool {
+        let Ok(tree) = repository.tree(&revision.commit) else {
+            return false;
+        };
         let mentions_kind = |file: &RepoPath| {
             let bytes = tree.read(file.as_str()).unwrap_or_default();
             memmem::find(&bytes, PXC_KIND.as_bytes()).is_some()
         };
-        paths.iter().filter_map(|path| self.inputs(path).ok()).flatten().any(mentions_kind)
+        paths
+            .iter()
+            .filter_map(|path| self.inputs(path).ok())
+            .flatten()
+            .any(mentions_kind)
     }
 
     /// Returns one build result for each path. A root that is missing from this revision has no objects.
@@ -139,7 +185,13 @@ impl RevisionRoots {
     ) -> anyhow::Result<Vec<anyhow::Result<Vec<Object>>>> {
         // All roots share one tree, which caches the folders that it reads.
         let tree = repository.tree(&revision.commit)?;
-        let into_objects = |built: BuildOutput| built.objects.into_iter().map(|built| built.object).collect();
+        let into_objects = |built: BuildOutput| {
+            built
+                .objects
+                .into_iter()
+                .map(|built| built.object)
+                .collect()
+        };
         let build_root = |path: &RepoPath| match self.roots.get(path) {
             Some(root) if self.converted.contains(path) => {
                 let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();

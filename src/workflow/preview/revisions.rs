@@ -16,16 +16,30 @@ pub(super) struct Revisions {
 
 /// # Errors
 /// Fails if a revision is missing. Without an explicit base, also fails if there is nothing to merge.
-pub(super) fn resolve_revisions(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<Revisions> {
+pub(super) fn resolve_revisions(
+    repository: &Repository,
+    request: &PreviewRequest,
+) -> anyhow::Result<Revisions> {
     let head = repository.head(request.head.as_deref())?;
     let tip = repository.base(request.repository.base.as_deref())?;
     let merge_base = repository.merge_base(&tip.commit, &head.commit)?;
-    if request.repository.base.is_some() && merge_base.as_ref().is_none_or(|commit| *commit == head.commit) {
+    if request.repository.base.is_some()
+        && merge_base
+            .as_ref()
+            .is_none_or(|commit| *commit == head.commit)
+    {
         // Nothing can be merged into the base that the user chose, so compare the revisions directly.
-        return Ok(Revisions { base: tip, head, newer_base: None });
+        return Ok(Revisions {
+            base: tip,
+            head,
+            newer_base: None,
+        });
     }
     let merge_base = merge_base.ok_or_else(|| {
-        let message = format!("`{}` and `{}` have no commit in common", tip.name, head.name);
+        let message = format!(
+            "`{}` and `{}` have no commit in common",
+            tip.name, head.name
+        );
         if repository.is_shallow() {
             return refused(format!("{message} in this shallow clone"))
                 .hint(SuggestedCommand::git("fetch").switch("--unshallow"));
@@ -36,16 +50,29 @@ pub(super) fn resolve_revisions(repository: &Repository, request: &PreviewReques
         return Err(same_branch_error(repository, &head.name).into());
     }
     if merge_base == head.commit {
-        let message = format!("`{}` has no changes that `{}` does not have", head.name, tip.name);
-        return Err(refused(message).hint(Hint::flag("--head", placeholder("BRANCH"))).into());
+        let message = format!(
+            "`{}` has no changes that `{}` does not have",
+            head.name, tip.name
+        );
+        return Err(refused(message)
+            .hint(Hint::flag("--head", placeholder("BRANCH")))
+            .into());
     }
     let newer_base = (tip.commit != merge_base).then(|| tip.clone());
-    Ok(Revisions { base: Base { commit: merge_base, name: tip.name }, head, newer_base })
+    Ok(Revisions {
+        base: Base {
+            commit: merge_base,
+            name: tip.name,
+        },
+        head,
+        newer_base,
+    })
 }
 
 fn same_branch_error(repository: &Repository, branch: &str) -> Failure {
-    let message =
-        format!("`{branch}` is both the base and the head: without a remote, the base is the checked-out branch");
+    let message = format!(
+        "`{branch}` is both the base and the head: without a remote, the base is the checked-out branch"
+    );
     let is_possible_base = |name: &&str| *name != branch && repository.base(Some(name)).is_ok();
     let hint = match ["main", "master"].into_iter().find(is_possible_base) {
         Some(name) => Hint::flag("--base", name),

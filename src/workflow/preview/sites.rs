@@ -41,7 +41,12 @@ impl<'a> SitePreviewer<'a> {
             clusters.entry(&id.root).or_default().push(id);
         }
 
-        Self { fleet, clusters, merge_target, previews: SitePreviews::default() }
+        Self {
+            fleet,
+            clusters,
+            merge_target,
+            previews: SitePreviews::default(),
+        }
     }
 
     /// Previews the roots that belong to one source of live objects, and names the others.
@@ -72,17 +77,28 @@ impl<'a> SitePreviewer<'a> {
 
         let is_only_site = by_context.len() == 1;
         for (context, roots) in by_context {
-            let paths: Vec<String> = roots.iter().map(|root| root.built.path.to_string()).collect();
+            let paths: Vec<String> = roots
+                .iter()
+                .map(|root| root.built.path.to_string())
+                .collect();
             let mut options = options.clone();
             options.access.context = context.map(str::to_owned);
 
-            match LiveReader::open(options, Prefetch::default()).and_then(|reader| self.add_site(reader, roots)) {
+            match LiveReader::open(options, Prefetch::default())
+                .and_then(|reader| self.add_site(reader, roots))
+            {
                 Ok(()) => {}
                 Err(error) if is_only_site => return Err(error),
                 Err(error) => {
                     let failure = errors::to_external_failure(&error);
-                    let message = format!("`{}` is not previewed: {}", paths.join("`, `"), failure.message);
-                    self.previews.findings.push(Finding::warn("site-unread", message));
+                    let message = format!(
+                        "`{}` is not previewed: {}",
+                        paths.join("`, `"),
+                        failure.message
+                    );
+                    self.previews
+                        .findings
+                        .push(Finding::warn("site-unread", message));
                     self.previews.failure.get_or_insert(failure);
                 }
             }
@@ -91,7 +107,11 @@ impl<'a> SitePreviewer<'a> {
         Ok(self.previews)
     }
 
-    fn add_site(&mut self, mut reader: LiveReader, changed: Vec<ChangedRoot>) -> anyhow::Result<()> {
+    fn add_site(
+        &mut self,
+        mut reader: LiveReader,
+        changed: Vec<ChangedRoot>,
+    ) -> anyhow::Result<()> {
         reader.source.restart_timeout();
         let changed = self.keep_roots_of_site(&reader.source, changed)?;
         let (roots, findings) = reader.preview_roots(changed, self.merge_target.clone())?;
@@ -99,7 +119,10 @@ impl<'a> SitePreviewer<'a> {
         self.previews.roots.extend(roots);
         self.previews.findings.extend(findings);
         self.previews.sources.push(reader.source.describe());
-        self.previews.requests = reader.source.requests().map(|count| count + self.previews.requests.unwrap_or(0));
+        self.previews.requests = reader
+            .source
+            .requests()
+            .map(|count| count + self.previews.requests.unwrap_or(0));
         Ok(())
     }
 
@@ -123,7 +146,10 @@ impl<'a> SitePreviewer<'a> {
             let Failure { message, hint, .. } = mismatch.to_failure(id, &source.describe());
             let finding = if mismatch.is_certain() {
                 let message = format!("`{}` is not previewed: {message}", id.root);
-                first_removed.get_or_insert_with(|| Failure { hint: hint.clone(), ..external(&message) });
+                first_removed.get_or_insert_with(|| Failure {
+                    hint: hint.clone(),
+                    ..external(&message)
+                });
                 Finding::warn("root-elsewhere", message)
             } else {
                 kept.push(root);
@@ -138,8 +164,14 @@ impl<'a> SitePreviewer<'a> {
         }
     }
 
-    fn find_mismatch(&self, source: &LiveSource, root: &ChangedRoot) -> Option<(&'a ClusterId, IdentityMismatch)> {
-        let LiveSource::Cluster(client) = source else { return None };
+    fn find_mismatch(
+        &self,
+        source: &LiveSource,
+        root: &ChangedRoot,
+    ) -> Option<(&'a ClusterId, IdentityMismatch)> {
+        let LiveSource::Cluster(client) = source else {
+            return None;
+        };
 
         self.clusters_in(root).find_map(|id| {
             if let Err(mismatch) = self.fleet.check_context(id, client.context()) {
@@ -151,11 +183,18 @@ impl<'a> SitePreviewer<'a> {
             }
 
             let live = sites::find_live(client, id.namespace.as_deref()?, &id.name)?;
-            Some((id, sites::check_identity(self.fleet, id, client, &live).err()?))
+            Some((
+                id,
+                sites::check_identity(self.fleet, id, client, &live).err()?,
+            ))
         })
     }
 
     fn clusters_in(&self, root: &ChangedRoot) -> impl Iterator<Item = &'a ClusterId> {
-        self.clusters.get(&root.built.path).into_iter().flatten().copied()
+        self.clusters
+            .get(&root.built.path)
+            .into_iter()
+            .flatten()
+            .copied()
     }
 }

@@ -22,7 +22,9 @@ pub(super) enum LiveSource {
 impl LiveSource {
     pub(super) fn open(options: &LiveOptions) -> anyhow::Result<Self> {
         if options.files.is_empty() {
-            Ok(Self::Cluster(Box::new(KubeClient::connect(&options.access)?)))
+            Ok(Self::Cluster(Box::new(KubeClient::connect(
+                &options.access,
+            )?)))
         } else {
             Ok(Self::Files(LiveFiles::read(&options.files)?))
         }
@@ -55,12 +57,18 @@ impl LiveSource {
     pub(super) fn scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
         match self {
             Self::Cluster(client) => client.scopes(ids),
-            Self::Files(files) => ids.iter().map(|id| (id.clone(), Some(scope_in_files(files, id)))).collect(),
+            Self::Files(files) => ids
+                .iter()
+                .map(|id| (id.clone(), Some(scope_in_files(files, id))))
+                .collect(),
         }
     }
 
     /// Like [`Self::scopes`], but uses only earlier responses and sends no request.
-    pub(super) fn cached_scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
+    pub(super) fn cached_scopes(
+        &self,
+        ids: &[ObjectId],
+    ) -> BTreeMap<ObjectId, Option<ResourceScope>> {
         match self {
             Self::Cluster(client) => client.cached_scopes(ids),
             Self::Files(_) => self.scopes(ids),
@@ -75,22 +83,41 @@ impl LiveSource {
         api_versions: &[String],
     ) -> (BTreeMap<ObjectId, ReadResult>, SchemaDocuments) {
         match self {
-            Self::Files(files) => (ids.iter().map(|id| (id.clone(), files.reading(id))).collect(), BTreeMap::new()),
+            Self::Files(files) => (
+                ids.iter()
+                    .map(|id| (id.clone(), files.reading(id)))
+                    .collect(),
+                BTreeMap::new(),
+            ),
             Self::Cluster(client) => {
-                let to_request = |id: &ObjectId| ReadRequest { id: id.clone(), detail: read_mode(id) };
-                client.read_with_schemas(&ids.iter().map(to_request).collect::<Vec<_>>(), api_versions)
+                let to_request = |id: &ObjectId| ReadRequest {
+                    id: id.clone(),
+                    detail: read_mode(id),
+                };
+                client.read_with_schemas(
+                    &ids.iter().map(to_request).collect::<Vec<_>>(),
+                    api_versions,
+                )
             }
         }
     }
 
     /// Sends server-side applies as dry runs, and returns the resulting objects.
-    pub(super) fn dry_runs(&self, requests: &[DryRunRequest]) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
+    pub(super) fn dry_runs(
+        &self,
+        requests: &[DryRunRequest],
+    ) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
         match self {
             Self::Cluster(client) => client.dry_run(requests),
             Self::Files(_) => {
-                let error =
-                    RequestError::new(ErrorReason::NotAsked, "live objects come from files, not from an API server");
-                requests.iter().map(|request| (request.id.clone(), Err(error.clone()))).collect()
+                let error = RequestError::new(
+                    ErrorReason::NotAsked,
+                    "live objects come from files, not from an API server",
+                );
+                requests
+                    .iter()
+                    .map(|request| (request.id.clone(), Err(error.clone())))
+                    .collect()
             }
         }
     }
@@ -99,6 +126,16 @@ impl LiveSource {
 /// An object is cluster-scoped if its kind is known to be, or if the files have it without a namespace.
 fn scope_in_files(files: &LiveFiles, id: &ObjectId) -> ResourceScope {
     let is_cluster_scoped = Gvk::new(&id.api_version(), &id.kind).is_cluster_scoped()
-        || matches!(files.reading(&ObjectId { namespace: None, ..id.clone() }), ReadResult::Found(_));
-    if is_cluster_scoped { ResourceScope::Cluster } else { ResourceScope::Namespaced }
+        || matches!(
+            files.reading(&ObjectId {
+                namespace: None,
+                ..id.clone()
+            }),
+            ReadResult::Found(_)
+        );
+    if is_cluster_scoped {
+        ResourceScope::Cluster
+    } else {
+        ResourceScope::Namespaced
+    }
 }

@@ -19,7 +19,10 @@ pub(super) enum CommitMode<'a> {
     /// Through a branch that is not pushed yet.
     Local,
     /// Through a branch on a remote, which a reviewer merges.
-    RemoteBranch { remote: &'a Remote<'a>, push: &'a PushOptions },
+    RemoteBranch {
+        remote: &'a Remote<'a>,
+        push: &'a PushOptions,
+    },
     /// By a push to the base branch itself.
     Direct,
 }
@@ -46,14 +49,28 @@ pub(super) fn commit_recovery(
     signing: Signing,
     now: Timestamp,
 ) -> anyhow::Result<Option<CommittedRecovery>> {
-    let Some(proven) = &recovery.proven else { return Ok(None) };
+    let Some(proven) = &recovery.proven else {
+        return Ok(None);
+    };
     let branch = proposal_branch(recovery);
     if proven.changes.is_empty() {
-        let proposal = describe_proposal("in the base already:", &recovery.base.commit, &recovery.base.name);
-        return Ok(Some(CommittedRecovery { proposal, commit: None }));
+        let proposal = describe_proposal(
+            "in the base already:",
+            &recovery.base.commit,
+            &recovery.base.name,
+        );
+        return Ok(Some(CommittedRecovery {
+            proposal,
+            commit: None,
+        }));
     }
     let incident = recovery.plan.incident.as_str();
-    let draft = CommitRequest { base: &recovery.base.commit, branch: &branch, changes: &proven.changes, incident };
+    let draft = CommitRequest {
+        base: &recovery.base.commit,
+        branch: &branch,
+        changes: &proven.changes,
+        incident,
+    };
     let prepared = match mode {
         CommitMode::Local | CommitMode::RemoteBranch { .. } => repository.prepare(&draft),
         CommitMode::Direct => repository.prepare_on_base(&draft),
@@ -64,11 +81,20 @@ pub(super) fn commit_recovery(
             if prepared.has_user_changes() {
                 recovery.prove_branch(prepared.files(), commit, true)?;
             }
-            let proposal = describe_proposal("already proposed:", commit, &repository.branch_name_at(&branch, commit)?);
-            Ok(Some(CommittedRecovery { proposal, commit: Some(commit.clone()) }))
+            let proposal = describe_proposal(
+                "already proposed:",
+                commit,
+                &repository.branch_name_at(&branch, commit)?,
+            );
+            Ok(Some(CommittedRecovery {
+                proposal,
+                commit: Some(commit.clone()),
+            }))
         }
         outcome => {
-            if let (CommitMode::RemoteBranch { remote, push }, BranchUpdate::Merge { .. }) = (mode, outcome) {
+            if let (CommitMode::RemoteBranch { remote, push }, BranchUpdate::Merge { .. }) =
+                (mode, outcome)
+            {
                 check_pull_request_base(remote, push, &branch, &recovery.base.name)?;
             }
             if let BranchUpdate::FastForward { tip } | BranchUpdate::Merge { tip, .. } = outcome {
@@ -76,23 +102,40 @@ pub(super) fn commit_recovery(
             }
             let commit = repository.commit(prepared, &commit_message(recovery), now, signing)?;
             let proposal = describe_proposal("committed", &commit, &branch);
-            Ok(Some(CommittedRecovery { proposal, commit: Some(commit) }))
+            Ok(Some(CommittedRecovery {
+                proposal,
+                commit: Some(commit),
+            }))
         }
     }
 }
 
 /// Refuses to merge `base` into a branch whose open pull request targets another base, because the pull request would
 /// then contain all of `base`. Errors of the forge are ignored here; updating the pull request reports them later.
-fn check_pull_request_base(remote: &Remote<'_>, push: &PushOptions, branch: &str, base: &str) -> Result<(), Failure> {
-    let Some(options) = &push.pull_request else { return Ok(()) };
+fn check_pull_request_base(
+    remote: &Remote<'_>,
+    push: &PushOptions,
+    branch: &str,
+    base: &str,
+) -> Result<(), Failure> {
+    let Some(options) = &push.pull_request else {
+        return Ok(());
+    };
 
     let base = remote.short_branch_name(base);
-    let forge = detect_project(remote, options.forge).and_then(|project| connect(project, push.timeout));
-    let open = forge.ok().and_then(|forge| forge.find_open_pull(branch).ok().flatten());
-    let Some(pull) = open.filter(|pull| pull.base != base) else { return Ok(()) };
+    let forge =
+        detect_project(remote, options.forge).and_then(|project| connect(project, push.timeout));
+    let open = forge
+        .ok()
+        .and_then(|forge| forge.find_open_pull(branch).ok().flatten());
+    let Some(pull) = open.filter(|pull| pull.base != base) else {
+        return Ok(());
+    };
 
-    let message =
-        format!("the open pull request {} of `{branch}` goes to `{}`, not to `{base}`", pull.number, pull.base);
+    let message = format!(
+        "the open pull request {} of `{branch}` goes to `{}`, not to `{base}`",
+        pull.number, pull.base
+    );
     Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))))
 }
 

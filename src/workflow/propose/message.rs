@@ -6,7 +6,11 @@ use crate::workflow::recovery::Recovery;
 
 pub(super) fn commit_message(recovery: &Recovery) -> String {
     let plan = &recovery.plan;
-    let cluster_ids: Vec<String> = plan.clusters.iter().map(|planned| planned.cluster.id.to_string()).collect();
+    let cluster_ids: Vec<String> = plan
+        .clusters
+        .iter()
+        .map(|planned| planned.cluster.id.to_string())
+        .collect();
 
     format!(
         "backup: {}\n\n{}\n\nClusters: {}.\nleeward built the result, and every check passed.\n\n\
@@ -23,7 +27,12 @@ pub(super) fn commit_message(recovery: &Recovery) -> String {
 }
 
 fn subject_line(recovery: &Recovery) -> String {
-    let Recovery { plan, storage, target, .. } = recovery;
+    let Recovery {
+        plan,
+        storage,
+        target,
+        ..
+    } = recovery;
     let clusters = match recovery.cluster_names.as_slice() {
         [only] => only.clone(),
         several => format!("{} clusters", several.len()),
@@ -31,23 +40,40 @@ fn subject_line(recovery: &Recovery) -> String {
 
     match (plan.stage, plan.action) {
         (Stage::Cleanup, _) => format!("clean up after {} for {clusters}", plan.incident),
-        (Stage::Failback, Action::Rotate) => format!("take back the new keys of {storage} for {clusters}"),
+        (Stage::Failback, Action::Rotate) => {
+            format!("take back the new keys of {storage} for {clusters}")
+        }
         (Stage::Failback, _) => format!("bring {clusters} back to {storage}"),
         (Stage::Protect | Stage::Resume, action) => {
-            let to_target = if target.is_empty() { String::new() } else { format!(" to {target}") };
-            format!("{} of {clusters} from {storage}{to_target}, stage {}", action.as_str(), plan.stage.as_str())
+            let to_target = if target.is_empty() {
+                String::new()
+            } else {
+                format!(" to {target}")
+            };
+            format!(
+                "{} of {clusters} from {storage}{to_target}, stage {}",
+                action.as_str(),
+                plan.stage.as_str()
+            )
         }
     }
 }
 
 fn describe_reason(plan: &Plan) -> String {
-    let incident = plan.clusters.iter().find_map(|cluster| cluster.incident.as_ref());
+    let incident = plan
+        .clusters
+        .iter()
+        .find_map(|cluster| cluster.incident.as_ref());
     let recorded = incident.map_or("", |incident| &incident.cause.reason);
     let endpoint = incident.map_or("", |incident| &incident.from.endpoint);
 
     match (plan.stage, plan.action) {
-        (Stage::Cleanup, _) => "The manifests say it themselves now. What is in use stays as it is.".to_owned(),
-        (Stage::Failback, Action::Rotate | Action::Move) => format!("This takes back incident {}.", plan.incident),
+        (Stage::Cleanup, _) => {
+            "The manifests say it themselves now. What is in use stays as it is.".to_owned()
+        }
+        (Stage::Failback, Action::Rotate | Action::Move) => {
+            format!("This takes back incident {}.", plan.incident)
+        }
         (Stage::Failback, _) => format!("{endpoint} works again."),
         _ if !recorded.is_empty() => recorded.to_owned(),
         (_, Action::Move) => format!("Backups leave {endpoint}."),

@@ -27,7 +27,11 @@ use push::{PushResult, push_recovery, resolve_remote_base};
 
 pub use request::{ProposeRequest, PullRequestOptions, PushOptions};
 
-pub fn run(repository: &Repository, request: ProposeRequest, now: Timestamp) -> anyhow::Result<RecoveryOutcome> {
+pub fn run(
+    repository: &Repository,
+    request: ProposeRequest,
+    now: Timestamp,
+) -> anyhow::Result<RecoveryOutcome> {
     match &request.push {
         Some(push) => publish(repository, request.recovery, push, request.signing, now),
         None => commit_locally(repository, &request.recovery, request.signing, now),
@@ -41,12 +45,23 @@ fn commit_locally(
     now: Timestamp,
 ) -> anyhow::Result<RecoveryOutcome> {
     let recovery = recover(repository, request, now)?;
-    let committed = commit_recovery(repository, &recovery, request, CommitMode::Local, signing, now)?;
+    let committed = commit_recovery(
+        repository,
+        &recovery,
+        request,
+        CommitMode::Local,
+        signing,
+        now,
+    )?;
 
     // Committing may run more builds, and the report lists every builder that was used.
     let mut report = build_report(&recovery, request);
     report.proposal = committed.map(|committed| committed.proposal);
-    report.next = match report.proposal.as_ref().map(|proposal| proposal.branch.as_str()) {
+    report.next = match report
+        .proposal
+        .as_ref()
+        .map(|proposal| proposal.branch.as_str())
+    {
         Some(branch) if branch.starts_with("leeward/") => {
             let command = push_command(&repository.remotes()?, &recovery.base.name, branch);
             Some(request.repository.apply_to(command).into())
@@ -56,7 +71,10 @@ fn commit_locally(
         _ => None,
     };
 
-    Ok(RecoveryOutcome::new(report, plan_refusal(&recovery, request)))
+    Ok(RecoveryOutcome::new(
+        report,
+        plan_refusal(&recovery, request),
+    ))
 }
 
 /// Commits and pushes, then opens or updates the pull request if one is requested.
@@ -71,9 +89,17 @@ fn publish(
 
     // The plan starts from the remote's state, but the commands in the report repeat the user's own `--base`.
     let requested_base = request.repository.base.take();
-    request.repository.base = Some(resolve_remote_base(&remote, requested_base.as_deref(), push)?);
-    let PushResult { recovery, mut proposal, has_moved_branch, mut failure } =
-        push_recovery(repository, &remote, &request, push, signing, now)?;
+    request.repository.base = Some(resolve_remote_base(
+        &remote,
+        requested_base.as_deref(),
+        push,
+    )?);
+    let PushResult {
+        recovery,
+        mut proposal,
+        has_moved_branch,
+        mut failure,
+    } = push_recovery(repository, &remote, &request, push, signing, now)?;
     request.repository.base = requested_base;
 
     let mut report = build_report(&recovery, &request);
@@ -96,7 +122,12 @@ fn publish(
             has_moved_branch,
         };
         match update.apply(proposal, &mut notes) {
-            Ok(state) => awaits_review = matches!(state, None | Some(PullRequestState::Open | PullRequestState::Draft)),
+            Ok(state) => {
+                awaits_review = matches!(
+                    state,
+                    None | Some(PullRequestState::Open | PullRequestState::Draft)
+                )
+            }
             Err(error) => failure = Some(to_external_failure(&error)),
         }
     }
@@ -107,30 +138,43 @@ fn publish(
         if report.files.is_empty() || push.direct_branch.is_some() {
             report.next = command_after_merge(&recovery, &request);
         } else if awaits_review {
-            let commit = repository.commit_by_id(&proposal.commit).context("the commit is not here")?;
+            let commit = repository
+                .commit_by_id(&proposal.commit)
+                .context("the commit is not here")?;
             let head = repository.branch_name_at(&proposal_branch(&recovery), &commit)?;
             report.next = Some(preview_hint(&request, &push.live_files, &head));
         }
     }
 
     report.proposal = proposal;
-    Ok(RecoveryOutcome { notes, ..RecoveryOutcome::new(report, failure) })
+    Ok(RecoveryOutcome {
+        notes,
+        ..RecoveryOutcome::new(report, failure)
+    })
 }
 
 /// Returns the command that pushes a branch, or shows it if there is no remote.
 fn push_command(remotes: &[String], base: &str, branch: &str) -> SuggestedCommand {
-    let base_remote = remotes.iter().find(|remote| base.starts_with(&format!("{remote}/")));
+    let base_remote = remotes
+        .iter()
+        .find(|remote| base.starts_with(&format!("{remote}/")));
     let origin = remotes.iter().find(|remote| *remote == "origin");
 
     match base_remote.or(origin).or(remotes.first()) {
-        Some(remote) => SuggestedCommand::git("push").switch("-u").operand(remote).operand(branch),
+        Some(remote) => SuggestedCommand::git("push")
+            .switch("-u")
+            .operand(remote)
+            .operand(branch),
         None => SuggestedCommand::git("show").operand(branch),
     }
 }
 
 /// Suggests previewing `head` against the live objects that this run was given.
 fn preview_hint(request: &RecoveryRequest, live_files: &[PathBuf], head: &str) -> Hint {
-    let mut command = request.repository.apply_to(SuggestedCommand::leeward(Subcommand::Preview)).flag("--head", head);
+    let mut command = request
+        .repository
+        .apply_to(SuggestedCommand::leeward(Subcommand::Preview))
+        .flag("--head", head);
     for file in live_files {
         command = command.flag("--live", file.display());
     }
@@ -149,12 +193,23 @@ mod tests {
     fn suggests_pushing_to_the_remote_of_the_base() {
         let suggest = |repo: &str, remotes: &[&str], base: &str| {
             let remotes: Vec<String> = remotes.iter().map(|remote| (*remote).to_owned()).collect();
-            push_command(&remotes, base, "leeward/x/protect").in_repository(repo.as_ref(), None).to_string()
+            push_command(&remotes, base, "leeward/x/protect")
+                .in_repository(repo.as_ref(), None)
+                .to_string()
         };
 
-        assert_eq!(suggest(".", &["origin"], "main"), "git push -u origin leeward/x/protect");
-        assert_eq!(suggest("/a b", &["fork", "up"], "up/main"), "git -C '/a b' push -u up leeward/x/protect");
-        assert_eq!(suggest(".", &["a", "origin"], "main"), "git push -u origin leeward/x/protect");
+        assert_eq!(
+            suggest(".", &["origin"], "main"),
+            "git push -u origin leeward/x/protect"
+        );
+        assert_eq!(
+            suggest("/a b", &["fork", "up"], "up/main"),
+            "git -C '/a b' push -u up leeward/x/protect"
+        );
+        assert_eq!(
+            suggest(".", &["a", "origin"], "main"),
+            "git push -u origin leeward/x/protect"
+        );
         assert_eq!(suggest("r", &[], "main"), "git -C r show leeward/x/protect");
     }
 }

@@ -5,7 +5,8 @@
 use super::commit::proposal_branch;
 use super::{PullRequestOptions, PushOptions};
 use crate::forge::{
-    Forge, Marker, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState, ReopenPolicy,
+    Forge, Marker, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState,
+    ReopenPolicy,
 };
 use crate::git::{Remote, Repository};
 use crate::kubernetes::KubeOptions;
@@ -45,8 +46,10 @@ impl PullRequestUpdate<'_> {
         if !is_merged {
             match &project {
                 Ok(project) => proposal.compare_url = Some(project.compare_url(base, &branch)),
-                Err(_) => notes
-                    .push(format!("`{branch}` is on `{}`; open the pull request there by hand", self.remote.name())),
+                Err(_) => notes.push(format!(
+                    "`{branch}` is on `{}`; open the pull request there by hand",
+                    self.remote.name()
+                )),
             }
         }
 
@@ -54,19 +57,34 @@ impl PullRequestUpdate<'_> {
         let marker = Marker::new(&self.recovery.plan.incident, self.recovery.plan.stage);
         if is_merged {
             let pull = forge.find(&branch, base, &marker)?;
-            proposal.pull_request = pull.as_ref().map(|pull| pull_line(pull, PullRequestAction::Nothing));
+            proposal.pull_request = pull
+                .as_ref()
+                .map(|pull| pull_line(pull, PullRequestAction::Nothing));
             return Ok(pull.map(|pull| pull.state));
         }
 
         // After a merge, another pull request is needed if there is a new commit or if the merge was reverted.
         let content = self.build_content(&forge, base, notes);
         let reopen = self.options.reopen;
-        let mut updated =
-            forge.open_or_update(&content, &marker, ReopenPolicy { reopen, open_another: self.has_moved_branch })?;
+        let mut updated = forge.open_or_update(
+            &content,
+            &marker,
+            ReopenPolicy {
+                reopen,
+                open_another: self.has_moved_branch,
+            },
+        )?;
         if let PullRequestState::Merged { commit } = &updated.pull.state
             && self.is_reverted(commit.as_deref(), base)?
         {
-            updated = forge.open_or_update(&content, &marker, ReopenPolicy { reopen, open_another: true })?;
+            updated = forge.open_or_update(
+                &content,
+                &marker,
+                ReopenPolicy {
+                    reopen,
+                    open_another: true,
+                },
+            )?;
         }
 
         notes.extend(collect_notes(&updated));
@@ -89,20 +107,33 @@ impl PullRequestUpdate<'_> {
     fn build_content(&self, forge: &Forge, base: &str, notes: &mut Vec<String>) -> PullRequestSpec {
         let follow_up = pull_request_follow_up(self.recovery, self.request);
         let preview = self.build_preview().unwrap_or_else(|error| {
-            notes.push(format!("the pull request has no preview: {}", error_messages(&error).join(": ")));
+            notes.push(format!(
+                "the pull request has no preview: {}",
+                error_messages(&error).join(": ")
+            ));
             None
         });
 
         // Only a repeated run has this finding, and repeating a run must not change the text.
         let mut report = self.report.clone();
-        report.findings.retain(|finding| finding.id != "incident-continued");
+        report
+            .findings
+            .retain(|finding| finding.id != "incident-continued");
 
-        let mut labels = vec!["leeward".to_owned(), format!("leeward/{}", self.recovery.plan.stage.as_str())];
+        let mut labels = vec![
+            "leeward".to_owned(),
+            format!("leeward/{}", self.recovery.plan.stage.as_str()),
+        ];
         labels.extend_from_slice(&self.options.labels);
 
         PullRequestSpec {
             title: pull_title(&report),
-            body: pull_body(&report, preview.as_ref(), &follow_up, forge.max_body_bytes()),
+            body: pull_body(
+                &report,
+                preview.as_ref(),
+                &follow_up,
+                forge.max_body_bytes(),
+            ),
             head: proposal_branch(self.recovery),
             base: base.to_owned(),
             labels,
@@ -124,18 +155,27 @@ impl PullRequestUpdate<'_> {
                 path: request.repository.path.clone(),
                 base: Some(self.recovery.base.name.clone()),
             },
-            head: self.report.proposal.as_ref().map(|proposal| proposal.commit.clone()),
+            head: self
+                .report
+                .proposal
+                .as_ref()
+                .map(|proposal| proposal.commit.clone()),
             clusters: Vec::new(),
             restrictor: request.restrictor,
             build: request.build,
             live: LiveOptions {
                 files: self.push.live_files.clone(),
-                access: request.access.clone().unwrap_or_else(|| KubeOptions::new(None, None, request.build.timeout)),
+                access: request
+                    .access
+                    .clone()
+                    .unwrap_or_else(|| KubeOptions::new(None, None, request.build.timeout)),
                 operator_version: request.operator_version.map(|version| version.to_string()),
                 ..LiveOptions::default()
             },
         };
-        Ok(Some(preview::run(self.repository, &preview_request)?.report))
+        Ok(Some(
+            preview::run(self.repository, &preview_request)?.report,
+        ))
     }
 }
 
@@ -143,10 +183,12 @@ impl PullRequestUpdate<'_> {
 fn collect_notes(updated: &PullRequestOutcome) -> Vec<String> {
     let number = updated.pull.number;
     let state_note = match &updated.pull.state {
-        PullRequestState::Closed => Some(format!("pull request {number} was closed; --reopen opens it again")),
-        PullRequestState::Open | PullRequestState::Draft if !updated.pull.is_ours => {
-            Some(format!("pull request {number} belongs to somebody else, so its text did not change"))
-        }
+        PullRequestState::Closed => Some(format!(
+            "pull request {number} was closed; --reopen opens it again"
+        )),
+        PullRequestState::Open | PullRequestState::Draft if !updated.pull.is_ours => Some(format!(
+            "pull request {number} belongs to somebody else, so its text did not change"
+        )),
         _ => None,
     };
     let warnings = updated.warnings.iter().map(|failure| match &failure.hint {

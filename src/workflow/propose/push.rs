@@ -8,7 +8,9 @@ use jiff::Timestamp;
 use super::PushOptions;
 use super::commit::{CommitMode, commit_recovery, proposal_branch};
 use crate::failure::{Failure, refused};
-use crate::git::{PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing};
+use crate::git::{
+    PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing,
+};
 use crate::report::ProposalLine;
 use crate::workflow::recovery::{Recovery, RecoveryRequest, config_text, plan_refusal, recover};
 
@@ -29,7 +31,10 @@ pub(super) fn resolve_remote_base(
     requested: Option<&str>,
     push: &PushOptions,
 ) -> anyhow::Result<String> {
-    let destination = push.direct_branch.as_ref().map(|branch| format!("{}/{branch}", remote.name()));
+    let destination = push
+        .direct_branch
+        .as_ref()
+        .map(|branch| format!("{}/{branch}", remote.name()));
     remote.fetch_proposal_base(requested.or(destination.as_deref()))
 }
 
@@ -45,33 +50,56 @@ pub(super) fn push_recovery(
     let initial = recover(repository, request, now)?;
     if initial.proven.is_none() {
         let failure = plan_refusal(&initial, request);
-        return Ok(PushResult { recovery: initial, proposal: None, has_moved_branch: false, failure });
+        return Ok(PushResult {
+            recovery: initial,
+            proposal: None,
+            has_moved_branch: false,
+            failure,
+        });
     }
 
     let incident_branch = proposal_branch(&initial);
     let branch = push.direct_branch.as_ref().unwrap_or(&incident_branch);
-    let mode =
-        if push.direct_branch.is_some() { CommitMode::Direct } else { CommitMode::RemoteBranch { remote, push } };
-    let base = request.repository.base.as_deref().and_then(|base| branch_on_remote(remote, base));
+    let mode = if push.direct_branch.is_some() {
+        CommitMode::Direct
+    } else {
+        CommitMode::RemoteBranch { remote, push }
+    };
+    let base = request
+        .repository
+        .base
+        .as_deref()
+        .and_then(|base| branch_on_remote(remote, base));
 
     let mut initial = Some(initial);
     let mut last_attempt = None;
-    let published = remote.publish(&PushDestination { branch, base, max_attempts: PUSH_ATTEMPTS }, |_| {
-        let recovery = match initial.take() {
-            Some(initial) if initial.is_current(repository, request)? => initial,
-            _ => recover(repository, request, now)?,
-        };
-        if proposal_branch(&recovery) != incident_branch {
-            let message = format!("the incident changed during the run; nothing was pushed to `{incident_branch}`");
-            return Err(refused(message).hint("run the command again").into());
-        }
+    let published = remote.publish(
+        &PushDestination {
+            branch,
+            base,
+            max_attempts: PUSH_ATTEMPTS,
+        },
+        |_| {
+            let recovery = match initial.take() {
+                Some(initial) if initial.is_current(repository, request)? => initial,
+                _ => recover(repository, request, now)?,
+            };
+            if proposal_branch(&recovery) != incident_branch {
+                let message = format!(
+                    "the incident changed during the run; nothing was pushed to `{incident_branch}`"
+                );
+                return Err(refused(message).hint("run the command again").into());
+            }
 
-        let committed = commit_recovery(repository, &recovery, request, mode, signing, now)?;
-        let inputs = plan_inputs(repository, &recovery)?;
-        let commit = committed.as_ref().and_then(|committed| committed.commit.clone());
-        last_attempt = Some((recovery, committed.map(|committed| committed.proposal)));
-        Ok(commit.map(|commit| PushCandidate { commit, inputs }))
-    })?;
+            let committed = commit_recovery(repository, &recovery, request, mode, signing, now)?;
+            let inputs = plan_inputs(repository, &recovery)?;
+            let commit = committed
+                .as_ref()
+                .and_then(|committed| committed.commit.clone());
+            last_attempt = Some((recovery, committed.map(|committed| committed.proposal)));
+            Ok(commit.map(|commit| PushCandidate { commit, inputs }))
+        },
+    )?;
 
     let (recovery, mut proposal) = last_attempt.context("nothing was planned")?;
     if let (Some(proposal), Some(published)) = (&mut proposal, &published) {
@@ -80,9 +108,18 @@ pub(super) fn push_recovery(
         proposal.branch.clone_from(branch);
     }
 
-    let has_moved_branch = published.as_ref().is_some_and(|published| published.push == PushOutcome::Pushed);
-    let failure = published.and_then(|published| published.failure).or_else(|| plan_refusal(&recovery, request));
-    Ok(PushResult { recovery, proposal, has_moved_branch, failure })
+    let has_moved_branch = published
+        .as_ref()
+        .is_some_and(|published| published.push == PushOutcome::Pushed);
+    let failure = published
+        .and_then(|published| published.failure)
+        .or_else(|| plan_refusal(&recovery, request));
+    Ok(PushResult {
+        recovery,
+        proposal,
+        has_moved_branch,
+        failure,
+    })
 }
 
 /// Returns `main` for `origin/main`, and `None` for a revision that is not a branch of the remote.
@@ -92,9 +129,14 @@ fn branch_on_remote<'a>(remote: &Remote<'_>, revision: &'a str) -> Option<&'a st
 }
 
 /// Returns the inputs that must not change between attempts, because the result would be a different plan.
-fn plan_inputs(repository: &Repository, recovery: &Recovery) -> anyhow::Result<BTreeMap<String, String>> {
+fn plan_inputs(
+    repository: &Repository,
+    recovery: &Recovery,
+) -> anyhow::Result<BTreeMap<String, String>> {
     let tree = repository.tree(&recovery.base.commit)?;
-    let config = config_text(&tree)?.map(|(_, text)| text).unwrap_or_default();
+    let config = config_text(&tree)?
+        .map(|(_, text)| text)
+        .unwrap_or_default();
     Ok([
         ("leeward.yaml".to_owned(), config),
         ("--storage".to_owned(), recovery.storage.clone()),

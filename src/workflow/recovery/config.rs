@@ -26,11 +26,19 @@ pub struct ConfigFile {
 
 impl ConfigFile {
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let config = files::read_text(path, yaml::MAX_CONFIG_BYTES as u64, Hint::flag("--config", placeholder("FILE")))
-            .and_then(|text| Config::parse(&text))
-            .with_context(|| format!("failed to read config `{}`", path.display()))?;
+        let config = files::read_text(
+            path,
+            yaml::MAX_CONFIG_BYTES as u64,
+            Hint::flag("--config", placeholder("FILE")),
+        )
+        .and_then(|text| Config::parse(&text))
+        .with_context(|| format!("failed to read config `{}`", path.display()))?;
 
-        Ok(Self { path: path.to_owned(), config, is_implicit: false })
+        Ok(Self {
+            path: path.to_owned(),
+            config,
+            is_implicit: false,
+        })
     }
 }
 
@@ -44,7 +52,8 @@ pub(crate) fn load_config(
         return Ok((file.config.clone(), None));
     }
     let warning = uncommitted_config(repository, tree)?.map(|path| {
-        let message = "`leeward.yaml` has changes that are not committed, and this run does not use them";
+        let message =
+            "`leeward.yaml` has changes that are not committed, and this run does not use them";
         Finding::warn("config-uncommitted", message).hint(Hint::flag("--config", path.display()))
     });
     Ok((read_committed_config(tree)?.unwrap_or_default(), warning))
@@ -52,8 +61,12 @@ pub(crate) fn load_config(
 
 /// Parses the `leeward.yaml` of a tree, if it has one.
 pub fn read_committed_config(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> {
-    let Some((name, text)) = config_text(tree)? else { return Ok(None) };
-    Ok(Some(Config::parse(&text).with_context(|| format!("failed to read config `{name}`"))?))
+    let Some((name, text)) = config_text(tree)? else {
+        return Ok(None);
+    };
+    Ok(Some(Config::parse(&text).with_context(|| {
+        format!("failed to read config `{name}`")
+    })?))
 }
 
 /// Returns `leeward.yaml` for a command that only shows live state. An invalid file is ignored, with a warning.
@@ -61,8 +74,12 @@ pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
     match read_committed_config(tree) {
         Ok(config) => (config.unwrap_or_default(), None),
         Err(error) => {
-            let message = redact::url_credentials(&format!("configured contexts are ignored: {error:#}"));
-            (Config::default(), Some(Finding::warn("context-ignored", message)))
+            let message =
+                redact::url_credentials(&format!("configured contexts are ignored: {error:#}"));
+            (
+                Config::default(),
+                Some(Finding::warn("context-ignored", message)),
+            )
         }
     }
 }
@@ -82,25 +99,40 @@ pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, Stri
         [] => return Ok(None),
         [name] => *name,
         _ => {
-            return Err(refused(format!("there are two configs: `{}`", names.join("`, `")))
-                .hint(Hint::flag("--config", "leeward.yaml"))
-                .into());
+            return Err(
+                refused(format!("there are two configs: `{}`", names.join("`, `")))
+                    .hint(Hint::flag("--config", "leeward.yaml"))
+                    .into(),
+            );
         }
     };
     let bytes = tree.read(name)?;
-    let text = encoding::text(&bytes).map_err(|problem| refused(format!("it is {problem}")).hint("save it as UTF-8"));
-    Ok(Some((name, text.with_context(|| format!("failed to read config `{name}`"))?.into_owned())))
+    let text = encoding::text(&bytes)
+        .map_err(|problem| refused(format!("it is {problem}")).hint("save it as UTF-8"));
+    Ok(Some((
+        name,
+        text.with_context(|| format!("failed to read config `{name}`"))?
+            .into_owned(),
+    )))
 }
 
 /// Returns the path of the work tree's `leeward.yaml` if it has uncommitted changes or is missing from the base.
-pub fn uncommitted_config(repository: &Repository, base: &Tree<'_>) -> anyhow::Result<Option<PathBuf>> {
-    let Some((name, path)) = find_work_tree_config(repository) else { return Ok(None) };
+pub fn uncommitted_config(
+    repository: &Repository,
+    base: &Tree<'_>,
+) -> anyhow::Result<Option<PathBuf>> {
+    let Some((name, path)) = find_work_tree_config(repository) else {
+        return Ok(None);
+    };
     let is_committed = base.entry(name)?.is_some() && !repository.has_uncommitted_changes(name);
     Ok(if is_committed { None } else { Some(path) })
 }
 
 /// Returns the path of the work tree's `leeward.yaml` if it defines `target`.
-pub(crate) fn work_tree_config_with_target(repository: &Repository, target: &str) -> Option<PathBuf> {
+pub(crate) fn work_tree_config_with_target(
+    repository: &Repository,
+    target: &str,
+) -> Option<PathBuf> {
     let (_, path) = find_work_tree_config(repository)?;
     let config = Config::parse(&std::fs::read_to_string(&path).ok()?).ok()?;
     config.targets.contains_key(target).then_some(path)
@@ -109,10 +141,20 @@ pub(crate) fn work_tree_config_with_target(repository: &Repository, target: &str
 /// Returns the name and path of the work tree's `leeward.yaml`. The path is relative if it is in the current directory.
 fn find_work_tree_config(repository: &Repository) -> Option<(&'static str, PathBuf)> {
     let work_tree = repository.work_tree()?;
-    let name = config::CONFIG_FILE_NAMES.into_iter().find(|name| work_tree.join(name).is_file())?;
+    let name = config::CONFIG_FILE_NAMES
+        .into_iter()
+        .find(|name| work_tree.join(name).is_file())?;
     let relative = Path::new(name);
     let path = work_tree.join(name);
-    let is_in_current_dir =
-        relative.canonicalize().is_ok_and(|relative| path.canonicalize().is_ok_and(|path| relative == path));
-    Some((name, if is_in_current_dir { relative.to_owned() } else { path }))
+    let is_in_current_dir = relative
+        .canonicalize()
+        .is_ok_and(|relative| path.canonicalize().is_ok_and(|path| relative == path));
+    Some((
+        name,
+        if is_in_current_dir {
+            relative.to_owned()
+        } else {
+            path
+        },
+    ))
 }

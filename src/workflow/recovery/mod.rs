@@ -65,13 +65,17 @@ pub use base::fleet::load_fleet;
 pub use base::incidents::is_overlay_folder;
 pub use base::misplaced_overlay::describe_misplaced;
 pub use base::root::read_clusters;
-pub use config::{ConfigFile, config_or_warning, config_text, read_committed_config, uncommitted_config};
+pub use config::{
+    ConfigFile, config_or_warning, config_text, read_committed_config, uncommitted_config,
+};
 pub use direct::DirectOptions;
 pub use evidence::bounds::{BackupBounds, find_backup_bounds};
 pub use inputs::resolve_operator_rules;
 pub use plain_folder::build_manifests;
 pub use report::{RecoveryOutcome, build_report, plan_refusal};
-pub use request::{IncidentOptions, RecoveryRequest, SavedVerdict, SelectionOptions, TargetOptions};
+pub use request::{
+    IncidentOptions, RecoveryRequest, SavedVerdict, SelectionOptions, TargetOptions,
+};
 pub(crate) use sanitize::sanitize_line;
 pub use selection::clusters::select_one_cluster;
 pub use selection::diagnosis::SavedDiagnosis;
@@ -122,7 +126,11 @@ pub struct Proven {
 /// Plans, renders and proves a recovery.
 ///
 /// If the planner refuses a cluster, the result is still `Ok`, so that the report can show the findings.
-pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestamp) -> anyhow::Result<Recovery> {
+pub fn recover(
+    repository: &Repository,
+    request: &RecoveryRequest,
+    now: Timestamp,
+) -> anyhow::Result<Recovery> {
     let base = repository.base(request.repository.base.as_deref())?;
     let heads = list_branch_heads(repository)?;
     let tree = repository.tree(&base.commit)?;
@@ -134,13 +142,20 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     state.target = choose_target(&state, selected, selection.question)?;
     let incident = resolve_incident(&state, selected, now)?;
 
-    let ids: BTreeSet<ClusterId> = selected.iter().map(|selected_cluster| selected_cluster.id.clone()).collect();
+    let ids: BTreeSet<ClusterId> = selected
+        .iter()
+        .map(|selected_cluster| selected_cluster.id.clone())
+        .collect();
     let ineffective = IneffectiveOverlays::restore(&mut state, &incident, &ids);
     let without_incident = state.without_incident(&incident.id, incident.stage, &ids)?;
     let subjects = collect_subjects(&state, &without_incident, selected, &incident, now)?;
     let unread_note = note_unread_roots(request, &subjects);
 
-    let mut plan = plan::plan(&planner_request(request, &incident)?, subjects, &state.clusters_except(&ids));
+    let mut plan = plan::plan(
+        &planner_request(request, &incident)?,
+        subjects,
+        &state.clusters_except(&ids),
+    );
     ineffective.report(&mut plan);
     check_installations(&state, &mut plan)?;
 
@@ -152,12 +167,22 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
         let (result, plain_findings) = prove_stage(&state, &tree, &without_incident, &mut plan)?;
         findings.extend(plain_findings);
         neighbours = Neighbours::find(&state, &plan, &result.changes);
-        neighbours.check_unchanged(&with_changes(state.files, &result.changes), &plan, request, &builder)?;
+        neighbours.check_unchanged(
+            &with_changes(state.files, &result.changes),
+            &plan,
+            request,
+            &builder,
+        )?;
         proven = Some(result);
     }
 
     findings.extend(state.describe_broken_roots(&state.broken, selected));
-    findings.extend(find_left_behind(&state, selected, &selection.left_out, &plan)?);
+    findings.extend(find_left_behind(
+        &state,
+        selected,
+        &selection.left_out,
+        &plan,
+    )?);
     findings.extend(selection.findings);
     findings.extend(neighbours.findings.iter().cloned());
     findings.extend(incident.findings);
@@ -165,9 +190,17 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     findings.extend(warn_assumed_storage(&state, selected, proven.as_ref()));
     findings.extend(warn_unset_variables(&state, selected));
 
-    let planned = plan.clusters.iter().find_map(|cluster| cluster.incident.as_ref());
-    let target = planned.map(|incident| incident.to.target.clone()).or_else(|| state.target.clone());
-    let cluster_names = selected.iter().map(|selected_cluster| state.display_name(&selected_cluster.id)).collect();
+    let planned = plan
+        .clusters
+        .iter()
+        .find_map(|cluster| cluster.incident.as_ref());
+    let target = planned
+        .map(|incident| incident.to.target.clone())
+        .or_else(|| state.target.clone());
+    let cluster_names = selected
+        .iter()
+        .map(|selected_cluster| state.display_name(&selected_cluster.id))
+        .collect();
     let roots = keep_planned_roots(state.roots, &plan);
     Ok(Recovery {
         heads,
@@ -187,7 +220,10 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     })
 }
 
-fn keep_planned_roots(roots: BTreeMap<RepoPath, BuiltRoot>, plan: &Plan) -> Vec<(Root, BuildOutput)> {
+fn keep_planned_roots(
+    roots: BTreeMap<RepoPath, BuiltRoot>,
+    plan: &Plan,
+) -> Vec<(Root, BuildOutput)> {
     let planned = group_by_root(plan);
     roots
         .into_values()
@@ -218,7 +254,10 @@ fn prove_stage(
 fn group_by_root(plan: &Plan) -> BTreeMap<&RepoPath, Vec<(usize, &ClusterPlan)>> {
     let mut roots: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (index, plan) in plan.clusters.iter().enumerate() {
-        roots.entry(&plan.cluster.id.root).or_default().push((index, plan));
+        roots
+            .entry(&plan.cluster.id.root)
+            .or_default()
+            .push((index, plan));
     }
     roots
 }

@@ -34,8 +34,9 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(
         });
         let threads: Vec<_> = threads.collect();
         let first_results = work(repository, builder, first_chunk);
-        let thread_results =
-            threads.into_iter().map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
+        let thread_results = threads
+            .into_iter()
+            .map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
         (first_results, thread_results.collect::<Vec<_>>())
     });
     let mut results = first_results?;

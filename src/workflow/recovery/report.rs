@@ -13,7 +13,9 @@ use crate::plan::ClusterPlan;
 use crate::redact::{self, Redactor, secret_values};
 use crate::render::overlay::ActivationMethod;
 use crate::render::proof::CONDITIONS;
-use crate::report::{self, BuildProof, ClusterReport, FileLine, PlanReport, RefusalLine, RevisionLine};
+use crate::report::{
+    self, BuildProof, ClusterReport, FileLine, PlanReport, RefusalLine, RevisionLine,
+};
 
 /// The result of the `plan` and `propose` workflows.
 pub struct RecoveryOutcome {
@@ -29,10 +31,17 @@ impl RecoveryOutcome {
     pub fn new(mut report: PlanReport, failure: Option<Failure>) -> Self {
         report.refusal = failure.as_ref().map(|failure| RefusalLine {
             error: redact::url_credentials(&failure.message),
-            hint: failure.hint.clone().map(|hint| hint.redacted(redact::url_credentials)),
+            hint: failure
+                .hint
+                .clone()
+                .map(|hint| hint.redacted(redact::url_credentials)),
         });
 
-        Self { report, failure, notes: Vec::new() }
+        Self {
+            report,
+            failure,
+            notes: Vec::new(),
+        }
     }
 }
 
@@ -45,14 +54,21 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         .enumerate()
         .map(|(index, plan)| build_cluster_report(recovery, index, plan))
         .collect();
-    let incident = recovery.plan.clusters.iter().find_map(|plan| plan.incident.as_ref());
+    let incident = recovery
+        .plan
+        .clusters
+        .iter()
+        .find_map(|plan| plan.incident.as_ref());
     let reason = incident
         .map(|incident| incident.cause.reason.clone())
         .or_else(|| request.incident.reason.as_deref().map(sanitize_line));
     let (files, proof) = match &recovery.proven {
         Some(proven) => (
             describe_files(proven),
-            BuildProof::Holds { conditions: CONDITIONS.len(), unbuilt: recovery.neighbours.findings.len() },
+            BuildProof::Holds {
+                conditions: CONDITIONS.len(),
+                unbuilt: recovery.neighbours.findings.len(),
+            },
         ),
         None => (Vec::new(), BuildProof::NotTried),
     };
@@ -63,11 +79,19 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         storage: recovery.storage.clone(),
         target: recovery.target.clone(),
         reason: redact::url_credentials(&reason.unwrap_or_default()),
-        base: RevisionLine { name: recovery.base.name.clone(), commit: recovery.base.commit.id.clone() },
+        base: RevisionLine {
+            name: recovery.base.name.clone(),
+            commit: recovery.base.commit.id.clone(),
+        },
         builder: recovery.builder.describe(),
         clusters,
         clock: recovery.clock.clone(),
-        findings: recovery.findings.iter().cloned().chain(warn_unknown_builder(recovery)).collect(),
+        findings: recovery
+            .findings
+            .iter()
+            .cloned()
+            .chain(warn_unknown_builder(recovery))
+            .collect(),
         files,
         proof,
         proposal: None,
@@ -75,8 +99,14 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         direct: Vec::new(),
         refusal: None,
     };
-    let cluster_findings = report.clusters.iter_mut().flat_map(|cluster| &mut cluster.findings);
-    for hint in cluster_findings.chain(&mut report.findings).filter_map(|finding| finding.hint.as_mut()) {
+    let cluster_findings = report
+        .clusters
+        .iter_mut()
+        .flat_map(|cluster| &mut cluster.findings);
+    for hint in cluster_findings
+        .chain(&mut report.findings)
+        .filter_map(|finding| finding.hint.as_mut())
+    {
         *hint = request.repository.apply_to_hint(hint.clone());
     }
     report
@@ -85,7 +115,10 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
 /// Warns if the build used a version of kustomize that leeward was not tested with.
 fn warn_unknown_builder(recovery: &Recovery) -> Option<Finding> {
     let program = recovery.builder.unknown_program()?;
-    Some(Finding::warn("builder-version", format!("built by {program}")).hint("install `kustomize` 5.8.1"))
+    Some(
+        Finding::warn("builder-version", format!("built by {program}"))
+            .hint("install `kustomize` 5.8.1"),
+    )
 }
 
 fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> ClusterReport {
@@ -94,16 +127,39 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
     let proven = recovery.proven.as_ref();
     let activated = proven.map(|proven| &proven.clusters[index]);
     let diff = activated.map(|activated| {
-        report::unified_diff(&redactor.redact_yaml(&activated.before), &redactor.redact_yaml(&activated.after), &name)
+        report::unified_diff(
+            &redactor.redact_yaml(&activated.before),
+            &redactor.redact_yaml(&activated.after),
+            &name,
+        )
     });
-    let unplanned = IncidentState { action: recovery.plan.action, stage: recovery.plan.stage, is_pitr_paused: false };
+    let unplanned = IncidentState {
+        action: recovery.plan.action,
+        stage: recovery.plan.stage,
+        is_pitr_paused: false,
+    };
     ClusterReport {
         stage_number: plan.state.unwrap_or(unplanned).step_and_total(),
-        from: plan.incident.as_ref().map(|incident| incident.from.storages.clone()).unwrap_or_default(),
-        changes: plan.effect.iter().map(|change| change.map_strings(&|text| redactor.redact(text))).collect(),
+        from: plan
+            .incident
+            .as_ref()
+            .map(|incident| incident.from.storages.clone())
+            .unwrap_or_default(),
+        changes: plan
+            .effect
+            .iter()
+            .map(|change| change.map_strings(&|text| redactor.redact(text)))
+            .collect(),
         unchanged_schedules: {
-            let is_unchanged = |schedule: &&Schedule| plan.desired.schedule(&schedule.name) == Some(*schedule);
-            plan.cluster.backup.schedules.iter().filter(is_unchanged).map(|schedule| schedule.name.clone()).collect()
+            let is_unchanged =
+                |schedule: &&Schedule| plan.desired.schedule(&schedule.name) == Some(*schedule);
+            plan.cluster
+                .backup
+                .schedules
+                .iter()
+                .filter(is_unchanged)
+                .map(|schedule| schedule.name.clone())
+                .collect()
         },
         is_refused: plan.is_refused(),
         findings: redact_findings(&plan.findings, &redactor),
@@ -115,14 +171,25 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
 
 /// Returns a redactor for the secrets in a cluster before and after the change.
 fn create_redactor(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> Redactor {
-    let activated = recovery.proven.as_ref().map(|proven| &proven.clusters[index]);
-    let built = activated.into_iter().flat_map(|activated| activated.secrets.iter().cloned());
+    let activated = recovery
+        .proven
+        .as_ref()
+        .map(|proven| &proven.clusters[index]);
+    let built = activated
+        .into_iter()
+        .flat_map(|activated| activated.secrets.iter().cloned());
     let backup_specs = [&plan.cluster.backup.value, &plan.desired.value];
     Redactor::new(built.chain(backup_specs.into_iter().flat_map(secret_values)))
 }
 
 fn redact_findings(findings: &[Finding], redactor: &Redactor) -> Vec<Finding> {
-    findings.iter().map(|finding| Finding { message: redactor.redact(&finding.message), ..finding.clone() }).collect()
+    findings
+        .iter()
+        .map(|finding| Finding {
+            message: redactor.redact(&finding.message),
+            ..finding.clone()
+        })
+        .collect()
 }
 
 fn describe_activation(activated: &ActivatedCluster) -> String {
@@ -144,7 +211,10 @@ fn describe_files(proven: &Proven) -> Vec<FileLine> {
             (None, Some(_)) => "new".to_owned(),
             (Some(before), Some(after)) => report::changed_lines(before, after),
         };
-        FileLine { path: path.to_string(), what: description }
+        FileLine {
+            path: path.to_string(),
+            what: description,
+        }
     };
     proven.changes.iter().map(describe_file).collect()
 }
@@ -153,7 +223,10 @@ fn describe_files(proven: &Proven) -> Vec<FileLine> {
 pub fn plan_refusal(recovery: &Recovery, request: &RecoveryRequest) -> Option<Failure> {
     let plans = &recovery.plan.clusters;
     let first_refused = plans.iter().find(|plan| plan.is_refused())?;
-    let finding = first_refused.findings.iter().find(|finding| finding.level == Level::Refuse);
+    let finding = first_refused
+        .findings
+        .iter()
+        .find(|finding| finding.level == Level::Refuse);
 
     let mut refused_names = Vec::new();
     let mut accepted = Vec::new();
@@ -165,12 +238,20 @@ pub fn plan_refusal(recovery: &Recovery, request: &RecoveryRequest) -> Option<Fa
         }
     }
 
-    let reason = finding.map(|finding| format!("{}: {}", finding.id, finding.message)).unwrap_or_default();
-    let message = format!("the recovery of {} is refused: {reason}", report::abbreviate_list(&refused_names));
+    let reason = finding
+        .map(|finding| format!("{}: {}", finding.id, finding.message))
+        .unwrap_or_default();
+    let message = format!(
+        "the recovery of {} is refused: {reason}",
+        report::abbreviate_list(&refused_names)
+    );
     let hint = if accepted.is_empty() {
         finding.and_then(|finding| finding.hint.clone())
     } else {
         Some(request.propose_command_for(accepted).into())
     };
-    Some(Failure { hint, ..refused(message) })
+    Some(Failure {
+        hint,
+        ..refused(message)
+    })
 }

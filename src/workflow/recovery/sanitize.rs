@@ -8,5 +8,9 @@ pub(crate) fn sanitize_line(text: &str) -> String {
         c.is_control()
             || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}')
     };
-    redact_lines(text).replace(is_invisible, " ").split_whitespace().collect::<Vec<_>>().join(" ")
+    redact_lines(text)
+        .replace(is_invisible, " ")
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
 }

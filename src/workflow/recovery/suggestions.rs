@@ -37,23 +37,37 @@ impl RecoveryRequest {
 
     /// Returns this request as a `propose` command.
     pub fn propose_command(&self) -> SuggestedCommand {
-        self.start_command(Subcommand::Propose, &self.repository).append(&self.flags.clusters).append(&self.flags.stage)
+        self.start_command(Subcommand::Propose, &self.repository)
+            .append(&self.flags.clusters)
+            .append(&self.flags.stage)
     }
 
     /// Returns this request as a `propose` command for other clusters.
-    pub fn propose_command_for<'a>(&self, clusters: impl IntoIterator<Item = &'a ClusterId>) -> SuggestedCommand {
+    pub fn propose_command_for<'a>(
+        &self,
+        clusters: impl IntoIterator<Item = &'a ClusterId>,
+    ) -> SuggestedCommand {
         let mut selection = Arguments::new();
         for cluster in clusters {
             selection = selection.flag("--cluster", cluster);
         }
         selection.redact(&redact::url_credentials);
 
-        self.start_command(Subcommand::Propose, &self.repository).append(&self.flags.stage).append(&selection)
+        self.start_command(Subcommand::Propose, &self.repository)
+            .append(&self.flags.stage)
+            .append(&selection)
     }
 
-    fn start_command(&self, subcommand: Subcommand, repository: &RepositoryOptions) -> SuggestedCommand {
+    fn start_command(
+        &self,
+        subcommand: Subcommand,
+        repository: &RepositoryOptions,
+    ) -> SuggestedCommand {
         // `plan` finds an uncommitted `leeward.yaml` by itself, but `propose` does not.
-        let config = self.config.as_ref().filter(|file| !file.is_implicit || subcommand == Subcommand::Propose);
+        let config = self
+            .config
+            .as_ref()
+            .filter(|file| !file.is_implicit || subcommand == Subcommand::Propose);
         let repo = (repository.path != Path::new(".")).then(|| repository.path.display());
 
         let mut sources = Arguments::new()
@@ -62,14 +76,18 @@ impl RecoveryRequest {
             .optional_flag("--config", config.map(|file| file.path.display()));
         sources.redact(&redact::url_credentials);
 
-        SuggestedCommand::leeward(subcommand).append(&sources).append(&self.flags.settings)
+        SuggestedCommand::leeward(subcommand)
+            .append(&sources)
+            .append(&self.flags.settings)
     }
 }
 
 /// Returns the command to run once the stage is merged. A cluster that waits for a test backup comes first.
 pub fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Option<Hint> {
     let clusters = &recovery.plan.clusters;
-    let waiting = clusters.iter().find(|plan| step_after_merge(plan) == Some(NextStep::TakeTestBackup));
+    let waiting = clusters
+        .iter()
+        .find(|plan| step_after_merge(plan) == Some(NextStep::TakeTestBackup));
     let plan = waiting.or(clusters.first())?;
 
     verify_command(recovery, plan, &request.repository, request.access.as_ref()).map(Into::into)
@@ -78,7 +96,10 @@ pub fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Op
 /// Returns the input for the closing sections of the pull request.
 pub fn pull_request_follow_up(recovery: &Recovery, request: &RecoveryRequest) -> FollowUp {
     // A local path is of no use to reviewers, and would make the text differ between machines.
-    let repository = RepositoryOptions { path: ".".into(), base: request.repository.base.clone() };
+    let repository = RepositoryOptions {
+        path: ".".into(),
+        base: request.repository.base.clone(),
+    };
     let clusters = recovery
         .plan
         .clusters
@@ -86,16 +107,28 @@ pub fn pull_request_follow_up(recovery: &Recovery, request: &RecoveryRequest) ->
         .filter_map(|plan| {
             Some(ClusterFollowUp {
                 state: plan.state?,
-                verify_command: verify_command(recovery, plan, &repository, request.access.as_ref()),
+                verify_command: verify_command(
+                    recovery,
+                    plan,
+                    &repository,
+                    request.access.as_ref(),
+                ),
             })
         })
         .collect();
 
-    FollowUp { plan_command: request.plan_command(&repository), base: repository.base, clusters }
+    FollowUp {
+        plan_command: request.plan_command(&repository),
+        base: repository.base,
+        clusters,
+    }
 }
 
 fn step_after_merge(plan: &ClusterPlan) -> Option<NextStep> {
-    Some(lifecycle::next_step(plan.state?, Rollout::Merged(BackupEvidence::Unknown)))
+    Some(lifecycle::next_step(
+        plan.state?,
+        Rollout::Merged(BackupEvidence::Unknown),
+    ))
 }
 
 fn verify_command(

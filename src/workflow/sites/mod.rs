@@ -15,15 +15,25 @@ pub use observe::{Observation, Observations, Unobserved, observe};
 
 /// Returns the access to a cluster's API server: its configured context, or else the one that the flags select.
 pub fn access_for(config: &Config, id: &ClusterId, flags: &KubeOptions) -> KubeOptions {
-    let context = config.context(id).map(str::to_owned).or_else(|| flags.context.clone());
-    KubeOptions { context, ..flags.clone() }
+    let context = config
+        .context(id)
+        .map(str::to_owned)
+        .or_else(|| flags.context.clone());
+    KubeOptions {
+        context,
+        ..flags.clone()
+    }
 }
 
 /// Returns the access for a command that works on one cluster.
 ///
 /// # Errors
 /// Refuses a `--context` that contradicts `leeward.yaml`.
-pub fn access_for_single(fleet: &Fleet, id: &ClusterId, flags: &KubeOptions) -> Result<KubeOptions, Failure> {
+pub fn access_for_single(
+    fleet: &Fleet,
+    id: &ClusterId,
+    flags: &KubeOptions,
+) -> Result<KubeOptions, Failure> {
     if let Some(context) = &flags.context {
         let checked = fleet.check_context(id, Some(context));
         checked.map_err(|mismatch| mismatch.to_failure(id, &format!("context `{context}`")))?;
@@ -39,11 +49,24 @@ pub fn check_identity(
     client: &KubeClient,
     live: &ClusterState,
 ) -> Result<(), IdentityMismatch> {
-    let wanted: Vec<ReadRequest> =
-        fleet.controller_objects(id).into_iter().map(|id| ReadRequest { id, detail: ReadDetail::Whole }).collect();
+    let wanted: Vec<ReadRequest> = fleet
+        .controller_objects(id)
+        .into_iter()
+        .map(|id| ReadRequest {
+            id,
+            detail: ReadDetail::Whole,
+        })
+        .collect();
     let controllers = client.read(&wanted);
 
-    fleet.check_identity(id, ServerFacts { context: client.context(), cluster: live, controllers: &controllers })
+    fleet.check_identity(
+        id,
+        ServerFacts {
+            context: client.context(),
+            cluster: live,
+            controllers: &controllers,
+        },
+    )
 }
 
 /// Reads a cluster object. Returns `None` if it is absent or unreadable, which the caller's own reads then report.

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{access_for, check_identity};
 use crate::failure::{Failure, external, refused};
 use crate::fleet::{Fleet, context_hint};
-use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ListResult, ReadDetail, ReadRequest};
+use crate::kubernetes::{
+    KubeClient, KubeOptions, ListRequest, ListResult, ReadDetail, ReadRequest,
+};
 use crate::model::cluster::ClusterId;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
@@ -41,14 +43,21 @@ pub struct Unobserved {
 
 impl From<Failure> for Unobserved {
     fn from(failure: Failure) -> Self {
-        Self { failure, is_fatal: false, is_other_site: false }
+        Self {
+            failure,
+            is_fatal: false,
+            is_other_site: false,
+        }
     }
 }
 
 impl Observation {
     fn unknown(reason: impl Into<Unobserved>) -> Self {
         let reason = reason.into();
-        Self { state: Err(reason.clone()), backups: Err(reason) }
+        Self {
+            state: Err(reason.clone()),
+            backups: Err(reason),
+        }
     }
 }
 
@@ -56,10 +65,17 @@ impl Observation {
 ///
 /// # Errors
 /// Refuses a kubeconfig or context that the flags name and that cannot be used.
-pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &KubeOptions) -> anyhow::Result<Observations> {
+pub fn observe(
+    fleet: &Fleet,
+    ids: &BTreeSet<ClusterId>,
+    flags: &KubeOptions,
+) -> anyhow::Result<Observations> {
     let mut by_context: BTreeMap<Option<String>, Vec<&ClusterId>> = BTreeMap::new();
     for id in ids {
-        by_context.entry(access_for(fleet.config(), id, flags).context).or_default().push(id);
+        by_context
+            .entry(access_for(fleet.config(), id, flags).context)
+            .or_default()
+            .push(id);
     }
     // A mistake in the flags is reported even if no cluster depends on them.
     if flags.context.is_some() || (ids.is_empty() && flags.is_explicit()) {
@@ -71,17 +87,30 @@ pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &KubeOptions) ->
         let is_selected = flags.is_explicit() && flags.context == context;
         // `--kubeconfig` alone has to cover every configured context, but their API servers may be down.
         let must_be_valid = is_selected || (flags.is_explicit() && flags.context.is_none());
-        match KubeClient::connect(&KubeOptions { context, ..flags.clone() }) {
+        match KubeClient::connect(&KubeOptions {
+            context,
+            ..flags.clone()
+        }) {
             Ok(client) => {
                 if !ids.is_empty() || is_selected {
                     observations.servers.push(client.describe());
                 }
-                observations.clusters.extend(SiteReader { fleet, client, is_selected }.read(&ids));
+                observations.clusters.extend(
+                    SiteReader {
+                        fleet,
+                        client,
+                        is_selected,
+                    }
+                    .read(&ids),
+                );
             }
             Err(error) if must_be_valid => return Err(error),
             Err(error) => {
-                let failure = refused(format!("{error:#}")).hint(Hint::flag("--kubeconfig", placeholder("FILE")));
-                let unknown = ids.into_iter().map(|id| (id.clone(), Observation::unknown(failure.clone())));
+                let failure = refused(format!("{error:#}"))
+                    .hint(Hint::flag("--kubeconfig", placeholder("FILE")));
+                let unknown = ids
+                    .into_iter()
+                    .map(|id| (id.clone(), Observation::unknown(failure.clone())));
                 observations.clusters.extend(unknown);
             }
         }
@@ -91,7 +120,10 @@ pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &KubeOptions) ->
 }
 
 pub(super) fn cluster_request(namespace: &str, name: &str) -> ReadRequest {
-    ReadRequest { id: ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name), detail: ReadDetail::Whole }
+    ReadRequest {
+        id: ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name),
+        detail: ReadDetail::Whole,
+    }
 }
 
 /// Reads clusters from one API server.
@@ -104,11 +136,15 @@ struct SiteReader<'a> {
 
 impl SiteReader<'_> {
     fn read(&self, ids: &[&ClusterId]) -> Vec<(ClusterId, Observation)> {
-        let names: BTreeSet<(&str, &str)> =
-            ids.iter().filter_map(|id| Some((id.namespace.as_deref()?, id.name.as_str()))).collect();
+        let names: BTreeSet<(&str, &str)> = ids
+            .iter()
+            .filter_map(|id| Some((id.namespace.as_deref()?, id.name.as_str())))
+            .collect();
         let namespaces: BTreeSet<&str> = names.iter().map(|(namespace, _)| *namespace).collect();
-        let requests: Vec<ReadRequest> =
-            names.iter().map(|(namespace, name)| cluster_request(namespace, name)).collect();
+        let requests: Vec<ReadRequest> = names
+            .iter()
+            .map(|(namespace, name)| cluster_request(namespace, name))
+            .collect();
         let listings: Vec<ListRequest> = namespaces
             .iter()
             .map(|namespace| ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace))
@@ -122,9 +158,15 @@ impl SiteReader<'_> {
                 let message = format!("Git does not say which namespace `{}` is in", id.name);
                 return Observation::unknown(refused(message).hint("`metadata.namespace` in Git"));
             };
-            self.interpret(id, &readings[&cluster_request(namespace, &id.name).id], &lists[namespace])
+            self.interpret(
+                id,
+                &readings[&cluster_request(namespace, &id.name).id],
+                &lists[namespace],
+            )
         };
-        ids.iter().map(|&id| (id.clone(), observe_one(id))).collect()
+        ids.iter()
+            .map(|&id| (id.clone(), observe_one(id)))
+            .collect()
     }
 
     fn interpret(&self, id: &ClusterId, reading: &ReadResult, listed: &ListResult) -> Observation {
@@ -133,7 +175,8 @@ impl SiteReader<'_> {
             ReadResult::Found(object) => Ok(ClusterState::from_value(object)),
             ReadResult::Unread(error) => Err(self.request_failed(error)),
             ReadResult::Absent(_) => {
-                let failure = refused(format!("`{}` is not in {server}", id.namespaced_name())).hint(context_hint(id));
+                let failure = refused(format!("`{}` is not in {server}", id.namespaced_name()))
+                    .hint(context_hint(id));
                 Err(failure.into())
             }
         };
@@ -142,7 +185,10 @@ impl SiteReader<'_> {
             && let Err(mismatch) = check_identity(self.fleet, id, &self.client, live)
         {
             let failure = mismatch.to_failure(id, &server);
-            return Observation::unknown(Unobserved { is_other_site: mismatch.is_certain(), ..failure.into() });
+            return Observation::unknown(Unobserved {
+                is_other_site: mismatch.is_certain(),
+                ..failure.into()
+            });
         }
 
         let backups = match (&state, listed) {
@@ -150,9 +196,15 @@ impl SiteReader<'_> {
             (Err(reason), _) if self.fleet.has_name_clash(id) => Err(reason.clone()),
             (_, Err(error)) => Err(self.request_failed(error)),
             (_, Ok(objects)) => {
-                let version = state.as_ref().map(|live| live.cr_version.as_str()).unwrap_or_default();
+                let version = state
+                    .as_ref()
+                    .map(|live| live.cr_version.as_str())
+                    .unwrap_or_default();
                 let in_namespace = BackupObject::from_namespace_list(objects, version);
-                Ok(in_namespace.into_iter().filter(|backup| backup.cluster == id.name).collect())
+                Ok(in_namespace
+                    .into_iter()
+                    .filter(|backup| backup.cluster == id.name)
+                    .collect())
             }
         };
 
@@ -160,7 +212,13 @@ impl SiteReader<'_> {
     }
 
     fn request_failed(&self, error: &RequestError) -> Unobserved {
-        let failure = Failure { hint: error.hint.clone(), ..external(&error.message) };
-        Unobserved { is_fatal: self.is_selected, ..failure.into() }
+        let failure = Failure {
+            hint: error.hint.clone(),
+            ..external(&error.message)
+        };
+        Unobserved {
+            is_fatal: self.is_selected,
+            ..failure.into()
+        }
     }
 }

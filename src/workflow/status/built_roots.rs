@@ -38,16 +38,40 @@ impl BuiltRoots {
         request: &StatusRequest,
     ) -> Self {
         let incidents = records.iter().filter_map(|record| record.incident.as_ref());
-        Self::build(repository, base, incidents.map(|incident| incident.cluster.root.clone()).collect(), request)
+        Self::build(
+            repository,
+            base,
+            incidents
+                .map(|incident| incident.cluster.root.clone())
+                .collect(),
+            request,
+        )
     }
 
     /// Builds every root that can contain a cluster.
-    pub(super) fn build_all(repository: &Repository, base: &Base, request: &StatusRequest) -> anyhow::Result<Self> {
+    pub(super) fn build_all(
+        repository: &Repository,
+        base: &Base,
+        request: &StatusRequest,
+    ) -> anyhow::Result<Self> {
         let roots = BaseRoots::discover(repository, base)?.roots;
-        Ok(Self::build(repository, base, roots.iter().map(|root| root.path.as_str().to_owned()).collect(), request))
+        Ok(Self::build(
+            repository,
+            base,
+            roots
+                .iter()
+                .map(|root| root.path.as_str().to_owned())
+                .collect(),
+            request,
+        ))
     }
 
-    fn build(repository: &Repository, base: &Base, paths: BTreeSet<String>, request: &StatusRequest) -> Self {
+    fn build(
+        repository: &Repository,
+        base: &Base,
+        paths: BTreeSet<String>,
+        request: &StatusRequest,
+    ) -> Self {
         let mut built = Self::default();
         if paths.is_empty() {
             return built;
@@ -70,7 +94,10 @@ impl BuiltRoots {
     }
 
     fn add_clusters(&mut self, root: String, clusters: Vec<Cluster>) {
-        let names: BTreeSet<_> = clusters.iter().map(|cluster| namespace_and_name(&cluster.id)).collect();
+        let names: BTreeSet<_> = clusters
+            .iter()
+            .map(|cluster| namespace_and_name(&cluster.id))
+            .collect();
         for name in names {
             *self.root_counts.entry(name).or_default() += 1;
         }
@@ -92,7 +119,9 @@ impl BuiltRoots {
 
         let mut failures = Vec::new();
         for (root, error) in &self.errors {
-            let message = format!("`{root}` does not build, so leeward cannot tell what is in effect there: {error}");
+            let message = format!(
+                "`{root}` does not build, so leeward cannot tell what is in effect there: {error}"
+            );
             failures.push(refused(message).hint(command.clone().operand(root)));
         }
 
@@ -101,21 +130,36 @@ impl BuiltRoots {
 
     pub(super) fn cluster(&self, incident: &Incident) -> Option<&Cluster> {
         let clusters = self.clusters.get(&incident.cluster.root)?;
-        clusters.iter().find(|cluster| incident.cluster.matches_id(&cluster.id))
+        clusters
+            .iter()
+            .find(|cluster| incident.cluster.matches_id(&cluster.id))
     }
 
     /// Returns the id of an incident's cluster as the base builds it, or else as the incident recorded it.
     pub(super) fn cluster_id(&self, incident: &Incident) -> ClusterId {
-        self.cluster(incident).map_or_else(|| incident.cluster.id(), |cluster| cluster.id.clone())
+        self.cluster(incident)
+            .map_or_else(|| incident.cluster.id(), |cluster| cluster.id.clone())
     }
 
     /// Returns the short name of an incident's cluster, or its full name if another root uses the same short name.
     pub(super) fn cluster_display_name(&self, incident: &Incident) -> String {
         let id = self.cluster_id(incident);
-        let count = self.root_counts.get(&namespace_and_name(&id)).copied().unwrap_or(0);
-        let is_ambiguous = if self.cluster(incident).is_some() { count > 1 } else { count > 0 };
+        let count = self
+            .root_counts
+            .get(&namespace_and_name(&id))
+            .copied()
+            .unwrap_or(0);
+        let is_ambiguous = if self.cluster(incident).is_some() {
+            count > 1
+        } else {
+            count > 0
+        };
 
-        if is_ambiguous { id.to_string() } else { id.namespaced_name() }
+        if is_ambiguous {
+            id.to_string()
+        } else {
+            id.namespaced_name()
+        }
     }
 }
 
@@ -138,7 +182,12 @@ impl<'a> BaseRoots<'a> {
         let paths = tree.walk()?;
         let remotes = tree.remote_addresses()?;
         let roots = discovery::discover(&tree, &paths, &remotes)?.roots;
-        Ok(Self { tree, paths, remotes, roots })
+        Ok(Self {
+            tree,
+            paths,
+            remotes,
+            roots,
+        })
     }
 
     /// Builds one root. It has no clusters if its folder was deleted.

@@ -18,11 +18,18 @@ pub(super) fn check_additions(
     repository: &RepositoryOptions,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let records = records.iter().filter(|record| record.is_active() || record.state == IncidentGitState::Superseded);
+    let records = records
+        .iter()
+        .filter(|record| record.is_active() || record.state == IncidentGitState::Superseded);
 
     for incident in records.filter_map(|record| record.incident.as_ref()) {
-        let Some(cluster) = roots.cluster(incident) else { continue };
-        let mut history = merged.get(&incident.cluster.group_key()).cloned().unwrap_or_default();
+        let Some(cluster) = roots.cluster(incident) else {
+            continue;
+        };
+        let mut history = merged
+            .get(&incident.cluster.group_key())
+            .cloned()
+            .unwrap_or_default();
         history.retain(|other| other.cluster.matches_id(&cluster.id));
 
         for mut finding in check_added_schedules(incident, &cluster.backup, &history) {
@@ -35,24 +42,46 @@ pub(super) fn check_additions(
 }
 
 /// Warns if a cluster of the same name and root writes to a new storage of the incident.
-fn check_shared_location(incident: &Incident, cluster: &Cluster, roots: &BuiltRoots) -> Option<Finding> {
+fn check_shared_location(
+    incident: &Incident,
+    cluster: &Cluster,
+    roots: &BuiltRoots,
+) -> Option<Finding> {
     if !incident.has_moved() {
         return None;
     }
 
     let clusters = roots.clusters.get(&incident.cluster.root)?;
-    let mut with_same_name = clusters.iter().filter(|other| other.id.name == cluster.id.name && other.id != cluster.id);
+    let mut with_same_name = clusters
+        .iter()
+        .filter(|other| other.id.name == cluster.id.name && other.id != cluster.id);
     let conflicting = with_same_name.find(|other| {
-        incident.to.storages.iter().chain([&incident.to.binlogs]).any(|name| {
-            let location = |cluster: &Cluster| cluster.backup.storages.get(name).and_then(Storage::location);
-            other.backup.uses(name) && location(other).is_some() && location(other) == location(cluster)
-        })
+        incident
+            .to
+            .storages
+            .iter()
+            .chain([&incident.to.binlogs])
+            .any(|name| {
+                let location = |cluster: &Cluster| {
+                    cluster
+                        .backup
+                        .storages
+                        .get(name)
+                        .and_then(Storage::location)
+                };
+                other.backup.uses(name)
+                    && location(other).is_some()
+                    && location(other) == location(cluster)
+            })
     })?;
 
     let message = format!(
         "`{}` and `{}` write to the same folder of `{}` and can overwrite each other",
         cluster.id, conflicting.id, incident.to.target
     );
-    let hint = format!("narrow the `target` of the patch of incident `{}` so that it selects one cluster", incident.id);
+    let hint = format!(
+        "narrow the `target` of the patch of incident `{}` so that it selects one cluster",
+        incident.id
+    );
     Some(Finding::warn("place-shared", message).hint(hint))
 }

@@ -15,16 +15,26 @@ use crate::workflow::reverted::{self, HarmfulRevert};
 /// Marks the merged incidents whose overlay has no effect, whose cluster is gone, or whose root does not build.
 pub(super) fn mark_ineffective(records: &mut [IncidentRecord], roots: &BuiltRoots) {
     for record in records.iter_mut().filter(|record| record.is_active()) {
-        let Some(incident) = &record.incident else { continue };
+        let Some(incident) = &record.incident else {
+            continue;
+        };
         let root = &incident.cluster.root;
 
         let (state, detail) = if let Some(cluster) = roots.cluster(incident) {
-            let Some(reason) = verify::find_missing_change(incident, &cluster.backup) else { continue };
+            let Some(reason) = verify::find_missing_change(incident, &cluster.backup) else {
+                continue;
+            };
             (IncidentGitState::WithoutEffect, format!("but {reason}"))
         } else if roots.clusters.contains_key(root) {
-            (IncidentGitState::ClusterGone, format!("`{root}` no longer has this cluster"))
+            (
+                IncidentGitState::ClusterGone,
+                format!("`{root}` no longer has this cluster"),
+            )
         } else {
-            (IncidentGitState::EffectUnknown, format!("cannot tell whether it is in effect: `{root}` does not build"))
+            (
+                IncidentGitState::EffectUnknown,
+                format!("cannot tell whether it is in effect: `{root}` does not build"),
+            )
         };
 
         record.state = state;
@@ -44,7 +54,9 @@ pub(super) fn drop_ended_by_failback(records: &mut Vec<IncidentRecord>) {
 
     records.retain(|record| match &record.incident {
         Some(incident) if record.state == IncidentGitState::TakenOut => {
-            !IncidentCluster::matching_ids(&incident.cluster.id()).iter().any(|id| failed_back.contains(id))
+            !IncidentCluster::matching_ids(&incident.cluster.id())
+                .iter()
+                .any(|id| failed_back.contains(id))
         }
         _ => true,
     });
@@ -55,25 +67,45 @@ pub(super) fn check_reverts(records: &mut [IncidentRecord], roots: &BuiltRoots) 
     let mut harmful = Vec::new();
 
     for record in records {
-        let Some(incident) = record.before_revert.take() else { continue };
-        let Some(cluster) = roots.cluster(&incident) else { continue };
+        let Some(incident) = record.before_revert.take() else {
+            continue;
+        };
+        let Some(cluster) = roots.cluster(&incident) else {
+            continue;
+        };
         let keeps_earlier_stage = record.state != IncidentGitState::TakenOut;
-        let Some(harm) = verify::describe_revert_effects(&incident, &cluster.backup, keeps_earlier_stage) else {
+        let Some(harm) =
+            verify::describe_revert_effects(&incident, &cluster.backup, keeps_earlier_stage)
+        else {
             continue;
         };
 
         let cluster = roots.cluster_display_name(&incident);
         let incident = record.before_revert.insert(incident);
-        harmful.push(HarmfulRevert { incident, keeps_earlier_stage, cluster, harm });
+        harmful.push(HarmfulRevert {
+            incident,
+            keeps_earlier_stage,
+            cluster,
+            harm,
+        });
     }
 
     // The report already has a next command for each incident, so the warnings need no hints.
-    reverted::revert_warnings(&harmful).into_iter().map(|finding| Finding { hint: None, ..finding }).collect()
+    reverted::revert_warnings(&harmful)
+        .into_iter()
+        .map(|finding| Finding {
+            hint: None,
+            ..finding
+        })
+        .collect()
 }
 
 /// Returns whether an incident was removed without breaking its cluster. [`check_reverts`] has to run first.
 pub(super) fn was_removed_safely(record: &IncidentRecord, roots: &BuiltRoots) -> bool {
     record.state == IncidentGitState::TakenOut
         && record.before_revert.is_none()
-        && record.incident.as_ref().is_some_and(|incident| roots.cluster(incident).is_some())
+        && record
+            .incident
+            .as_ref()
+            .is_some_and(|incident| roots.cluster(incident).is_some())
 }

@@ -36,10 +36,21 @@ pub(super) fn retain_requested(
     let mut failure = None;
     if !request.clusters.is_empty() {
         // Building every root is slow, so it is done only if the incident files cannot resolve the names.
-        let needs_roots = !names_without_incident.is_empty() || records.iter().any(|record| record.incident.is_none());
-        let roots = if needs_roots { BuiltRoots::build_all(repository, base, request)? } else { BuiltRoots::default() };
+        let needs_roots = !names_without_incident.is_empty()
+            || records.iter().any(|record| record.incident.is_none());
+        let roots = if needs_roots {
+            BuiltRoots::build_all(repository, base, request)?
+        } else {
+            BuiltRoots::default()
+        };
 
-        let exists = |name: &str| roots.clusters.values().flatten().any(|cluster| cluster.id.matches_selector(name));
+        let exists = |name: &str| {
+            roots
+                .clusters
+                .values()
+                .flatten()
+                .any(|cluster| cluster.id.matches_selector(name))
+        };
         if let Some(name) = names_without_incident.iter().find(|name| !exists(name)) {
             let error = unknown_cluster_error(name, &roots, records);
             if roots.errors.is_empty() {
@@ -48,10 +59,18 @@ pub(super) fn retain_requested(
             failure = Some(error);
         }
 
-        records.retain(|record| request.clusters.iter().any(|name| may_belong_to(record, name, &roots)));
+        records.retain(|record| {
+            request
+                .clusters
+                .iter()
+                .any(|name| may_belong_to(record, name, &roots))
+        });
     }
 
-    Ok(FilterOutcome { hidden_incidents: total - incident_ids(records).len(), failure })
+    Ok(FilterOutcome {
+        hidden_incidents: total - incident_ids(records).len(),
+        failure,
+    })
 }
 
 fn has_incident(records: &[IncidentRecord], cluster_name: &str) -> bool {
@@ -69,34 +88,50 @@ fn may_belong_to(record: &IncidentRecord, cluster_name: &str, roots: &BuiltRoots
 
     // A full cluster name starts with `<root>:`.
     if let Some((requested_root, _)) = cluster_name.split_once(':') {
-        let root = if record.root().is_empty() { "." } else { record.root() };
+        let root = if record.root().is_empty() {
+            "."
+        } else {
+            record.root()
+        };
         return requested_root.trim_end_matches('/') == root;
     }
 
     match roots.clusters.get(record.root()) {
-        Some(clusters) => clusters.iter().any(|cluster| cluster.id.matches_selector(cluster_name)),
+        Some(clusters) => clusters
+            .iter()
+            .any(|cluster| cluster.id.matches_selector(cluster_name)),
         // The root was not built, so it can have any cluster.
         None => true,
     }
 }
 
 fn unknown_cluster_error(name: &str, roots: &BuiltRoots, records: &[IncidentRecord]) -> Failure {
-    let message = format!("no cluster `{}` in the base or in an incident", name.escape_debug());
+    let message = format!(
+        "no cluster `{}` in the base or in an incident",
+        name.escape_debug()
+    );
     if let Some((root, error)) = roots.errors.first_key_value() {
         return refused(format!("{message}, but `{root}` does not build: {error}"))
             .hint(SuggestedCommand::leeward(Subcommand::Build).operand(root));
     }
 
-    let mut known: BTreeSet<String> = roots.clusters.values().flatten().map(|cluster| cluster.id.to_string()).collect();
+    let mut known: BTreeSet<String> = roots
+        .clusters
+        .values()
+        .flatten()
+        .map(|cluster| cluster.id.to_string())
+        .collect();
     known.extend(
-        records.iter().filter_map(|record| record.incident.as_ref()).map(|incident| incident.cluster.to_selector()),
+        records
+            .iter()
+            .filter_map(|record| record.incident.as_ref())
+            .map(|incident| incident.cluster.to_selector()),
     );
     let known: Vec<&str> = known.iter().map(String::as_str).collect();
 
     match closest_cluster_name(name, &known) {
-        Some(similar) => {
-            refused(format!("{message} (known: `{}`)", known.join("`, `"))).hint(Hint::flag("--cluster", similar))
-        }
+        Some(similar) => refused(format!("{message} (known: `{}`)", known.join("`, `")))
+            .hint(Hint::flag("--cluster", similar)),
         None => refused(message).hint(Hint::flag("--base", placeholder("REV"))),
     }
 }
@@ -107,13 +142,17 @@ fn ensure_incident_exists(records: &[IncidentRecord], id: &str) -> Result<(), Fa
         return Ok(());
     }
 
-    let message = format!("no incident `{}` in the base or on a branch of leeward", id.escape_debug());
-    Err(match closest_name(id, known.iter().copied()).or(known.first().copied()) {
-        Some(similar) => {
-            refused(format!("{message} (known: `{}`)", known.join("`, `"))).hint(Hint::flag("--incident", similar))
-        }
-        None => refused(message).hint("leave out --incident"),
-    })
+    let message = format!(
+        "no incident `{}` in the base or on a branch of leeward",
+        id.escape_debug()
+    );
+    Err(
+        match closest_name(id, known.iter().copied()).or(known.first().copied()) {
+            Some(similar) => refused(format!("{message} (known: `{}`)", known.join("`, `")))
+                .hint(Hint::flag("--incident", similar)),
+            None => refused(message).hint("leave out --incident"),
+        },
+    )
 }
 
 fn incident_ids(records: &[IncidentRecord]) -> BTreeSet<&str> {

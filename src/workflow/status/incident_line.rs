@@ -42,11 +42,19 @@ impl StatusSources<'_> {
 
         let commands = CommandContext {
             repository: &self.request.repository,
-            access_flags: incident.map(|incident| self.live.access_flags(incident, &self.roots)).unwrap_or_default(),
-            cluster: if self.multi_cluster_ids.contains(&record.id) { cluster.as_deref() } else { None },
+            access_flags: incident
+                .map(|incident| self.live.access_flags(incident, &self.roots))
+                .unwrap_or_default(),
+            cluster: if self.multi_cluster_ids.contains(&record.id) {
+                cluster.as_deref()
+            } else {
+                None
+            },
         };
         let live = self.live_line(record, &commands)?;
-        let confirmed_backup = live.as_ref().and_then(|live| live.confirmed_backup.as_deref());
+        let confirmed_backup = live
+            .as_ref()
+            .and_then(|live| live.confirmed_backup.as_deref());
         let state = incident.map(|incident| self.lifecycle_state(incident));
         let next = commands.suggest_next(record, state, confirmed_backup);
 
@@ -57,14 +65,29 @@ impl StatusSources<'_> {
             git_state: record.state,
             fact: redact::url_credentials(&record.message),
             stage: incident.map(|incident| incident.stage),
-            stages: if incident.is_some_and(has_resume_stage) { 2 } else { 1 },
+            stages: if incident.is_some_and(has_resume_stage) {
+                2
+            } else {
+                1
+            },
             cause: redact::url_credentials(&incident.map(describe_cause).unwrap_or_default()),
             opened_at: incident.map(|incident| incident.opened_at.clone()),
-            age_seconds: opened_at.map(|opened_at| self.now.duration_since(opened_at).as_secs().max(0)),
-            from: incident.map(|incident| incident.from.storages.clone()).unwrap_or_default(),
-            endpoint: incident.map(|incident| incident.from.endpoint.clone()).unwrap_or_default(),
-            to: incident.map(|incident| incident.to.target.clone()).unwrap_or_default(),
-            proposed: record.proposed.as_ref().map(|branch| self.proposed_line(branch)).transpose()?,
+            age_seconds: opened_at
+                .map(|opened_at| self.now.duration_since(opened_at).as_secs().max(0)),
+            from: incident
+                .map(|incident| incident.from.storages.clone())
+                .unwrap_or_default(),
+            endpoint: incident
+                .map(|incident| incident.from.endpoint.clone())
+                .unwrap_or_default(),
+            to: incident
+                .map(|incident| incident.to.target.clone())
+                .unwrap_or_default(),
+            proposed: record
+                .proposed
+                .as_ref()
+                .map(|branch| self.proposed_line(branch))
+                .transpose()?,
             pull_request: self.pull_requests.report_line(&record.branch()),
             superseded_by: record.superseded_by.clone(),
             clock: self.risk_clock(record),
@@ -74,18 +97,34 @@ impl StatusSources<'_> {
     }
 
     fn lifecycle_state(&self, incident: &Incident) -> IncidentState {
-        let is_pitr_enabled = self.roots.cluster(incident).is_none_or(|cluster| cluster.backup.pitr.enabled);
+        let is_pitr_enabled = self
+            .roots
+            .cluster(incident)
+            .is_none_or(|cluster| cluster.backup.pitr.enabled);
         IncidentState::new(incident, is_pitr_enabled)
     }
 
-    fn live_line(&self, record: &IncidentRecord, commands: &CommandContext<'_>) -> anyhow::Result<Option<LiveLine>> {
-        let Some(incident) = &record.incident else { return Ok(None) };
+    fn live_line(
+        &self,
+        record: &IncidentRecord,
+        commands: &CommandContext<'_>,
+    ) -> anyhow::Result<Option<LiveLine>> {
+        let Some(incident) = &record.incident else {
+            return Ok(None);
+        };
         if self.request.access.is_none() {
             return Ok(None);
         }
 
-        let limits = find_backup_bounds(&self.repository, &self.base.commit, &record.folder, incident)?;
-        let Some(mut line) = self.live.report_line(incident, &self.roots, &limits) else { return Ok(None) };
+        let limits = find_backup_bounds(
+            &self.repository,
+            &self.base.commit,
+            &record.folder,
+            incident,
+        )?;
+        let Some(mut line) = self.live.report_line(incident, &self.roots, &limits) else {
+            return Ok(None);
+        };
         if !line.old_backups.is_empty() {
             let cluster = self.roots.cluster_display_name(incident);
             line.old_backups_shown_by = Some(commands.list_backups(&cluster).to_string());
@@ -103,7 +142,11 @@ impl StatusSources<'_> {
             is_abandoned: branch.is_abandoned(),
             commit: branch.tip.id.clone(),
             at: self.repository.commit_time(&branch.tip)?.to_string(),
-            compare_url: if pull_request.is_none() { self.pull_requests.compare_url(&branch.name) } else { None },
+            compare_url: if pull_request.is_none() {
+                self.pull_requests.compare_url(&branch.name)
+            } else {
+                None
+            },
             pull_request,
         })
     }
@@ -115,21 +158,35 @@ impl StatusSources<'_> {
         let cluster = self.roots.cluster(incident)?;
         let (live_cluster, live_backups) = self.live.clock_inputs(cluster, record).unzip();
 
-        let spec = live_cluster.and_then(|live| live.backup().ok()).unwrap_or_else(|| cluster.backup.clone());
-        let configured_expiry =
-            live_cluster.map_or(cluster.binlog_expiry, |live| BinlogExpiry::from_cluster(&live.value));
+        let spec = live_cluster
+            .and_then(|live| live.backup().ok())
+            .unwrap_or_else(|| cluster.backup.clone());
+        let configured_expiry = live_cluster.map_or(cluster.binlog_expiry, |live| {
+            BinlogExpiry::from_cluster(&live.value)
+        });
         let binlog_expiry = self.request.binlog_expiry.unwrap_or(configured_expiry);
-        let original_storage_works = incident.action == Action::Move || incident.stage == Stage::Failback;
+        let original_storage_works =
+            incident.action == Action::Move || incident.stage == Stage::Failback;
 
         let inputs = ClockFacts {
-            failed_storages: if original_storage_works { &[] } else { &incident.from.storages },
+            failed_storages: if original_storage_works {
+                &[]
+            } else {
+                &incident.from.storages
+            },
             bucket: self.request.bucket_rules,
-            replaced: record.merged_at.map(|time| self.replaced_schedules(incident, &spec, time)).unwrap_or_default(),
+            replaced: record
+                .merged_at
+                .map(|time| self.replaced_schedules(incident, &spec, time))
+                .unwrap_or_default(),
             is_paused: cluster.is_paused,
             live: live_backups,
             ..ClockFacts::from_git(self.now, &spec, binlog_expiry)
         };
-        Some(ClockReport::new(&clock::compute(&inputs), &self.roots.cluster_display_name(incident)))
+        Some(ClockReport::new(
+            &clock::compute(&inputs),
+            &self.roots.cluster_display_name(incident),
+        ))
     }
 
     /// Returns the schedules that the incident replaced when it was merged.
@@ -145,12 +202,19 @@ impl StatusSources<'_> {
 
         let mut replaced = Vec::new();
         for moved in &incident.schedules {
-            let Some(current) = spec.schedule(&moved.new_name) else { continue };
-            let name = self.earlier_rename(incident, &moved.original_name).unwrap_or(&moved.original_name);
+            let Some(current) = spec.schedule(&moved.new_name) else {
+                continue;
+            };
+            let name = self
+                .earlier_rename(incident, &moved.original_name)
+                .unwrap_or(&moved.original_name);
 
             if spec.schedule(name).is_none() {
-                let previous =
-                    Schedule { name: name.to_owned(), storage: moved.original_storage.clone(), ..current.clone() };
+                let previous = Schedule {
+                    name: name.to_owned(),
+                    storage: moved.original_storage.clone(),
+                    ..current.clone()
+                };
                 replaced.push(ReplacedSchedule {
                     original: previous,
                     replacement: moved.new_name.clone(),
@@ -168,10 +232,17 @@ impl StatusSources<'_> {
             .merged
             .get(&incident.cluster.group_key())?
             .iter()
-            .filter(|other| other.cluster.is_same_cluster(&incident.cluster) && other.opened_at < incident.opened_at)
+            .filter(|other| {
+                other.cluster.is_same_cluster(&incident.cluster)
+                    && other.opened_at < incident.opened_at
+            })
             .max_by_key(|other| &other.opened_at)?;
 
-        previous.schedules.iter().find(|moved| moved.original_name == schedule).map(|moved| moved.new_name.as_str())
+        previous
+            .schedules
+            .iter()
+            .find(|moved| moved.original_name == schedule)
+            .map(|moved| moved.new_name.as_str())
     }
 }
 

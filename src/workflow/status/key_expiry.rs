@@ -37,11 +37,19 @@ pub(super) fn find_expiring_keys(
     let declared = DeclaredClusters::read(&options.path, options.base.as_deref())?;
     let mut clusters_by_key: BTreeMap<(Date, &str), Vec<String>> = BTreeMap::new();
     for cluster in &declared.clusters {
-        for storage in cluster.backup.storages.values().filter(|storage| cluster.backup.uses(&storage.name)) {
+        for storage in cluster
+            .backup
+            .storages
+            .values()
+            .filter(|storage| cluster.backup.uses(&storage.name))
+        {
             if let Some(annotation) = storage.value["annotations"][EXPIRY_ANNOTATION].as_str()
                 && let Ok(expiry) = annotation.parse()
             {
-                clusters_by_key.entry((expiry, &storage.name)).or_default().push(declared.display_name(&cluster.id));
+                clusters_by_key
+                    .entry((expiry, &storage.name))
+                    .or_default()
+                    .push(declared.display_name(&cluster.id));
             }
         }
     }
@@ -56,7 +64,10 @@ pub(super) fn find_expiring_keys(
             _ => continue,
         };
 
-        let message = format!("the key of `{storage}` {ends}: {}", abbreviate_list(&clusters));
+        let message = format!(
+            "the key of `{storage}` {ends}: {}",
+            abbreviate_list(&clusters)
+        );
         let replace_key = SuggestedCommand::leeward(Subcommand::Key)
             .flag("--storage", storage)
             .flag("--credentials", placeholder("FILE"));

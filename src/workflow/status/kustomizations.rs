@@ -31,7 +31,8 @@ pub(super) fn find_incomplete(
             && let Some(incident) = &record.incident
             && let Ok(folder) = RepoPath::parse(&incident.cluster.root)
             && let Ok(None) = tree.entry(folder.join("kustomization.yaml")?.as_str())
-            && let Some(created) = CreatedKustomization::read(&repository.tree(&proposal.tip)?, &folder)?
+            && let Some(created) =
+                CreatedKustomization::read(&repository.tree(&proposal.tip)?, &folder)?
         {
             proposed.insert((&proposal.name, folder), created);
         }
@@ -47,10 +48,17 @@ pub(super) fn find_incomplete(
     }
 
     for ((branch, _), created) in proposed {
-        for finding in created.check_complete(&discovered)?.into_iter().chain(created.check_entries_exist(&tree)?) {
+        for finding in created
+            .check_complete(&discovered)?
+            .into_iter()
+            .chain(created.check_entries_exist(&tree)?)
+        {
             let message = format!("update `{branch}` before you merge it: {}", finding.message);
             // A target that was given by flags is not stored, so the command cannot be printed.
-            findings.push(Finding { message, ..finding }.hint("repeat the `propose` command that wrote the branch"));
+            findings.push(
+                Finding { message, ..finding }
+                    .hint("repeat the `propose` command that wrote the branch"),
+            );
         }
     }
     Ok(findings)

@@ -50,36 +50,66 @@ impl LiveClusters {
         roots: &BuiltRoots,
         request: &StatusRequest,
     ) -> anyhow::Result<Self> {
-        let Some(access) = request.access.clone() else { return Ok(Self::default()) };
+        let Some(access) = request.access.clone() else {
+            return Ok(Self::default());
+        };
 
         let (config, config_warning) = config_or_warning(tree);
         let fleet = load_fleet(tree, &request.build.create_builder(), config)?;
 
         let incidents = records.iter().filter_map(|record| record.incident.as_ref());
-        let ids: BTreeSet<ClusterId> = incidents.map(|incident| roots.cluster_id(incident)).collect();
+        let ids: BTreeSet<ClusterId> = incidents
+            .map(|incident| roots.cluster_id(incident))
+            .collect();
         let Observations { servers, clusters } = observe(&fleet, &ids, &access)?;
 
-        Ok(Self { servers: Some(servers.join(", ")), config_warning, access, fleet, clusters })
+        Ok(Self {
+            servers: Some(servers.join(", ")),
+            config_warning,
+            access,
+            fleet,
+            clusters,
+        })
     }
 
     /// Returns the first read error that should fail the command.
     pub(super) fn failure(&self) -> Option<Failure> {
-        let failure = &self.clusters.values().flat_map(read_errors).find(|error| error.is_fatal)?.failure;
-        Some(Failure { message: format!("failed to read the cluster: {}", failure.message), ..failure.clone() })
+        let failure = &self
+            .clusters
+            .values()
+            .flat_map(read_errors)
+            .find(|error| error.is_fatal)?
+            .failure;
+        Some(Failure {
+            message: format!("failed to read the cluster: {}", failure.message),
+            ..failure.clone()
+        })
     }
 
     /// Returns `--context` and `--kubeconfig` for a suggested command about an incident's cluster. A context from
     /// `leeward.yaml` replaces the given one, and a context that led to another site becomes a placeholder.
     pub(super) fn access_flags(&self, incident: &Incident, roots: &BuiltRoots) -> Arguments {
         let id = roots.cluster_id(incident);
-        let is_other_site = self.clusters.get(&id).into_iter().flat_map(read_errors).any(|error| error.is_other_site);
+        let is_other_site = self
+            .clusters
+            .get(&id)
+            .into_iter()
+            .flat_map(read_errors)
+            .any(|error| error.is_other_site);
         let context = self.access.context.as_deref().map(|given| {
-            if is_other_site { placeholder("NAME") } else { self.fleet.config().context(&id).unwrap_or(given).into() }
+            if is_other_site {
+                placeholder("NAME")
+            } else {
+                self.fleet.config().context(&id).unwrap_or(given).into()
+            }
         });
 
         Arguments::new()
             .optional_flag("--context", context)
-            .optional_flag("--kubeconfig", self.access.kubeconfig.as_deref().map(Path::display))
+            .optional_flag(
+                "--kubeconfig",
+                self.access.kubeconfig.as_deref().map(Path::display),
+            )
     }
 
     pub(super) fn report_line(
@@ -97,25 +127,39 @@ impl LiveClusters {
         backups.sort_by_key(|backup| Reverse((backup.meta.created, &backup.meta.name)));
 
         let is_unused = |storage: &str| live_spec.as_ref().is_some_and(|spec| !spec.uses(storage));
-        let old_backups = backups
-            .iter()
-            .filter(|backup| incident.from.storages.contains(&backup.storage) && is_unused(&backup.storage));
+        let old_backups = backups.iter().filter(|backup| {
+            incident.from.storages.contains(&backup.storage) && is_unused(&backup.storage)
+        });
 
         let has_change = |spec: &BackupSpec| verify::find_missing_change(incident, spec).is_none();
-        let is_ahead_of_git =
-            live_spec.as_ref().is_some_and(has_change) && declared.is_some_and(|cluster| !has_change(&cluster.backup));
+        let is_ahead_of_git = live_spec.as_ref().is_some_and(has_change)
+            && declared.is_some_and(|cluster| !has_change(&cluster.backup));
 
-        let mut errors: Vec<String> = read_errors(observation).map(|error| error.failure.message.clone()).collect();
+        let mut errors: Vec<String> = read_errors(observation)
+            .map(|error| error.failure.message.clone())
+            .collect();
         errors.dedup();
 
         Some(LiveLine {
             old_backups: old_backups.map(|backup| backup.meta.name.clone()).collect(),
             old_backups_shown_by: None,
-            state: live.map(|live| if live.state.is_empty() { "unknown".to_owned() } else { live.state.clone() }),
+            state: live.map(|live| {
+                if live.state.is_empty() {
+                    "unknown".to_owned()
+                } else {
+                    live.state.clone()
+                }
+            }),
             is_ahead: is_ahead_of_git,
             is_observed: live.is_some_and(ClusterState::is_observed),
-            confirmed_backup: declared.and_then(|cluster| find_confirming_backup(&backups, incident, cluster, bounds)),
-            backups: backups.iter().copied().take(MAX_LISTED_BACKUPS).map(backup_line).collect(),
+            confirmed_backup: declared
+                .and_then(|cluster| find_confirming_backup(&backups, incident, cluster, bounds)),
+            backups: backups
+                .iter()
+                .copied()
+                .take(MAX_LISTED_BACKUPS)
+                .map(backup_line)
+                .collect(),
             trouble: errors,
         })
     }
@@ -132,9 +176,16 @@ impl LiveClusters {
         let incident = record.incident.as_ref()?;
 
         // New schedules start to run with the merge. The opening time is only a fallback.
-        let started_at = record.merged_at.or_else(|| incident.opened_at.parse::<Timestamp>().ok());
-        let renamed = incident.schedules.iter().filter(|moved| moved.new_name != moved.original_name);
-        let start_times = renamed.filter_map(|moved| Some((moved.new_name.clone(), started_at?))).collect();
+        let started_at = record
+            .merged_at
+            .or_else(|| incident.opened_at.parse::<Timestamp>().ok());
+        let renamed = incident
+            .schedules
+            .iter()
+            .filter(|moved| moved.new_name != moved.original_name);
+        let start_times = renamed
+            .filter_map(|moved| Some((moved.new_name.clone(), started_at?)))
+            .collect();
 
         Some((
             state,
@@ -149,7 +200,12 @@ impl LiveClusters {
 }
 
 fn read_errors(observation: &Observation) -> impl Iterator<Item = &Unobserved> {
-    observation.state.as_ref().err().into_iter().chain(observation.backups.as_ref().err())
+    observation
+        .state
+        .as_ref()
+        .err()
+        .into_iter()
+        .chain(observation.backups.as_ref().err())
 }
 
 /// Returns the name of the first Backup that proves that the new storage works.
@@ -169,7 +225,10 @@ fn find_confirming_backup(
         spec: &cluster.backup,
     };
 
-    backups.iter().find(|backup| criteria.is_met_by(backup)).map(|backup| backup.meta.name.clone())
+    backups
+        .iter()
+        .find(|backup| criteria.is_met_by(backup))
+        .map(|backup| backup.meta.name.clone())
 }
 
 fn backup_line(backup: &BackupObject) -> LiveBackup {

@@ -61,23 +61,48 @@ pub(crate) struct StatusOutcome {
     pub(crate) notes: Vec<String>,
 }
 
-pub(crate) fn read_status(request: &StatusRequest, now: Timestamp) -> anyhow::Result<StatusOutcome> {
+pub(crate) fn read_status(
+    request: &StatusRequest,
+    now: Timestamp,
+) -> anyhow::Result<StatusOutcome> {
     let repository = Repository::open(&request.repository.path)?;
     let base = repository.base(request.repository.base.as_deref())?;
 
-    let IncidentList { mut records, mut findings, multi_cluster_ids, merged } =
-        list_incidents(&repository, &base, request.incident.as_deref(), now)?;
+    let IncidentList {
+        mut records,
+        mut findings,
+        multi_cluster_ids,
+        merged,
+    } = list_incidents(&repository, &base, request.incident.as_deref(), now)?;
     let filtered = filter::retain_requested(&mut records, &repository, &base, request)?;
     let git_failure = unreadable_file_error(&records, request).or(filtered.failure);
-    findings.extend(key_expiry::find_expiring_keys(&repository, &base, &request.repository, now)?);
-    findings.extend(kustomizations::find_incomplete(&repository, &base, &records)?);
+    findings.extend(key_expiry::find_expiring_keys(
+        &repository,
+        &base,
+        &request.repository,
+        now,
+    )?);
+    findings.extend(kustomizations::find_incomplete(
+        &repository,
+        &base,
+        &records,
+    )?);
 
     let roots = BuiltRoots::build_for_incidents(&repository, &base, &records, request);
     let build_failures = roots.failures(&request.repository.path, &base);
-    findings.extend(build_failures.iter().map(|failure| Finding::warn("root-unbuildable", failure.message.clone())));
+    findings.extend(
+        build_failures
+            .iter()
+            .map(|failure| Finding::warn("root-unbuildable", failure.message.clone())),
+    );
 
     effect::mark_ineffective(&mut records, &roots);
-    findings.extend(drift::check_additions(&records, &merged, &roots, &request.repository));
+    findings.extend(drift::check_additions(
+        &records,
+        &merged,
+        &roots,
+        &request.repository,
+    ));
     effect::drop_ended_by_failback(&mut records);
     findings.extend(effect::check_reverts(&mut records, &roots));
     if request.incident.is_none() {
@@ -90,13 +115,33 @@ pub(crate) fn read_status(request: &StatusRequest, now: Timestamp) -> anyhow::Re
     let live = LiveClusters::read(&repository.tree(&base.commit)?, &records, &roots, request)?;
     findings.extend(live.config_warning.clone());
 
-    let failures = [git_failure, build_failures.into_iter().next(), pull_requests.failure.clone(), live.failure()];
+    let failures = [
+        git_failure,
+        build_failures.into_iter().next(),
+        pull_requests.failure.clone(),
+        live.failure(),
+    ];
     // The highest exit code wins, and among equals the first failure.
-    let failure = failures.into_iter().flatten().min_by_key(|failure| Reverse(failure.kind.exit_code()));
+    let failure = failures
+        .into_iter()
+        .flatten()
+        .min_by_key(|failure| Reverse(failure.kind.exit_code()));
 
-    let sources =
-        StatusSources { request, now, repository, base, multi_cluster_ids, merged, roots, pull_requests, live };
-    let incidents = records.iter().map(|record| sources.incident_line(record)).collect::<anyhow::Result<_>>()?;
+    let sources = StatusSources {
+        request,
+        now,
+        repository,
+        base,
+        multi_cluster_ids,
+        merged,
+        roots,
+        pull_requests,
+        live,
+    };
+    let incidents = records
+        .iter()
+        .map(|record| sources.incident_line(record))
+        .collect::<anyhow::Result<_>>()?;
     let report = StatusReport {
         base: sources.base.name,
         commit: sources.base.commit.id,
@@ -107,11 +152,19 @@ pub(crate) fn read_status(request: &StatusRequest, now: Timestamp) -> anyhow::Re
         findings: findings.iter().map(FindingLine::new).collect(),
     };
 
-    Ok(StatusOutcome { report, failure, notes: sources.roots.builder_notes })
+    Ok(StatusOutcome {
+        report,
+        failure,
+        notes: sources.roots.builder_notes,
+    })
 }
 
 fn unreadable_file_error(records: &[IncidentRecord], request: &StatusRequest) -> Option<Failure> {
-    let record = records.iter().find(|record| record.state == IncidentGitState::Unreadable)?;
-    let history = SuggestedCommand::git("log").switch("--").operand(record.incident_file());
+    let record = records
+        .iter()
+        .find(|record| record.state == IncidentGitState::Unreadable)?;
+    let history = SuggestedCommand::git("log")
+        .switch("--")
+        .operand(record.incident_file());
     Some(refused(record.message.clone()).hint(request.repository.apply_to(history)))
 }

@@ -26,10 +26,14 @@ impl CommandContext<'_> {
         state: Option<IncidentState>,
         confirmed_backup: Option<&str>,
     ) -> Option<SuggestedCommand> {
-        let (Some(incident), Some(state), Some(rollout)) = (&record.incident, state, rollout(record, confirmed_backup))
+        let (Some(incident), Some(state), Some(rollout)) =
+            (&record.incident, state, rollout(record, confirmed_backup))
         else {
             // The incident file is unreadable.
-            return Some(self.repository.apply_to(file_history_command(&record.incident_file())));
+            return Some(
+                self.repository
+                    .apply_to(file_history_command(&record.incident_file())),
+            );
         };
 
         let for_incident = |subcommand| {
@@ -40,7 +44,8 @@ impl CommandContext<'_> {
         let propose = |stage: Stage| for_incident(Propose).flag("--stage", stage.as_str());
 
         let command = match lifecycle::next_step(state, rollout) {
-            NextStep::Review => SuggestedCommand::leeward(Preview).flag("--head", &record.proposed.as_ref()?.revision),
+            NextStep::Review => SuggestedCommand::leeward(Preview)
+                .flag("--head", &record.proposed.as_ref()?.revision),
             NextStep::TakeTestBackup => for_incident(Verify).switch("--test-backup"),
             NextStep::Verify => for_incident(Verify),
             NextStep::Propose(Stage::Resume) => {
@@ -51,16 +56,28 @@ impl CommandContext<'_> {
             NextStep::AwaitOriginalStorage => propose(Stage::Failback),
             NextStep::Repair => return Some(self.repository.apply_to(repair_command(incident))),
             NextStep::FixBuild => {
-                let root = if incident.cluster.root.is_empty() { "." } else { &incident.cluster.root };
-                return Some(self.repository.apply_to(SuggestedCommand::leeward(Build).operand(root)));
+                let root = if incident.cluster.root.is_empty() {
+                    "."
+                } else {
+                    &incident.cluster.root
+                };
+                return Some(
+                    self.repository
+                        .apply_to(SuggestedCommand::leeward(Build).operand(root)),
+                );
             }
             NextStep::FollowLaterIncident => {
                 SuggestedCommand::leeward(Status).flag("--incident", record.superseded_by.as_ref()?)
             }
             NextStep::Diagnose => {
                 let name = &incident.cluster;
-                let recorded = if name.namespace.is_empty() { name.to_selector() } else { name.id().namespaced_name() };
-                SuggestedCommand::leeward(Diagnose).flag("--cluster", self.cluster.unwrap_or(&recorded))
+                let recorded = if name.namespace.is_empty() {
+                    name.to_selector()
+                } else {
+                    name.id().namespaced_name()
+                };
+                SuggestedCommand::leeward(Diagnose)
+                    .flag("--cluster", self.cluster.unwrap_or(&recorded))
             }
             NextStep::Done => return None,
         };
@@ -77,15 +94,21 @@ impl CommandContext<'_> {
 /// Returns `None` if the incident file is unreadable.
 fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Rollout> {
     let stage = record.incident.as_ref()?.stage;
-    let is_repair_proposed =
-        record.proposed.as_ref().is_some_and(|branch| branch.stage == stage && !branch.is_abandoned());
+    let is_repair_proposed = record
+        .proposed
+        .as_ref()
+        .is_some_and(|branch| branch.stage == stage && !branch.is_abandoned());
 
     Some(match record.state {
         IncidentGitState::Proposed | IncidentGitState::Abandoned => Rollout::Proposed,
         IncidentGitState::InBase if record.proposed.is_some() => Rollout::Proposed,
-        IncidentGitState::InBase if confirmed_backup.is_some() => Rollout::Merged(BackupEvidence::OnCurrentStorage),
+        IncidentGitState::InBase if confirmed_backup.is_some() => {
+            Rollout::Merged(BackupEvidence::OnCurrentStorage)
+        }
         IncidentGitState::InBase => Rollout::Merged(BackupEvidence::Unknown),
-        IncidentGitState::Edited | IncidentGitState::WithoutEffect if is_repair_proposed => Rollout::Proposed,
+        IncidentGitState::Edited | IncidentGitState::WithoutEffect if is_repair_proposed => {
+            Rollout::Proposed
+        }
         IncidentGitState::Edited | IncidentGitState::WithoutEffect => Rollout::Drifted,
         IncidentGitState::EffectUnknown => Rollout::Unbuildable,
         IncidentGitState::Superseded => Rollout::Superseded,

@@ -20,7 +20,10 @@ use crate::workflow::roots::load_root_clusters;
 const URGENT_FINDINGS: [&str; 2] = [key_expiry::FINDING_ID, "kustomization-incomplete"];
 
 pub(crate) enum OverviewOutcome {
-    Incidents { report: StatusReport, notes: Vec<String> },
+    Incidents {
+        report: StatusReport,
+        notes: Vec<String>,
+    },
     Summary(Overview),
 }
 
@@ -43,7 +46,11 @@ pub(crate) fn read_overview(mut request: StatusRequest, now: Timestamp) -> Overv
 }
 
 fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<OverviewOutcome> {
-    let StatusOutcome { report, failure, mut notes } = read_status(request, now)?;
+    let StatusOutcome {
+        report,
+        failure,
+        mut notes,
+    } = read_status(request, now)?;
     if !report.incidents.is_empty() {
         if let Some(failure) = failure {
             notes.insert(0, failure.message);
@@ -51,8 +58,15 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
         return Ok(OverviewOutcome::Incidents { report, notes });
     }
 
-    let BaseClusters { mut clusters, unmanaged, mut errors } = read_clusters(request)?;
-    errors.extend(failure.map(|failure| OverviewError { message: failure.message, hint: failure.hint }));
+    let BaseClusters {
+        mut clusters,
+        unmanaged,
+        mut errors,
+    } = read_clusters(request)?;
+    errors.extend(failure.map(|failure| OverviewError {
+        message: failure.message,
+        hint: failure.hint,
+    }));
 
     // Clusters without backups count only if there are no others.
     let has_backups = |cluster: &Cluster| !cluster.backup.storages.is_empty();
@@ -60,7 +74,10 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
         clusters.retain(has_backups);
     }
 
-    let urgent = report.findings.iter().filter(|finding| URGENT_FINDINGS.iter().any(|id| finding.id == *id));
+    let urgent = report
+        .findings
+        .iter()
+        .filter(|finding| URGENT_FINDINGS.iter().any(|id| finding.id == *id));
     Ok(OverviewOutcome::Summary(Overview {
         are_incidents_known: true,
         clusters: clusters.len(),
@@ -78,9 +95,17 @@ fn suggest_diagnosis(clusters: &[Cluster], request: &StatusRequest) -> Vec<Hint>
     let mut hints = Vec::new();
 
     if let Some((first, others)) = clusters.split_first() {
-        let is_unique = others.iter().all(|other| other.id.namespaced_name() != first.id.namespaced_name());
-        let name = if is_unique { first.id.namespaced_name() } else { first.id.to_string() };
-        let command = request.repository.apply_to(diagnose.clone().flag("--cluster", name));
+        let is_unique = others
+            .iter()
+            .all(|other| other.id.namespaced_name() != first.id.namespaced_name());
+        let name = if is_unique {
+            first.id.namespaced_name()
+        } else {
+            first.id.to_string()
+        };
+        let command = request
+            .repository
+            .apply_to(diagnose.clone().flag("--cluster", name));
         hints.push(Hint::from(command).redacted(redact::url_credentials));
     }
 
@@ -100,11 +125,24 @@ fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
     let base = repository.base(request.repository.base.as_deref())?;
     let tree = repository.tree(&base.commit)?;
 
-    let inventory = IndexedTree::read(&tree, &tree.walk()?, &tree.remote_addresses()?)?.inventory(&[])?;
-    let unmanaged = inventory.unmanaged.iter().map(|cluster| redact::url_credentials(&cluster.to_string())).collect();
-    let problems = inventory.discovery.findings.into_iter().filter(|finding| finding.level != Level::Note);
-    let mut errors: Vec<_> =
-        problems.map(|finding| OverviewError { message: finding.message, hint: finding.hint }).collect();
+    let inventory =
+        IndexedTree::read(&tree, &tree.walk()?, &tree.remote_addresses()?)?.inventory(&[])?;
+    let unmanaged = inventory
+        .unmanaged
+        .iter()
+        .map(|cluster| redact::url_credentials(&cluster.to_string()))
+        .collect();
+    let problems = inventory
+        .discovery
+        .findings
+        .into_iter()
+        .filter(|finding| finding.level != Level::Note);
+    let mut errors: Vec<_> = problems
+        .map(|finding| OverviewError {
+            message: finding.message,
+            hint: finding.hint,
+        })
+        .collect();
 
     let builder = request.build.create_builder();
     let mut clusters = Vec::new();
@@ -112,21 +150,31 @@ fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
         match load_root_clusters(&tree, &root, &builder) {
             Ok(built) => clusters.extend(built),
             Err(error) => {
-                let error = error.context(format!("failed to read the clusters of `{}`", root.path));
+                let error =
+                    error.context(format!("failed to read the clusters of `{}`", root.path));
                 errors.push(to_read_error(&error));
             }
         }
     }
 
-    Ok(BaseClusters { clusters, unmanaged, errors })
+    Ok(BaseClusters {
+        clusters,
+        unmanaged,
+        errors,
+    })
 }
 
 fn to_read_error(error: &anyhow::Error) -> OverviewError {
     let hint = hint_of(error).map(|hint| match hint {
         // Flags need a subcommand.
-        Hint::Flags(flags) => SuggestedCommand::leeward(Subcommand::Status).append(flags).into(),
+        Hint::Flags(flags) => SuggestedCommand::leeward(Subcommand::Status)
+            .append(flags)
+            .into(),
         other => other.clone(),
     });
 
-    OverviewError { message: error_messages(error).join(": "), hint }
+    OverviewError {
+        message: error_messages(error).join(": "),
+        hint,
+    }
 }

@@ -61,22 +61,44 @@ impl PullRequests {
         let base_branch = remote.short_branch_name(&base.name);
 
         for branch in records.iter().filter_map(|record| record.proposed.as_ref()) {
-            self.compare_urls.insert(branch.name.clone(), project.compare_url(base_branch, &branch.name));
+            self.compare_urls.insert(
+                branch.name.clone(),
+                project.compare_url(base_branch, &branch.name),
+            );
         }
 
         if lookup.is_enabled {
-            self.query_forge(&forges::connect(project, lookup.timeout)?, base_branch, records)?;
+            self.query_forge(
+                &forges::connect(project, lookup.timeout)?,
+                base_branch,
+                records,
+            )?;
         }
 
         Ok(())
     }
 
     /// Finds the pull requests of the current and the proposed stage of each incident.
-    fn query_forge(&mut self, forge: &Forge, base_branch: &str, records: &[IncidentRecord]) -> anyhow::Result<()> {
+    fn query_forge(
+        &mut self,
+        forge: &Forge,
+        base_branch: &str,
+        records: &[IncidentRecord],
+    ) -> anyhow::Result<()> {
         let mut stages = Vec::new();
         for record in records {
-            stages.extend(record.incident.as_ref().map(|incident| (&record.id, incident.stage)));
-            stages.extend(record.proposed.as_ref().map(|branch| (&record.id, branch.stage)));
+            stages.extend(
+                record
+                    .incident
+                    .as_ref()
+                    .map(|incident| (&record.id, incident.stage)),
+            );
+            stages.extend(
+                record
+                    .proposed
+                    .as_ref()
+                    .map(|branch| (&record.id, branch.stage)),
+            );
         }
         stages.sort_by_key(|&(id, stage)| (id, stage.position()));
         stages.dedup();
@@ -93,8 +115,14 @@ impl PullRequests {
     }
 
     pub(super) fn report_line(&self, branch: &str) -> Option<PullRequestLine> {
-        let PullRequest { number, url, state, .. } = self.by_branch.get(branch)?;
-        Some(PullRequestLine { number: *number, url: url.clone(), state: state_name(state).to_owned() })
+        let PullRequest {
+            number, url, state, ..
+        } = self.by_branch.get(branch)?;
+        Some(PullRequestLine {
+            number: *number,
+            url: url.clone(),
+            state: state_name(state).to_owned(),
+        })
     }
 
     /// Returns the web page on which the user can open a pull request for a branch.
@@ -105,14 +133,23 @@ impl PullRequests {
     /// Marks a proposal as abandoned if its pull request was closed without a merge.
     pub(super) fn mark_closed(&self, records: &mut [IncidentRecord]) {
         for record in records {
-            let Some(branch) = &mut record.proposed else { continue };
-            let Some(PullRequest { number, state: PullRequestState::Closed, .. }) = self.by_branch.get(&branch.name)
+            let Some(branch) = &mut record.proposed else {
+                continue;
+            };
+            let Some(PullRequest {
+                number,
+                state: PullRequestState::Closed,
+                ..
+            }) = self.by_branch.get(&branch.name)
             else {
                 continue;
             };
             branch.is_pull_request_closed = true;
 
-            if matches!(record.state, IncidentGitState::Proposed | IncidentGitState::Abandoned) {
+            if matches!(
+                record.state,
+                IncidentGitState::Proposed | IncidentGitState::Abandoned
+            ) {
                 record.state = IncidentGitState::Abandoned;
                 record.append_to_message(&format!("pull request {number} was closed"));
             } else {

@@ -13,7 +13,9 @@ use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState, ClusterState, JobState};
 use crate::report::BackupLine;
 use crate::suggestion::{Hint, placeholder};
-use crate::verify::{self, BackupChoice, BackupCreation, BackupPods, ExpectedChange, FollowedBackup};
+use crate::verify::{
+    self, BackupChoice, BackupCreation, BackupPods, ExpectedChange, FollowedBackup,
+};
 
 pub(super) const BACKUP_CONTAINER: &str = "xtrabackup";
 
@@ -36,11 +38,20 @@ impl<'a> BackupTracker<'a> {
     ) -> Self {
         let choice = match selection.name().or(already_followed) {
             Some(name) => BackupChoice::Follow(name.to_owned()),
-            None if *selection == BackupSelection::Test => change.test_backup().choose(listed, BackupCreation::Allowed),
-            None => change.test_backup().choose(listed, BackupCreation::NotAllowed),
+            None if *selection == BackupSelection::Test => {
+                change.test_backup().choose(listed, BackupCreation::Allowed)
+            }
+            None => change
+                .test_backup()
+                .choose(listed, BackupCreation::NotAllowed),
         };
 
-        Self { change, live_cluster, listed, choice }
+        Self {
+            change,
+            live_cluster,
+            listed,
+            choice,
+        }
     }
 
     /// Returns the name of the Backup that this run waits for, unless it has yet to be created.
@@ -52,10 +63,17 @@ impl<'a> BackupTracker<'a> {
     }
 
     /// Returns the state of the chosen Backup, or `None` if it has to be created and `may_create` is false.
-    pub(super) fn follow_or_create(&self, reader: &mut PollReader<'_>, may_create: bool) -> Option<FollowedBackup> {
+    pub(super) fn follow_or_create(
+        &self,
+        reader: &mut PollReader<'_>,
+        may_create: bool,
+    ) -> Option<FollowedBackup> {
         let new_name = match &self.choice {
             BackupChoice::None => {
-                return Some(FollowedBackup::NotRequested(self.change.storages.to_vec(), self.change.merged_at));
+                return Some(FollowedBackup::NotRequested(
+                    self.change.storages.to_vec(),
+                    self.change.merged_at,
+                ));
             }
             BackupChoice::Follow(name) => {
                 return Some(match self.find_listed(name) {
@@ -74,16 +92,24 @@ impl<'a> BackupTracker<'a> {
     }
 
     fn find_listed(&self, name: &str) -> Option<&Value> {
-        self.listed.iter().find(|object| object["metadata"]["name"] == name)
+        self.listed
+            .iter()
+            .find(|object| object["metadata"]["name"] == name)
     }
 
     fn follow(&self, reader: &mut PollReader<'_>, object: &Value) -> FollowedBackup {
         let backup = BackupObject::from_value(object);
         if let Some(reason) = self.change.proof_criteria().unrelated_reason(&backup) {
-            return FollowedBackup::Unrelated(reader.namespace.to_owned(), format!("`{}` {reason}", backup.meta.name));
+            return FollowedBackup::Unrelated(
+                reader.namespace.to_owned(),
+                format!("`{}` {reason}", backup.meta.name),
+            );
         }
 
-        reader.watch(&reader.object_id(PXC_GROUP, BACKUP_KIND, &backup.meta.name), object);
+        reader.watch(
+            &reader.object_id(PXC_GROUP, BACKUP_KIND, &backup.meta.name),
+            object,
+        );
         let pods = if backup.state == BackupState::Succeeded {
             BackupPods::default()
         } else {
@@ -107,20 +133,28 @@ impl<'a> BackupTracker<'a> {
 
     fn create(&self, reader: &mut PollReader<'_>, name: &str) -> FollowedBackup {
         let test_backup = self.change.test_backup();
-        let has_storage = self.live_cluster.backup().is_ok_and(|spec| spec.storages.contains_key(test_backup.storage));
+        let has_storage = self
+            .live_cluster
+            .backup()
+            .is_ok_and(|spec| spec.storages.contains_key(test_backup.storage));
         if !has_storage {
             let error = RequestError::new(
                 ErrorReason::Rejected,
                 format!("the live cluster has no storage `{}`", test_backup.storage),
             );
-            return FollowedBackup::CreationFailed(error.hint(Hint::flag("--storage", placeholder("NAME"))));
+            return FollowedBackup::CreationFailed(
+                error.hint(Hint::flag("--storage", placeholder("NAME"))),
+            );
         }
 
         let (id, manifest) = test_backup.manifest(name);
         match reader.client.create(&id, &manifest) {
             Ok(CreateOutcome::Created(object)) => {
                 reader.watch(&id, &object);
-                FollowedBackup::Found(Box::new(BackupObject::from_value(&object)), BackupPods::default())
+                FollowedBackup::Found(
+                    Box::new(BackupObject::from_value(&object)),
+                    BackupPods::default(),
+                )
             }
             Ok(CreateOutcome::AlreadyExists) => self.follow_concurrent(reader, name),
             // The Backup may exist despite the error. In that case the next poll finds it by its label.
@@ -135,11 +169,15 @@ impl<'a> BackupTracker<'a> {
     /// Follows a Backup that another run created after the Backups were listed.
     fn follow_concurrent(&self, reader: &mut PollReader<'_>, name: &str) -> FollowedBackup {
         match reader.get_uncached(&reader.object_id(PXC_GROUP, BACKUP_KIND, name)) {
-            ReadResult::Found(object) if object["spec"]["pxcCluster"] == self.change.desired.name() => {
+            ReadResult::Found(object)
+                if object["spec"]["pxcCluster"] == self.change.desired.name() =>
+            {
                 self.follow(reader, &object)
             }
             ReadResult::Found(_) => FollowedBackup::NameTaken(name.to_owned()),
-            ReadResult::Absent(_) => FollowedBackup::Absent(reader.namespace.to_owned(), name.to_owned()),
+            ReadResult::Absent(_) => {
+                FollowedBackup::Absent(reader.namespace.to_owned(), name.to_owned())
+            }
             ReadResult::Unread(error) => {
                 reader.record_error(&error);
                 FollowedBackup::Unread(format!("Backup `{name}`"), error)
@@ -152,7 +190,10 @@ impl<'a> BackupTracker<'a> {
             Ok(pods) => pods,
             Err(error) => {
                 reader.record_error(&error);
-                return BackupPods { read_error: Some(error), ..BackupPods::default() };
+                return BackupPods {
+                    read_error: Some(error),
+                    ..BackupPods::default()
+                };
             }
         };
 
@@ -163,7 +204,9 @@ impl<'a> BackupTracker<'a> {
         }
 
         // Only the newest pod is diagnosed. Each retry reads the Secret again, so an earlier failure may be fixed.
-        let newest = pods.iter().max_by_key(|pod| (pod.meta.created, &pod.meta.name));
+        let newest = pods
+            .iter()
+            .max_by_key(|pod| (pod.meta.created, &pod.meta.name));
         let failure = newest.and_then(|pod| reader.read_pod_failure(pod, BACKUP_CONTAINER));
         let count_in_phase = |phase: &str| {
             let count = pods.iter().filter(|pod| pod.phase == phase).count();
@@ -174,7 +217,9 @@ impl<'a> BackupTracker<'a> {
             failing: failure.into_iter().collect(),
             failed: count_in_phase("Failed"),
             running: count_in_phase("Running"),
-            backoff_limit: job.found().and_then(|job| JobState::from_value(job).backoff_limit),
+            backoff_limit: job
+                .found()
+                .and_then(|job| JobState::from_value(job).backoff_limit),
             read_error: None,
         }
     }
@@ -185,7 +230,11 @@ pub(super) fn progress_message(followed: &FollowedBackup) -> Option<String> {
     match followed {
         FollowedBackup::Found(backup, _) if backup.state.is_finished() => None,
         FollowedBackup::Found(backup, pods) | FollowedBackup::Earlier(backup, pods) => {
-            Some(format!("backup `{}` {}", backup.meta.name, verify::describe_progress(backup, pods)))
+            Some(format!(
+                "backup `{}` {}",
+                backup.meta.name,
+                verify::describe_progress(backup, pods)
+            ))
         }
         _ => None,
     }

@@ -26,7 +26,11 @@ pub(super) struct BucketAccess {
 impl BucketAccess {
     pub(super) fn load(request: &VerifyRequest) -> anyhow::Result<Self> {
         Ok(Self {
-            file_keys: request.credentials_file.as_deref().map(files::read_keys).transpose()?,
+            file_keys: request
+                .credentials_file
+                .as_deref()
+                .map(files::read_keys)
+                .transpose()?,
             may_read_secrets: request.secrets == Some(ReadDetail::Whole),
             environment_keys: files::keys_from_environment(),
             ca_pem: files::read_ca_file(request.ca_file.as_deref())?,
@@ -46,7 +50,10 @@ impl BucketAccess {
         }
 
         let Some(destination) = BackupDestination::parse(&backup.destination) else {
-            return BackupFiles::Unread(RequestError::new(ErrorReason::CannotTell, "its location is not known"));
+            return BackupFiles::Unread(RequestError::new(
+                ErrorReason::CannotTell,
+                "its location is not known",
+            ));
         };
 
         match self.list(reader, storage, &destination.path, now) {

@@ -9,7 +9,9 @@ use crate::kubernetes::ContainerInstance;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::{ContainerState, PodState};
 use crate::model::version::Quirk;
-use crate::verify::{self, CollectorFailure, CollectorPod, DesiredCluster, FailingPod, MIN_COLLECTOR_UPTIME};
+use crate::verify::{
+    self, CollectorFailure, CollectorPod, DesiredCluster, FailingPod, MIN_COLLECTOR_UPTIME,
+};
 
 const COLLECTOR_CONTAINER: &str = "pitr";
 
@@ -36,7 +38,9 @@ pub(super) fn read_newest_pod(
             return CollectorPod::Unread(error);
         }
     };
-    let Some(pod) = pods.iter().find(|pod| pod.meta.deleted.is_none()) else { return CollectorPod::None };
+    let Some(pod) = pods.iter().find(|pod| pod.meta.deleted.is_none()) else {
+        return CollectorPod::None;
+    };
 
     let is_grace_over = grace_end.is_none_or(|end| now >= end);
     let to_collector_failure = |failure: FailingPod| CollectorFailure {
@@ -45,7 +49,11 @@ pub(super) fn read_newest_pod(
     };
 
     let Some(container) = running_container(pod) else {
-        return CollectorPod::Down(reader.read_pod_failure(pod, COLLECTOR_CONTAINER).map(to_collector_failure));
+        return CollectorPod::Down(
+            reader
+                .read_pod_failure(pod, COLLECTOR_CONTAINER)
+                .map(to_collector_failure),
+        );
     };
 
     let uptime = measure_uptime(pod, container, last_run, now);
@@ -57,9 +65,17 @@ pub(super) fn read_newest_pod(
         };
     }
 
-    let has_crashed = container.terminated.as_ref().is_some_and(|(exit_code, _)| *exit_code != 0);
-    let crash = has_crashed.then(|| reader.read_crash(pod, COLLECTOR_CONTAINER, ContainerInstance::Previous));
-    CollectorPod::Up { uptime: uptime, previous_failure: crash.map(to_collector_failure), reached_storage: Ok(false) }
+    let has_crashed = container
+        .terminated
+        .as_ref()
+        .is_some_and(|(exit_code, _)| *exit_code != 0);
+    let crash = has_crashed
+        .then(|| reader.read_crash(pod, COLLECTOR_CONTAINER, ContainerInstance::Previous));
+    CollectorPod::Up {
+        uptime: uptime,
+        previous_failure: crash.map(to_collector_failure),
+        reached_storage: Ok(false),
+    }
 }
 
 fn running_container(pod: &PodState) -> Option<&ContainerState> {
@@ -67,7 +83,9 @@ fn running_container(pod: &PodState) -> Option<&ContainerState> {
         return None;
     }
 
-    pod.containers.iter().find(|container| container.name == COLLECTOR_CONTAINER && container.is_running)
+    pod.containers
+        .iter()
+        .find(|container| container.name == COLLECTOR_CONTAINER && container.is_running)
 }
 
 /// Returns whether the collector's log shows a response from the storage.
@@ -96,19 +114,33 @@ fn measure_uptime(
     now: Timestamp,
 ) -> SignedDuration {
     let first_seen_at = match last_run {
-        Some(run) if run.pod == pod.meta.name && run.restarts == container.restarts => run.first_seen_at,
+        Some(run) if run.pod == pod.meta.name && run.restarts == container.restarts => {
+            run.first_seen_at
+        }
         _ => now,
     };
-    *last_run = Some(ObservedRun { pod: pod.meta.name.clone(), restarts: container.restarts, first_seen_at });
+    *last_run = Some(ObservedRun {
+        pod: pod.meta.name.clone(),
+        restarts: container.restarts,
+        first_seen_at,
+    });
 
-    let reported_start = container.started_at.or(container.terminated_at).unwrap_or(now);
+    let reported_start = container
+        .started_at
+        .or(container.terminated_at)
+        .unwrap_or(now);
     now.duration_since(reported_start.min(first_seen_at))
 }
 
 /// Returns the Deployment's label selector, or else the labels that the operator normally sets.
 fn pod_selector(deployment: &Value, cluster_name: &str) -> String {
-    let labels = deployment["spec"]["selector"]["matchLabels"].as_object().into_iter().flatten();
-    let terms: Vec<String> = labels.filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?))).collect();
+    let labels = deployment["spec"]["selector"]["matchLabels"]
+        .as_object()
+        .into_iter()
+        .flatten();
+    let terms: Vec<String> = labels
+        .filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)))
+        .collect();
 
     if terms.is_empty() {
         format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={cluster_name}")

@@ -16,7 +16,11 @@ pub(super) fn read_controller_and_cluster(
 ) -> Option<ClusterState> {
     // The controller is read first, so that the cluster is at least as new as the revision that it reports.
     for owner in desired.root.owners() {
-        let ids = preview::controller_objects_to_read(&desired.deployed, Some(&owner.manifest), &reader.cache);
+        let ids = preview::controller_objects_to_read(
+            &desired.deployed,
+            Some(&owner.manifest),
+            &reader.cache,
+        );
         reader.load(ids, ReadDetail::Whole);
     }
     reader.load(flux_source_ids(&reader.cache), ReadDetail::Whole);
@@ -30,8 +34,13 @@ pub(super) fn read_controller_and_cluster(
         reader.load(flux_source_ids(&reader.cache), ReadDetail::Whole);
     }
 
-    let controllers: Vec<ObjectId> =
-        reader.cache.objects.keys().filter(|id| is_controller_object(id)).cloned().collect();
+    let controllers: Vec<ObjectId> = reader
+        .cache
+        .objects
+        .keys()
+        .filter(|id| is_controller_object(id))
+        .cloned()
+        .collect();
     for id in &controllers {
         reader.watch_cached(id);
     }
@@ -42,7 +51,11 @@ pub(super) fn read_controller_and_cluster(
 
 /// Annotates the cached Flux and Argo CD objects so that they sync now. Returns a note for each of them.
 pub(super) fn request_sync(reader: &PollReader<'_>, now: Timestamp) -> Vec<String> {
-    let existing = reader.cache.objects.iter().filter(|(_, reading)| reading.found().is_some());
+    let existing = reader
+        .cache
+        .objects
+        .iter()
+        .filter(|(_, reading)| reading.found().is_some());
     let mut ids: Vec<&ObjectId> = existing.map(|(id, _)| id).collect();
     // Flux sources come first, because they have to fetch the commit before a Kustomization can apply it.
     ids.sort_by_key(|id| is_controller_object(id));
@@ -53,15 +66,23 @@ pub(super) fn request_sync(reader: &PollReader<'_>, now: Timestamp) -> Vec<Strin
             "kustomize.toolkit.fluxcd.io" | "source.toolkit.fluxcd.io" => {
                 ("reconcile.fluxcd.io/requestedAt", now.to_string())
             }
-            "argoproj.io" if id.kind == "Application" => ("argocd.argoproj.io/refresh", "normal".to_owned()),
+            "argoproj.io" if id.kind == "Application" => {
+                ("argocd.argoproj.io/refresh", "normal".to_owned())
+            }
             _ => continue,
         };
 
         notes.push(match reader.client.annotate(id, annotation, &value) {
             Ok(()) => format!("`{id}` was asked to sync now"),
             Err(error) => {
-                let hint = error.hint.map(|hint| format!(" ({hint})")).unwrap_or_default();
-                format!("`{id}` could not be asked to sync now: {}{hint}", error.message)
+                let hint = error
+                    .hint
+                    .map(|hint| format!(" ({hint})"))
+                    .unwrap_or_default();
+                format!(
+                    "`{id}` could not be asked to sync now: {}{hint}",
+                    error.message
+                )
             }
         });
     }

@@ -59,14 +59,29 @@ impl<'a> GitSnapshot<'a> {
 
         let builder = request.build.create_builder();
         let tree = repository.tree(&proposal.base.commit)?;
-        let desired = build_desired_cluster(&tree, &proposal.incident().cluster, request, &builder)?;
+        let desired =
+            build_desired_cluster(&tree, &proposal.incident().cluster, request, &builder)?;
         let fleet = read_base_fleet(&tree, &builder)?;
 
-        Ok(Self { request, query, repository, builder, proposal, desired, fleet, fetch_note })
+        Ok(Self {
+            request,
+            query,
+            repository,
+            builder,
+            proposal,
+            desired,
+            fleet,
+            fetch_note,
+        })
     }
 
     pub(super) fn refresh(&mut self, fetch_timeout: Duration) -> anyhow::Result<GitUpdate> {
-        fetch_if_requested(self.repository, self.request, &mut self.query, fetch_timeout)?;
+        fetch_if_requested(
+            self.repository,
+            self.request,
+            &mut self.query,
+            fetch_timeout,
+        )?;
 
         let proposal = Proposal::find(self.repository, &self.query, None)?;
         let update = GitUpdate {
@@ -104,10 +119,13 @@ impl<'a> GitSnapshot<'a> {
     pub(super) fn check_merged(&self) -> Check {
         let mut merge = self.proposal.merge.clone();
         if matches!(merge.state, MergedState::Active { .. })
-            && let Some(reason) = verify::find_missing_change(self.proposal.incident(), &self.desired.cluster.backup)
+            && let Some(reason) =
+                verify::find_missing_change(self.proposal.incident(), &self.desired.cluster.backup)
         {
-            merge.state =
-                MergedState::WithoutEffect { folder: self.proposal.overlay.folder.to_string(), reason: reason };
+            merge.state = MergedState::WithoutEffect {
+                folder: self.proposal.overlay.folder.to_string(),
+                reason: reason,
+            };
         }
 
         verify::check_merged(&merge)
@@ -119,13 +137,21 @@ impl<'a> GitSnapshot<'a> {
             return true;
         }
 
-        let Some(commit) = self.repository.commit_by_id(commit_id) else { return false };
-        self.build_at(&commit).is_ok_and(|other| other.deployed.after == self.desired.deployed.after)
+        let Some(commit) = self.repository.commit_by_id(commit_id) else {
+            return false;
+        };
+        self.build_at(&commit)
+            .is_ok_and(|other| other.deployed.after == self.desired.deployed.after)
     }
 
     fn build_at(&self, commit: &Commit) -> anyhow::Result<DesiredCluster> {
         let tree = self.repository.tree(commit)?;
-        build_desired_cluster(&tree, &self.proposal.incident().cluster, self.request, &self.builder)
+        build_desired_cluster(
+            &tree,
+            &self.proposal.incident().cluster,
+            self.request,
+            &self.builder,
+        )
     }
 }
 
@@ -148,15 +174,25 @@ fn fetch_if_requested(
     query.repository.base = Some(revision);
 
     // A remote that has just timed out is not contacted a second time.
-    if started.elapsed() < timeout && remote.is_branch_at(remote.short_branch_name(&base.name), &base.commit)? {
+    if started.elapsed() < timeout
+        && remote.is_branch_at(remote.short_branch_name(&base.name), &base.commit)?
+    {
         return Ok(None);
     }
 
-    Ok(Some(format!("remote `{}` did not answer: using `{}` as of the last fetch", remote.name(), base.name)))
+    Ok(Some(format!(
+        "remote `{}` did not answer: using `{}` as of the last fetch",
+        remote.name(),
+        base.name
+    )))
 }
 
 fn read_base_fleet(tree: &Tree<'_>, builder: &Builder) -> anyhow::Result<Fleet> {
-    load_fleet(tree, builder, read_committed_config(tree)?.unwrap_or_default())
+    load_fleet(
+        tree,
+        builder,
+        read_committed_config(tree)?.unwrap_or_default(),
+    )
 }
 
 fn build_desired_cluster(
@@ -169,21 +205,36 @@ fn build_desired_cluster(
     let mut root = discovery::find_root_at(tree, &tree.walk()?, &tree.remote_addresses()?, &path)?;
     root.restrictor = request.restrictor.unwrap_or(root.restrictor);
 
-    let objects = build_clusters(tree, &root, builder)?.objects.into_iter().map(|built| built.object);
+    let objects = build_clusters(tree, &root, builder)?
+        .objects
+        .into_iter()
+        .map(|built| built.object);
     let object = find_cluster_object(objects, &root, name).ok_or_else(|| {
-        refused(format!("`{}` no longer has `PerconaXtraDBCluster {}`", root.path, name.name))
-            .hint(Hint::flag("--base", placeholder("REV")))
+        refused(format!(
+            "`{}` no longer has `PerconaXtraDBCluster {}`",
+            root.path, name.name
+        ))
+        .hint(Hint::flag("--base", placeholder("REV")))
     })?;
 
     let default_namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
-    let substituted = Object { id: object.id.clone(), ..substitute_variables(&object, &root) };
-    let cluster = Cluster::from_object(&root.path, &substituted, default_namespace)?.context("it is not a cluster")?;
+    let substituted = Object {
+        id: object.id.clone(),
+        ..substitute_variables(&object, &root)
+    };
+    let cluster = Cluster::from_object(&root.path, &substituted, default_namespace)?
+        .context("it is not a cluster")?;
     let namespace = cluster.id.namespace.clone().ok_or_else(|| {
-        refused(format!("the namespace of `{}` is not known", name.name)).hint("`metadata.namespace` in Git")
+        refused(format!("the namespace of `{}` is not known", name.name))
+            .hint("`metadata.namespace` in Git")
     })?;
 
     let config = read_committed_config(tree)?.unwrap_or_default();
-    let operator_version = request.operator_version.as_deref().map(Version::parse).transpose()?;
+    let operator_version = request
+        .operator_version
+        .as_deref()
+        .map(Version::parse)
+        .transpose()?;
     let rules = recovery::resolve_operator_rules(operator_version, &config, &cluster)
         .with_context(|| format!("failed to read `{}`", cluster.id.namespaced_name()))?;
 
@@ -194,23 +245,43 @@ fn build_desired_cluster(
         in_base: true,
         in_head: true,
     };
-    Ok(DesiredCluster { root, deployed, cluster, namespace, rules })
+    Ok(DesiredCluster {
+        root,
+        deployed,
+        cluster,
+        namespace,
+        rules,
+    })
 }
 
 /// Finds a cluster by name among built objects. Prefers one in the namespace that the incident recorded.
-fn find_cluster_object(objects: impl Iterator<Item = Object>, root: &Root, name: &IncidentCluster) -> Option<Object> {
+fn find_cluster_object(
+    objects: impl Iterator<Item = Object>,
+    root: &Root,
+    name: &IncidentCluster,
+) -> Option<Object> {
     // The preview substitutes variables itself, so only the id is resolved here.
     let candidates: Vec<Object> = objects
         .filter(Object::is_cluster)
-        .map(|object| Object { id: substitute_variables(&object, root).id, ..object })
+        .map(|object| Object {
+            id: substitute_variables(&object, root).id,
+            ..object
+        })
         .filter(|object| object.id.name == name.name)
         .collect();
 
     let owner = root.owner.as_ref().map(|owner| &owner.manifest);
-    let candidates = preview::resolve_namespaces(candidates, owner, &|_: &ObjectId| Some(ResourceScope::Namespaced));
+    let candidates = preview::resolve_namespaces(candidates, owner, &|_: &ObjectId| {
+        Some(ResourceScope::Namespaced)
+    });
 
     let in_namespace = candidates.iter().find(|object| {
-        name.namespace.is_empty() || object.id.namespace.as_deref().is_none_or(|namespace| namespace == name.namespace)
+        name.namespace.is_empty()
+            || object
+                .id
+                .namespace
+                .as_deref()
+                .is_none_or(|namespace| namespace == name.namespace)
     });
     in_namespace.or(candidates.first()).cloned()
 }

@@ -16,7 +16,9 @@ pub(super) fn read_lock(
     desired: &DesiredCluster,
     live_cluster: &ClusterState,
 ) -> BackupLock {
-    let allows_parallel = live_cluster.backup().is_ok_and(|spec| spec.allows_parallel());
+    let allows_parallel = live_cluster
+        .backup()
+        .is_ok_and(|spec| spec.allows_parallel());
     if allows_parallel || !desired.rules.has(Quirk::TakesLease) {
         return BackupLock::NotUsed;
     }
@@ -30,7 +32,11 @@ pub(super) fn read_lock(
 }
 
 fn lease_id(reader: &PollReader<'_>, desired: &DesiredCluster) -> ObjectId {
-    reader.object_id("coordination.k8s.io", "Lease", &format!("pxc-{}-backup-lock", desired.name()))
+    reader.object_id(
+        "coordination.k8s.io",
+        "Lease",
+        &format!("pxc-{}-backup-lock", desired.name()),
+    )
 }
 
 /// Checks whether a new backup can start. `backups` has to be listed after `lock` was read. `own_backup` is the Backup
@@ -64,11 +70,19 @@ pub(super) fn check_lock(
 }
 
 /// Reads the Lease again, because a holder that is missing from the list may have released it in the meantime.
-fn read_unlisted_holder(reader: &PollReader<'_>, desired: &DesiredCluster, lock: &BackupLock) -> LockHolder {
-    let BackupLock::Found(earlier) = lock else { return LockHolder::Changed };
+fn read_unlisted_holder(
+    reader: &PollReader<'_>,
+    desired: &DesiredCluster,
+    lock: &BackupLock,
+) -> LockHolder {
+    let BackupLock::Found(earlier) = lock else {
+        return LockHolder::Changed;
+    };
 
     match reader.get_uncached(&lease_id(reader, desired)) {
-        ReadResult::Found(lease) if LeaseState::from_value(&lease).holder == earlier.holder => LockHolder::Idle,
+        ReadResult::Found(lease) if LeaseState::from_value(&lease).holder == earlier.holder => {
+            LockHolder::Idle
+        }
         ReadResult::Found(_) | ReadResult::Absent(_) => LockHolder::Changed,
         ReadResult::Unread(error) => LockHolder::Unread(error),
     }
@@ -84,13 +98,22 @@ fn read_finished_holder(reader: &PollReader<'_>, backup: &BackupObject) -> LockH
 }
 
 /// A running Backup is stuck if it writes to the failed storage or if its newest pod is failing.
-fn read_running_holder(reader: &PollReader<'_>, change: &ExpectedChange<'_>, backup: &BackupObject) -> LockHolder {
+fn read_running_holder(
+    reader: &PollReader<'_>,
+    change: &ExpectedChange<'_>,
+    backup: &BackupObject,
+) -> LockHolder {
     if change.is_on_failed_storage(backup) {
         return LockHolder::Stuck;
     }
 
-    match reader.list_pods(backup.pod_selector(&change.desired.rules)).as_deref() {
-        Ok([newest, ..]) if reader.read_pod_failure(newest, BACKUP_CONTAINER).is_some() => LockHolder::Stuck,
+    match reader
+        .list_pods(backup.pod_selector(&change.desired.rules))
+        .as_deref()
+    {
+        Ok([newest, ..]) if reader.read_pod_failure(newest, BACKUP_CONTAINER).is_some() => {
+            LockHolder::Stuck
+        }
         Ok(_) => LockHolder::Working,
         Err(error) => LockHolder::Unread(error.clone()),
     }

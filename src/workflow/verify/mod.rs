@@ -56,20 +56,35 @@ pub(crate) fn verify_proposal(
 ) -> anyhow::Result<VerifyOutcome> {
     let repository = Repository::open(&request.proposal.repository.path)?;
     let bucket = BucketAccess::load(request)?;
-    output_files::ensure_writable(request.verdict_file.as_deref(), request.restore_file.as_deref())?;
+    output_files::ensure_writable(
+        request.verdict_file.as_deref(),
+        request.restore_file.as_deref(),
+    )?;
 
     let mut timer = PollTimer::start(now, request.timeout);
     let mut git = GitSnapshot::read(&repository, request, timer.poll_timeout())?;
     ensure_relevant_storage(request, &git.proposal)?;
-    let mut client = KubeClient::connect(&access_for_single(&git.fleet, &git.desired.cluster.id, &request.access)?)?;
+    let mut client = KubeClient::connect(&access_for_single(
+        &git.fleet,
+        &git.desired.cluster.id,
+        &request.access,
+    )?)?;
 
     let mut history = PollHistory::default();
     let result = loop {
         client.set_deadline(timer.poll_timeout());
-        let poll = Poll { request, git: &git, bucket: &bucket, started_at: now, now: timer.now() };
+        let poll = Poll {
+            request,
+            git: &git,
+            bucket: &bucket,
+            started_at: now,
+            now: timer.now(),
+        };
         let result = poll.run(&client, &mut history)?;
 
-        let Some(pause) = timer.next_pause(&result, request.fetch) else { break result };
+        let Some(pause) = timer.next_pause(&result, request.fetch) else {
+            break result;
+        };
         if let Some(message) = wait::progress_message(&result) {
             on_progress(&message);
         }
@@ -86,7 +101,12 @@ pub(crate) fn verify_proposal(
     };
 
     let report = build_report(request, &git, &result, client.describe(), timer.now());
-    let mut notes: Vec<String> = git.fetch_note.iter().chain(&history.sync_notes).cloned().collect();
+    let mut notes: Vec<String> = git
+        .fetch_note
+        .iter()
+        .chain(&history.sync_notes)
+        .cloned()
+        .collect();
     let mut write_errors = Vec::new();
 
     if let Some(file) = &request.verdict_file {
@@ -100,24 +120,40 @@ pub(crate) fn verify_proposal(
     }
 
     notes.extend(git.builder.notes());
-    Ok(VerifyOutcome { report, notes, write_errors })
+    Ok(VerifyOutcome {
+        report,
+        notes,
+        write_errors,
+    })
 }
 
 /// Refuses a test backup on a storage that has nothing to do with the incident.
 fn ensure_relevant_storage(request: &VerifyRequest, proposal: &Proposal) -> Result<(), Failure> {
-    let Some(name) = request.storage.as_deref() else { return Ok(()) };
+    let Some(name) = request.storage.as_deref() else {
+        return Ok(());
+    };
 
     // A backup on an original storage is useful too: it proves that a failback is safe.
-    let relevant: Vec<&str> =
-        proposal.target_storages.iter().chain(proposal.original_storages.keys()).map(String::as_str).collect();
+    let relevant: Vec<&str> = proposal
+        .target_storages
+        .iter()
+        .chain(proposal.original_storages.keys())
+        .map(String::as_str)
+        .collect();
     if relevant.contains(&name) {
         return Ok(());
     }
 
-    let message =
-        format!("a backup on `{}` proves nothing here, only one on `{}`", name.escape_debug(), relevant.join("`, `"));
+    let message = format!(
+        "a backup on `{}` proves nothing here, only one on `{}`",
+        name.escape_debug(),
+        relevant.join("`, `")
+    );
     let similar = closest_name(name, relevant.iter().copied()).or(relevant.first().copied());
-    Err(refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(similar, "NAME"))))
+    Err(refused(message).hint(Hint::flag(
+        "--storage",
+        ArgumentValue::known_or(similar, "NAME"),
+    )))
 }
 
 fn build_report(
@@ -127,7 +163,9 @@ fn build_report(
     api_server: String,
     now: Timestamp,
 ) -> VerdictReport {
-    let GitSnapshot { proposal, desired, .. } = git;
+    let GitSnapshot {
+        proposal, desired, ..
+    } = git;
     let incident = proposal.incident();
 
     let without_checks = VerdictReport {
@@ -153,27 +191,50 @@ fn build_report(
 
     let mut report = without_checks.with_checks(&result.verdict);
     for check in &mut report.checks {
-        check.hint = check.hint.take().and_then(|hint| next::adapt_hint(hint, request));
+        check.hint = check
+            .hint
+            .take()
+            .and_then(|hint| next::adapt_hint(hint, request));
     }
 
     report
 }
 
 /// Writes restore manifests for the newest backups, if there are any. Returns a note for the user.
-fn write_restores(file: &Path, change: &ExpectedChange<'_>, history: &PollHistory) -> anyhow::Result<String> {
+fn write_restores(
+    file: &Path,
+    change: &ExpectedChange<'_>,
+    history: &PollHistory,
+) -> anyhow::Result<String> {
     let path = file.display();
     let Some(backups) = &history.backups else {
-        return Ok(format!("no restore was written to `{path}`: no backup was read"));
+        return Ok(format!(
+            "no restore was written to `{path}`: no backup was read"
+        ));
     };
 
-    let restores = select_restores(change, backups, history.followed_backup.as_deref(), history.collector_created_at);
+    let restores = select_restores(
+        change,
+        backups,
+        history.followed_backup.as_deref(),
+        history.collector_created_at,
+    );
     if restores.is_empty() {
-        return Ok(format!("no restore was written to `{path}`: no successful backup is known"));
+        return Ok(format!(
+            "no restore was written to `{path}`: no successful backup is known"
+        ));
     }
 
-    let manifests = restore::render_restores(change.desired.name(), &change.desired.namespace, &restores)?;
+    let manifests =
+        restore::render_restores(change.desired.name(), &change.desired.namespace, &restores)?;
     output_files::write(file, OutputKind::Restores, manifests)?;
 
-    let names: Vec<String> = restores.iter().map(|restore| format!("`{}`", restore.backup)).collect();
-    Ok(format!("a restore of {} is in `{path}`; it is not applied", names.join(" and of ")))
+    let names: Vec<String> = restores
+        .iter()
+        .map(|restore| format!("`{}`", restore.backup))
+        .collect();
+    Ok(format!(
+        "a restore of {} is in `{path}`; it is not applied",
+        names.join(" and of ")
+    ))
 }

@@ -19,13 +19,18 @@ enum Rerun<'a> {
 }
 
 /// Returns the next command, or `None` if nothing is left to do or the user has to fix something first.
-pub(super) fn suggest_next(request: &VerifyRequest, git: &GitSnapshot<'_>, result: &PollResult) -> Option<Hint> {
-    let command =
-        if outcome_of(result, CheckName::Backup) == Some(Outcome::Passed) && result.verdict.allows_next_stage() {
-            propose_next_stage(request, git, &result.backup.as_ref()?.name)?
-        } else {
-            rerun_command(request, git, choose_rerun(request, result)?)
-        };
+pub(super) fn suggest_next(
+    request: &VerifyRequest,
+    git: &GitSnapshot<'_>,
+    result: &PollResult,
+) -> Option<Hint> {
+    let command = if outcome_of(result, CheckName::Backup) == Some(Outcome::Passed)
+        && result.verdict.allows_next_stage()
+    {
+        propose_next_stage(request, git, &result.backup.as_ref()?.name)?
+    } else {
+        rerun_command(request, git, choose_rerun(request, result)?)
+    };
 
     Some(Hint::from(command).redacted(redact::url_credentials))
 }
@@ -59,7 +64,11 @@ fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<R
     test_backup_can_help.then_some(Rerun::TakeTestBackup)
 }
 
-fn rerun_command(request: &VerifyRequest, git: &GitSnapshot<'_>, rerun: Rerun<'_>) -> SuggestedCommand {
+fn rerun_command(
+    request: &VerifyRequest,
+    git: &GitSnapshot<'_>,
+    rerun: Rerun<'_>,
+) -> SuggestedCommand {
     let query = &request.proposal;
     let command = query
         .suggest(Subcommand::Verify)
@@ -76,12 +85,22 @@ fn rerun_command(request: &VerifyRequest, git: &GitSnapshot<'_>, rerun: Rerun<'_
     }
 }
 
-fn propose_next_stage(request: &VerifyRequest, git: &GitSnapshot<'_>, backup_name: &str) -> Option<SuggestedCommand> {
-    let GitSnapshot { proposal, desired, .. } = git;
+fn propose_next_stage(
+    request: &VerifyRequest,
+    git: &GitSnapshot<'_>,
+    backup_name: &str,
+) -> Option<SuggestedCommand> {
+    let GitSnapshot {
+        proposal, desired, ..
+    } = git;
     let incident = proposal.incident();
 
     // A backup on an original storage allows the failback of the incident that left that storage.
-    let (evidence, proven_id) = match request.storage.as_ref().and_then(|name| proposal.original_storages.get(name)) {
+    let (evidence, proven_id) = match request
+        .storage
+        .as_ref()
+        .and_then(|name| proposal.original_storages.get(name))
+    {
         Some(id) => (BackupEvidence::OnOriginalStorage, id),
         None => (BackupEvidence::OnCurrentStorage, &incident.id),
     };
@@ -112,7 +131,9 @@ fn propose_next_stage(request: &VerifyRequest, git: &GitSnapshot<'_>, backup_nam
     let command = match &request.verdict_file {
         Some(file) if needs_this_backup => command.flag("--verdict", file.display()),
         // With access to the cluster, `propose` checks the Backup instead of trusting its name.
-        None if needs_this_backup => command.flag("--confirmed-backup", backup_name).append(&request.access_flags),
+        None if needs_this_backup => command
+            .flag("--confirmed-backup", backup_name)
+            .append(&request.access_flags),
         _ => command.append(&request.access_flags),
     };
     Some(command.switch_if("--pr", is_on_forge(git.repository)))

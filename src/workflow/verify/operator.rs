@@ -13,7 +13,10 @@ use crate::verify::{ExpectedChange, ObservedSecret, SecretState};
 /// Reads the schemas of the operator's kinds. Errors are ignored, because the preview has built-in tables too.
 pub(super) fn read_schemas(client: &KubeClient) -> BTreeMap<String, Value> {
     let documents = client.openapi_documents(&[format!("{PXC_GROUP}/v1")]);
-    documents.into_iter().filter_map(|(version, document)| Some((version, document.ok()?))).collect()
+    documents
+        .into_iter()
+        .filter_map(|(version, document)| Some((version, document.ok()?)))
+        .collect()
 }
 
 /// Returns the name and the state of each unfinished restore of a cluster.
@@ -26,7 +29,8 @@ pub(super) fn read_unfinished_restores(
     for restore in reader.list_custom_resources("PerconaXtraDBClusterRestore")? {
         let name = restore["metadata"]["name"].as_str().unwrap_or_default();
         let state = restore["status"]["state"].as_str().unwrap_or_default();
-        if restore["spec"]["pxcCluster"] == cluster_name && !matches!(state, "Succeeded" | "Failed") {
+        if restore["spec"]["pxcCluster"] == cluster_name && !matches!(state, "Succeeded" | "Failed")
+        {
             unfinished.push((name.to_owned(), state.to_owned()));
         }
     }
@@ -47,7 +51,10 @@ pub(super) fn read_secrets(
             Some(mode) => read_secret(reader, name, &required_keys, mode),
             None => SecretState::NotChecked,
         };
-        secrets.push(ObservedSecret { name: format!("{}/{name}", reader.namespace), state });
+        secrets.push(ObservedSecret {
+            name: format!("{}/{name}", reader.namespace),
+            state,
+        });
     }
 
     secrets
@@ -68,7 +75,14 @@ fn read_secret(
         ReadResult::Found(_) if mode == ReadDetail::MetadataOnly => SecretState::Exists,
         ReadResult::Found(secret) => {
             let is_missing = |key: &&str| secret["data"][*key].as_str().is_none_or(str::is_empty);
-            SecretState::MissingKeys(required_keys.iter().copied().filter(is_missing).map(str::to_owned).collect())
+            SecretState::MissingKeys(
+                required_keys
+                    .iter()
+                    .copied()
+                    .filter(is_missing)
+                    .map(str::to_owned)
+                    .collect(),
+            )
         }
     }
 }

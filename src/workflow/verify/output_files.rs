@@ -40,7 +40,9 @@ impl OutputKind {
 
     fn matches_content(self, text: &str) -> bool {
         match self {
-            Self::Verdict => serde_json::from_str(text).is_ok_and(|value: Value| value["kind"] == "Verdict"),
+            Self::Verdict => {
+                serde_json::from_str(text).is_ok_and(|value: Value| value["kind"] == "Verdict")
+            }
             Self::Restores => {
                 let header = text.lines().next().unwrap_or_default();
                 header.starts_with("# Restores of ") && header.contains("made by `leeward verify`")
@@ -50,8 +52,14 @@ impl OutputKind {
 }
 
 /// Checks the output paths up front, so that a wrong path does not fail the run after a long wait.
-pub(super) fn ensure_writable(verdict_file: Option<&Path>, restore_file: Option<&Path>) -> anyhow::Result<()> {
-    for (file, kind) in [(verdict_file, OutputKind::Verdict), (restore_file, OutputKind::Restores)] {
+pub(super) fn ensure_writable(
+    verdict_file: Option<&Path>,
+    restore_file: Option<&Path>,
+) -> anyhow::Result<()> {
+    for (file, kind) in [
+        (verdict_file, OutputKind::Verdict),
+        (restore_file, OutputKind::Restores),
+    ] {
         if let Some(file) = file {
             create_replacement(file, kind).with_context(|| kind.error_context(file))?;
         }
@@ -67,12 +75,21 @@ pub(super) fn ensure_writable(verdict_file: Option<&Path>, restore_file: Option<
     Ok(())
 }
 
-pub(super) fn write(file: &Path, kind: OutputKind, content: impl AsRef<[u8]>) -> anyhow::Result<()> {
+pub(super) fn write(
+    file: &Path,
+    kind: OutputKind,
+    content: impl AsRef<[u8]>,
+) -> anyhow::Result<()> {
     let context = || kind.error_context(file);
 
     let mut replacement = create_replacement(file, kind).with_context(context)?;
-    replacement.write_all(content.as_ref()).with_context(context)?;
-    replacement.persist(file).map_err(|error| error.error).with_context(context)?;
+    replacement
+        .write_all(content.as_ref())
+        .with_context(context)?;
+    replacement
+        .persist(file)
+        .map_err(|error| error.error)
+        .with_context(context)?;
     Ok(())
 }
 
@@ -80,13 +97,21 @@ pub(super) fn write(file: &Path, kind: OutputKind, content: impl AsRef<[u8]>) ->
 fn create_replacement(file: &Path, kind: OutputKind) -> anyhow::Result<NamedTempFile> {
     ensure_replaceable(file, kind)?;
 
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let folder = file
+        .parent()
+        .filter(|folder| !folder.as_os_str().is_empty())
+        .unwrap_or(Path::new("."));
     // Temporary files are private by default. With this mode the umask decides, as for any other file.
     let permissions = Permissions::from_mode(0o666);
-    let created = tempfile::Builder::new().prefix(".leeward-").permissions(permissions).tempfile_in(folder);
+    let created = tempfile::Builder::new()
+        .prefix(".leeward-")
+        .permissions(permissions)
+        .tempfile_in(folder);
 
     created.map_err(|error| match error.kind() {
-        ErrorKind::NotFound | ErrorKind::NotADirectory => refused("no such folder").hint(kind.hint()).into(),
+        ErrorKind::NotFound | ErrorKind::NotADirectory => {
+            refused("no such folder").hint(kind.hint()).into()
+        }
         _ => external(error.to_string()).hint(kind.hint()).into(),
     })
 }
@@ -116,6 +141,11 @@ fn ensure_replaceable(file: &Path, kind: OutputKind) -> anyhow::Result<()> {
 
 fn is_empty_or_earlier_output(file: &Path, kind: OutputKind) -> std::io::Result<bool> {
     let mut bytes = Vec::new();
-    File::open(file)?.take(MAX_INSPECTED_BYTES).read_to_end(&mut bytes)?;
-    Ok(bytes.is_empty() || std::str::from_utf8(&bytes).is_ok_and(|text| kind.matches_content(text)))
+    File::open(file)?
+        .take(MAX_INSPECTED_BYTES)
+        .read_to_end(&mut bytes)?;
+    Ok(
+        bytes.is_empty()
+            || std::str::from_utf8(&bytes).is_ok_and(|text| kind.matches_content(text)),
+    )
 }

@@ -20,8 +20,8 @@ use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState, Meta};
 use crate::report::BackupLine;
 use crate::verify::{
-    self, ApplyStatus, Check, CheckName, CollectorDeployment, CollectorPod, ExpectedCollector, FollowedBackup,
-    ObservedCheckInput, Outcome, SpecComparison, Verdict,
+    self, ApplyStatus, Check, CheckName, CollectorDeployment, CollectorPod, ExpectedCollector,
+    FollowedBackup, ObservedCheckInput, Outcome, SpecComparison, Verdict,
 };
 use crate::workflow::sites::check_identity;
 
@@ -67,7 +67,11 @@ pub(super) struct Poll<'a> {
 impl Poll<'_> {
     /// # Errors
     /// Fails if Git is unreadable, or if the live cluster is another site's cluster with the same name.
-    pub(super) fn run(&self, client: &KubeClient, history: &mut PollHistory) -> anyhow::Result<PollResult> {
+    pub(super) fn run(
+        &self,
+        client: &KubeClient,
+        history: &mut PollHistory,
+    ) -> anyhow::Result<PollResult> {
         let mut result = PollResult::default();
         result.verdict.add(self.git.check_merged());
         if !result.verdict.can_continue() {
@@ -77,16 +81,22 @@ impl Poll<'_> {
         let desired = &self.git.desired;
         let mut reader = PollReader::new(client, &desired.namespace);
         let live_cluster = controller::read_controller_and_cluster(&mut reader, desired);
-        let applied_at = self.check_rollout(&reader, live_cluster.as_ref(), history, &mut result.verdict)?;
+        let applied_at =
+            self.check_rollout(&reader, live_cluster.as_ref(), history, &mut result.verdict)?;
 
-        if self.request.reconcile && result.verdict.outcome() != Outcome::Passed && history.sync_notes.is_empty() {
+        if self.request.reconcile
+            && result.verdict.outcome() != Outcome::Passed
+            && history.sync_notes.is_empty()
+        {
             history.sync_notes = controller::request_sync(&reader, self.now);
         }
 
         if result.verdict.can_continue()
             && let Some(live_cluster) = &live_cluster
         {
-            let applied_at = *history.applied_at.get_or_insert(applied_at.unwrap_or(self.started_at));
+            let applied_at = *history
+                .applied_at
+                .get_or_insert(applied_at.unwrap_or(self.started_at));
             self.check_operator(&mut reader, live_cluster, applied_at, history, &mut result);
         }
 
@@ -104,7 +114,13 @@ impl Poll<'_> {
         history: &mut PollHistory,
         verdict: &mut Verdict,
     ) -> anyhow::Result<Option<Timestamp>> {
-        let GitSnapshot { repository, proposal, desired, fleet, .. } = self.git;
+        let GitSnapshot {
+            repository,
+            proposal,
+            desired,
+            fleet,
+            ..
+        } = self.git;
         let mut name_buffer = String::new();
         let controller = verify::find_controller(&reader.cache, desired, &mut name_buffer);
 
@@ -121,22 +137,30 @@ impl Poll<'_> {
             return Ok(controller.applied_at());
         }
 
-        let schemas = history.schemas.get_or_insert_with(|| operator::read_schemas(reader.client));
+        let schemas = history
+            .schemas
+            .get_or_insert_with(|| operator::read_schemas(reader.client));
         let comparison = desired.compare_with_live(&reader.cache, schemas)?;
-        let lacks_fields =
-            matches!(&comparison, SpecComparison::Compared { drifted: missing, .. } if !missing.is_empty());
+        let lacks_fields = matches!(&comparison, SpecComparison::Compared { drifted: missing, .. } if !missing.is_empty());
         // Missing fields may still arrive if the controller is behind the base.
-        let is_up_to_date = || !commits.is_empty() && commits.keys().all(|id| self.git.builds_like_base(id));
-        let sync_state =
-            if is_applied && (!lacks_fields || is_up_to_date()) { ApplyStatus::Applied } else { ApplyStatus::Unknown };
+        let is_up_to_date =
+            || !commits.is_empty() && commits.keys().all(|id| self.git.builds_like_base(id));
+        let sync_state = if is_applied && (!lacks_fields || is_up_to_date()) {
+            ApplyStatus::Applied
+        } else {
+            ApplyStatus::Unknown
+        };
         verdict.add(verify::check_intended(&comparison, sync_state));
 
         // Until the change is applied, an ambiguous live object may still turn out to be the right cluster.
         if let Some(live_cluster) = live_cluster
-            && let Err(mismatch) = check_identity(fleet, &desired.cluster.id, reader.client, live_cluster)
+            && let Err(mismatch) =
+                check_identity(fleet, &desired.cluster.id, reader.client, live_cluster)
             && (verdict.can_continue() || mismatch.is_certain())
         {
-            return Err(mismatch.to_failure(&desired.cluster.id, &reader.client.describe()).into());
+            return Err(mismatch
+                .to_failure(&desired.cluster.id, &reader.client.describe())
+                .into());
         }
 
         Ok(controller.applied_at())
@@ -160,19 +184,29 @@ impl Poll<'_> {
         let listing = reader.list_custom_resources(BACKUP_KIND);
         let secrets = operator::read_secrets(reader, &change, self.request.secrets);
 
-        let backups =
-            listing.as_ref().map(|objects| BackupObject::from_namespace_list(objects, &live_cluster.cr_version));
+        let backups = listing
+            .as_ref()
+            .map(|objects| BackupObject::from_namespace_list(objects, &live_cluster.cr_version));
         let backups = backups.as_deref().map_err(|error| *error);
         if let Ok(backups) = backups {
             history.backups = Some(backups.to_vec());
         }
 
         let tracker = listing.as_deref().map(|objects| {
-            BackupTracker::new(&change, live_cluster, objects, &self.request.backup, history.followed_backup.as_deref())
+            BackupTracker::new(
+                &change,
+                live_cluster,
+                objects,
+                &self.request.backup,
+                history.followed_backup.as_deref(),
+            )
         });
         let own_backup = tracker.as_ref().ok().and_then(BackupTracker::existing_name);
         let criteria = change.proof_criteria();
-        let proving_backup = backups.unwrap_or_default().iter().find(|backup| criteria.is_met_by(backup));
+        let proving_backup = backups
+            .unwrap_or_default()
+            .iter()
+            .find(|backup| criteria.is_met_by(backup));
 
         let status = ObservedCheckInput {
             cluster: live_cluster,
@@ -183,16 +217,26 @@ impl Poll<'_> {
         };
         let checks = &mut result.verdict.checks;
         checks.push(verify::check_observed(&status));
-        checks.extend(verify::check_secrets(&secrets, proving_backup.map(|backup| backup.meta.name.as_str())));
-        checks.extend(lock::check_lock(reader, &change, &backup_lock, backups, own_backup));
+        checks.extend(verify::check_secrets(
+            &secrets,
+            proving_backup.map(|backup| backup.meta.name.as_str()),
+        ));
+        checks.extend(lock::check_lock(
+            reader,
+            &change,
+            &backup_lock,
+            backups,
+            own_backup,
+        ));
         checks.extend(self.check_collector(reader, grace_end, history));
 
         let may_create_backup = result.verdict.can_continue();
         let followed = match tracker {
             Ok(tracker) => tracker.follow_or_create(reader, may_create_backup),
-            Err(error) => {
-                Some(FollowedBackup::Unread(format!("the list of Backups in `{}`", reader.namespace), error.clone()))
-            }
+            Err(error) => Some(FollowedBackup::Unread(
+                format!("the list of Backups in `{}`", reader.namespace),
+                error.clone(),
+            )),
         };
         if let Some(followed) = followed {
             self.check_backup(reader, &followed, history, result);
@@ -218,12 +262,21 @@ impl Poll<'_> {
         let id = reader.object_id("apps", "Deployment", &name);
         let reading = reader.get(&id);
         reader.watch_cached(&id);
-        history.collector_created_at = reading.found().and_then(|deployment| Meta::from_object(deployment).created);
+        history.collector_created_at = reading
+            .found()
+            .and_then(|deployment| Meta::from_object(deployment).created);
 
         let actual = match (&reading, expected) {
             (ReadResult::Found(deployment), ExpectedCollector::UploadsTo(_)) => {
                 let run = &mut history.collector_run;
-                let pod = collector::read_newest_pod(reader, change.desired, deployment, run, grace_end, self.now);
+                let pod = collector::read_newest_pod(
+                    reader,
+                    change.desired,
+                    deployment,
+                    run,
+                    grace_end,
+                    self.now,
+                );
                 CollectorDeployment::Found(deployment, pod)
             }
             (ReadResult::Found(deployment), ExpectedCollector::Disabled) => {
@@ -274,17 +327,33 @@ impl Poll<'_> {
     }
 
     /// Checks two things that `Succeeded` does not prove: the backup is at the location in Git, and its objects exist.
-    fn check_stored_data(&self, reader: &PollReader<'_>, backup: &BackupObject, verdict: &mut Verdict) {
-        let Some(storage) = self.git.desired.cluster.backup.storages.get(&backup.storage) else {
-            let message =
-                format!("Git has no storage `{}`, so the location of the backup is not known", backup.storage);
+    fn check_stored_data(
+        &self,
+        reader: &PollReader<'_>,
+        backup: &BackupObject,
+        verdict: &mut Verdict,
+    ) {
+        let Some(storage) = self
+            .git
+            .desired
+            .cluster
+            .backup
+            .storages
+            .get(&backup.storage)
+        else {
+            let message = format!(
+                "Git has no storage `{}`, so the location of the backup is not known",
+                backup.storage
+            );
             verdict.add(Check::failed(CheckName::Place, message));
             return;
         };
 
         verdict.add(verify::check_location(backup, storage));
         if verdict.can_continue() {
-            let objects = self.bucket.count_backup_objects(reader, backup, storage, self.now);
+            let objects = self
+                .bucket
+                .count_backup_objects(reader, backup, storage, self.now);
             verdict.checks.extend(verify::check_objects(&objects));
         }
     }

@@ -30,7 +30,13 @@ pub(super) struct PollReader<'a> {
 
 impl<'a> PollReader<'a> {
     pub(super) fn new(client: &'a KubeClient, namespace: &'a str) -> Self {
-        Self { client, namespace, cache: LiveData::default(), watched: Vec::new(), recorded_error: None }
+        Self {
+            client,
+            namespace,
+            cache: LiveData::default(),
+            watched: Vec::new(),
+            recorded_error: None,
+        }
     }
 
     /// Returns the id of an object with API version `v1` in the cluster's namespace.
@@ -40,8 +46,14 @@ impl<'a> PollReader<'a> {
 
     /// Reads the objects that are not in the cache yet.
     pub(super) fn load(&mut self, ids: impl IntoIterator<Item = ObjectId>, mode: ReadDetail) {
-        let uncached: BTreeSet<ObjectId> = ids.into_iter().filter(|id| !self.cache.objects.contains_key(id)).collect();
-        let requests: Vec<ReadRequest> = uncached.into_iter().map(|id| ReadRequest { id, detail: mode }).collect();
+        let uncached: BTreeSet<ObjectId> = ids
+            .into_iter()
+            .filter(|id| !self.cache.objects.contains_key(id))
+            .collect();
+        let requests: Vec<ReadRequest> = uncached
+            .into_iter()
+            .map(|id| ReadRequest { id, detail: mode })
+            .collect();
         self.cache.objects.extend(self.client.read(&requests));
     }
 
@@ -58,7 +70,9 @@ impl<'a> PollReader<'a> {
     /// Lists the objects of one of the operator's kinds.
     pub(super) fn list_custom_resources(&mut self, kind: &str) -> Result<Vec<Value>, RequestError> {
         let listing = ListRequest::in_namespace(PXC_GROUP, "v1", kind, self.namespace);
-        self.client.list(&listing).inspect_err(|error| self.record_error(error))
+        self.client
+            .list(&listing)
+            .inspect_err(|error| self.record_error(error))
     }
 
     /// Lists the pods that match a label selector, newest first.
@@ -67,7 +81,12 @@ impl<'a> PollReader<'a> {
             label_selector: Some(selector),
             ..ListRequest::in_namespace("", "v1", "Pod", self.namespace)
         };
-        let mut pods: Vec<PodState> = self.client.list(&listing)?.iter().map(PodState::from_value).collect();
+        let mut pods: Vec<PodState> = self
+            .client
+            .list(&listing)?
+            .iter()
+            .map(PodState::from_value)
+            .collect();
         pods.sort_by_key(|pod| Reverse(pod.meta.created));
         Ok(pods)
     }
@@ -93,17 +112,27 @@ impl<'a> PollReader<'a> {
         match PodHealth::from_status(pod, container) {
             PodHealth::Healthy => None,
             PodHealth::CannotStart(failure) => Some(failure),
-            PodHealth::Crashed { is_restarting: true } => {
-                Some(self.read_crash(pod, container, ContainerInstance::Previous))
-            }
-            PodHealth::Crashed { is_restarting: false } => {
-                Some(self.read_crash(pod, container, ContainerInstance::Current))
-            }
+            PodHealth::Crashed {
+                is_restarting: true,
+            } => Some(self.read_crash(pod, container, ContainerInstance::Previous)),
+            PodHealth::Crashed {
+                is_restarting: false,
+            } => Some(self.read_crash(pod, container, ContainerInstance::Current)),
         }
     }
 
-    pub(super) fn read_crash(&self, pod: &PodState, container: &str, run: ContainerInstance) -> FailingPod {
-        explain_crash(pod, container, run == ContainerInstance::Previous, self.read_log_tail(pod, container, run))
+    pub(super) fn read_crash(
+        &self,
+        pod: &PodState,
+        container: &str,
+        run: ContainerInstance,
+    ) -> FailingPod {
+        explain_crash(
+            pod,
+            container,
+            run == ContainerInstance::Previous,
+            self.read_log_tail(pod, container, run),
+        )
     }
 
     pub(super) fn watch(&mut self, id: &ObjectId, object: &Value) {
@@ -125,17 +154,25 @@ impl<'a> PollReader<'a> {
     }
 
     pub(super) fn first_transient_error(&self) -> Option<&RequestError> {
-        self.recorded_error.as_ref().or_else(|| self.cache.objects.values().find_map(transient_error))
+        self.recorded_error
+            .as_ref()
+            .or_else(|| self.cache.objects.values().find_map(transient_error))
     }
 
     /// Returns whether the API server responded to any cached read, even with "forbidden".
     pub(super) fn has_response(&self) -> bool {
-        self.cache.objects.values().any(|reading| transient_error(reading).is_none())
+        self.cache
+            .objects
+            .values()
+            .any(|reading| transient_error(reading).is_none())
     }
 }
 
 pub(super) fn is_transient(error: &RequestError) -> bool {
-    matches!(error.reason, ErrorReason::Unreachable | ErrorReason::TimedOut | ErrorReason::CannotTell)
+    matches!(
+        error.reason,
+        ErrorReason::Unreachable | ErrorReason::TimedOut | ErrorReason::CannotTell
+    )
 }
 
 fn transient_error(reading: &ReadResult) -> Option<&RequestError> {

@@ -39,7 +39,13 @@ pub(super) struct PollTimer {
 
 impl PollTimer {
     pub(super) fn start(now: Timestamp, timeout: Duration) -> Self {
-        Self { started: Instant::now(), started_at: now, timeout, backoff: FIRST_PAUSE, last_contact: None }
+        Self {
+            started: Instant::now(),
+            started_at: now,
+            timeout,
+            backoff: FIRST_PAUSE,
+            last_contact: None,
+        }
     }
 
     pub(super) fn now(&self) -> Timestamp {
@@ -51,7 +57,8 @@ impl PollTimer {
     }
 
     pub(super) fn fetch_timeout(&self) -> Duration {
-        self.remaining().clamp(MIN_REFETCH_TIMEOUT, MAX_REFETCH_TIMEOUT)
+        self.remaining()
+            .clamp(MIN_REFETCH_TIMEOUT, MAX_REFETCH_TIMEOUT)
     }
 
     fn remaining(&self) -> Duration {
@@ -59,7 +66,11 @@ impl PollTimer {
     }
 
     /// Returns the pause before the next poll, or `None` if the verdict is final or the time is up.
-    pub(super) fn next_pause(&mut self, result: &PollResult, is_fetching: bool) -> Option<Duration> {
+    pub(super) fn next_pause(
+        &mut self,
+        result: &PollResult,
+        is_fetching: bool,
+    ) -> Option<Duration> {
         let is_first_response = result.has_response && self.last_contact.is_none();
         if result.transient_error.is_none() || is_first_response {
             self.last_contact = Some(Instant::now());
@@ -76,8 +87,10 @@ impl PollTimer {
     }
 
     fn can_verdict_change(&self, result: &PollResult, is_fetching: bool) -> bool {
-        let awaits_merge =
-            result.verdict.check(CheckName::Merged).is_some_and(|check| check.outcome == Outcome::Waiting);
+        let awaits_merge = result
+            .verdict
+            .check(CheckName::Merged)
+            .is_some_and(|check| check.outcome == Outcome::Waiting);
 
         match result.verdict.outcome() {
             Outcome::Failed | Outcome::Passed => false,
@@ -85,7 +98,9 @@ impl PollTimer {
             Outcome::Waiting => is_fetching || !awaits_merge,
             Outcome::CannotTell => {
                 result.transient_error.is_some()
-                    && self.last_contact.is_some_and(|time| time.elapsed() < MAX_API_OUTAGE)
+                    && self
+                        .last_contact
+                        .is_some_and(|time| time.elapsed() < MAX_API_OUTAGE)
             }
         }
     }
@@ -105,10 +120,17 @@ pub(super) fn wait_for_change(client: &KubeClient, result: &PollResult, pause: D
 
 /// Describes the first waiting check, or else the error that is being retried.
 pub(super) fn progress_message(result: &PollResult) -> Option<String> {
-    let message = match result.verdict.checks.iter().find(|check| check.outcome == Outcome::Waiting) {
-        Some(check) if check.name == CheckName::Backup => {
-            result.backup_progress.as_ref().unwrap_or(&check.message).clone()
-        }
+    let message = match result
+        .verdict
+        .checks
+        .iter()
+        .find(|check| check.outcome == Outcome::Waiting)
+    {
+        Some(check) if check.name == CheckName::Backup => result
+            .backup_progress
+            .as_ref()
+            .unwrap_or(&check.message)
+            .clone(),
         Some(check) => format!("{}: {}", check.name.as_str(), check.message),
         None => format!("asking again: {}", result.transient_error.as_ref()?.message),
     };

@@ -21,7 +21,10 @@ esac
 
 /// Returns a Backup that succeeded on the storage `old` on this day of November. Without a schedule it is on-demand.
 fn backup(name: &str, day: u8, schedule: Option<&str>) -> Value {
-    let labels = schedule.map_or(json!({}), |name| json!({"percona.com/backup-ancestor": format!("1a2b3-{name}")}));
+    let labels = schedule.map_or(
+        json!({}),
+        |name| json!({"percona.com/backup-ancestor": format!("1a2b3-{name}")}),
+    );
     json!({
         "apiVersion": "pxc.percona.com/v1",
         "kind": "PerconaXtraDBClusterBackup",
@@ -86,8 +89,17 @@ fn cluster() -> Value {
 fn run_backups(repo: &TestRepo, backups: &[Value], flags: &[&str]) -> (Run, FakeKubeApi) {
     let api = FakeKubeApi::start([&[cluster()], backups].concat());
     std::fs::write(repo.temp_dir().join("kubeconfig"), api.kubeconfig()).unwrap();
-    let default_cluster = if flags.contains(&"--cluster") { &[][..] } else { &["--cluster", "pxc/c1"] };
-    let args = [&["backups", "--kubeconfig", "../kubeconfig"], default_cluster, flags].concat();
+    let default_cluster = if flags.contains(&"--cluster") {
+        &[][..]
+    } else {
+        &["--cluster", "pxc/c1"]
+    };
+    let args = [
+        &["backups", "--kubeconfig", "../kubeconfig"],
+        default_cluster,
+        flags,
+    ]
+    .concat();
     let run = repo.leeward(&args);
     (run, api)
 }
@@ -96,7 +108,12 @@ fn run_backups(repo: &TestRepo, backups: &[Value], flags: &[&str]) -> (Run, Fake
 fn sample_backups() -> Vec<Value> {
     let mut failed = backup("d2", 21, Some("daily"));
     failed["status"] = json!({"state": "Failed"});
-    vec![backup("d1", 20, Some("daily")), failed, backup("d3", 22, Some("daily")), backup("mine", 10, None)]
+    vec![
+        backup("d1", 20, Some("daily")),
+        failed,
+        backup("d3", 22, Some("daily")),
+        backup("mine", 10, None),
+    ]
 }
 
 #[test]
@@ -113,7 +130,10 @@ d2      old      Failed     1 d 7 h   -     you delete it: failed
 d3      old      Succeeded  7 h       -     about 2026-11-24, by retention of daily
 Next: leeward backups --cluster pxc/c1 --storage old --copy-to new --kubeconfig ../kubeconfig
 ";
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (0, expected, ""));
+    assert_eq!(
+        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (0, expected, "")
+    );
     assert_eq!(api.writes(), Vec::<String>::new());
     assert!(!api.received("/secrets/"));
 }
@@ -122,7 +142,9 @@ Next: leeward backups --cluster pxc/c1 --storage old --copy-to new --kubeconfig 
 fn sizes_come_from_the_storage_or_are_not_known() {
     let repo = TestRepo::gitops();
     let bucket_listing = |key: &str| {
-        format!("<ListBucketResult><Contents><Key>c1/{key}</Key><Size>2048</Size></Contents></ListBucketResult>")
+        format!(
+            "<ListBucketResult><Contents><Key>c1/{key}</Key><Size>2048</Size></Contents></ListBucketResult>"
+        )
     };
     let secret = json!({
         "apiVersion": "v1",
@@ -134,11 +156,19 @@ fn sizes_come_from_the_storage_or_are_not_known() {
         let storage = FakeS3::always(Response::new(code, bucket_listing("d1-full/part")));
         let mut backup = backup("d1", 20, None);
         backup["status"]["s3"]["endpointUrl"] = storage.endpoint().into();
-        let (run, _) = run_backups(&repo, &[backup, secret.clone()], &["--read-secrets", "--format", "json"]);
+        let (run, _) = run_backups(
+            &repo,
+            &[backup, secret.clone()],
+            &["--read-secrets", "--format", "json"],
+        );
         let report = run.json();
         assert_eq!(run.code, exit_code, "{run:?}");
         assert_eq!(report["backups"][0]["bytes"], bytes, "{run:?}");
-        assert_eq!(report["trouble"].as_array().unwrap().is_empty(), exit_code == 0, "{report}");
+        assert_eq!(
+            report["trouble"].as_array().unwrap().is_empty(),
+            exit_code == 0,
+            "{report}"
+        );
         assert_eq!(report["storages"][0]["secrets"], json!(["old-keys"]));
         assert!(!format!("{run:?}").contains("sesame"), "{run:?}");
     }
@@ -151,11 +181,22 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
     hostile["status"]["destination"] = json!("s3://pxc-a/$(touch pwned)/*");
     let mut secret = backup("d8", 21, None);
     secret["status"]["s3"]["credentialsSecret"] = json!("--all; touch pwned");
-    let (run, _) = run_backups(&repo, &[sample_backups(), vec![hostile, secret]].concat(), &["--copy-to", "new"]);
+    let (run, _) = run_backups(
+        &repo,
+        &[sample_backups(), vec![hostile, secret]].concat(),
+        &["--copy-to", "new"],
+    );
     assert_eq!(run.code, 0, "{run:?}");
 
-    for text in ["`d2` is Failed", "`d9`: prefix `$(touch pwned)`", "`d8`: Secret `--all; touch pwned`"] {
-        assert!(run.stderr.contains(&format!("not copied: Backup {text}")), "{run:?}");
+    for text in [
+        "`d2` is Failed",
+        "`d9`: prefix `$(touch pwned)`",
+        "`d8`: Secret `--all; touch pwned`",
+    ] {
+        assert!(
+            run.stderr.contains(&format!("not copied: Backup {text}")),
+            "{run:?}"
+        );
     }
 
     // In the second case, kubectl prints a deletion timestamp after the UID, so the copy must stay incomplete.
@@ -167,24 +208,42 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
         }
         std::fs::write(file("copy.sh"), &run.stdout).unwrap();
         let mut sh = repo.command("sh");
-        let path = format!("{}:{}", folder.path().display(), env_var("PATH").unwrap().display());
-        sh.arg("copy.sh").current_dir(folder.path()).env("PATH", path).env("OBJECTS", "d1-full").env("UID_SEEN", uid);
+        let path = format!(
+            "{}:{}",
+            folder.path().display(),
+            env_var("PATH").unwrap().display()
+        );
+        sh.arg("copy.sh")
+            .current_dir(folder.path())
+            .env("PATH", path)
+            .env("OBJECTS", "d1-full")
+            .env("UID_SEEN", uid);
         let output = sh.env("CALLS", file("calls")).output().unwrap();
         let calls = std::fs::read_to_string(file("calls")).unwrap();
-        assert!(!file("pwned").exists() && !format!("{output:?}{calls}").contains("sesame"), "{output:?}");
+        assert!(
+            !file("pwned").exists() && !format!("{output:?}{calls}").contains("sesame"),
+            "{output:?}"
+        );
 
         // The stub has the files and the UID of `d1` only, so the other copies fail.
         assert_eq!(output.status.code(), Some(1), "{output:?}");
 
         let position = |text: &str| calls.lines().position(|line| line.contains(text));
-        let md5_copy =
-            position("copyto --checksum FROM_1:pxc-a/c1/d1-full.md5 TO:pxc-b/c1/copies/pxc/c1/u-c1/old/d1-full.md5");
+        let md5_copy = position(
+            "copyto --checksum FROM_1:pxc-a/c1/d1-full.md5 TO:pxc-b/c1/copies/pxc/c1/u-c1/old/d1-full.md5",
+        );
         assert_eq!(
-            (md5_copy.is_some(), file("restores/pxc/c1/u-c1/d1.yaml").exists()),
+            (
+                md5_copy.is_some(),
+                file("restores/pxc/c1/u-c1/d1.yaml").exists()
+            ),
             (is_complete, is_complete),
             "{calls}"
         );
-        assert!(!is_complete || md5_copy > position("copy --checksum FROM_1:pxc-a/c1/ "), "{calls}");
+        assert!(
+            !is_complete || md5_copy > position("copy --checksum FROM_1:pxc-a/c1/ "),
+            "{calls}"
+        );
         assert!(!file("restores/pxc/c1/u-c1/d3.yaml").exists(), "{calls}");
     }
 }
@@ -193,20 +252,58 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
 fn an_unusable_source_or_target_is_refused_with_a_hint() {
     let repo = TestRepo::gitops();
     for (flags, code, message, hint) in [
-        (&["--storage", "olt"][..], 3, "neither the cluster nor a Backup has storage `olt`", "--storage old"),
-        (&["--copy-to", "newer"], 3, "neither the cluster nor leeward.yaml has a storage `newer`", "--copy-to new"),
-        (&["--copy-to", "volumes"], 3, "`volumes` is not on S3", "--copy-to NAME"),
-        (&["--copy-to", "nas"], 3, "`nas` is not on S3", "--copy-to NAME"),
-        (&["--copy-to", "old", "--storage", "old"], 3, "there is nothing to copy to `old`", "--storage NAME"),
-        (&["--cluster", "pxc/c2"], 3, "there is no PerconaXtraDBCluster `pxc/c2`", "--cluster NAMESPACE/NAME"),
+        (
+            &["--storage", "olt"][..],
+            3,
+            "neither the cluster nor a Backup has storage `olt`",
+            "--storage old",
+        ),
+        (
+            &["--copy-to", "newer"],
+            3,
+            "neither the cluster nor leeward.yaml has a storage `newer`",
+            "--copy-to new",
+        ),
+        (
+            &["--copy-to", "volumes"],
+            3,
+            "`volumes` is not on S3",
+            "--copy-to NAME",
+        ),
+        (
+            &["--copy-to", "nas"],
+            3,
+            "`nas` is not on S3",
+            "--copy-to NAME",
+        ),
+        (
+            &["--copy-to", "old", "--storage", "old"],
+            3,
+            "there is nothing to copy to `old`",
+            "--storage NAME",
+        ),
+        (
+            &["--cluster", "pxc/c2"],
+            3,
+            "there is no PerconaXtraDBCluster `pxc/c2`",
+            "--cluster NAMESPACE/NAME",
+        ),
     ] {
         let (run, _) = run_backups(&repo, &sample_backups(), flags);
         assert_eq!(run.code, code, "{run:?}");
-        assert!(run.stderr.contains(message) && run.stderr.contains(&format!("hint: {hint}\n")), "{run:?}");
+        assert!(
+            run.stderr.contains(message) && run.stderr.contains(&format!("hint: {hint}\n")),
+            "{run:?}"
+        );
     }
     let without_context = repo.leeward(&["backups", "--copy-to", "new"]);
     assert_eq!(without_context.code, 2, "{without_context:?}");
-    assert!(without_context.stderr.contains("`--copy-to` needs `--context`"), "{without_context:?}");
+    assert!(
+        without_context
+            .stderr
+            .contains("`--copy-to` needs `--context`"),
+        "{without_context:?}"
+    );
 }
 
 #[test]

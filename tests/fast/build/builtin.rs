@@ -15,7 +15,11 @@ fn fixtures() -> PathBuf {
 
 fn build_case(case: &Path, options: &Options) -> Result<Built, BuildError> {
     let memory = load_tree(&case.join("input"));
-    let root = if case.join("input/over").is_dir() { "over" } else { "" };
+    let root = if case.join("input/over").is_dir() {
+        "over"
+    } else {
+        ""
+    };
     build(&memory, root, options, &Cache::new())
 }
 
@@ -23,20 +27,27 @@ fn build_case(case: &Path, options: &Options) -> Result<Built, BuildError> {
 fn builds_every_fixture_as_kustomize_does() {
     let mut failures = Vec::new();
     let mut count = 0;
-    for entry in
-        std::fs::read_dir(fixtures()).expect("the fixtures are there").flatten().filter(|entry| entry.path().is_dir())
+    for entry in std::fs::read_dir(fixtures())
+        .expect("the fixtures are there")
+        .flatten()
+        .filter(|entry| entry.path().is_dir())
     {
         let case = entry.path();
         count += 1;
         let result = build_case(&case, &Options::default());
-        let matches_kustomize = match (&result, std::fs::read_to_string(case.join("expected.yaml"))) {
+        let matches_kustomize = match (&result, std::fs::read_to_string(case.join("expected.yaml")))
+        {
             (Ok(built), Ok(expected)) => built.text == expected,
             (Err(BuildError::Unsupported { .. }), _) => false,
             (Err(_), Err(_)) => case.join("expected-failure").is_file(),
             _ => false,
         };
         if !matches_kustomize {
-            failures.push(format!("{}: {:?}", case.display(), result.map(|built| built.text)));
+            failures.push(format!(
+                "{}: {:?}",
+                case.display(),
+                result.map(|built| built.text)
+            ));
         }
     }
     assert!(count >= 60, "only {count} fixtures");
@@ -45,17 +56,29 @@ fn builds_every_fixture_as_kustomize_does() {
 
 #[test]
 fn reads_outside_the_root_without_the_restrictor() {
-    let options = Options { restrictor: Restrictor::None, ..Options::default() };
-    let built = build_case(&fixtures().join("fails-outside"), &options).expect("the restrictor is off");
+    let options = Options {
+        restrictor: Restrictor::None,
+        ..Options::default()
+    };
+    let built =
+        build_case(&fixtures().join("fails-outside"), &options).expect("the restrictor is off");
     assert!(built.text.contains("name: cfg"));
-    assert_eq!(built.files_read.into_iter().collect::<Vec<_>>(), ["a.yaml", "over/kustomization.yaml"]);
+    assert_eq!(
+        built.files_read.into_iter().collect::<Vec<_>>(),
+        ["a.yaml", "over/kustomization.yaml"]
+    );
 }
 
 #[test]
 fn a_partial_build_stops_at_the_requested_extent() {
     let build_until = |extent| {
-        let options = Options { extent, ..Options::default() };
-        build_case(&fixtures().join("merge-rename"), &options).expect("the case builds").text
+        let options = Options {
+            extent,
+            ..Options::default()
+        };
+        build_case(&fixtures().join("merge-rename"), &options)
+            .expect("the case builds")
+            .text
     };
     assert!(!build_until(Extent::Accumulated).contains("renamed"));
     assert_eq!(build_until(Extent::Patched).matches("renamed").count(), 1);
@@ -66,18 +89,41 @@ fn a_partial_build_stops_at_the_requested_extent() {
 fn generator_errors_contain_no_secret_value() {
     for (text, env_file) in [
         ("secretGenerator: [{name: a, literals: [hunter2]}]", ""),
-        ("secretGenerator: [{name: a, literals: [a=hunter2, a=hunter2]}]", ""),
-        ("secretGenerator: [{name: a, behavior: merge, literals: [a=hunter2]}]", ""),
-        ("secretGenerator: [{name: a, envs: [env]}]", "A=hunter2\nA=hunter2"),
-        ("secretGenerator: [{name: a, literals: [a=hunter2], type: [hunter2]}]", ""),
+        (
+            "secretGenerator: [{name: a, literals: [a=hunter2, a=hunter2]}]",
+            "",
+        ),
+        (
+            "secretGenerator: [{name: a, behavior: merge, literals: [a=hunter2]}]",
+            "",
+        ),
+        (
+            "secretGenerator: [{name: a, envs: [env]}]",
+            "A=hunter2\nA=hunter2",
+        ),
+        (
+            "secretGenerator: [{name: a, literals: [a=hunter2], type: [hunter2]}]",
+            "",
+        ),
         ("secretGenerator: [{name: a, files: [a=b=hunter2]}]", ""),
         ("secretGenerator: [{name: a, literals: {a: hunter2}}]", ""),
-        ("configMapGenerator: [{name: a, literals: [\"a=hunter2\\x7F\"]}]", ""),
-        ("configMapGenerator: [{name: a, envs: [env]}]", "hunter2\nhunter2"),
-        ("configMapGenerator: [{name: a, envs: [env]}]", "A=hunter2\u{7F}"),
+        (
+            "configMapGenerator: [{name: a, literals: [\"a=hunter2\\x7F\"]}]",
+            "",
+        ),
+        (
+            "configMapGenerator: [{name: a, envs: [env]}]",
+            "hunter2\nhunter2",
+        ),
+        (
+            "configMapGenerator: [{name: a, envs: [env]}]",
+            "A=hunter2\u{7F}",
+        ),
     ] {
         let files = memory_tree(&[("kustomization.yaml", text), ("env", env_file)]);
-        let error = build(&files, "", &Options::default(), &Cache::new()).unwrap_err().to_string();
+        let error = build(&files, "", &Options::default(), &Cache::new())
+            .unwrap_err()
+            .to_string();
         assert!(!error.contains("hunter2"), "{error}");
     }
 }
@@ -88,15 +134,28 @@ fn an_unsupported_feature_is_reported_with_file_and_field() {
         ("validators", "validators: [a.yaml]"),
         ("helmCharts", "helmCharts: [{name: a}]"),
         ("the remote `github.com/a/b`", "resources: [github.com/a/b]"),
-        ("the remote `gitlab.com/a/b//c?ref=v1`", "resources: [gitlab.com/a/b//c?ref=v1]"),
+        (
+            "the remote `gitlab.com/a/b//c?ref=v1`",
+            "resources: [gitlab.com/a/b//c?ref=v1]",
+        ),
         ("the remote `gh:a/b`", "resources: [gh:a/b]"),
         ("the remote `a/b?ref=v1`", "resources: [a/b?ref=v1]"),
-        ("the remote `host.example/a/b.git//c`", "components: [host.example/a/b.git//c]"),
-        ("patches.options.other", "patches: [{path: p.yaml, options: {other: true}}]"),
+        (
+            "the remote `host.example/a/b.git//c`",
+            "components: [host.example/a/b.git//c]",
+        ),
+        (
+            "patches.options.other",
+            "patches: [{path: p.yaml, options: {other: true}}]",
+        ),
     ] {
         let memory = memory_tree(&[("kustomization.yaml", text)]);
-        let error = build(&memory, "", &Options::default(), &Cache::new()).expect_err("it is not built");
-        let expected = BuildError::Unsupported { file: "kustomization.yaml".to_owned(), field: field.to_owned() };
+        let error =
+            build(&memory, "", &Options::default(), &Cache::new()).expect_err("it is not built");
+        let expected = BuildError::Unsupported {
+            file: "kustomization.yaml".to_owned(),
+            field: field.to_owned(),
+        };
         assert_eq!(error, expected);
     }
 }

@@ -16,7 +16,12 @@ fn comparison_error(files: &[(&str, &str)], script: &str) -> String {
     let builder = Builder::new(BuilderChoice::Verify, Some(folder.path().as_os_str()));
 
     let error = builder
-        .build(&memory_tree(files), &RepoPath::default(), Restrictor::RootOnly, Extent::Whole)
+        .build(
+            &memory_tree(files),
+            &RepoPath::default(),
+            Restrictor::RootOnly,
+            Extent::Whole,
+        )
         .expect_err("the builders differ");
     assert_eq!(kind_of(&error), FailureKind::Refused, "{error:#}");
     format!("{error:#}")
@@ -26,27 +31,48 @@ const OBJECT: &str = "apiVersion: v1\nkind: A\nmetadata:\n  name: x\n";
 
 #[test]
 fn the_error_says_how_the_builders_disagree() {
-    let good = [("kustomization.yaml", "resources: [x.yaml]\n"), ("x.yaml", OBJECT)];
+    let good = [
+        ("kustomization.yaml", "resources: [x.yaml]\n"),
+        ("x.yaml", OBJECT),
+    ];
     assert_eq!(
         comparison_error(&good, "echo 'Error: not today' >&2; exit 1"),
         "failed to build `.`: the two builders differ: only the program fails, not today"
     );
-    let bad = [("kustomization.yaml", "resources: [x.yaml, x.yaml]\n"), ("x.yaml", OBJECT)];
+    let bad = [
+        ("kustomization.yaml", "resources: [x.yaml, x.yaml]\n"),
+        ("x.yaml", OBJECT),
+    ];
     let text = comparison_error(&bad, "printf 'kind: A\\nmetadata: {name: x}\\n'");
-    assert!(text.contains("the two builders differ: only the built-in builder fails, `"), "{text}");
+    assert!(
+        text.contains("the two builders differ: only the built-in builder fails, `"),
+        "{text}"
+    );
 
     // If both fail, the error of the built-in builder is reported.
     let text = comparison_error(&bad, "echo 'Error: not today' >&2; exit 1");
-    assert!(!text.contains("differ") && !text.contains("not today"), "{text}");
+    assert!(
+        !text.contains("differ") && !text.contains("not today"),
+        "{text}"
+    );
 
-    let text = comparison_error(&good, "printf 'apiVersion: v1\\nkind: A\\nmetadata:\\n  name: y\\n'");
-    assert!(text.ends_with("the two builders differ: `A x` built in, `A y` by the program"), "{text}");
+    let text = comparison_error(
+        &good,
+        "printf 'apiVersion: v1\\nkind: A\\nmetadata:\\n  name: y\\n'",
+    );
+    assert!(
+        text.ends_with("the two builders differ: `A x` built in, `A y` by the program"),
+        "{text}"
+    );
 }
 
 #[test]
 fn an_unsupported_feature_cannot_be_compared() {
     assert_eq!(
-        comparison_error(&[("kustomization.yaml", "buildMetadata: [originAnnotations]\n")], "exit 0"),
+        comparison_error(
+            &[("kustomization.yaml", "buildMetadata: [originAnnotations]\n")],
+            "exit 0"
+        ),
         "failed to build `.`: unsupported: `kustomization.yaml` uses `buildMetadata`, which the built-in builder does \
          not support, so there is nothing to compare"
     );
@@ -66,7 +92,10 @@ fn both_builders_agree_on_partial_builds() {
              ---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: l, annotations: {config.kubernetes.io/local-config: 'true'}}\n\
              ---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: d}\nspec: {template: {spec: {containers: [{name: a, image: i, envFrom: [{secretRef: {name: s}}]}]}}}\n",
         ),
-        ("base/kustomization.yaml", "namePrefix: p-\nresources: [more.yaml, cr.yaml]\nlabels: [{pairs: {a: b}}]\n"),
+        (
+            "base/kustomization.yaml",
+            "namePrefix: p-\nresources: [more.yaml, cr.yaml]\nlabels: [{pairs: {a: b}}]\n",
+        ),
         (
             "part/kustomization.yaml",
             "kind: Component\npatches: [{patch: \"- {op: add, path: /spec/part, value: 1}\", target: {kind: PerconaXtraDBCluster}}]\n",
@@ -80,6 +109,10 @@ fn both_builders_agree_on_partial_builds() {
     let root = RepoPath::parse("prod").expect("a path");
     for extent in [Extent::Accumulated, Extent::Patched, Extent::Whole] {
         let built = builder.build(&files, &root, Restrictor::RootOnly, extent);
-        assert!(built.is_ok(), "{extent:?}: {:#}", built.expect_err("a difference"));
+        assert!(
+            built.is_ok(),
+            "{extent:?}: {:#}",
+            built.expect_err("a difference")
+        );
     }
 }

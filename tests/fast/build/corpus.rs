@@ -18,20 +18,30 @@ const DEFAULT_STEP: usize = 53;
 #[test]
 fn the_exported_files_build_like_the_whole_checkout() {
     let corpus = data::kustomize_corpus("real");
-    let step = env_var("LEEWARD_CORPUS_EVERY").map_or(DEFAULT_STEP, |text| text.to_str().unwrap().parse().unwrap());
+    let step = env_var("LEEWARD_CORPUS_EVERY")
+        .map_or(DEFAULT_STEP, |text| text.to_str().unwrap().parse().unwrap());
     let builder = external_builder();
 
     let mut identical = 0;
     let mut failures = Vec::new();
     for root in CorpusRoot::read_all(&corpus).iter().step_by(step) {
         let files = DiskTree(corpus.join(&root.repo));
-        match builder.build(&files, &RepoPath::parse(&root.dir).unwrap(), root.restrictor(), Extent::Whole) {
+        match builder.build(
+            &files,
+            &RepoPath::parse(&root.dir).unwrap(),
+            root.restrictor(),
+            Extent::Whole,
+        ) {
             Ok(built) if built.text == root.expected_output(&corpus) => identical += 1,
             Ok(_) => failures.push(format!("{}: the output differs", root.path())),
             Err(error) => failures.push(format!("{}: {error:#}", root.path())),
         }
     }
 
-    println!("{identical} of {} identical, by {}", identical + failures.len(), builder.describe());
+    println!(
+        "{identical} of {} identical, by {}",
+        identical + failures.len(),
+        builder.describe()
+    );
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }

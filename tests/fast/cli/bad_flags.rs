@@ -27,7 +27,10 @@ fn refuses_invalid_incident_ids() {
             "error: incident id `../../etc` is not a DNS label of at most 24 characters\n\
                 hint: --incident minio-a-1122\n",
         ),
-        ("", "error: incident id `` is not a DNS label of at most 24 characters\nhint: --incident minio-a-1122\n"),
+        (
+            "",
+            "error: incident id `` is not a DNS label of at most 24 characters\nhint: --incident minio-a-1122\n",
+        ),
     ] {
         repo.assert_refuses(&failover_with(&["--incident", id]), 3, stderr);
     }
@@ -36,8 +39,17 @@ fn refuses_invalid_incident_ids() {
 #[test]
 fn refuses_unknown_or_ambiguous_selections() {
     let repo = TestRepo::gitops();
-    let plan_cluster =
-        |cluster: &'static str| ["plan", "--cluster", cluster, "--storage", "minio-a", "--to", "minio-b"];
+    let plan_cluster = |cluster: &'static str| {
+        [
+            "plan",
+            "--cluster",
+            cluster,
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+        ]
+    };
     repo.assert_refuses(
         &plan_cluster("pxc-c/cluster1"),
         3,
@@ -57,7 +69,11 @@ fn refuses_unknown_or_ambiguous_selections() {
         3,
         "error: no folder `clusters/nowhere` in the tree\nhint: --cluster ROOT:NAMESPACE/NAME\n",
     );
-    repo.assert_refuses(&plan_cluster("../..:cluster1"), 3, "error: path `../..` leaves the repository\n");
+    repo.assert_refuses(
+        &plan_cluster("../..:cluster1"),
+        3,
+        "error: path `../..` leaves the repository\n",
+    );
     repo.assert_refuses(
         &["plan", "--all", "--storage", "nowhere", "--to", "minio-b"],
         3,
@@ -69,9 +85,21 @@ fn refuses_unknown_or_ambiguous_selections() {
         "error: `--storage` is missing: backups go to `minio-a`, `archive`\n\
         hint: leeward plan --to minio-b --storage minio-a\n",
     );
-    let exclude_all =
-        ["plan", "--all", "--storage", "minio-a", "--to", "minio-b", "--exclude", "pxc-a/cluster1,pxc-b/cluster1"];
-    repo.assert_refuses(&exclude_all, 3, "error: no cluster is left\nhint: leave out --exclude\n");
+    let exclude_all = [
+        "plan",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--exclude",
+        "pxc-a/cluster1,pxc-b/cluster1",
+    ];
+    repo.assert_refuses(
+        &exclude_all,
+        3,
+        "error: no cluster is left\nhint: leave out --exclude\n",
+    );
 }
 
 #[test]
@@ -82,7 +110,17 @@ fn refuses_flags_that_contradict_each_other() {
         &["plan", "--all", "--cluster", "cluster1"][..],
         &["plan", "--endpoint", "https://c"],
         &["plan", "--bucket", "dr"],
-        &["plan", "--size", "1Gi", "--endpoint", "https://c", "--bucket", "b", "--credentials-secret", "k"],
+        &[
+            "plan",
+            "--size",
+            "1Gi",
+            "--endpoint",
+            "https://c",
+            "--bucket",
+            "b",
+            "--credentials-secret",
+            "k",
+        ],
         &["plan", "--storage-class", "fast"],
         &["plan", "--retention", "0"],
         &["plan", "--timeout", "soon"],
@@ -93,7 +131,11 @@ fn refuses_flags_that_contradict_each_other() {
         &["repair"],
     ] {
         let run = repo.leeward(args);
-        assert_eq!((run.code, run.stdout.as_str()), (2, ""), "{args:?}: {run:?}");
+        assert_eq!(
+            (run.code, run.stdout.as_str()),
+            (2, ""),
+            "{args:?}: {run:?}"
+        );
         assert!(run.stderr.contains("error: "), "{args:?}: {run:?}");
     }
     assert_eq!(repo.snapshot(), before);
@@ -111,9 +153,22 @@ fn variables_set_flags_and_flags_override_them() {
     ];
     let run = repo.leeward_with_env(&["plan"], &variables);
     let plan = run.json();
-    assert_eq!((&plan["incident"], &plan["clusters"][0]["cluster"]), (&"by-variable".into(), &"pxc-a/cluster1".into()));
+    assert_eq!(
+        (&plan["incident"], &plan["clusters"][0]["cluster"]),
+        (&"by-variable".into(), &"pxc-a/cluster1".into())
+    );
 
-    let run = repo.leeward_with_env(&["plan", "--incident", "by-flag", "--format", "text", "--details"], &variables);
+    let run = repo.leeward_with_env(
+        &[
+            "plan",
+            "--incident",
+            "by-flag",
+            "--format",
+            "text",
+            "--details",
+        ],
+        &variables,
+    );
     assert!(run.stdout.contains("by-flag, base main"), "{run:?}");
 
     let run = repo.leeward_with_env(&["plan"], &[("LEEWARD_FORMAT", "xml")]);
@@ -127,7 +182,17 @@ fn variables_set_flags_and_flags_override_them() {
 fn refuses_an_output_path_that_is_not_an_empty_folder() {
     let repo = TestRepo::gitops();
     let args = |out: &'static str| {
-        ["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b", "--out", out]
+        [
+            "plan",
+            "--cluster",
+            "pxc-a/cluster1",
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+            "--out",
+            out,
+        ]
     };
     repo.assert_refuses(
         &args("flux"),

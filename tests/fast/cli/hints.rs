@@ -5,8 +5,7 @@
 use crate::support::repo::{Run, TestRepo};
 
 /// A cluster manifest without its `spec`.
-const MANIFEST_HEADER: &str =
-    "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {name: shop, namespace: db}\n";
+const MANIFEST_HEADER: &str = "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {name: shop, namespace: db}\n";
 /// A `spec.backup` with one storage.
 const BACKUP: &str = "{storages: {minio-a: {type: s3, s3: {bucket: shop, credentialsSecret: keys, endpointUrl: 'https://minio-a.example:9000'}}}, \
                       schedule: [{name: daily, schedule: '0 3 * * *', keep: 5, storageName: minio-a}]}";
@@ -26,7 +25,10 @@ const INLINE_TARGET: [&str; 8] = [
 fn repo_with_cluster(version: &str, backup: &str) -> TestRepo {
     let repo = TestRepo::empty();
     repo.write("db/kustomization.yaml", "resources: [cr.yaml]\n");
-    repo.write("db/cr.yaml", &format!("{MANIFEST_HEADER}spec: {{crVersion: {version}, backup: {backup}}}\n"));
+    repo.write(
+        "db/cr.yaml",
+        &format!("{MANIFEST_HEADER}spec: {{crVersion: {version}, backup: {backup}}}\n"),
+    );
     repo.commit("first");
     repo
 }
@@ -58,13 +60,19 @@ fn an_incident_remembers_a_target_that_was_typed_inline() {
 
     let args: Vec<&str> = next.split(' ').skip(1).collect();
     repo.leeward(&args).success();
-    assert_eq!(repo.show("leeward/minio-a-1122/protect", patch), original_patch);
+    assert_eq!(
+        repo.show("leeward/minio-a-1122/protect", patch),
+        original_patch
+    );
 }
 
 #[test]
 fn an_unsupported_cr_version_suggests_an_upgrade_instead_of_a_flag() {
     let repo = repo_with_cluster("1.9.0", BACKUP);
-    for flags in [&["--storage", "minio-a"][..], &["--storage", "minio-a", "--operator-version", "1.19.0"]] {
+    for flags in [
+        &["--storage", "minio-a"][..],
+        &["--storage", "minio-a", "--operator-version", "1.19.0"],
+    ] {
         let end = "caused by: `crVersion` 1.9.0 is not supported: leeward knows 1.10.0 to 1.20.0\nhint: raise `spec.crVersion` to 1.10.0 or newer\n";
         assert_error_ends_with(&run_with_inline_target(&repo, "plan", flags), end);
     }
@@ -72,9 +80,11 @@ fn an_unsupported_cr_version_suggests_an_upgrade_instead_of_a_flag() {
 
 #[test]
 fn a_mistyped_storage_or_cluster_suggests_the_closest_name() {
-    let storages =
-        "archive: {type: s3, s3: {bucket: old, credentialsSecret: keys, endpointUrl: 'https://old.example'}}, minio-a:";
-    let repo = repo_with_cluster("1.19.0", &BACKUP.replace("minio-a: {", &format!("{storages} {{")));
+    let storages = "archive: {type: s3, s3: {bucket: old, credentialsSecret: keys, endpointUrl: 'https://old.example'}}, minio-a:";
+    let repo = repo_with_cluster(
+        "1.19.0",
+        &BACKUP.replace("minio-a: {", &format!("{storages} {{")),
+    );
     assert_error_ends_with(
         &run_with_inline_target(&repo, "plan", &["--storage", "minio-aa"]),
         "\nhint: --storage minio-a\n",
@@ -88,7 +98,11 @@ fn a_mistyped_storage_or_cluster_suggests_the_closest_name() {
         "\nhint: --storage NAME\n",
     );
     assert_error_ends_with(
-        &run_with_inline_target(&repo, "plan", &["--storage", "minio-a", "--cluster", "shpo"]),
+        &run_with_inline_target(
+            &repo,
+            "plan",
+            &["--storage", "minio-a", "--cluster", "shpo"],
+        ),
         "\nhint: --cluster db:db/shop\n",
     );
 }
@@ -99,7 +113,10 @@ fn a_mistyped_target_suggests_the_closest_name() {
     for (target, hint) in [
         ("minio-bb", "--to minio-b"),
         ("archiv", "--to archive"),
-        ("zzz", "--endpoint URL --bucket NAME --credentials-secret NAME"),
+        (
+            "zzz",
+            "--endpoint URL --bucket NAME --credentials-secret NAME",
+        ),
     ] {
         let run = repo.leeward_details(&["plan", "--storage", "minio-a", "--to", target]);
         assert_error_ends_with(&run, &format!("\nhint: {hint}\n"));
@@ -110,18 +127,26 @@ fn a_mistyped_target_suggests_the_closest_name() {
 #[test]
 fn retargeting_a_buffer_suggests_a_new_failover() {
     let repo = TestRepo::gitops();
-    repo.leeward(&["propose", "--storage", "minio-a", "--to", "nas"]).success();
+    repo.leeward(&["propose", "--storage", "minio-a", "--to", "nas"])
+        .success();
 
     let retarget = ["propose", "--incident", "minio-a-1122", "--to", "minio-b"];
-    assert_error_ends_with(&repo.leeward(&retarget), "\nhint: leeward plan --storage minio-a --to minio-b\n");
+    assert_error_ends_with(
+        &repo.leeward(&retarget),
+        "\nhint: leeward plan --storage minio-a --to minio-b\n",
+    );
 
     repo.fast_forward("leeward/minio-a-1122/protect");
-    assert_error_ends_with(&repo.leeward(&retarget), "\nhint: leeward plan --storage nas --to minio-b\n");
+    assert_error_ends_with(
+        &repo.leeward(&retarget),
+        "\nhint: leeward plan --storage nas --to minio-b\n",
+    );
     assert_error_ends_with(
         &repo.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b"]),
         "\nhint: --storage nas\n",
     );
-    repo.leeward(&["propose", "--storage", "nas", "--to", "minio-b"]).success();
+    repo.leeward(&["propose", "--storage", "nas", "--to", "minio-b"])
+        .success();
 }
 
 #[test]
@@ -132,13 +157,22 @@ fn a_target_that_is_only_in_the_work_tree_suggests_the_config_flag() {
     let new = "  new-store: {type: s3, endpoint: 'https://new.example', bucket: new, credentialsSecret: keys}\n";
     repo.append("leeward.yaml", new);
 
-    let to_new = ["propose", "--action", "move", "--storage", "minio-a", "--to", "new-store"];
+    let to_new = [
+        "propose",
+        "--action",
+        "move",
+        "--storage",
+        "minio-a",
+        "--to",
+        "new-store",
+    ];
     let end = "target-missing: target `new-store` is in your leeward.yaml, but not in the base: it is not committed or not pushed\nhint: --config leeward.yaml\n";
     assert_error_ends_with(&repo.leeward(&to_new), end);
 
     repo.commit("a new store");
     assert_error_ends_with(&repo.leeward(&to_new), end);
-    repo.leeward(&[&to_new[..], &["--config", "leeward.yaml"]].concat()).success();
+    repo.leeward(&[&to_new[..], &["--config", "leeward.yaml"]].concat())
+        .success();
 }
 
 #[test]
@@ -157,6 +191,13 @@ fn a_git_hint_changes_to_the_directory_of_the_repo_flag() {
     let repo = repo_with_cluster("1.19.0", BACKUP);
     repo.git(&["branch", "leeward"]);
     let repo_path = repo.path().display().to_string();
-    let run = run_with_inline_target(&repo, "propose", &["--repo", &repo_path, "--storage", "minio-a"]);
-    assert_error_ends_with(&run, &format!("\nhint: git -C {repo_path} branch -m leeward kept-leeward\n"));
+    let run = run_with_inline_target(
+        &repo,
+        "propose",
+        &["--repo", &repo_path, "--storage", "minio-a"],
+    );
+    assert_error_ends_with(
+        &run,
+        &format!("\nhint: git -C {repo_path} branch -m leeward kept-leeward\n"),
+    );
 }

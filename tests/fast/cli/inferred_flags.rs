@@ -5,8 +5,7 @@ use serde_json::{Value, json};
 use crate::support::repo::{Run, TestRepo};
 
 /// A second S3 target.
-const MINIO_C: &str =
-    "  minio-c: {type: s3, endpoint: 'https://minio.c.example', bucket: dr, credentialsSecret: minio-c-credentials}\n";
+const MINIO_C: &str = "  minio-c: {type: s3, endpoint: 'https://minio.c.example', bucket: dr, credentialsSecret: minio-c-credentials}\n";
 
 /// Runs a command that must succeed and returns its JSON report.
 #[track_caller]
@@ -18,30 +17,53 @@ fn run_json(repo: &TestRepo, args: &[&str]) -> Value {
 
 /// Returns the parts of a plan that do not depend on how the flags were given.
 fn summarize(plan: &Value) -> Value {
-    let clusters: Vec<&Value> =
-        plan["clusters"].as_array().unwrap().iter().map(|cluster| &cluster["cluster"]).collect();
+    let clusters: Vec<&Value> = plan["clusters"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|cluster| &cluster["cluster"])
+        .collect();
     json!({"storage": plan["storage"], "target": plan["target"], "clusters": clusters, "files": plan["files"]})
 }
 
 #[test]
 fn a_flag_with_one_possible_value_can_be_omitted() {
     let repo = TestRepo::gitops();
-    let explicit = run_json(&repo, &["plan", "--all", "--storage", "minio-a", "--to", "minio-b"]);
+    let explicit = run_json(
+        &repo,
+        &["plan", "--all", "--storage", "minio-a", "--to", "minio-b"],
+    );
     let inferred = run_json(&repo, &["plan", "--storage", "minio-a"]);
     assert_eq!(summarize(&inferred), summarize(&explicit));
     assert_eq!(inferred["next"], "leeward propose --storage minio-a");
 
-    std::fs::write(repo.temp_dir().join("diagnosis.json"), include_str!("../../fixtures/released/diagnosis.json"))
-        .unwrap();
-    assert_eq!(summarize(&run_json(&repo, &["plan", "--diagnosis", "../diagnosis.json"])), summarize(&explicit));
+    std::fs::write(
+        repo.temp_dir().join("diagnosis.json"),
+        include_str!("../../fixtures/released/diagnosis.json"),
+    )
+    .unwrap();
+    assert_eq!(
+        summarize(&run_json(
+            &repo,
+            &["plan", "--diagnosis", "../diagnosis.json"]
+        )),
+        summarize(&explicit)
+    );
 
     // Without the monthly backups on `archive`, the clusters use one endpoint.
-    repo.replace("base/pxc/cluster.yaml", "storageName: archive", "storageName: minio-a");
+    repo.replace(
+        "base/pxc/cluster.yaml",
+        "storageName: archive",
+        "storageName: minio-a",
+    );
     repo.commit("one storage");
     let without_flags = run_json(&repo, &["plan"]);
     assert_eq!(without_flags["storage"], "minio-a");
     assert_eq!(without_flags["next"], "leeward propose");
-    assert_eq!(summarize(&run_json(&repo, &["propose"])), summarize(&without_flags));
+    assert_eq!(
+        summarize(&run_json(&repo, &["propose"])),
+        summarize(&without_flags)
+    );
 }
 
 #[test]
@@ -68,11 +90,21 @@ fn prompts_for_missing_flags_on_a_terminal() {
     };
     // The first choice, 7, is out of range.
     let run = plan_on_terminal("", "7\\n1\\nminio-c\\n");
-    assert!(run.stdout.contains("Which storage failed?") && run.stdout.contains("  1  minio-a  "), "{run:?}");
-    assert!(run.stdout.contains("leeward propose --storage minio-a --to minio-c"), "{run:?}");
+    assert!(
+        run.stdout.contains("Which storage failed?") && run.stdout.contains("  1  minio-a  "),
+        "{run:?}"
+    );
+    assert!(
+        run.stdout
+            .contains("leeward propose --storage minio-a --to minio-c"),
+        "{run:?}"
+    );
 
     let run = plan_on_terminal("--format json", "1\\n1\\n");
-    assert!(!run.stdout.contains("Which storage") && run.stdout.contains("\"kind\": \"Failure\""), "{run:?}");
+    assert!(
+        !run.stdout.contains("Which storage") && run.stdout.contains("\"kind\": \"Failure\""),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -83,14 +115,24 @@ fn a_plan_uses_a_config_that_is_not_committed() {
 
     let plan = run_json(&repo, &[&["plan"][..], &to_c].concat());
     assert_eq!(plan["findings"][0]["id"], "config-uncommitted");
-    assert_eq!(plan["next"], "leeward propose --config leeward.yaml --storage minio-a --to minio-c");
+    assert_eq!(
+        plan["next"],
+        "leeward propose --config leeward.yaml --storage minio-a --to minio-c"
+    );
 
     assert_eq!(repo.leeward(&[&["propose"][..], &to_c].concat()).code, 3);
-    assert_eq!(repo.leeward(&[&["plan", "--base", "main"][..], &to_c].concat()).code, 3);
+    assert_eq!(
+        repo.leeward(&[&["plan", "--base", "main"][..], &to_c].concat())
+            .code,
+        3
+    );
 
     repo.commit("a second target");
     let plan = run_json(&repo, &[&["plan"][..], &to_c].concat());
-    assert_eq!(plan["next"], "leeward propose --storage minio-a --to minio-c");
+    assert_eq!(
+        plan["next"],
+        "leeward propose --storage minio-a --to minio-c"
+    );
 }
 
 #[test]
@@ -110,7 +152,15 @@ fn a_buffer_needs_a_size_and_keeps_its_name() {
     assert_eq!(run_json(&repo, &sized("1Gi"))["target"], "buffer");
 
     // Release 0.1.0 named inline buffers `secondary`.
-    let open = ["propose", "--storage", "minio-a", "--size", "1Gi", "--to", "secondary"];
+    let open = [
+        "propose",
+        "--storage",
+        "minio-a",
+        "--size",
+        "1Gi",
+        "--to",
+        "secondary",
+    ];
     assert_eq!(run_json(&repo, &open)["target"], "secondary");
     assert_eq!(run_json(&repo, &sized("2Gi"))["target"], "secondary");
 }
@@ -118,12 +168,25 @@ fn a_buffer_needs_a_size_and_keeps_its_name() {
 #[test]
 fn a_merged_incident_hides_no_other_outage() {
     let repo = TestRepo::gitops();
-    run_json(&repo, &["propose", "--storage", "minio-a", "--action", "buffer"]);
+    run_json(
+        &repo,
+        &["propose", "--storage", "minio-a", "--action", "buffer"],
+    );
     repo.fast_forward("leeward/minio-a-1122/protect");
 
     let plan = run_json(&repo, &["plan"]);
-    let is_assumed = |finding: &&Value| finding["id"] == "storage-assumed" && finding["hint"] == "--storage nas";
-    assert_eq!(plan["findings"].as_array().unwrap().iter().filter(is_assumed).count(), 1, "{plan}");
+    let is_assumed =
+        |finding: &&Value| finding["id"] == "storage-assumed" && finding["hint"] == "--storage nas";
+    assert_eq!(
+        plan["findings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(is_assumed)
+            .count(),
+        1,
+        "{plan}"
+    );
 
     // Backups on the buffer can move to S3, so `nas` is a candidate too.
     let expected = "error: `--storage` is missing: backups go to `nas`, `archive`\n\

@@ -57,13 +57,20 @@ fn no_format_prints_a_secret() {
 
             let run = repo.leeward_details(&args);
             assert_eq!(run.code, 0, "{run:?}");
-            assert!(run.stdout.contains("secret-in-git"), "{command} {format}: {run:?}");
+            assert!(
+                run.stdout.contains("secret-in-git"),
+                "{command} {format}: {run:?}"
+            );
             assert!(
                 !run.stdout.contains("sesame") && !run.stderr.contains("sesame"),
                 "{command} {format}: {}",
                 run.stdout
             );
-            assert!(run.stdout.contains("minio-b-credentials"), "the name of a Secret must be shown: {}", run.stdout);
+            assert!(
+                run.stdout.contains("minio-b-credentials"),
+                "the name of a Secret must be shown: {}",
+                run.stdout
+            );
         }
     }
     let message = repo.git(&["log", "-1", "--format=%B", "leeward/minio-a-1122/protect"]);
@@ -76,8 +83,14 @@ fn json_is_one_flat_object() {
     for (command, has_proposal) in [("plan", false), ("propose", true)] {
         let run = repo.leeward(&[&[command][..], &FAILOVER[1..], &["--format", "json"]].concat());
         let report = run.json();
-        assert_eq!((&report["version"], &report["kind"]), (&1.into(), &"Plan".into()));
-        assert_eq!((&report["incident"], &report["stage"]), (&"minio-a-1122".into(), &"protect".into()));
+        assert_eq!(
+            (&report["version"], &report["kind"]),
+            (&1.into(), &"Plan".into())
+        );
+        assert_eq!(
+            (&report["incident"], &report["stage"]),
+            (&"minio-a-1122".into(), &"protect".into())
+        );
         assert_eq!(report["proposal"].is_object(), has_proposal, "{command}");
         assert_eq!(report["clusters"][0]["is_refused"], false);
         assert_eq!(report["files"].as_array().unwrap().len(), 4);
@@ -119,12 +132,25 @@ fn markdown_stays_well_formed_with_fences_and_pipes_in_the_input() {
     );
     repo.commit("fences");
 
-    let all = ["--all", "--storage", "minio-a", "--to", "minio-b", "--format", "markdown"];
+    let all = [
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--format",
+        "markdown",
+    ];
     let reason = "a | b ``` <img> @team\n```\n# heading";
     let run = repo.leeward_details(&[&["plan", "--reason", reason], &all[..]].concat());
     run.assert_clean_exit();
     assert_well_formed(&run.stdout);
-    assert!(run.stdout.contains("\n  reason    a | b ``` <img> @team ``` # heading\n"), "{}", run.stdout);
+    assert!(
+        run.stdout
+            .contains("\n  reason    a | b ``` <img> @team ``` # heading\n"),
+        "{}",
+        run.stdout
+    );
 
     let refused = repo.leeward_details(&[&["plan", "--only-storage"], &all[..]].concat());
     assert_eq!(refused.code, 3);
@@ -134,9 +160,15 @@ fn markdown_stays_well_formed_with_fences_and_pipes_in_the_input() {
 #[test]
 fn a_reason_is_sanitized_in_the_report_the_incident_and_the_commit() {
     for (number, (reason, expected)) in [
-        ("the disk\nof minio-a  is\tfull", "the disk of minio-a is full"),
+        (
+            "the disk\nof minio-a  is\tfull",
+            "the disk of minio-a is full",
+        ),
         ("a\u{1b}[31mred\u{7f}\u{9b} b\u{202e}c", "a [31mred b c"),
-        ("${cluster} */ }} {{ x }} \"'", "${cluster} */ }} {{ x }} \"'"),
+        (
+            "${cluster} */ }} {{ x }} \"'",
+            "${cluster} */ }} {{ x }} \"'",
+        ),
         ("Ausfall in Köln: 磁盘 💥", "Ausfall in Köln: 磁盘 💥"),
         ("kind: Secret\n---\n- a", "kind: Secret --- - a"),
         ("see https://key:sesame@minio", "see https://***@minio"),
@@ -146,69 +178,154 @@ fn a_reason_is_sanitized_in_the_report_the_incident_and_the_commit() {
     {
         let repo = TestRepo::gitops();
         let run = repo.leeward_details(&failover_with(&["--reason", reason]));
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{number}: {run:?}");
-        assert!(run.stdout.contains(&format!("  reason    {expected}\n")), "{number}: {run:?}");
+        assert_eq!(
+            (run.code, run.stderr.as_str()),
+            (0, ""),
+            "{number}: {run:?}"
+        );
+        assert!(
+            run.stdout.contains(&format!("  reason    {expected}\n")),
+            "{number}: {run:?}"
+        );
 
         let branch = "leeward/minio-a-1122/protect";
-        let incident = repo.show(branch, "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml");
-        assert!(incident.contains(&format!("  reason: {}\n", Value::from(expected))), "{number}: {incident}");
-        assert!(repo.git(&["log", "-1", "--format=%B", branch]).contains(expected), "{number}");
+        let incident = repo.show(
+            branch,
+            "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
+        );
+        assert!(
+            incident.contains(&format!("  reason: {}\n", Value::from(expected))),
+            "{number}: {incident}"
+        );
+        assert!(
+            repo.git(&["log", "-1", "--format=%B", branch])
+                .contains(expected),
+            "{number}"
+        );
     }
 }
 
 #[test]
 fn control_characters_from_the_repository_are_escaped() {
     let repo = TestRepo::gitops();
-    repo.replace(MANIFEST, "- name: monthly\n", "- name: \"monthly\\u001b[2J\\nproven    forged\"\n");
+    repo.replace(
+        MANIFEST,
+        "- name: monthly\n",
+        "- name: \"monthly\\u001b[2J\\nproven    forged\"\n",
+    );
     repo.commit("forged");
     for format in ["text", "markdown", "json"] {
-        let run = repo.leeward_details(&[&["plan"], &FAILOVER[1..], &["--format", format]].concat());
+        let run =
+            repo.leeward_details(&[&["plan"], &FAILOVER[1..], &["--format", format]].concat());
         let is_control = |c: char| (c.is_control() && c != '\n') || c == '\u{202e}';
-        assert!(!run.stdout.contains(is_control) && !run.stderr.contains(is_control), "{format}: {run:?}");
-        assert!(!run.stdout.lines().any(|line| line.trim_start().starts_with("proven    forged")), "{format}: {run:?}");
+        assert!(
+            !run.stdout.contains(is_control) && !run.stderr.contains(is_control),
+            "{format}: {run:?}"
+        );
+        assert!(
+            !run.stdout
+                .lines()
+                .any(|line| line.trim_start().starts_with("proven    forged")),
+            "{format}: {run:?}"
+        );
         let escaped = match format {
             "json" => "u001b[2J",
             _ => "u{1b}[2J",
         };
         assert!(run.stdout.contains(escaped), "{format}: {run:?}");
     }
-    let run = repo.leeward(&["plan", "--cluster", "a\u{1b}[2J\nerror: b", "--storage", "minio-a", "--to", "minio-b"]);
-    assert!(!run.stderr.contains('\u{1b}') && !run.stderr.contains("\nerror: b"), "{run:?}");
+    let run = repo.leeward(&[
+        "plan",
+        "--cluster",
+        "a\u{1b}[2J\nerror: b",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ]);
+    assert!(
+        !run.stderr.contains('\u{1b}') && !run.stderr.contains("\nerror: b"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn next_commands_quote_paths_and_name_the_remote() {
     let repo = TestRepo::gitops();
-    let next = |run: &Run| run.stdout.lines().last().unwrap().trim_start_matches("Next: ").to_owned();
+    let next = |run: &Run| {
+        run.stdout
+            .lines()
+            .last()
+            .unwrap()
+            .trim_start_matches("Next: ")
+            .to_owned()
+    };
     let branch = "leeward/minio-a-1122/protect";
     let run = repo.leeward(&FAILOVER);
     assert_eq!(next(&run), format!("git show {branch}"));
 
     let path_with_space = repo.temp_dir().join("a folder");
-    repo.git(&["clone", "-q", "-o", "up", "--branch", "main", ".", path_with_space.to_str().unwrap()]);
-    let args = [&FAILOVER[..], &["--incident", "other", "--repo", path_with_space.to_str().unwrap()]].concat();
+    repo.git(&[
+        "clone",
+        "-q",
+        "-o",
+        "up",
+        "--branch",
+        "main",
+        ".",
+        path_with_space.to_str().unwrap(),
+    ]);
+    let args = [
+        &FAILOVER[..],
+        &[
+            "--incident",
+            "other",
+            "--repo",
+            path_with_space.to_str().unwrap(),
+        ],
+    ]
+    .concat();
     let run = repo.leeward(&args);
     assert_eq!(run.code, 0, "{run:?}");
-    assert_eq!(next(&run), format!("git -C '{}' push -u up leeward/other/protect", path_with_space.display()));
+    assert_eq!(
+        next(&run),
+        format!(
+            "git -C '{}' push -u up leeward/other/protect",
+            path_with_space.display()
+        )
+    );
 
     let demo = repo.temp_dir().join("the demo");
     let run = repo.leeward(&["demo", "--dir", demo.to_str().unwrap()]);
-    assert!(run.stdout.contains(&format!("\n  cd '{}'\n", demo.display())), "{run:?}");
+    assert!(
+        run.stdout
+            .contains(&format!("\n  cd '{}'\n", demo.display())),
+        "{run:?}"
+    );
     assert_eq!(run.stdout.matches("the demo").count(), 1, "{run:?}");
 }
 
 #[test]
 fn the_next_command_repeats_a_sanitized_reason() {
     let repo = TestRepo::gitops();
-    let reason = ["--reason", "the disk\nis full, see https://key:sesame@minio"];
+    let reason = [
+        "--reason",
+        "the disk\nis full, see https://key:sesame@minio",
+    ];
     let plan = repo.leeward_details(&[&["plan"], &FAILOVER[1..], &reason].concat());
     let last = plan.stdout.lines().last().unwrap();
-    assert!(last.starts_with("  leeward propose ") && last.contains("--reason 'the disk is full, see "), "{plan:?}");
+    assert!(
+        last.starts_with("  leeward propose ") && last.contains("--reason 'the disk is full, see "),
+        "{plan:?}"
+    );
     assert!(!plan.stdout.contains("sesame"), "{plan:?}");
 
     repo.leeward(&[&FAILOVER[..], &reason].concat());
     let message = repo.git(&["log", "-1", "--format=%B", "leeward/minio-a-1122/protect"]);
-    assert!(message.contains("\nthe disk is full, see https://***@minio\n"), "{message}");
+    assert!(
+        message.contains("\nthe disk is full, see https://***@minio\n"),
+        "{message}"
+    );
 }
 
 #[test]
@@ -229,5 +346,8 @@ fn an_error_about_an_overridden_patch_prints_no_secret() {
 
     let run = repo.leeward_details(&[&["plan"], &FAILOVER[1..]].concat());
     assert_ne!(run.code, 0, "{run:?}");
-    assert!(!run.stdout.contains("sesame") && !run.stderr.contains("sesame"), "{run:?}");
+    assert!(
+        !run.stdout.contains("sesame") && !run.stderr.contains("sesame"),
+        "{run:?}"
+    );
 }

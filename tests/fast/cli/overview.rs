@@ -22,10 +22,16 @@ fn summarizes_the_clusters_that_have_backups() {
 #[test]
 fn equals_status_as_json_and_during_an_incident() {
     let repo = TestRepo::gitops();
-    assert_eq!(repo.leeward(&["--format", "json"]), repo.leeward(&["status", "--format", "json"]));
+    assert_eq!(
+        repo.leeward(&["--format", "json"]),
+        repo.leeward(&["status", "--format", "json"])
+    );
 
     repo.leeward(&["propose", "--storage", "minio-a"]).success();
-    assert_eq!(repo.leeward(&["--details"]), repo.leeward(&["status", "--details"]));
+    assert_eq!(
+        repo.leeward(&["--details"]),
+        repo.leeward(&["status", "--details"])
+    );
 }
 
 #[test]
@@ -38,20 +44,38 @@ fn reports_an_empty_repository_as_not_read() {
 #[test]
 fn reports_a_broken_root_as_not_read() {
     let repo = TestRepo::gitops();
-    repo.write("clusters/prod-b/pxc/kustomization.yaml", "resources: [../../../base/pxc\n");
+    repo.write(
+        "clusters/prod-b/pxc/kustomization.yaml",
+        "resources: [../../../base/pxc\n",
+    );
     repo.commit("a typing mistake");
 
     let run = repo.leeward(&[]).success();
 
-    assert!(run.stdout.starts_with("No open incident. 1 cluster backs up to"), "{run:?}");
-    assert!(run.stdout.contains("\nnot read: `clusters/prod-b/pxc` is left out: "), "{run:?}");
+    assert!(
+        run.stdout
+            .starts_with("No open incident. 1 cluster backs up to"),
+        "{run:?}"
+    );
+    assert!(
+        run.stdout
+            .contains("\nnot read: `clusters/prod-b/pxc` is left out: "),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn prints_the_usage_outside_a_repository() {
     let repo = TestRepo::empty();
 
-    let run = Run::from_command(repo.leeward_command(&[]).env_clear().current_dir(repo.temp_dir()));
+    let run = Run::from_command(
+        repo.leeward_command(&[])
+            .env_clear()
+            .current_dir(repo.temp_dir()),
+    );
 
-    assert!(run.code == 2 && run.stderr.contains("Usage: leeward"), "{run:?}");
+    assert!(
+        run.code == 2 && run.stderr.contains("Usage: leeward"),
+        "{run:?}"
+    );
 }

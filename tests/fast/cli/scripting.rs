@@ -20,16 +20,31 @@ fn usage_errors_are_reported_as_json() {
         failure["error"].as_str().unwrap().to_owned()
     };
     assert!(
-        usage_error(&["plan", "--colour", "x", "--format", "json"], &[]).starts_with("unexpected argument '--colour'")
+        usage_error(&["plan", "--colour", "x", "--format", "json"], &[])
+            .starts_with("unexpected argument '--colour'")
     );
-    assert!(usage_error(&["plan", "--format=json", "--stage", "x"], &[]).starts_with("invalid value 'x'"));
+    assert!(
+        usage_error(&["plan", "--format=json", "--stage", "x"], &[])
+            .starts_with("invalid value 'x'")
+    );
 
     let conflicting = ["plan", "--all", "--cluster", "cluster1"];
     let error = usage_error(&conflicting, &[("LEEWARD_FORMAT", "json")]);
-    assert_eq!(error, "the argument '--all' cannot be used with '--cluster'");
-    for args in [&["--help"][..], &["--version"], &["plan", "--help", "--format", "json"]] {
+    assert_eq!(
+        error,
+        "the argument '--all' cannot be used with '--cluster'"
+    );
+    for args in [
+        &["--help"][..],
+        &["--version"],
+        &["plan", "--help", "--format", "json"],
+    ] {
         let run = repo.leeward_with_env(args, &[("LEEWARD_FORMAT", "json")]);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{args:?}: {run:?}");
+        assert_eq!(
+            (run.code, run.stderr.as_str()),
+            (0, ""),
+            "{args:?}: {run:?}"
+        );
         assert!(run.stdout.contains("leeward"), "{run:?}");
     }
 }
@@ -37,14 +52,27 @@ fn usage_errors_are_reported_as_json() {
 #[test]
 fn a_refused_plan_has_the_error_in_its_json() {
     let repo = TestRepo::gitops();
-    let all = ["plan", "--only-storage", "--all", "--storage", "minio-a", "--to", "minio-b", "--format", "json"];
+    let all = [
+        "plan",
+        "--only-storage",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--format",
+        "json",
+    ];
     let run = repo.leeward(&all);
     assert_eq!(run.code, 3, "{run:?}");
 
     let plan = run.json();
     assert_eq!(plan["kind"], "Plan");
     let error = plan["refusal"]["error"].as_str().unwrap();
-    assert!(run.stderr.starts_with(&format!("error: {error}\n")), "{run:?}");
+    assert!(
+        run.stderr.starts_with(&format!("error: {error}\n")),
+        "{run:?}"
+    );
 
     let run = repo.leeward(&[&["plan"], &FAILOVER[1..], &["--format", "json"]].concat());
     let plan = run.json();
@@ -61,17 +89,34 @@ fn irrelevant_or_overridden_variables_are_ignored() {
     assert_eq!(expected.code, 0, "{expected:?}");
     for variables in [
         &[("LEEWARD_BUCKET", "b")][..],
-        &[("LEEWARD_REGION", "r"), ("LEEWARD_PREFIX", "p"), ("LEEWARD_CA_SECRET", "a/b")],
+        &[
+            ("LEEWARD_REGION", "r"),
+            ("LEEWARD_PREFIX", "p"),
+            ("LEEWARD_CA_SECRET", "a/b"),
+        ],
         &[("LEEWARD_STORAGE_CLASS", "fast")],
         &[("LEEWARD_ENDPOINT", "https://c")],
         &[("LEEWARD_ALL", "true")],
         &[("LEEWARD_ALL", "1")],
         &[("LEEWARD_ALL", "no"), ("LEEWARD_ONLY_STORAGE", "0")],
     ] {
-        assert_eq!(repo.leeward_with_env(&plan, variables), expected, "{variables:?}");
+        assert_eq!(
+            repo.leeward_with_env(&plan, variables),
+            expected,
+            "{variables:?}"
+        );
     }
 
-    let inline = ["--endpoint", "https://c.example", "--bucket", "b", "--credentials-secret", "k", "--to", "c"];
+    let inline = [
+        "--endpoint",
+        "https://c.example",
+        "--bucket",
+        "b",
+        "--credentials-secret",
+        "k",
+        "--to",
+        "c",
+    ];
     let inline = [&plan[..plan.len() - 2], &inline].concat();
     let run = repo.leeward_with_env(&inline, &[("LEEWARD_SIZE", "1Gi")]);
     assert_eq!(run, repo.leeward(&inline));
@@ -82,9 +127,17 @@ fn irrelevant_or_overridden_variables_are_ignored() {
     assert_eq!(run, repo.leeward(&all));
 
     let by_variable = ["plan", "--storage", "minio-a", "--to", "minio-b"];
-    repo.leeward_with_env(&by_variable, &[("LEEWARD_ALL", "yes")]).success();
-    let both = [("LEEWARD_ALL", "yes"), ("LEEWARD_CLUSTER", "pxc-a/cluster1")];
+    repo.leeward_with_env(&by_variable, &[("LEEWARD_ALL", "yes")])
+        .success();
+    let both = [
+        ("LEEWARD_ALL", "yes"),
+        ("LEEWARD_CLUSTER", "pxc-a/cluster1"),
+    ];
     assert_eq!(repo.leeward_with_env(&by_variable, &both).code, 2);
-    assert_eq!(repo.leeward_with_env(&plan, &[("LEEWARD_ALL", "maybe")]).code, 2);
+    assert_eq!(
+        repo.leeward_with_env(&plan, &[("LEEWARD_ALL", "maybe")])
+            .code,
+        2
+    );
     repo.leeward_with_env(&["demo"], &both).success();
 }

@@ -12,11 +12,16 @@ use leeward::diagnose::{Cause, Diagnosis, Evidence, Scanner, Side, diagnose};
 const PARTS: [&str; 2] = ["seen", "held"];
 
 fn part_folder(part: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/logs").join(part)
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("tests/fixtures/logs")
+        .join(part)
 }
 
 fn sorted_entries(folder: &Path) -> Vec<PathBuf> {
-    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .collect();
     paths.sort();
     paths
 }
@@ -29,8 +34,15 @@ fn diagnose_log(bytes: &[u8]) -> Diagnosis {
 fn diagnose_with_endpoints(bytes: &[u8], endpoints: &[&str]) -> Diagnosis {
     let mut scanner = Scanner::new("log").pasted();
     scanner.feed(bytes);
-    let endpoints = endpoints.iter().map(|endpoint| (*endpoint).to_owned()).collect();
-    diagnose(&Evidence { logs: vec![scanner.finish()], endpoints, ..Evidence::default() })
+    let endpoints = endpoints
+        .iter()
+        .map(|endpoint| (*endpoint).to_owned())
+        .collect();
+    diagnose(&Evidence {
+        logs: vec![scanner.finish()],
+        endpoints,
+        ..Evidence::default()
+    })
 }
 
 /// The names of the excerpts, by expected cause and then by diagnosed cause.
@@ -46,9 +58,16 @@ fn confusion_matrix(part: &str) -> ConfusionMatrix {
             .find(|cause| cause.name() == name)
             .unwrap_or_else(|| panic!("no cause `{name}`"));
         for excerpt in sorted_entries(&cause) {
-            let actual = diagnose_log(&std::fs::read(&excerpt).unwrap()).leading.cause;
+            let actual = diagnose_log(&std::fs::read(&excerpt).unwrap())
+                .leading
+                .cause;
             let excerpt_name = excerpt.file_stem().unwrap().to_str().unwrap().to_owned();
-            matrix.entry(expected).or_default().entry(actual).or_default().push(excerpt_name);
+            matrix
+                .entry(expected)
+                .or_default()
+                .entry(actual)
+                .or_default()
+                .push(excerpt_name);
         }
     }
     matrix
@@ -61,9 +80,16 @@ fn format_matrix(matrix: &ConfusionMatrix) -> String {
         let total: usize = actual.values().map(Vec::len).sum();
         let correct = actual.get(expected).map_or(0, Vec::len);
         let wrong = actual.iter().filter(|(cause, _)| *cause != expected);
-        let wrong: Vec<String> =
-            wrong.map(|(cause, names)| format!("{} ← {}", cause.name(), names.join(", "))).collect();
-        writeln!(text, "{:<20} {correct:>2} of {total:>2}  {}", expected.name(), wrong.join("; ")).unwrap();
+        let wrong: Vec<String> = wrong
+            .map(|(cause, names)| format!("{} ← {}", cause.name(), names.join(", ")))
+            .collect();
+        writeln!(
+            text,
+            "{:<20} {correct:>2} of {total:>2}  {}",
+            expected.name(),
+            wrong.join("; ")
+        )
+        .unwrap();
     }
     text
 }
@@ -85,7 +111,9 @@ impl Accuracy {
                 self.total += excerpts.len();
                 if actual == expected {
                     self.correct += excerpts.len();
-                } else if is_database(expected) != is_database(actual) && actual.side() != Side::None {
+                } else if is_database(expected) != is_database(actual)
+                    && actual.side() != Side::None
+                {
                     self.wrong_side += excerpts.len();
                 }
             }
@@ -103,8 +131,15 @@ fn at_least_95_percent_of_the_excerpts_get_the_right_cause() {
 
         let mut accuracy = Accuracy::default();
         accuracy.count(&matrix);
-        let Accuracy { total, correct, wrong_side } = accuracy;
-        println!("{part}: {correct} of {total} exact, {wrong_side} on the wrong side\n{}", format_matrix(&matrix));
+        let Accuracy {
+            total,
+            correct,
+            wrong_side,
+        } = accuracy;
+        println!(
+            "{part}: {correct} of {total} exact, {wrong_side} on the wrong side\n{}",
+            format_matrix(&matrix)
+        );
     }
 
     assert!(overall.total >= 80, "{overall:?}");
@@ -114,12 +149,16 @@ fn at_least_95_percent_of_the_excerpts_get_the_right_cause() {
 
 #[test]
 fn errors_about_a_host_that_is_not_a_storage_become_notes() {
-    let excerpts =
-        PARTS.iter().flat_map(|part| sorted_entries(&part_folder(part))).flat_map(|cause| sorted_entries(&cause));
+    let excerpts = PARTS
+        .iter()
+        .flat_map(|part| sorted_entries(&part_folder(part)))
+        .flat_map(|cause| sorted_entries(&cause));
     for excerpt in excerpts {
         let bytes = std::fs::read(&excerpt).unwrap();
         let baseline = diagnose_log(&bytes).leading;
-        let Some(endpoint) = baseline.endpoint.clone() else { continue };
+        let Some(endpoint) = baseline.endpoint.clone() else {
+            continue;
+        };
         assert_eq!(
             diagnose_with_endpoints(&bytes, &[&endpoint, "minio.b.example:9000"]).leading,
             baseline,
@@ -129,14 +168,25 @@ fn errors_about_a_host_that_is_not_a_storage_become_notes() {
 
         let elsewhere = diagnose_with_endpoints(&bytes, &["minio.b.example:9000"]);
         let blames_a_host = elsewhere.leading.endpoint.is_some();
-        assert!(!blames_a_host && !elsewhere.notes.is_empty(), "{}: {elsewhere:?}", excerpt.display());
+        assert!(
+            !blames_a_host && !elsewhere.notes.is_empty(),
+            "{}: {elsewhere:?}",
+            excerpt.display()
+        );
     }
 }
 
 /// Wraps a line at a fixed width, even inside a word.
 fn hard_wrap(line: &str, width: usize) -> Vec<String> {
     let chars: Vec<char> = line.chars().collect();
-    if chars.is_empty() { vec![String::new()] } else { chars.chunks(width).map(|part| part.iter().collect()).collect() }
+    if chars.is_empty() {
+        vec![String::new()]
+    } else {
+        chars
+            .chunks(width)
+            .map(|part| part.iter().collect())
+            .collect()
+    }
 }
 
 /// Wraps a line between its words, and cuts those that are longer than a line.
@@ -158,27 +208,66 @@ fn word_wrap(line: &str, width: usize) -> Vec<String> {
 fn pasted_variants(log: &str) -> Vec<(&'static str, String)> {
     let lines: Vec<&str> = log.lines().collect();
     let map_lines = |change: &dyn Fn(usize, &str) -> String| {
-        lines.iter().enumerate().map(|(number, line)| change(number, line)).collect::<Vec<_>>().join("\n")
+        lines
+            .iter()
+            .enumerate()
+            .map(|(number, line)| change(number, line))
+            .collect::<Vec<_>>()
+            .join("\n")
     };
-    let wrapped = |wrap: fn(&str, usize) -> Vec<String>, width| map_lines(&|_, line| wrap(line, width).join("\n"));
-    let quoted = |text: String| text.lines().map(|line| format!("> {line}")).collect::<Vec<_>>().join("\n");
+    let wrapped = |wrap: fn(&str, usize) -> Vec<String>, width| {
+        map_lines(&|_, line| wrap(line, width).join("\n"))
+    };
+    let quoted = |text: String| {
+        text.lines()
+            .map(|line| format!("> {line}"))
+            .collect::<Vec<_>>()
+            .join("\n")
+    };
     vec![
         ("cut at 80", wrapped(hard_wrap, 80)),
         ("cut at 120", wrapped(hard_wrap, 120)),
         ("filled to 80", wrapped(word_wrap, 80)),
         ("filled to 120", wrapped(word_wrap, 120)),
-        ("cut at 80 without the spaces at ends", wrapped(hard_wrap, 80).replace(" \n", "\n")),
+        (
+            "cut at 80 without the spaces at ends",
+            wrapped(hard_wrap, 80).replace(" \n", "\n"),
+        ),
         ("no-break spaces", log.replace(' ', "\u{a0}")),
-        ("cut at 80 with no-break spaces", wrapped(hard_wrap, 80).replace(' ', "\u{a0}")),
+        (
+            "cut at 80 with no-break spaces",
+            wrapped(hard_wrap, 80).replace(' ', "\u{a0}"),
+        ),
         ("tabs to spaces", log.replace('\t', "        ")),
-        ("typographic quotes", map_lines(&|_, line| line.replace('"', "\u{201d}").replace('\'', "\u{2019}"))),
-        ("prompts in front", map_lines(&|_, line| format!("me@laptop:~$ {line}"))),
-        ("typed above", format!("$ kubectl logs xb-1 | grep -i 'access denied'\n{log}")),
-        ("numbers of an editor", map_lines(&|number, line| format!("{:>6}\t{line}", number + 1))),
-        ("numbers of grep", map_lines(&|number, line| format!("{}:{line}", 2 * number + 7))),
+        (
+            "typographic quotes",
+            map_lines(&|_, line| line.replace('"', "\u{201d}").replace('\'', "\u{2019}")),
+        ),
+        (
+            "prompts in front",
+            map_lines(&|_, line| format!("me@laptop:~$ {line}")),
+        ),
+        (
+            "typed above",
+            format!("$ kubectl logs xb-1 | grep -i 'access denied'\n{log}"),
+        ),
+        (
+            "numbers of an editor",
+            map_lines(&|number, line| format!("{:>6}\t{line}", number + 1)),
+        ),
+        (
+            "numbers of grep",
+            map_lines(&|number, line| format!("{}:{line}", 2 * number + 7)),
+        ),
         ("quoted in a mail", quoted(log.to_owned())),
-        ("filled to 76 and quoted in a mail", quoted(wrapped(word_wrap, 76))),
-        ("newest line first", lines.iter().rev().copied().collect::<Vec<_>>().join("\n")),
+        (
+            "filled to 76 and quoted in a mail",
+            quoted(wrapped(word_wrap, 76)),
+        ),
+        (
+            "newest line first",
+            lines.iter().rev().copied().collect::<Vec<_>>().join("\n"),
+        ),
     ]
 }
 
@@ -188,10 +277,14 @@ fn a_pasted_log_names_the_same_cause_or_none() {
     let mut same = 0;
     let mut undecided = 0;
     let mut misclassified = Vec::new();
-    for excerpt in
-        PARTS.iter().flat_map(|part| sorted_entries(&part_folder(part))).flat_map(|cause| sorted_entries(&cause))
+    for excerpt in PARTS
+        .iter()
+        .flat_map(|part| sorted_entries(&part_folder(part)))
+        .flat_map(|cause| sorted_entries(&cause))
     {
-        let Ok(log) = String::from_utf8(std::fs::read(&excerpt).unwrap()) else { continue };
+        let Ok(log) = String::from_utf8(std::fs::read(&excerpt).unwrap()) else {
+            continue;
+        };
         if log.contains('\0') {
             continue;
         }
@@ -214,7 +307,13 @@ fn a_pasted_log_names_the_same_cause_or_none() {
             }
         }
     }
-    println!("{total} pasted logs: {same} name the same cause, {undecided} none, {} another", misclassified.len());
-    assert!(total > 1500 && same * 100 >= total * 95, "{same} of {total}");
+    println!(
+        "{total} pasted logs: {same} name the same cause, {undecided} none, {} another",
+        misclassified.len()
+    );
+    assert!(
+        total > 1500 && same * 100 >= total * 95,
+        "{same} of {total}"
+    );
     assert!(misclassified.is_empty(), "{}", misclassified.join("\n"));
 }

@@ -22,13 +22,24 @@ pub(super) fn repo_with_log(log: &str) -> TestRepo {
 }
 
 pub(super) fn run_with_stdin(repo: &TestRepo, args: &[&str], input: &[u8]) -> Run {
-    Run::from_output(git::output_with_input(&mut repo.leeward_command(args), input))
+    Run::from_output(git::output_with_input(
+        &mut repo.leeward_command(args),
+        input,
+    ))
 }
 
 #[test]
 fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
     let repo = repo_with_log(UNKNOWN_KEY_LOG);
-    let run = repo.leeward(&["diagnose", "--log", "pod.log", "--cluster", "pxc/cluster1", "--storage", "minio-a"]);
+    let run = repo.leeward(&[
+        "diagnose",
+        "--log",
+        "pod.log",
+        "--cluster",
+        "pxc/cluster1",
+        "--storage",
+        "minio-a",
+    ]);
     assert_eq!((run.code, run.stderr.as_str()), (0, ""));
     insta::assert_snapshot!(run.stdout, @r#"
     AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
@@ -93,19 +104,29 @@ fn the_json_report_has_all_fields_that_its_schema_requires() {
     for field in schema["required"].as_array().unwrap() {
         assert!(report.get(field.as_str().unwrap()).is_some(), "{field}");
     }
-    assert_eq!(repo.leeward(&["schema", "config"]), repo.leeward(&["schema"]));
+    assert_eq!(
+        repo.leeward(&["schema", "config"]),
+        repo.leeward(&["schema"])
+    );
 }
 
 #[test]
 fn stdin_can_be_combined_with_files_but_only_once() {
     let repo = repo_with_log("quiet\n");
-    let run = run_with_stdin(&repo, &["diagnose", "--log", "pod.log", "--log", "-"], UNKNOWN_KEY_LOG.as_bytes());
+    let run = run_with_stdin(
+        &repo,
+        &["diagnose", "--log", "pod.log", "--log", "-"],
+        UNKNOWN_KEY_LOG.as_bytes(),
+    );
     assert_eq!(run.code, 0, "{run:?}");
     assert!(run.stdout.contains("stdin:2\n"), "{run:?}");
 
     let run = run_with_stdin(&repo, &["diagnose", "--log", "-", "--log", "-"], b"");
     let expected = "error: stdin is given twice\nhint: --log -\n";
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected));
+    assert_eq!(
+        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (3, "", expected)
+    );
 }
 
 #[test]
@@ -118,7 +139,10 @@ fn never_shows_a_secret() {
     repo.enable_details();
     for format in ["text", "markdown", "json"] {
         let run = repo.leeward(&["diagnose", "--log", "pod.log", "--format", format]);
-        assert!(run.stdout.contains("***") && !run.stdout.contains("sesame"), "{run:?}");
+        assert!(
+            run.stdout.contains("***") && !run.stdout.contains("sesame"),
+            "{run:?}"
+        );
     }
 }
 
@@ -127,8 +151,16 @@ fn a_log_without_a_known_error_exits_with_4() {
     let repo = repo_with_log("all quiet\n");
     let run = repo.leeward(&["diagnose", "--log", "pod.log"]);
     assert_eq!(run.code, 4, "{run:?}");
-    assert!(run.stdout.starts_with("CannotTell: the evidence names no cause\n"), "{run:?}");
-    assert!(run.stderr.starts_with("error: the evidence names no cause\nhint: kubectl logs "), "{run:?}");
+    assert!(
+        run.stdout
+            .starts_with("CannotTell: the evidence names no cause\n"),
+        "{run:?}"
+    );
+    assert!(
+        run.stderr
+            .starts_with("error: the evidence names no cause\nhint: kubectl logs "),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -137,15 +169,24 @@ fn a_missing_compressed_or_unreadable_log_is_refused() {
     std::fs::write(repo.path().join("pod.log.gz"), [0x1f, 0x8b, 8, 0]).unwrap();
     std::fs::create_dir(repo.path().join("logs")).unwrap();
     for (file, expected) in [
-        ("none.log", "error: failed to read log `none.log`\ncaused by: no such file\nhint: --log FILE\n"),
-        ("logs", "error: failed to read log `logs`\ncaused by: it is a folder\nhint: --log FILE\n"),
+        (
+            "none.log",
+            "error: failed to read log `none.log`\ncaused by: no such file\nhint: --log FILE\n",
+        ),
+        (
+            "logs",
+            "error: failed to read log `logs`\ncaused by: it is a folder\nhint: --log FILE\n",
+        ),
         (
             "pod.log.gz",
             "error: failed to read log `pod.log.gz`\ncaused by: it is compressed\nhint: gzip -dc pod.log.gz | leeward diagnose --log -\n",
         ),
     ] {
         let run = repo.leeward(&["diagnose", "--log", file]);
-        assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected));
+        assert_eq!(
+            (run.code, run.stdout.as_str(), run.stderr.as_str()),
+            (3, "", expected)
+        );
     }
     let run = repo.leeward(&["diagnose"]);
     let expected = "error: there is no evidence\nhint: leeward diagnose --log FILE\n";
@@ -156,22 +197,35 @@ fn a_missing_compressed_or_unreadable_log_is_refused() {
 fn a_log_needs_no_flag() {
     let repo = repo_with_log(UNKNOWN_KEY_LOG);
     let expected = repo.leeward(&["diagnose", "--log", "pod.log"]);
-    assert_eq!((expected.code, repo.leeward(&["diagnose", "pod.log"])), (0, expected.clone()));
+    assert_eq!(
+        (expected.code, repo.leeward(&["diagnose", "pod.log"])),
+        (0, expected.clone())
+    );
 
     let variable = [("LEEWARD_LOG", "other.log")];
-    assert_eq!(repo.leeward_with_env(&["diagnose", "pod.log"], &variable), expected);
+    assert_eq!(
+        repo.leeward_with_env(&["diagnose", "pod.log"], &variable),
+        expected
+    );
 
     let run = run_with_stdin(&repo, &["diagnose"], UNKNOWN_KEY_LOG.as_bytes());
-    assert_eq!((run.code, run.stdout), (0, expected.stdout.replace("pod.log", "stdin")));
+    assert_eq!(
+        (run.code, run.stdout),
+        (0, expected.stdout.replace("pod.log", "stdin"))
+    );
 
     let empty = run_with_stdin(&repo, &["diagnose"], b"");
-    assert_eq!((empty.code, empty.stderr.lines().next()), (2, Some("error: stdin is empty")));
+    assert_eq!(
+        (empty.code, empty.stderr.lines().next()),
+        (2, Some("error: stdin is empty"))
+    );
 }
 
 #[test]
 fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
     let repo = TestRepo::empty();
-    let mut file = std::io::BufWriter::new(std::fs::File::create(repo.path().join("pod.log")).unwrap());
+    let mut file =
+        std::io::BufWriter::new(std::fs::File::create(repo.path().join("pod.log")).unwrap());
     let line = "261122 03:01:10 xbcloud: [1] successfully uploaded chunk: c1-full/app/AccessDenied.ibd.00000000000000000017, size: 10485760\n";
     let lines = 50_000_000 / line.len();
     for number in 0..lines {
@@ -192,18 +246,23 @@ fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
     );
     assert_eq!(run.code, 0, "{run:?}");
     assert!(run.stdout.starts_with("QuotaExceeded: "), "{run:?}");
-    assert!(run.stdout.contains(&format!("pod.log:{}\n", lines + 2)), "{run:?}");
+    assert!(
+        run.stdout.contains(&format!("pod.log:{}\n", lines + 2)),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn a_signature_error_suggests_testing_the_key_before_rotating_it() {
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    let refused = "An error occurred (SignatureDoesNotMatch) when calling the ListObjectsV2 operation: x\n";
+    let refused =
+        "An error occurred (SignatureDoesNotMatch) when calling the ListObjectsV2 operation: x\n";
     repo.write("pod.log", refused);
     let run = repo.leeward(&["diagnose", "--log", "pod.log"]);
     assert!(
-        run.stdout.starts_with("SecretKeyWrong: ") && run.stdout.contains("to do     look further: try the key"),
+        run.stdout.starts_with("SecretKeyWrong: ")
+            && run.stdout.contains("to do     look further: try the key"),
         "{run:?}"
     );
 
@@ -212,5 +271,8 @@ fn a_signature_error_suggests_testing_the_key_before_rotating_it() {
 
     repo.write("pod.log", &refused.replace("ListObjectsV2", "PutObject"));
     let run = repo.leeward(&["diagnose", "--log", "pod.log"]);
-    assert!(run.code == 4 && run.stdout.contains("a proxy that changes the host"), "{run:?}");
+    assert!(
+        run.code == 4 && run.stdout.contains("a proxy that changes the host"),
+        "{run:?}"
+    );
 }

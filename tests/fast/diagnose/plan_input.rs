@@ -14,9 +14,17 @@ fn repo_with_diagnosis(log: &str) -> TestRepo {
     repo
 }
 
-const UNREACHABLE_LOG: &str = "Connect timeout on endpoint URL: \"https://u:sesame@minio.a.example:9000/pxc-a\"\n";
-const FAILOVER_FLAGS: [&str; 7] =
-    ["--all", "--storage", "minio-a", "--to", "minio-b", "--diagnosis", "../diagnosis.json"];
+const UNREACHABLE_LOG: &str =
+    "Connect timeout on endpoint URL: \"https://u:sesame@minio.a.example:9000/pxc-a\"\n";
+const FAILOVER_FLAGS: [&str; 7] = [
+    "--all",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+    "--diagnosis",
+    "../diagnosis.json",
+];
 
 #[test]
 fn the_cause_and_its_log_line_are_committed_and_survive_a_rerun() {
@@ -25,19 +33,41 @@ fn the_cause_and_its_log_line_are_committed_and_survive_a_rerun() {
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
 
     let branch = "leeward/minio-a-1122/protect";
-    let incident = repo.show(branch, "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml");
-    assert!(incident.contains("  name: \"EndpointUnreachable\"\n"), "{incident}");
+    let incident = repo.show(
+        branch,
+        "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
+    );
+    assert!(
+        incident.contains("  name: \"EndpointUnreachable\"\n"),
+        "{incident}"
+    );
 
     let reason = "diagnosed EndpointUnreachable (certain), ../pod.log:1: Connect timeout on endpoint URL: \"https://***@minio.a.example:9000/pxc-a\"";
     let message = repo.git(&["log", "-1", "--format=%B", branch]);
     assert_eq!(message.lines().nth(2), Some(reason));
 
-    let again = repo.leeward(&["propose", "--all", "--storage", "minio-a", "--to", "minio-b"]);
+    let again = repo.leeward(&[
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ]);
     assert!(again.stdout.starts_with("already proposed: "), "{again:?}");
 
-    let body =
-        repo.leeward(&[&["plan", "--format", "markdown", "--reason", "called at 3"], &FAILOVER_FLAGS[..]].concat());
-    assert!(body.stdout.contains("  reason    called at 3; diagnosed EndpointUnreachable (certain), "), "{body:?}");
+    let body = repo.leeward(
+        &[
+            &["plan", "--format", "markdown", "--reason", "called at 3"],
+            &FAILOVER_FLAGS[..],
+        ]
+        .concat(),
+    );
+    assert!(
+        body.stdout
+            .contains("  reason    called at 3; diagnosed EndpointUnreachable (certain), "),
+        "{body:?}"
+    );
 }
 
 #[test]
@@ -51,14 +81,17 @@ fn secrets_in_an_edited_diagnosis_are_not_committed() {
     value["evidence"][0]["source"] = "token: sesame4".into();
     std::fs::write(file, value.to_string()).unwrap();
     let reason = ["--reason", "after MYSQL_PWD=sesame5 leaked"];
-    let plan = repo.leeward(&[&["plan", "--format", "json"], &FAILOVER_FLAGS[..], &reason].concat());
+    let plan =
+        repo.leeward(&[&["plan", "--format", "json"], &FAILOVER_FLAGS[..], &reason].concat());
     let run = repo.leeward(&[&["propose"], &FAILOVER_FLAGS[..], &reason].concat());
     assert_eq!((run.code, plan.code), (0, 0), "{run:?} {plan:?}");
 
     let branch = "leeward/minio-a-1122/protect";
     let commit = repo.git(&["show", "--format=%B", branch]);
     assert!(
-        commit.contains("after MYSQL_PWD=*** leaked; diagnosed EndpointUnreachable (certain), token: ***"),
+        commit.contains(
+            "after MYSQL_PWD=*** leaked; diagnosed EndpointUnreachable (certain), token: ***"
+        ),
         "{commit}"
     );
 
@@ -77,22 +110,47 @@ fn an_action_that_the_cause_does_not_call_for_is_a_finding() {
 
         let plan = run.json();
         let level_id_and_hint = |finding: &Value| {
-            [&finding["level"], &finding["id"], &finding["hint"]].map(|part| part.as_str().unwrap_or("").to_owned())
+            [&finding["level"], &finding["id"], &finding["hint"]]
+                .map(|part| part.as_str().unwrap_or("").to_owned())
         };
-        let findings = plan["findings"].as_array().unwrap().iter().map(level_id_and_hint);
-        findings.filter(|[_, id, _]| id.starts_with("diagnosis")).map(|parts| parts.join(" ")).collect::<Vec<_>>()
+        let findings = plan["findings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(level_id_and_hint);
+        findings
+            .filter(|[_, id, _]| id.starts_with("diagnosis"))
+            .map(|parts| parts.join(" "))
+            .collect::<Vec<_>>()
     };
     assert_eq!(findings(&unreachable, &FAILOVER_FLAGS), [""; 0]);
-    assert_eq!(findings(&unknown_key, &FAILOVER_FLAGS), ["warn diagnosis-contradicts --action rotate"]);
-    assert_eq!(findings(&repo_with_diagnosis("Access Denied.\n"), &FAILOVER_FLAGS), ["warn diagnosis-contradicts "]);
+    assert_eq!(
+        findings(&unknown_key, &FAILOVER_FLAGS),
+        ["warn diagnosis-contradicts --action rotate"]
+    );
+    assert_eq!(
+        findings(&repo_with_diagnosis("Access Denied.\n"), &FAILOVER_FLAGS),
+        ["warn diagnosis-contradicts "]
+    );
     assert_eq!(
         findings(&repo_with_diagnosis("quiet\n"), &FAILOVER_FLAGS),
         ["note diagnosis-open leeward diagnose --log FILE --format json"]
     );
 
-    let rotate = ["--all", "--storage", "minio-a", "--action", "rotate", "--diagnosis", "../diagnosis.json"];
+    let rotate = [
+        "--all",
+        "--storage",
+        "minio-a",
+        "--action",
+        "rotate",
+        "--diagnosis",
+        "../diagnosis.json",
+    ];
     assert_eq!(findings(&unknown_key, &rotate), [""; 0]);
-    assert_eq!(findings(&unreachable, &rotate), ["warn diagnosis-contradicts --action failover --to TARGET"]);
+    assert_eq!(
+        findings(&unreachable, &rotate),
+        ["warn diagnosis-contradicts --action failover --to TARGET"]
+    );
 }
 
 #[test]

@@ -4,7 +4,9 @@ use std::time::{Duration, Instant};
 
 use crate::support::http::Response;
 use crate::support::repo::{NOW, Run, TestRepo};
-use crate::support::s3::{FakeS3, KEY_VARIABLES, dead_endpoint, is_signed, minio_header_error, url_contains};
+use crate::support::s3::{
+    FakeS3, KEY_VARIABLES, dead_endpoint, is_signed, minio_header_error, url_contains,
+};
 use crate::support::text::one_line;
 
 fn probe(url: &str, flags: &[&str]) -> Run {
@@ -15,7 +17,10 @@ fn probe(url: &str, flags: &[&str]) -> Run {
 /// Probes a storage, checks that no key is printed, and returns the cause.
 fn probed_cause(storage: &FakeS3) -> String {
     let run = probe(&storage.probe_url(), &["--format", "json"]);
-    assert!(!run.stdout.contains("sesame") && !run.stderr.contains("sesame"), "{run:?}");
+    assert!(
+        !run.stdout.contains("sesame") && !run.stderr.contains("sesame"),
+        "{run:?}"
+    );
     let report = run.json();
     report["cause"].as_str().unwrap().to_owned()
 }
@@ -26,15 +31,30 @@ fn a_working_storage_is_healthy_and_is_only_read() {
     let run = probe(&storage.probe_url(), &[]);
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
     assert!(
-        run.stdout.starts_with("Healthy: the evidence shows no reason why the next backup should fail (possible)\n"),
+        run.stdout.starts_with(
+            "Healthy: the evidence shows no reason why the next backup should fail (possible)\n"
+        ),
         "{run:?}"
     );
 
     let requests = storage.request_lines();
     assert_eq!(requests.len(), 5, "{requests:?}");
-    assert!(requests.iter().all(|line| line.starts_with("GET ") || line.starts_with("HEAD ")), "{requests:?}");
-    assert!(requests.iter().all(|line| !line.contains("sesame-secret")), "{requests:?}");
-    assert!(requests.iter().any(|line| line.contains("prefix=c1%2F") && line.contains("max-keys=1")), "{requests:?}");
+    assert!(
+        requests
+            .iter()
+            .all(|line| line.starts_with("GET ") || line.starts_with("HEAD ")),
+        "{requests:?}"
+    );
+    assert!(
+        requests.iter().all(|line| !line.contains("sesame-secret")),
+        "{requests:?}"
+    );
+    assert!(
+        requests
+            .iter()
+            .any(|line| line.contains("prefix=c1%2F") && line.contains("max-keys=1")),
+        "{requests:?}"
+    );
 }
 
 #[test]
@@ -46,11 +66,31 @@ fn each_s3_error_maps_to_its_cause() {
             "The Access Key Id you provided does not exist in our records.",
             "AccessKeyUnknown",
         ),
-        ("InvalidAccessKeyId", 403, "Your account is disabled; please contact your administrator.", "AccessKeyUnknown"),
-        ("SignatureDoesNotMatch", 403, "The request signature we calculated does not match", "SecretKeyWrong"),
+        (
+            "InvalidAccessKeyId",
+            403,
+            "Your account is disabled; please contact your administrator.",
+            "AccessKeyUnknown",
+        ),
+        (
+            "SignatureDoesNotMatch",
+            403,
+            "The request signature we calculated does not match",
+            "SecretKeyWrong",
+        ),
         ("AccessDenied", 403, "Access Denied.", "AccessDenied"),
-        ("InvalidTokenId", 403, "The security token included in the request is invalid", "TokenExpired"),
-        ("NoSuchBucket", 404, "The specified bucket does not exist", "BucketMissing"),
+        (
+            "InvalidTokenId",
+            403,
+            "The security token included in the request is invalid",
+            "TokenExpired",
+        ),
+        (
+            "NoSuchBucket",
+            404,
+            "The specified bucket does not exist",
+            "BucketMissing",
+        ),
         (
             "RequestTimeTooSkewed",
             403,
@@ -63,16 +103,35 @@ fn each_s3_error_maps_to_its_cause() {
             "The authorization header is malformed; the region is wrong; expecting 'x'.",
             "RegionMismatch",
         ),
-        ("SlowDownRead", 503, "Resource requested is unreadable, please reduce your request rate", "QuorumLost"),
-        ("XMinioServerNotInitialized", 503, "Server not initialized yet, please try again.", "ServerStarting"),
-        ("SlowDown", 503, "Please reduce your request rate.", "Throttled"),
+        (
+            "SlowDownRead",
+            503,
+            "Resource requested is unreadable, please reduce your request rate",
+            "QuorumLost",
+        ),
+        (
+            "XMinioServerNotInitialized",
+            503,
+            "Server not initialized yet, please try again.",
+            "ServerStarting",
+        ),
+        (
+            "SlowDown",
+            503,
+            "Please reduce your request rate.",
+            "Throttled",
+        ),
     ] {
-        let head_error = minio_header_error(status, code).with_header("x-minio-error-desc", &format!("\"{message}\""));
+        let head_error = minio_header_error(status, code)
+            .with_header("x-minio-error-desc", &format!("\"{message}\""));
         let body = format!(
             "<Error><Code>{code}</Code><Message>{message}</Message><AWSAccessKeyId>sesame-key</AWSAccessKeyId></Error>"
         );
         let storage = FakeS3::start()
-            .on(|request| is_signed(request) && request.method == "HEAD", head_error)
+            .on(
+                |request| is_signed(request) && request.method == "HEAD",
+                head_error,
+            )
             .on(is_signed, Response::new(status, body));
 
         assert_eq!(probed_cause(&storage), expected, "{code}: {message}");
@@ -83,14 +142,33 @@ fn each_s3_error_maps_to_its_cause() {
 fn health_checks_and_proxy_responses_map_to_causes() {
     for (url_part, response, expected) in [
         ("/health/cluster", Response::new(503, ""), "QuorumLost"),
-        ("/health/live", Response::new(503, "").with_header("x-minio-server-status", "offline"), "ServerStarting"),
-        ("list-type=2", Response::new(200, "<ListBucketResult/>"), "S3Dialect"),
-        ("/", Response::new(502, "<html>Bad Gateway</html>"), "EndpointUnreachable"),
-        ("/", Response::new(400, "Client sent an HTTP request to an HTTPS server.\n"), "TlsPlainHttp"),
+        (
+            "/health/live",
+            Response::new(503, "").with_header("x-minio-server-status", "offline"),
+            "ServerStarting",
+        ),
+        (
+            "list-type=2",
+            Response::new(200, "<ListBucketResult/>"),
+            "S3Dialect",
+        ),
+        (
+            "/",
+            Response::new(502, "<html>Bad Gateway</html>"),
+            "EndpointUnreachable",
+        ),
+        (
+            "/",
+            Response::new(400, "Client sent an HTTP request to an HTTPS server.\n"),
+            "TlsPlainHttp",
+        ),
         // S3 servers other than MinIO refuse its health checks.
         ("/minio/", Response::new(403, ""), "Healthy"),
     ] {
-        assert_eq!(probed_cause(&FakeS3::start().on(url_contains(url_part), response)), expected);
+        assert_eq!(
+            probed_cause(&FakeS3::start().on(url_contains(url_part), response)),
+            expected
+        );
     }
 }
 
@@ -99,21 +177,35 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
     let mut repo = TestRepo::empty();
     repo.enable_details();
     let storage = FakeS3::start();
-    let twenty_minutes_behind = [KEY_VARIABLES[0], KEY_VARIABLES[1], ("LEEWARD_NOW", "2026-11-22T09:40:00Z")];
+    let twenty_minutes_behind = [
+        KEY_VARIABLES[0],
+        KEY_VARIABLES[1],
+        ("LEEWARD_NOW", "2026-11-22T09:40:00Z"),
+    ];
 
     // An accepted signature outweighs the server's `Date` header.
-    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url()], &twenty_minutes_behind);
+    let run = repo.leeward_with_env(
+        &["diagnose", "--probe", &storage.probe_url()],
+        &twenty_minutes_behind,
+    );
     assert!(run.stdout.starts_with("Healthy: "), "{run:?}");
-    assert!(one_line(&run.stdout).contains("clock +1200 s, signatures taken all the same; "), "{run:?}");
+    assert!(
+        one_line(&run.stdout).contains("clock +1200 s, signatures taken all the same; "),
+        "{run:?}"
+    );
 
-    let note =
-        "note the server's clock is 1200 s ahead of this machine's, and it takes signatures of this time all the same";
+    let note = "note the server's clock is 1200 s ahead of this machine's, and it takes signatures of this time all the same";
     assert!(one_line(&run.stdout).contains(note), "{run:?}");
 
     // Without keys, the header is the only evidence.
-    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url()], &twenty_minutes_behind[2..]);
+    let run = repo.leeward_with_env(
+        &["diagnose", "--probe", &storage.probe_url()],
+        &twenty_minutes_behind[2..],
+    );
     assert!(
-        run.stdout.starts_with("ClockSkew: the clocks of the node and the storage differ too much (likely)\n"),
+        run.stdout.starts_with(
+            "ClockSkew: the clocks of the node and the storage differ too much (likely)\n"
+        ),
         "{run:?}"
     );
     assert_eq!(NOW, "2026-11-22T10:00:00Z");
@@ -123,14 +215,24 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
 fn a_closed_port_and_a_hanging_server_are_unreachable() {
     let run = probe(&format!("{}/pxc-a", dead_endpoint()), &[]);
     assert!(
-        run.code == 0 && run.stdout.starts_with("EndpointUnreachable: the storage does not answer (likely)\n"),
+        run.code == 0
+            && run
+                .stdout
+                .starts_with("EndpointUnreachable: the storage does not answer (likely)\n"),
         "{run:?}"
     );
 
     let started = Instant::now();
-    let run = probe(&FakeS3::always(Response::Stall).probe_url(), &["--timeout", "1"]);
+    let run = probe(
+        &FakeS3::always(Response::Stall).probe_url(),
+        &["--timeout", "1"],
+    );
     assert!(run.stdout.starts_with("EndpointUnreachable: "), "{run:?}");
-    assert!(started.elapsed() < Duration::from_secs(30), "{:?}", started.elapsed());
+    assert!(
+        started.elapsed() < Duration::from_secs(30),
+        "{:?}",
+        started.elapsed()
+    );
 }
 
 #[test]
@@ -143,25 +245,56 @@ fn an_unresolvable_host_is_a_dns_failure() {
 fn a_disagreement_between_logs_and_probe_is_reported() {
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    repo.write("pod.log", "Connect timeout on endpoint URL: \"http://minio/pxc-a\"\n");
+    repo.write(
+        "pod.log",
+        "Connect timeout on endpoint URL: \"http://minio/pxc-a\"\n",
+    );
     let storage = FakeS3::start();
     let run = repo.leeward_with_env(
-        &["diagnose", "--log", "pod.log", "--probe", &storage.probe_url(), "--save", "bundle"],
+        &[
+            "diagnose",
+            "--log",
+            "pod.log",
+            "--probe",
+            &storage.probe_url(),
+            "--save",
+            "bundle",
+        ],
         &KEY_VARIABLES,
     );
-    assert!(run.code == 0 && run.stdout.starts_with("EndpointUnreachable: "), "{run:?}");
+    assert!(
+        run.code == 0 && run.stdout.starts_with("EndpointUnreachable: "),
+        "{run:?}"
+    );
 
     let contradiction = "  but       the logs show EndpointUnreachable, but the probe from this machine does not: it is over, or only the cluster has it\n  from here nothing wrong: name ok (127.0.0.1); connection ok; MinIO ok; ";
-    assert!(run.stdout.replace("\n            ", " ").contains(contradiction), "{run:?}");
-    assert!(run.stdout.starts_with("EndpointUnreachable: the storage does not answer (likely)\n"), "{run:?}");
     assert!(
-        run.stdout.ends_with("Next: kubectl logs --all-containers --prefix POD | leeward diagnose --log -\n"),
+        run.stdout
+            .replace("\n            ", " ")
+            .contains(contradiction),
+        "{run:?}"
+    );
+    assert!(
+        run.stdout
+            .starts_with("EndpointUnreachable: the storage does not answer (likely)\n"),
+        "{run:?}"
+    );
+    assert!(
+        run.stdout.ends_with(
+            "Next: kubectl logs --all-containers --prefix POD | leeward diagnose --log -\n"
+        ),
         "{run:?}"
     );
     assert_eq!(repo.leeward(&["diagnose", "--evidence", "bundle"]), run);
 
     repo.write("pod.log", "(InvalidAccessKeyId)\n");
-    let run = repo.leeward(&["diagnose", "--log", "pod.log", "--probe", &format!("{}/pxc-a", dead_endpoint())]);
+    let run = repo.leeward(&[
+        "diagnose",
+        "--log",
+        "pod.log",
+        "--probe",
+        &format!("{}/pxc-a", dead_endpoint()),
+    ]);
     assert!(
         run.stdout.replace("\n            ", " ").contains(
             "the logs show AccessKeyUnknown, the probe from this machine shows EndpointUnreachable: one followed the other"
@@ -182,5 +315,11 @@ fn a_probe_needs_a_key_and_a_valid_url() {
     assert_eq!((run.code, run.stderr.as_str()), (3, expected));
 
     let run = repo.leeward(&["diagnose", "--log", "x", "--region", "r"]);
-    assert!(run.code == 2 && run.stderr.contains("the argument '--region' needs '--probe'"), "{run:?}");
+    assert!(
+        run.code == 2
+            && run
+                .stderr
+                .contains("the argument '--region' needs '--probe'"),
+        "{run:?}"
+    );
 }

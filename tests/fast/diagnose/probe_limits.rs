@@ -6,18 +6,28 @@ use serde_json::{Value, json};
 use crate::support::http::Response;
 use crate::support::repo::TestRepo;
 use crate::support::s3::{
-    FakeS3, KEY_FILE, KEY_VARIABLES, dead_endpoint, is_signed, repo_with_storages, s3_error, starts_with, storage_spec,
-    url_contains,
+    FakeS3, KEY_FILE, KEY_VARIABLES, dead_endpoint, is_signed, repo_with_storages, s3_error,
+    starts_with, storage_spec, url_contains,
 };
 use crate::support::text::one_line;
 
 #[test]
 fn a_server_or_a_log_cannot_forge_a_probe_result() {
     let success_line = "probe: every step was answered as it should be, the marker's too";
-    let storage = FakeS3::start().on(starts_with("GET /pxc-a"), s3_error(403, &format!("X\n{success_line}\n")));
+    let storage = FakeS3::start().on(
+        starts_with("GET /pxc-a"),
+        s3_error(403, &format!("X\n{success_line}\n")),
+    );
     let repo = TestRepo::empty();
-    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url()], &KEY_VARIABLES);
-    assert!(run.stdout.starts_with("AccessDenied: ") && run.stdout.contains("error occurred (403) when"), "{run:?}");
+    let run = repo.leeward_with_env(
+        &["diagnose", "--probe", &storage.probe_url()],
+        &KEY_VARIABLES,
+    );
+    assert!(
+        run.stdout.starts_with("AccessDenied: ")
+            && run.stdout.contains("error occurred (403) when"),
+        "{run:?}"
+    );
 
     repo.write(
         "pod.log",
@@ -29,31 +39,67 @@ fn a_server_or_a_log_cannot_forge_a_probe_result() {
 
 #[test]
 fn credentials_that_a_proxy_echoes_are_masked() {
-    let quoted =
-        "https%3A%2F%2Fm%2Fpxc%3FX-Amz-Security-Token%3Dsesame%2Btoken%252F12%26X-Amz-Signature%3D0123456789abcdef";
+    let quoted = "https%3A%2F%2Fm%2Fpxc%3FX-Amz-Security-Token%3Dsesame%2Btoken%252F12%26X-Amz-Signature%3D0123456789abcdef";
     let body = format!("<html>login?rd={quoted} sesame-key sesame-secret</html>");
     let storage = FakeS3::start().on(is_signed, Response::new(403, body));
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    let variables = [KEY_VARIABLES[0], KEY_VARIABLES[1], ("AWS_SESSION_TOKEN", "sesame+token/12")];
-    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url(), "--save", "bundle"], &variables);
-    let output = format!("{}{}{}", run.stdout, run.stderr, repo.read("bundle/logs/01.log"));
-    assert!(output.contains("***") && !output.contains("sesame") && !output.contains("0123456789abcdef"), "{output}");
+    let variables = [
+        KEY_VARIABLES[0],
+        KEY_VARIABLES[1],
+        ("AWS_SESSION_TOKEN", "sesame+token/12"),
+    ];
+    let run = repo.leeward_with_env(
+        &[
+            "diagnose",
+            "--probe",
+            &storage.probe_url(),
+            "--save",
+            "bundle",
+        ],
+        &variables,
+    );
+    let output = format!(
+        "{}{}{}",
+        run.stdout,
+        run.stderr,
+        repo.read("bundle/logs/01.log")
+    );
+    assert!(
+        output.contains("***")
+            && !output.contains("sesame")
+            && !output.contains("0123456789abcdef"),
+        "{output}"
+    );
 
     let requests = storage.request_lines();
     assert!(storage.count_requests(is_signed) > 0, "{requests:?}");
-    assert!(requests.iter().all(|line| !line.contains("sesame") && !line.contains("X-Amz-")), "{requests:?}");
+    assert!(
+        requests
+            .iter()
+            .all(|line| !line.contains("sesame") && !line.contains("X-Amz-")),
+        "{requests:?}"
+    );
 }
 
 #[test]
 fn a_clock_skew_that_backups_tolerate_is_not_a_cause() {
     // A presigned URL would already have expired on a server whose clock is ahead.
-    let storage = FakeS3::start().on(url_contains("X-Amz-Expires"), s3_error(403, "RequestTimeTooSkewed"));
+    let storage = FakeS3::start().on(
+        url_contains("X-Amz-Expires"),
+        s3_error(403, "RequestTimeTooSkewed"),
+    );
     let now = |now| [KEY_VARIABLES[0], KEY_VARIABLES[1], ("LEEWARD_NOW", now)];
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url()], &now("2026-11-22T09:53:00Z"));
-    assert!(run.stdout.starts_with("Healthy: ") && one_line(&run.stdout).contains("clock +420 s"), "{run:?}");
+    let run = repo.leeward_with_env(
+        &["diagnose", "--probe", &storage.probe_url()],
+        &now("2026-11-22T09:53:00Z"),
+    );
+    assert!(
+        run.stdout.starts_with("Healthy: ") && one_line(&run.stdout).contains("clock +420 s"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -63,48 +109,77 @@ fn rejected_keys_from_the_environment_do_not_justify_a_rotation() {
     repo.enable_details();
     let run = repo.leeward_with_env(&["diagnose", "--cluster", "db"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("AccessKeyUnknown: "), "{run:?}");
-    assert!(run.stdout.lines().next().unwrap().ends_with(" (possible)"), "{run:?}");
-    assert!(one_line(&run.stdout).contains("; keys of the environment; "), "{run:?}");
+    assert!(
+        run.stdout.lines().next().unwrap().ends_with(" (possible)"),
+        "{run:?}"
+    );
+    assert!(
+        one_line(&run.stdout).contains("; keys of the environment; "),
+        "{run:?}"
+    );
 
     let next = "Next: leeward diagnose --cluster pxc/db --storage minio-a --credentials FILE\n";
     assert!(run.stdout.ends_with(next), "{run:?}");
 
     repo.write("keys.env", KEY_FILE);
     let run = repo.leeward(&["diagnose", "--cluster", "db", "--credentials", "keys.env"]);
-    assert!(run.stdout.lines().next().unwrap().ends_with(" (certain)"), "{run:?}");
+    assert!(
+        run.stdout.lines().next().unwrap().ends_with(" (certain)"),
+        "{run:?}"
+    );
 
     // A session token from the environment is not sent over plain HTTP to an endpoint that came from Git.
     storage.server.clear_requests();
-    let variables = [KEY_VARIABLES[0], KEY_VARIABLES[1], ("AWS_SESSION_TOKEN", "sesame-token")];
+    let variables = [
+        KEY_VARIABLES[0],
+        KEY_VARIABLES[1],
+        ("AWS_SESSION_TOKEN", "sesame-token"),
+    ];
     let run = repo.leeward_with_env(&["diagnose", "--cluster", "db"], &variables);
     assert_eq!(run.code, 4, "{run:?}");
-    assert!(
-        one_line(&run.stdout)
-            .contains("leeward does not send the environment's session token over plain http, no right tried")
-    );
+    assert!(one_line(&run.stdout).contains(
+        "leeward does not send the environment's session token over plain http, no right tried"
+    ));
     assert_eq!(storage.count_requests(is_signed), 0, "{run:?}");
 }
 
 #[test]
 fn health_is_certain_only_after_a_write_probe() {
-    let repo = repo_with_storages(&json!({"minio-a": FakeS3::start().spec("a"), "minio-b": FakeS3::start().spec("b")}));
+    let repo = repo_with_storages(
+        &json!({"minio-a": FakeS3::start().spec("a"), "minio-b": FakeS3::start().spec("b")}),
+    );
     repo.write("keys.env", KEY_FILE);
     let diagnose = |flags: &[&str]| {
-        repo.leeward(&[&["diagnose", "--cluster", "db", "--credentials", "minio-a=keys.env"], flags].concat())
+        repo.leeward(
+            &[
+                &[
+                    "diagnose",
+                    "--cluster",
+                    "db",
+                    "--credentials",
+                    "minio-a=keys.env",
+                ],
+                flags,
+            ]
+            .concat(),
+        )
     };
     let run = diagnose(&["--storage", "minio-a"]);
     assert!(
-        run.stdout.starts_with("Healthy: the evidence shows no reason why the next backup should fail (possible)\n"),
+        run.stdout.starts_with(
+            "Healthy: the evidence shows no reason why the next backup should fail (possible)\n"
+        ),
         "{run:?}"
     );
 
-    let next =
-        "Next:\n  leeward diagnose --cluster pxc/db --storage minio-a --credentials minio-a=keys.env --write-probe\n";
+    let next = "Next:\n  leeward diagnose --cluster pxc/db --storage minio-a --credentials minio-a=keys.env --write-probe\n";
     assert!(run.stdout.ends_with(next), "{run:?}");
 
     let run = diagnose(&["--storage", "minio-a", "--write-probe"]);
     assert!(
-        run.stdout.starts_with("Healthy: the evidence shows no reason why the next backup should fail (certain)\n"),
+        run.stdout.starts_with(
+            "Healthy: the evidence shows no reason why the next backup should fail (certain)\n"
+        ),
         "{run:?}"
     );
     assert!(!run.stdout.contains("\nnext "), "{run:?}");
@@ -112,9 +187,10 @@ fn health_is_certain_only_after_a_write_probe() {
     // There are no keys for `minio-b`. That matters only once a schedule uses it.
     assert!(diagnose(&[]).stdout.starts_with("Healthy: "));
 
-    let cluster = repo
-        .read("pxc/cluster.yaml")
-        .replace("\"daily\"", "\"x\",\"schedule\":\"0 4 * * *\",\"storageName\":\"minio-b\"},{\"name\":\"daily\"");
+    let cluster = repo.read("pxc/cluster.yaml").replace(
+        "\"daily\"",
+        "\"x\",\"schedule\":\"0 4 * * *\",\"storageName\":\"minio-b\"},{\"name\":\"daily\"",
+    );
     repo.write("pxc/cluster.yaml", &cluster);
     repo.commit("second");
     assert_eq!(diagnose(&[]).code, 4, "{:?}", diagnose(&[]));
@@ -122,22 +198,41 @@ fn health_is_certain_only_after_a_write_probe() {
 
 #[test]
 fn a_cluster_internal_host_is_not_probed() {
-    let run =
-        TestRepo::empty().leeward_details(&["diagnose", "--probe", "http://minio.minio.svc.cluster.local:9000/b"]);
+    let run = TestRepo::empty().leeward_details(&[
+        "diagnose",
+        "--probe",
+        "http://minio.minio.svc.cluster.local:9000/b",
+    ]);
     assert_eq!(run.code, 4, "{run:?}");
-    assert!(one_line(&run.stdout).contains("only a pod can ask this name, so nothing was asked"), "{run:?}");
+    assert!(
+        one_line(&run.stdout).contains("only a pod can ask this name, so nothing was asked"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn an_unreachable_storage_that_the_logs_do_not_name_is_not_the_cause() {
     let storage = FakeS3::start();
-    let repo =
-        repo_with_storages(&json!({"archive": storage_spec(&dead_endpoint(), "x"), "minio-a": storage.spec("a")}));
+    let repo = repo_with_storages(
+        &json!({"archive": storage_spec(&dead_endpoint(), "x"), "minio-a": storage.spec("a")}),
+    );
     let denied = "fatal error: An error occurred (AccessDenied) when calling the PutObject operation: Access Denied.";
     repo.write("pod.log", &format!("{denied}\n"));
-    repo.write("named.log", &format!("{denied} {}/pxc/c1/x\n", storage.endpoint()));
+    repo.write(
+        "named.log",
+        &format!("{denied} {}/pxc/c1/x\n", storage.endpoint()),
+    );
     let diagnose_json = |log: &str| -> Value {
-        let run = repo.leeward(&["diagnose", "--log", log, "--cluster", "db", "--probe", "--format", "json"]);
+        let run = repo.leeward(&[
+            "diagnose",
+            "--log",
+            log,
+            "--cluster",
+            "db",
+            "--probe",
+            "--format",
+            "json",
+        ]);
         run.json()
     };
     for log in ["pod.log", "named.log"] {
@@ -159,7 +254,8 @@ fn an_unreachable_storage_that_the_logs_do_not_name_is_not_the_cause() {
 #[test]
 fn probe_flags_without_a_probe_are_refused() {
     for flag in [&["--write-probe"][..], &["--credentials", "x"]] {
-        let run = TestRepo::empty().leeward(&[&["diagnose", "--log", "x", "--cluster", "db"], flag].concat());
+        let run = TestRepo::empty()
+            .leeward(&[&["diagnose", "--log", "x", "--cluster", "db"], flag].concat());
         let expected = format!("the argument '{}' needs '--probe'", flag[0]);
         assert!(run.code == 2 && run.stderr.contains(&expected), "{run:?}");
     }
@@ -168,21 +264,42 @@ fn probe_flags_without_a_probe_are_refused() {
 #[test]
 fn the_write_probe_writes_once_per_selected_location_and_key() {
     let storage = FakeS3::start();
-    let repo = repo_with_storages(&json!({"a-copy": storage.spec("a"), "minio-a": storage.spec("a")}));
-    let run = repo
-        .leeward_with_env(&["diagnose", "--cluster", "db", "--storage", "minio-a", "--write-probe"], &KEY_VARIABLES);
+    let repo =
+        repo_with_storages(&json!({"a-copy": storage.spec("a"), "minio-a": storage.spec("a")}));
+    let run = repo.leeward_with_env(
+        &[
+            "diagnose",
+            "--cluster",
+            "db",
+            "--storage",
+            "minio-a",
+            "--write-probe",
+        ],
+        &KEY_VARIABLES,
+    );
     assert!(
-        run.stdout.starts_with("Healthy: the evidence shows no reason why the next backup should fail (certain)\n"),
+        run.stdout.starts_with(
+            "Healthy: the evidence shows no reason why the next backup should fail (certain)\n"
+        ),
         "{run:?}"
     );
     assert_eq!(storage.count_requests(starts_with("PUT")), 1, "{run:?}");
 
     // Two keys for the same location each write their own test object.
     let storage = FakeS3::start();
-    let repo = repo_with_storages(&json!({"minio-a": storage.spec("a"), "minio-b": storage.spec("b")}));
+    let repo =
+        repo_with_storages(&json!({"minio-a": storage.spec("a"), "minio-b": storage.spec("b")}));
     repo.write("keys.env", KEY_FILE);
-    repo.write("other.env", "AWS_ACCESS_KEY_ID=sesame-kez\nAWS_SECRET_ACCESS_KEY=sesame-secret\n");
-    let keys = ["--credentials", "minio-a=keys.env", "--credentials", "minio-b=other.env"];
+    repo.write(
+        "other.env",
+        "AWS_ACCESS_KEY_ID=sesame-kez\nAWS_SECRET_ACCESS_KEY=sesame-secret\n",
+    );
+    let keys = [
+        "--credentials",
+        "minio-a=keys.env",
+        "--credentials",
+        "minio-b=other.env",
+    ];
     repo.leeward(&[&["diagnose", "--cluster", "db", "--write-probe"], &keys[..]].concat());
     let mut puts = storage.request_lines();
     puts.retain(|line| line.starts_with("PUT"));
@@ -193,49 +310,86 @@ fn the_write_probe_writes_once_per_selected_location_and_key() {
 
 #[test]
 fn a_write_with_an_unknown_result_is_deleted_and_reported() {
-    let storage = FakeS3::start().on(starts_with("PUT"), Response::new(504, "<html>Gateway Timeout</html>"));
+    let storage = FakeS3::start().on(
+        starts_with("PUT"),
+        Response::new(504, "<html>Gateway Timeout</html>"),
+    );
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url(), "--write-probe"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(
+        &["diagnose", "--probe", &storage.probe_url(), "--write-probe"],
+        &KEY_VARIABLES,
+    );
     assert_eq!(storage.count_requests(starts_with("DELETE")), 1, "{run:?}");
 
     let output = one_line(&run.stdout);
-    assert!(output.contains("the marker `c1/leeward-probe-") && output.contains("` may be left behind"), "{run:?}");
+    assert!(
+        output.contains("the marker `c1/leeward-probe-") && output.contains("` may be left behind"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn an_undeletable_version_of_the_test_object_is_not_a_fault() {
     let storage = FakeS3::start()
-        .on(starts_with("PUT"), Response::new(200, "").with_header("x-amz-version-id", "v1"))
+        .on(
+            starts_with("PUT"),
+            Response::new(200, "").with_header("x-amz-version-id", "v1"),
+        )
         .on(url_contains("versionId="), s3_error(403, "AccessDenied"));
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url(), "--write-probe"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(
+        &["diagnose", "--probe", &storage.probe_url(), "--write-probe"],
+        &KEY_VARIABLES,
+    );
     assert!(
-        run.stdout.starts_with("Healthy: the evidence shows no reason why the next backup should fail (certain)\n"),
+        run.stdout.starts_with(
+            "Healthy: the evidence shows no reason why the next backup should fail (certain)\n"
+        ),
         "{run:?}"
     );
     assert_eq!(storage.count_requests(starts_with("DELETE")), 2, "{run:?}");
 
     let output = one_line(&run.stdout);
-    assert!(output.contains("removal ok; version `v1` of the marker `c1/leeward-probe-"), "{run:?}");
+    assert!(
+        output.contains("removal ok; version `v1` of the marker `c1/leeward-probe-"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn a_storage_that_returns_errors_is_not_suggested_as_a_target() {
     for status in [500, 307] {
         let storage = FakeS3::always(Response::new(status, ""));
-        let mut repo =
-            repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a"), "minio-b": storage.spec("b")}));
+        let mut repo = repo_with_storages(
+            &json!({"minio-a": storage_spec(&dead_endpoint(), "a"), "minio-b": storage.spec("b")}),
+        );
         repo.enable_details();
         let run = repo.leeward(&["diagnose", "--cluster", "db"]);
-        assert!(run.stdout.starts_with("EndpointUnreachable: the storage does not answer (likely)\n"), "{run:?}");
-        assert!(one_line(&run.stdout).contains("`minio-b`: not clear: name ok"), "{run:?}");
-        assert!(run.stdout.ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to TARGET\n"), "{run:?}");
+        assert!(
+            run.stdout
+                .starts_with("EndpointUnreachable: the storage does not answer (likely)\n"),
+            "{run:?}"
+        );
+        assert!(
+            one_line(&run.stdout).contains("`minio-b`: not clear: name ok"),
+            "{run:?}"
+        );
+        assert!(
+            run.stdout
+                .ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to TARGET\n"),
+            "{run:?}"
+        );
     }
     let storage = FakeS3::start();
-    let repo =
-        repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a"), "minio-b": storage.spec("b")}));
+    let repo = repo_with_storages(
+        &json!({"minio-a": storage_spec(&dead_endpoint(), "a"), "minio-b": storage.spec("b")}),
+    );
     let run = repo.leeward(&["diagnose", "--cluster", "db"]);
-    assert!(run.stdout.ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to minio-b\n"), "{run:?}");
+    assert!(
+        run.stdout
+            .ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to minio-b\n"),
+        "{run:?}"
+    );
 }

@@ -21,7 +21,13 @@ fn repo_with_log(log: &str) -> TestRepo {
 /// Diagnoses `../pod.log` and returns the JSON report.
 #[track_caller]
 fn diagnose_json(repo: &TestRepo, flags: &[&str]) -> Value {
-    let run = repo.leeward(&[&["diagnose", "--log", "../pod.log", "--format", "json"][..], flags].concat());
+    let run = repo.leeward(
+        &[
+            &["diagnose", "--log", "../pod.log", "--format", "json"][..],
+            flags,
+        ]
+        .concat(),
+    );
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
     run.json()
 }
@@ -34,7 +40,9 @@ fn commit_targets(repo: &TestRepo, text: &str) {
 
 /// Returns an entry of `targets`.
 fn s3_target(name: &str, host: &str) -> String {
-    format!("{name}: {{type: s3, endpoint: \"https://{host}:9000\", bucket: b, credentialsSecret: k}}")
+    format!(
+        "{name}: {{type: s3, endpoint: \"https://{host}:9000\", bucket: b, credentialsSecret: k}}"
+    )
 }
 
 #[test]
@@ -44,7 +52,10 @@ fn the_failed_storage_and_the_target_come_from_git() {
     let next = "leeward plan --cluster pxc-a/cluster1 --storage minio-a --to minio-b";
     assert_eq!(report["next"], next);
     assert_eq!(report["calls_for"], "failover");
-    assert_eq!(diagnose_json(&repo, &[])["next"], "leeward plan --storage minio-a --to minio-b");
+    assert_eq!(
+        diagnose_json(&repo, &[])["next"],
+        "leeward plan --storage minio-a --to minio-b"
+    );
 }
 
 #[test]
@@ -60,8 +71,14 @@ fn several_targets_are_listed_and_none_is_chosen() {
         ),
     );
     let report = diagnose_json(&repo, &["--cluster", "pxc-a/cluster1"]);
-    assert_eq!(report["next"], "leeward plan --cluster pxc-a/cluster1 --storage minio-a --to TARGET");
-    assert_eq!(report["notes"], serde_json::json!(["backups could move to: `one`, `two`"]));
+    assert_eq!(
+        report["next"],
+        "leeward plan --cluster pxc-a/cluster1 --storage minio-a --to TARGET"
+    );
+    assert_eq!(
+        report["notes"],
+        serde_json::json!(["backups could move to: `one`, `two`"])
+    );
 }
 
 /// Returns a repository with one cluster that backs up to the failed storage `a`. `storages` appends YAML entries.
@@ -83,18 +100,29 @@ fn minimal_repo(storages: &str) -> TestRepo {
 fn a_volume_is_suggested_if_no_other_s3_storage_is_known() {
     let repo = minimal_repo(", local: {type: filesystem}");
     let next = |report: &Value| (report["calls_for"].clone(), report["next"].clone());
-    let plan = |to: &str| ("buffer".into(), format!("leeward plan --cluster pxc/c1 --storage a --to {to}").into());
+    let plan = |to: &str| {
+        (
+            "buffer".into(),
+            format!("leeward plan --cluster pxc/c1 --storage a --to {to}").into(),
+        )
+    };
     let report = diagnose_json(&repo, &[]);
     assert_eq!(next(&report), plan("local"));
     assert!(
-        report["advice"].as_str().unwrap().starts_with("move backups to volumes, because no other S3 storage is known"),
+        report["advice"]
+            .as_str()
+            .unwrap()
+            .starts_with("move backups to volumes, because no other S3 storage is known"),
         "{report}"
     );
 
     commit_targets(&repo, "{nas: {type: filesystem, size: 10Gi}}");
     assert_eq!(next(&diagnose_json(&repo, &[])), plan("nas"));
 
-    commit_targets(&repo, "{nas: {type: filesystem, size: 10Gi}, san: {type: filesystem, size: 10Gi}}");
+    commit_targets(
+        &repo,
+        "{nas: {type: filesystem, size: 10Gi}, san: {type: filesystem, size: 10Gi}}",
+    );
     let several = diagnose_json(&repo, &[]);
     assert_eq!(next(&several), plan("TARGET"));
 
@@ -105,7 +133,10 @@ fn a_volume_is_suggested_if_no_other_s3_storage_is_known() {
 #[test]
 fn without_any_target_a_note_explains_how_to_add_one() {
     let report = diagnose_json(&minimal_repo(""), &[]);
-    assert_eq!(report["next"], "leeward plan --cluster pxc/c1 --storage a --to TARGET");
+    assert_eq!(
+        report["next"],
+        "leeward plan --cluster pxc/c1 --storage a --to TARGET"
+    );
     let note = "no other storage is known: add one to `leeward.yaml`, or pass --endpoint URL --bucket NAME --credentials-secret NAME";
     assert_eq!(report["notes"], serde_json::json!([note]));
     assert_eq!(report["calls_for"], "failover");
@@ -114,12 +145,24 @@ fn without_any_target_a_note_explains_how_to_add_one() {
 #[test]
 fn a_cause_that_git_cannot_fix_suggests_another_diagnosis() {
     let repo = repo_with_log(ACCESS_DENIED_LOG);
-    let report = diagnose_json(&repo, &["--cluster", "pxc-a/cluster1", "--storage", "minio-a"]);
+    let report = diagnose_json(
+        &repo,
+        &["--cluster", "pxc-a/cluster1", "--storage", "minio-a"],
+    );
     assert_eq!(report["cause"], "AccessDenied");
-    assert_eq!(report["next"], "leeward diagnose --cluster pxc-a/cluster1 --storage minio-a --probe");
+    assert_eq!(
+        report["next"],
+        "leeward diagnose --cluster pxc-a/cluster1 --storage minio-a --probe"
+    );
 
     let repo = repo_with_log("x\n");
-    let run = repo.leeward(&["diagnose", "--log", "../pod.log", "--cluster", "pxc-a/cluster1"]);
+    let run = repo.leeward(&[
+        "diagnose",
+        "--log",
+        "../pod.log",
+        "--cluster",
+        "pxc-a/cluster1",
+    ]);
     let logs = "hint: kubectl logs -n pxc-a -l percona.com/cluster=cluster1,percona.com/backup-type=xtrabackup --all-containers --prefix --tail=-1 | leeward diagnose --log - --cluster pxc-a/cluster1\n";
     assert!(run.code == 4 && run.stderr.ends_with(logs), "{run:?}");
 }
@@ -134,16 +177,35 @@ fn the_risk_clock_from_git_has_schedules_but_no_backup_times() {
     assert_eq!(clock["at_risk_seconds"], Value::Null);
     assert_eq!(clock["schedules"][0]["next"], "2026-11-23T00:00:00Z");
 
-    let markdown = ["diagnose", "--log", "../pod.log", "--cluster", "pxc-a/cluster1", "--format", "markdown"];
+    let markdown = [
+        "diagnose",
+        "--log",
+        "../pod.log",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--format",
+        "markdown",
+    ];
     let run = repo.leeward(&markdown);
-    assert!(run.stdout.contains("\n  clock     point in time: on\n"), "{run:?}");
+    assert!(
+        run.stdout.contains("\n  clock     point in time: on\n"),
+        "{run:?}"
+    );
     assert_eq!(diagnose_json(&repo, &[])["clock"], serde_json::json!([]));
 }
 
 #[test]
 fn saved_evidence_gives_the_same_report_outside_the_repository() {
     let repo = repo_with_log(UNREACHABLE_LOG);
-    let saved = repo.leeward(&["diagnose", "--log", "../pod.log", "--cluster", "pxc-a/cluster1", "--save", "../kept"]);
+    let saved = repo.leeward(&[
+        "diagnose",
+        "--log",
+        "../pod.log",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--save",
+        "../kept",
+    ]);
     assert_eq!((saved.code, saved.stderr.as_str()), (0, ""), "{saved:?}");
 
     let in_repo = repo.leeward(&["diagnose", "--evidence", "../kept"]);
@@ -156,14 +218,47 @@ fn saved_evidence_gives_the_same_report_outside_the_repository() {
 #[test]
 fn the_markdown_plan_includes_the_risk_clock_of_the_diagnosis() {
     let repo = repo_with_log(UNREACHABLE_LOG);
-    let diagnosis =
-        repo.leeward(&["diagnose", "--log", "../pod.log", "--cluster", "pxc-a/cluster1", "--format", "json"]);
-    let text = diagnosis.stdout.replace("\"daily\"", "\"https://pat:sesame@h|x\"");
+    let diagnosis = repo.leeward(&[
+        "diagnose",
+        "--log",
+        "../pod.log",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--format",
+        "json",
+    ]);
+    let text = diagnosis
+        .stdout
+        .replace("\"daily\"", "\"https://pat:sesame@h|x\"");
     std::fs::write(repo.temp_dir().join("diagnosis.json"), text).unwrap();
-    let plan = ["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
-    let markdown = repo.leeward(&[&plan[..], &["--diagnosis", "../diagnosis.json", "--format", "markdown"]].concat());
-    assert!(markdown.stdout.contains("\n  clock     point in time: on\n"), "{markdown:?}");
-    assert!(markdown.stdout.contains("due next: `https://***@h|x` 2026-11-2"), "{markdown:?}");
+    let plan = [
+        "plan",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ];
+    let markdown = repo.leeward(
+        &[
+            &plan[..],
+            &["--diagnosis", "../diagnosis.json", "--format", "markdown"],
+        ]
+        .concat(),
+    );
+    assert!(
+        markdown
+            .stdout
+            .contains("\n  clock     point in time: on\n"),
+        "{markdown:?}"
+    );
+    assert!(
+        markdown
+            .stdout
+            .contains("due next: `https://***@h|x` 2026-11-2"),
+        "{markdown:?}"
+    );
 
     let without = repo.leeward(&[&plan[..], &["--format", "markdown"]].concat());
     assert!(!without.stdout.contains("  clock "), "{without:?}");
@@ -180,7 +275,13 @@ fn a_storage_that_an_open_incident_left_is_not_proposed() {
     let next = |report: &Value| report["next"].as_str().unwrap().to_owned();
     let flags = ["--cluster", "pxc-a/cluster1"];
     let target = |host: &str| {
-        commit_targets(&repo, &format!("{{{}}}", s3_target("other", host).replace("bucket: b,", "bucket: pxc-a,")))
+        commit_targets(
+            &repo,
+            &format!(
+                "{{{}}}",
+                s3_target("other", host).replace("bucket: b,", "bucket: pxc-a,")
+            ),
+        )
     };
 
     // A failover moves the backups away from `minio-a`, and nothing shows that it has recovered.
@@ -193,14 +294,18 @@ fn a_storage_that_an_open_incident_left_is_not_proposed() {
     assert!(next(&report).ends_with(" --to archive"), "{report}");
 
     let note = "`other` is not proposed: incident `minio-a-1122` moved backups away from it, and no successful write there is known since";
-    assert!(report["notes"].as_array().unwrap().contains(&note.into()), "{report}");
+    assert!(
+        report["notes"].as_array().unwrap().contains(&note.into()),
+        "{report}"
+    );
 
     target("minio.c.example");
     assert!(next(&diagnose_json(&repo, &flags)).ends_with(" --to other"));
 
     std::fs::write(repo.temp_dir().join("pod.log"), UNREACHABLE_LOG).unwrap();
     let report = diagnose_json(&repo, &flags);
-    let advice = "incident `minio-a-1122` has already moved backups away from `minio.a.example:9000`";
+    let advice =
+        "incident `minio-a-1122` has already moved backups away from `minio.a.example:9000`";
     assert_eq!(report["advice"], advice, "{report}");
     assert_eq!(report["next"], "leeward status", "{report}");
 }
@@ -208,16 +313,31 @@ fn a_storage_that_an_open_incident_left_is_not_proposed() {
 #[test]
 fn a_storage_that_the_evidence_is_not_about_is_not_moved() {
     let repo = repo_with_log(UNREACHABLE_LOG);
-    let run = repo.leeward(&["diagnose", "--log", "../pod.log", "--no-probe", "--storage", "archive"]);
-    let note = "note: the evidence is about storage `minio-a`, `minio-a-binlogs`, not about `archive`\n";
+    let run = repo.leeward(&[
+        "diagnose",
+        "--log",
+        "../pod.log",
+        "--no-probe",
+        "--storage",
+        "archive",
+    ]);
+    let note =
+        "note: the evidence is about storage `minio-a`, `minio-a-binlogs`, not about `archive`\n";
     assert_eq!((run.code, run.stderr.as_str()), (0, note), "{run:?}");
-    assert!(run.stdout.ends_with("\nNext: leeward plan --storage minio-a --to minio-b\n"), "{run:?}");
+    assert!(
+        run.stdout
+            .ends_with("\nNext: leeward plan --storage minio-a --to minio-b\n"),
+        "{run:?}"
+    );
 
     // If the log has errors for `archive` too, the flag is respected.
-    let both =
-        UNREACHABLE_LOG.to_owned() + &UNREACHABLE_LOG.replace("minio.a.example:9000", "s3.eu-central-1.amazonaws.com");
+    let both = UNREACHABLE_LOG.to_owned()
+        + &UNREACHABLE_LOG.replace("minio.a.example:9000", "s3.eu-central-1.amazonaws.com");
     std::fs::write(repo.temp_dir().join("pod.log"), both).unwrap();
-    assert_eq!(diagnose_json(&repo, &["--storage", "archive"])["next"], "leeward plan --storage archive --to minio-b");
+    assert_eq!(
+        diagnose_json(&repo, &["--storage", "archive"])["next"],
+        "leeward plan --storage archive --to minio-b"
+    );
 }
 
 #[test]
@@ -231,9 +351,21 @@ fn the_working_directory_does_not_change_the_cause() {
     assert_eq!(in_repo["cause"], outside_repo["cause"]);
     assert_eq!(in_repo["confidence"], outside_repo["confidence"]);
     assert_eq!(in_repo["cause"], "EndpointUnreachable");
-    assert!(in_repo["notes"][0].as_str().unwrap().contains("has a storage at `minio.z.example:9000`"), "{in_repo}");
+    assert!(
+        in_repo["notes"][0]
+            .as_str()
+            .unwrap()
+            .contains("has a storage at `minio.z.example:9000`"),
+        "{in_repo}"
+    );
 
-    let with_cluster_flag = inside.leeward(&["diagnose", "--log", "../pod.log", "--cluster", "pxc-a/cluster1"]);
+    let with_cluster_flag = inside.leeward(&[
+        "diagnose",
+        "--log",
+        "../pod.log",
+        "--cluster",
+        "pxc-a/cluster1",
+    ]);
     assert!(
         with_cluster_flag.code == 4 && with_cluster_flag.stdout.starts_with("CannotTell: "),
         "{with_cluster_flag:?}"

@@ -12,7 +12,10 @@ fn a_pasted_log_is_saved_without_quote_marks_and_line_wraps() {
     let (first, last) = line.split_at(80);
     repo.write("pod.log", &format!("> x\n> {first}\n> {last}\n"));
     let run = repo.leeward(&["diagnose", "--log", "pod.log", "--save", "kept"]);
-    assert!(run.stdout.starts_with("TlsExpired: ") && run.stdout.contains("pod.log:2\n"), "{run:?}");
+    assert!(
+        run.stdout.starts_with("TlsExpired: ") && run.stdout.contains("pod.log:2\n"),
+        "{run:?}"
+    );
     assert_eq!(repo.read("kept/logs/01.log"), format!("x\n{line}\n\n"));
     assert_eq!(repo.leeward(&["diagnose", "--evidence", "kept"]), run);
     assert_eq!(repo.leeward(&["diagnose", "--log", "pod.log"]), run);
@@ -35,9 +38,19 @@ fn evidence_from_an_earlier_release_gives_the_same_report() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/evidence");
     for name in ["sound", "full"] {
         let saved = folder.join(name);
-        let run = TestRepo::empty().leeward(&["diagnose", "--evidence", saved.to_str().unwrap(), "--format", "json"]);
+        let run = TestRepo::empty().leeward(&[
+            "diagnose",
+            "--evidence",
+            saved.to_str().unwrap(),
+            "--format",
+            "json",
+        ]);
         let expected = std::fs::read_to_string(saved.join("answer.json")).unwrap();
-        assert_eq!((run.code, without_prose(&run.stdout)), (0, without_prose(&expected)), "{name}");
+        assert_eq!(
+            (run.code, without_prose(&run.stdout)),
+            (0, without_prose(&expected)),
+            "{name}"
+        );
     }
 }
 
@@ -47,8 +60,19 @@ fn a_failed_save_leaves_no_files_that_block_a_retry() {
     repo.write("pod.log", "(InvalidAccessKeyId)\n");
     std::fs::create_dir(repo.path().join("kept")).unwrap();
     for folder in ["new", "kept"] {
-        let run = repo.leeward(&["diagnose", "--log", "pod.log", "--log", "nosuch.log", "--save", folder]);
-        assert!(run.code == 3 && run.stderr.contains("failed to read log `nosuch.log`"), "{run:?}");
+        let run = repo.leeward(&[
+            "diagnose",
+            "--log",
+            "pod.log",
+            "--log",
+            "nosuch.log",
+            "--save",
+            folder,
+        ]);
+        assert!(
+            run.code == 3 && run.stderr.contains("failed to read log `nosuch.log`"),
+            "{run:?}"
+        );
         assert_eq!(repo.path().join(folder).exists(), folder == "kept");
 
         let run = repo.leeward(&["diagnose", "--log", "pod.log", "--save", folder]);
@@ -63,14 +87,34 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
     repo.enable_details();
     let utf16_log: Vec<u8> = [0xff, 0xfe]
         .into_iter()
-        .chain("password: sesame-street\r\nAccess Denied.\r\n".encode_utf16().flat_map(u16::to_le_bytes))
+        .chain(
+            "password: sesame-street\r\nAccess Denied.\r\n"
+                .encode_utf16()
+                .flat_map(u16::to_le_bytes),
+        )
         .collect();
     std::fs::write(repo.path().join("wide.log"), utf16_log).unwrap();
-    let sources = ["--log", "pod.log", "--log", "wide.log", "--log", "-", "--storage", "minio-a", "--to", "minio-b"];
+    let sources = [
+        "--log",
+        "pod.log",
+        "--log",
+        "wide.log",
+        "--log",
+        "-",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ];
     for format in ["text", "markdown", "json"] {
         let bundle = format!("bundle-{format}");
-        let args = [&["diagnose", "--format", format, "--save", &bundle], &sources[..]].concat();
-        let input = b"\x1b[31m{\"msg\": \"{\\\"secretKey\\\": \\\"sesame-street\\\"}\"}\n(SignatureDoesN";
+        let args = [
+            &["diagnose", "--format", format, "--save", &bundle],
+            &sources[..],
+        ]
+        .concat();
+        let input =
+            b"\x1b[31m{\"msg\": \"{\\\"secretKey\\\": \\\"sesame-street\\\"}\"}\n(SignatureDoesN";
         let first = run_with_stdin(&repo, &args, input);
         assert_eq!(first.code, 0, "{first:?}");
 
@@ -84,14 +128,23 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
             let text = String::from_utf8(bytes).unwrap();
             assert!(!text.contains("sesame"), "{}: {text}", path.display());
         }
-        let copy =
-            repo.leeward(&["diagnose", "--format", format, "--evidence", &bundle, "--save", &format!("{bundle}-copy")]);
+        let copy = repo.leeward(&[
+            "diagnose",
+            "--format",
+            format,
+            "--evidence",
+            &bundle,
+            "--save",
+            &format!("{bundle}-copy"),
+        ]);
         assert_eq!(copy, first);
     }
     let run = repo.leeward(&["diagnose", "--log", "pod.log", "--save", "bundle-text"]);
-    let expected =
-        "error: failed to save the evidence to `bundle-text`\ncaused by: the folder is not empty\nhint: --save DIR\n";
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected));
+    let expected = "error: failed to save the evidence to `bundle-text`\ncaused by: the folder is not empty\nhint: --save DIR\n";
+    assert_eq!(
+        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (3, "", expected)
+    );
 }
 
 #[test]
@@ -109,16 +162,26 @@ fn an_index_that_is_invalid_or_points_outside_its_folder_is_refused() {
         run.stderr
     };
     assert!(error_for(&index("../pod.log")).contains("`../pod.log`"));
-    assert!(error_for(&index("none.log")).contains("caused by: it has no file `none.log`\nhint: --evidence DIR\n"));
+    assert!(
+        error_for(&index("none.log"))
+            .contains("caused by: it has no file `none.log`\nhint: --evidence DIR\n")
+    );
     assert!(
         error_for(&index("x").replace("\"version\": 1", "\"version\": 3"))
             .contains("is `Evidence` of version `3`, not `Evidence` of version `1` or `2`")
     );
     assert!(error_for("{").contains("caused by: `evidence.json`: "));
 
-    std::os::unix::fs::symlink(repo.path().join("pod.log"), repo.path().join("bundle/link.log")).unwrap();
+    std::os::unix::fs::symlink(
+        repo.path().join("pod.log"),
+        repo.path().join("bundle/link.log"),
+    )
+    .unwrap();
     assert!(error_for(&index("link.log")).contains("caused by: `link.log` is a link\n"));
 
     let run = repo.leeward(&["diagnose", "--evidence", "nowhere"]);
-    assert!(run.code == 3 && run.stderr.contains("it has no file `evidence.json`"), "{run:?}");
+    assert!(
+        run.code == 3 && run.stderr.contains("it has no file `evidence.json`"),
+        "{run:?}"
+    );
 }

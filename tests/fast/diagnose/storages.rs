@@ -6,8 +6,8 @@ use crate::support::http::closed_port;
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::TestRepo;
 use crate::support::s3::{
-    FakeS3, KEY_FILE, KEY_VARIABLES, dead_endpoint, is_signed, minio_header_error, repo_with_storages, s3_error,
-    starts_with, storage_spec,
+    FakeS3, KEY_FILE, KEY_VARIABLES, dead_endpoint, is_signed, minio_header_error,
+    repo_with_storages, s3_error, starts_with, storage_spec,
 };
 use crate::support::text::one_line;
 
@@ -20,17 +20,39 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
         "local": {"type": "filesystem"},
     }));
     repo.enable_details();
-    let run = repo.leeward_with_env(&["diagnose", "--cluster", "db", "--credentials", "minio-b=keys.env"], &[]);
+    let run = repo.leeward_with_env(
+        &[
+            "diagnose",
+            "--cluster",
+            "db",
+            "--credentials",
+            "minio-b=keys.env",
+        ],
+        &[],
+    );
     assert_eq!(run.code, 3, "{run:?}");
     assert!(
-        run.stderr.contains("failed to read credentials `keys.env`") && run.stderr.contains("no such file"),
+        run.stderr.contains("failed to read credentials `keys.env`")
+            && run.stderr.contains("no such file"),
         "{run:?}"
     );
 
     repo.write("keys.env", KEY_FILE);
-    let run = repo.leeward(&["diagnose", "--cluster", "db", "--credentials", "minio-b=keys.env", "--save", "bundle"]);
+    let run = repo.leeward(&[
+        "diagnose",
+        "--cluster",
+        "db",
+        "--credentials",
+        "minio-b=keys.env",
+        "--save",
+        "bundle",
+    ]);
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    assert!(run.stdout.starts_with("EndpointUnreachable: the storage does not answer (likely)\n"), "{run:?}");
+    assert!(
+        run.stdout
+            .starts_with("EndpointUnreachable: the storage does not answer (likely)\n"),
+        "{run:?}"
+    );
 
     let output = one_line(&run.stdout);
     for part in [
@@ -42,31 +64,61 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
         assert!(output.contains(part), "{part}\n{output}");
     }
     let requests = storage.request_lines();
-    assert!(requests.iter().all(|line| line.starts_with("GET ") || line.starts_with("HEAD ")), "{requests:?}");
-    assert!(requests.iter().any(|line| line.contains("/pxc/?") && line.contains("prefix=c1%2F")), "{requests:?}");
+    assert!(
+        requests
+            .iter()
+            .all(|line| line.starts_with("GET ") || line.starts_with("HEAD ")),
+        "{requests:?}"
+    );
+    assert!(
+        requests
+            .iter()
+            .any(|line| line.contains("/pxc/?") && line.contains("prefix=c1%2F")),
+        "{requests:?}"
+    );
     assert!(!run.stdout.contains("sesame"), "{run:?}");
     assert_eq!(repo.leeward(&["diagnose", "--evidence", "bundle"]), run);
 
-    let bundled: String = ["01", "02", "03"].map(|name| repo.read(&format!("bundle/logs/{name}.log"))).concat();
-    assert!(bundled.contains("probe: summary") && !bundled.contains("sesame"), "{bundled}");
+    let bundled: String = ["01", "02", "03"]
+        .map(|name| repo.read(&format!("bundle/logs/{name}.log")))
+        .concat();
+    assert!(
+        bundled.contains("probe: summary") && !bundled.contains("sesame"),
+        "{bundled}"
+    );
 }
 
 #[test]
 fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
     let storage_a = FakeS3::start().on(is_signed, minio_header_error(403, "SignatureDoesNotMatch"));
     let storage_b = FakeS3::start();
-    let mut repo = repo_with_storages(&json!({"minio-a": storage_a.spec("a"), "minio-b": storage_b.spec("b")}));
+    let mut repo = repo_with_storages(
+        &json!({"minio-a": storage_a.spec("a"), "minio-b": storage_b.spec("b")}),
+    );
     repo.enable_details();
-    let run = repo.leeward_with_env(&["diagnose", "--cluster", "pxc/db", "--storage", "minio-a"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(
+        &["diagnose", "--cluster", "pxc/db", "--storage", "minio-a"],
+        &KEY_VARIABLES,
+    );
     assert!(run.stdout.starts_with("SecretKeyWrong: "), "{run:?}");
 
     let next = "Next: leeward diagnose --cluster pxc/db --storage minio-a --credentials FILE\n";
     assert!(run.stdout.ends_with(next), "{run:?}");
-    assert_eq!((storage_a.count_requests(is_signed), storage_b.count_requests(is_signed)), (2, 0));
+    assert_eq!(
+        (
+            storage_a.count_requests(is_signed),
+            storage_b.count_requests(is_signed)
+        ),
+        (2, 0)
+    );
 
     // Without `--storage`, leeward cannot know where the keys belong, so it sends no further signed request.
     let run = repo.leeward_with_env(&["diagnose", "--cluster", "pxc/db"], &KEY_VARIABLES);
-    assert_eq!((run.code, storage_a.count_requests(is_signed)), (4, 2), "{run:?}");
+    assert_eq!(
+        (run.code, storage_a.count_requests(is_signed)),
+        (4, 2),
+        "{run:?}"
+    );
     assert!(run.stdout.contains("no right tried"), "{run:?}");
 }
 
@@ -81,7 +133,10 @@ fn an_endpoint_without_a_scheme_is_a_configuration_error() {
 
     let line = "probe: setting `endpointUrl` `minio.a.example:9000` has no scheme: the operator would use plain http";
     assert_eq!(report["evidence"][0]["text"], line);
-    assert_eq!(report["places"][0]["summary"], "not asked: its settings are wrong");
+    assert_eq!(
+        report["places"][0]["summary"],
+        "not asked: its settings are wrong"
+    );
 
     let bundle = json!({
         "type": "s3",
@@ -101,27 +156,43 @@ fn a_test_object_that_cannot_be_deleted_is_reported() {
     let storage = FakeS3::start().on(starts_with("DELETE"), s3_error(403, "AccessDenied"));
     let mut repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
     repo.enable_details();
-    let run = repo.leeward_with_env(&["diagnose", "--cluster", "db", "--write-probe"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(
+        &["diagnose", "--cluster", "db", "--write-probe"],
+        &KEY_VARIABLES,
+    );
     assert!(run.stdout.starts_with("AccessDenied: "), "{run:?}");
 
     let mut requests = storage.request_lines();
     requests.retain(|line| line.contains("/leeward-probe-"));
-    let methods: Vec<&str> = requests.iter().filter_map(|line| line.split(' ').next()).collect();
+    let methods: Vec<&str> = requests
+        .iter()
+        .filter_map(|line| line.split(' ').next())
+        .collect();
     assert_eq!(methods, ["PUT", "GET", "DELETE"], "{requests:?}");
 
-    let key = requests[0].split(['?', ' ']).nth(1).unwrap().strip_prefix("/pxc/").unwrap();
+    let key = requests[0]
+        .split(['?', ' '])
+        .nth(1)
+        .unwrap()
+        .strip_prefix("/pxc/")
+        .unwrap();
     assert!(key.starts_with("c1/leeward-probe-"), "{key}");
 
     let output = one_line(&run.stdout);
     assert!(output.contains("DeleteObject"), "{output}");
-    assert!(output.contains(&format!("the marker `{key}` is left behind")), "{output}");
+    assert!(
+        output.contains(&format!("the marker `{key}` is left behind")),
+        "{output}"
+    );
 }
 
 #[test]
 fn a_refused_write_is_not_followed_by_a_delete() {
     let storage = FakeS3::start().on(starts_with("PUT"), s3_error(507, "XMinioStorageFull"));
-    let run = repo_with_storages(&json!({"minio-a": storage.spec("a")}))
-        .leeward_with_env(&["diagnose", "--cluster", "db", "--write-probe"], &KEY_VARIABLES);
+    let run = repo_with_storages(&json!({"minio-a": storage.spec("a")})).leeward_with_env(
+        &["diagnose", "--cluster", "db", "--write-probe"],
+        &KEY_VARIABLES,
+    );
     assert!(run.stdout.starts_with("StorageFull: "), "{run:?}");
     assert_eq!(storage.count_requests(starts_with("DELETE")), 0);
 }
@@ -145,7 +216,11 @@ fn an_invalid_selection_is_refused() {
             2,
             "error: the cluster has no storage `x`, only `minio-a`\nhint: --credentials STORAGE=FILE\n",
         ),
-        (&["--cluster", "db", "--no-probe"], 2, "error: there is no evidence\nhint: leeward diagnose --log FILE\n"),
+        (
+            &["--cluster", "db", "--no-probe"],
+            2,
+            "error: there is no evidence\nhint: leeward diagnose --log FILE\n",
+        ),
         (&["--cluster", "db", "--base", "nowhere"], 3, ""),
     ] {
         let run = repo.leeward(&[&["diagnose"], args].concat());
@@ -153,7 +228,13 @@ fn an_invalid_selection_is_refused() {
         assert!(run.stderr.starts_with(message), "{run:?}");
     }
     let run = repo.leeward(&["diagnose", "--log", "x", "--write-probe"]);
-    assert!(run.code == 2 && run.stderr.contains("the argument '--write-probe' needs '--probe'"), "{run:?}");
+    assert!(
+        run.code == 2
+            && run
+                .stderr
+                .contains("the argument '--write-probe' needs '--probe'"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -163,7 +244,14 @@ fn the_storages_come_from_git_if_the_api_server_is_unreachable() {
     repo.enable_details();
     let kubeconfig = kubeconfig_for(closed_port(), "{}");
     repo.write("config.yaml", &kubeconfig);
-    let args = ["diagnose", "--cluster", "pxc/db", "--kubeconfig", "config.yaml", "--probe"];
+    let args = [
+        "diagnose",
+        "--cluster",
+        "pxc/db",
+        "--kubeconfig",
+        "config.yaml",
+        "--probe",
+    ];
     let run = repo.leeward(&args);
     assert!(
         run.stderr
@@ -173,7 +261,10 @@ fn the_storages_come_from_git_if_the_api_server_is_unreachable() {
     assert!(!storage.request_lines().is_empty(), "{run:?}");
 
     let output = one_line(&run.stdout);
-    assert!(output.contains("Git does not show it, and the cluster could not be read"), "{run:?}");
+    assert!(
+        output.contains("Git does not show it, and the cluster could not be read"),
+        "{run:?}"
+    );
 
     let empty = TestRepo::empty();
     empty.write("config.yaml", &kubeconfig);

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use crate::support::http::Response;
 use crate::support::repo::{Run, TestRepo};
 use crate::support::s3::{
-    FakeS3, KEY_VARIABLES, is_signed, reads_marker, repo_with_storages, s3_error, starts_with, url_contains,
+    FakeS3, KEY_VARIABLES, is_signed, reads_marker, repo_with_storages, s3_error, starts_with,
+    url_contains,
 };
 use crate::support::text::one_line;
 
@@ -25,7 +26,10 @@ fn probe_json(url: &str, flags: &[&str]) -> (Run, Value) {
 
 #[test]
 fn a_dropped_connection_counts_as_unreachable() {
-    for bytes in [&b""[..], b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\nshort"] {
+    for bytes in [
+        &b""[..],
+        b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\nshort",
+    ] {
         let (run, report) = probe_json(&raw_server_url(bytes), &[]);
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
 
@@ -41,8 +45,14 @@ fn a_dropped_connection_counts_as_unreachable() {
 
 #[test]
 fn a_server_that_is_not_s3_does_not_justify_a_failover() {
-    let web_page_url = |status| FakeS3::always(Response::new(status, "<html>Please log in</html>")).probe_url();
-    for url in [web_page_url(404), web_page_url(200), web_page_url(405), raw_server_url(b"SSH-2.0-OpenSSH_9.6\r\n")] {
+    let web_page_url =
+        |status| FakeS3::always(Response::new(status, "<html>Please log in</html>")).probe_url();
+    for url in [
+        web_page_url(404),
+        web_page_url(200),
+        web_page_url(405),
+        raw_server_url(b"SSH-2.0-OpenSSH_9.6\r\n"),
+    ] {
         let (run, report) = probe_json(&url, &["--write-probe"]);
         let expected = ["EndpointUnreachable", "possible", "look-further"];
         assert_eq!(
@@ -52,20 +62,39 @@ fn a_server_that_is_not_s3_does_not_justify_a_failover() {
         );
         assert_eq!(report["others"], json!([]), "{run:?}");
         assert_eq!(report["places"][0]["answers"], false, "{run:?}");
-        assert_eq!(report["next"], "kubectl logs --all-containers --prefix POD | leeward diagnose --log -");
-        assert!(!report["places"][0]["summary"].as_str().unwrap().contains("write"), "{run:?}");
+        assert_eq!(
+            report["next"],
+            "kubectl logs --all-containers --prefix POD | leeward diagnose --log -"
+        );
+        assert!(
+            !report["places"][0]["summary"]
+                .as_str()
+                .unwrap()
+                .contains("write"),
+            "{run:?}"
+        );
     }
 
     // leeward also recognizes the web page without credentials.
     let run = TestRepo::empty().leeward_details(&["diagnose", "--probe", &web_page_url(404)]);
-    assert!(run.stdout.starts_with("EndpointUnreachable: the storage does not answer (possible)\n"), "{run:?}");
-    assert!(one_line(&run.stdout).contains("connection ok; what answers is no server of S3; "), "{run:?}");
+    assert!(
+        run.stdout
+            .starts_with("EndpointUnreachable: the storage does not answer (possible)\n"),
+        "{run:?}"
+    );
+    assert!(
+        one_line(&run.stdout).contains("connection ok; what answers is no server of S3; "),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn one_s3_error_identifies_an_s3_server() {
     let storage = FakeS3::start()
-        .on(url_contains("/minio/"), Response::new(404, "404 page not found"))
+        .on(
+            url_contains("/minio/"),
+            Response::new(404, "404 page not found"),
+        )
         .on(starts_with("HEAD"), Response::new(404, ""))
         .on(|_| true, s3_error(404, "NoSuchBucket"));
     let (run, report) = probe_json(&storage.probe_url(), &[]);
@@ -78,11 +107,20 @@ fn one_s3_error_identifies_an_s3_server() {
 
 #[test]
 fn the_list_error_explains_a_bare_404_and_prevents_the_write_probe() {
-    for (code, cause) in [("XAdminUserNotFound", "AccessKeyUnknown"), ("NoSuchBucket", "BucketMissing")] {
+    for (code, cause) in [
+        ("XAdminUserNotFound", "AccessKeyUnknown"),
+        ("NoSuchBucket", "BucketMissing"),
+    ] {
         // This server would accept a PUT, and create the bucket for it.
         let storage = FakeS3::start()
-            .on(|request| is_signed(request) && request.method == "HEAD", Response::new(404, ""))
-            .on(|request| is_signed(request) && request.method != "PUT", s3_error(404, code));
+            .on(
+                |request| is_signed(request) && request.method == "HEAD",
+                Response::new(404, ""),
+            )
+            .on(
+                |request| is_signed(request) && request.method != "PUT",
+                s3_error(404, code),
+            );
         let (run, report) = probe_json(&storage.probe_url(), &["--as-target"]);
         assert_eq!(report["cause"], json!(cause), "{run:?}");
         assert_eq!(report["others"], json!([]), "{run:?}");
@@ -93,18 +131,29 @@ fn the_list_error_explains_a_bare_404_and_prevents_the_write_probe() {
 #[test]
 fn a_test_object_that_is_read_back_corrupted_is_reported() {
     for (body, difference) in [
-        ("corrupt!", "8 bytes instead of 1048576, the first 0 of them the same"),
-        ("Written by", "10 bytes instead of 1048576, the first 10 of them the same"),
+        (
+            "corrupt!",
+            "8 bytes instead of 1048576, the first 0 of them the same",
+        ),
+        (
+            "Written by",
+            "10 bytes instead of 1048576, the first 10 of them the same",
+        ),
     ] {
         let storage = FakeS3::start().on(reads_marker, Response::new(200, body));
-        let run = TestRepo::empty()
-            .leeward_with_env(&["diagnose", "--probe", &storage.probe_url(), "--write-probe"], &KEY_VARIABLES);
+        let run = TestRepo::empty().leeward_with_env(
+            &["diagnose", "--probe", &storage.probe_url(), "--write-probe"],
+            &KEY_VARIABLES,
+        );
         assert!(
-            run.stdout.starts_with("S3Dialect: ") && run.stdout.lines().next().unwrap().ends_with(" (likely)"),
+            run.stdout.starts_with("S3Dialect: ")
+                && run.stdout.lines().next().unwrap().ends_with(" (likely)"),
             "{run:?}"
         );
         assert!(
-            one_line(&run.stdout).contains(&format!("what was read is not what was written: {difference}")),
+            one_line(&run.stdout).contains(&format!(
+                "what was read is not what was written: {difference}"
+            )),
             "{run:?}"
         );
         assert!(storage.count_requests(starts_with("DELETE")) > 0, "{run:?}");
@@ -115,7 +164,13 @@ fn a_test_object_that_is_read_back_corrupted_is_reported() {
 fn a_web_page_is_not_suggested_as_a_target() {
     let web_page = FakeS3::always(Response::new(404, "<html>default backend</html>"));
     let bad_gateway = FakeS3::always(Response::new(502, "<html>Bad Gateway</html>"));
-    let repo = repo_with_storages(&json!({"minio-a": bad_gateway.spec("a"), "minio-b": web_page.spec("b")}));
+    let repo = repo_with_storages(
+        &json!({"minio-a": bad_gateway.spec("a"), "minio-b": web_page.spec("b")}),
+    );
     let run = repo.leeward(&["diagnose", "--cluster", "db"]);
-    assert!(run.stdout.ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to TARGET\n"), "{run:?}");
+    assert!(
+        run.stdout
+            .ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to TARGET\n"),
+        "{run:?}"
+    );
 }

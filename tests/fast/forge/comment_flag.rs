@@ -16,29 +16,70 @@ fn preview_keeps_one_comment_up_to_date() {
         repo.propose(&[]).success();
         let number = repo.forge.only_pull().number;
         repo.forge.server.clear_requests();
-        let args =
-            ["preview", "--head", BRANCH, "--live", LIVE_OBJECTS_FILE, "--comment", "--cluster", "pxc-a/cluster1"];
+        let args = [
+            "preview",
+            "--head",
+            BRANCH,
+            "--live",
+            LIVE_OBJECTS_FILE,
+            "--comment",
+            "--cluster",
+            "pxc-a/cluster1",
+        ];
         let run = repo.leeward(&args, &[]);
-        assert_eq!((run.code, run.stderr), (1, format!("note: comments of pull request {number}: created\n")));
+        assert_eq!(
+            (run.code, run.stderr),
+            (
+                1,
+                format!("note: comments of pull request {number}: created\n")
+            )
+        );
 
         let [comment] = repo.forge.state().comments.try_into().unwrap();
-        assert!(comment.body.starts_with("<!-- leeward:preview part=1 of=1 -->\n"), "{}", comment.body);
+        assert!(
+            comment
+                .body
+                .starts_with("<!-- leeward:preview part=1 of=1 -->\n"),
+            "{}",
+            comment.body
+        );
 
         repo.forge.server.clear_requests();
         let rerun = repo.leeward(&args, &[]);
-        assert_eq!(rerun.stderr, format!("note: comments of pull request {number}: none\n"));
+        assert_eq!(
+            rerun.stderr,
+            format!("note: comments of pull request {number}: none\n")
+        );
         repo.forge.assert_no_writes();
 
         // In CI, the number comes from variables. Stale parts are updated or deleted, and other comments are kept.
         repo.forge.edit(|state| {
             state.comments[0].body = format!("{}\nold", state.comments[0].body);
-            state.add_comment(&number.to_string(), "bot", "<!-- leeward:preview part=2 of=2 -->\nold");
+            state.add_comment(
+                &number.to_string(),
+                "bot",
+                "<!-- leeward:preview part=2 of=2 -->\nold",
+            );
             state.add_comment(&number.to_string(), "ann", "looks good");
         });
-        let rerun = run_in_ci(&repo, &args, endpoints::project_path(repo.forge.kind), number);
-        assert_eq!(rerun.stderr, format!("note: comments of pull request {number}: updated\n"));
+        let rerun = run_in_ci(
+            &repo,
+            &args,
+            endpoints::project_path(repo.forge.kind),
+            number,
+        );
+        assert_eq!(
+            rerun.stderr,
+            format!("note: comments of pull request {number}: updated\n")
+        );
 
-        let comments: Vec<String> = repo.forge.state().comments.into_iter().map(|comment| comment.body).collect();
+        let comments: Vec<String> = repo
+            .forge
+            .state()
+            .comments
+            .into_iter()
+            .map(|comment| comment.body)
+            .collect();
         assert_eq!(comments, [comment.body, "looks good".to_owned()]);
     }
 }
@@ -48,11 +89,18 @@ fn run_in_ci(repo: &HostedRepo, args: &[&str], project: &str, number: u64) -> Ru
     match repo.forge.kind {
         ForgeKind::GitLab => repo.leeward(
             args,
-            &[("CI_MERGE_REQUEST_IID", &number.to_string()), ("CI_MERGE_REQUEST_PROJECT_PATH", project)],
+            &[
+                ("CI_MERGE_REQUEST_IID", &number.to_string()),
+                ("CI_MERGE_REQUEST_PROJECT_PATH", project),
+            ],
         ),
-        ForgeKind::GitHub | ForgeKind::Gitea => {
-            repo.leeward(args, &[("GITHUB_REF", &format!("refs/pull/{number}/merge")), ("GITHUB_REPOSITORY", project)])
-        }
+        ForgeKind::GitHub | ForgeKind::Gitea => repo.leeward(
+            args,
+            &[
+                ("GITHUB_REF", &format!("refs/pull/{number}/merge")),
+                ("GITHUB_REPOSITORY", project),
+            ],
+        ),
     }
 }
 
@@ -62,11 +110,29 @@ fn ignores_the_pull_request_number_of_another_project() {
     for repo in HostedRepo::on_each_forge() {
         repo.propose(&[]).success();
         let number = repo.forge.only_pull().number;
-        repo.forge.edit(|state| state.pulls.push(StoredPull::new(number + 40, "ann", "another", "")));
-        let args =
-            ["preview", "--head", BRANCH, "--live", LIVE_OBJECTS_FILE, "--comment", "--cluster", "pxc-a/cluster1"];
+        repo.forge.edit(|state| {
+            state
+                .pulls
+                .push(StoredPull::new(number + 40, "ann", "another", ""))
+        });
+        let args = [
+            "preview",
+            "--head",
+            BRANCH,
+            "--live",
+            LIVE_OBJECTS_FILE,
+            "--comment",
+            "--cluster",
+            "pxc-a/cluster1",
+        ];
         let run = run_in_ci(&repo, &args, "apps/shop", number + 40);
-        assert_eq!((run.code, run.stderr), (1, format!("note: comments of pull request {number}: created\n")));
+        assert_eq!(
+            (run.code, run.stderr),
+            (
+                1,
+                format!("note: comments of pull request {number}: created\n")
+            )
+        );
     }
 }
 
@@ -76,7 +142,8 @@ fn the_timeout_flag_limits_the_wait_for_the_forge() {
     repo.propose(&[]).success();
     repo.forge.server.clear_requests();
     for _ in 0..2 {
-        repo.forge.fail_next(&endpoints::current_user(ForgeKind::GitHub), Response::Stall);
+        repo.forge
+            .fail_next(&endpoints::current_user(ForgeKind::GitHub), Response::Stall);
     }
     let head = format!("--head={BRANCH}");
     let flags = [
@@ -103,9 +170,20 @@ fn the_timeout_flag_limits_the_wait_for_the_forge() {
 fn commenting_fails_without_an_open_pull_request() {
     for repo in HostedRepo::on_each_forge() {
         repo.local.git(&["switch", "-q", "-c", "lonely"]);
-        repo.local.git(&["commit", "-q", "--allow-empty", "-m", "nothing"]);
+        repo.local
+            .git(&["commit", "-q", "--allow-empty", "-m", "nothing"]);
 
-        let run = repo.leeward(&["preview", "--head", "lonely", "--live", LIVE_OBJECTS_FILE, "--comment"], &[]);
+        let run = repo.leeward(
+            &[
+                "preview",
+                "--head",
+                "lonely",
+                "--live",
+                LIVE_OBJECTS_FILE,
+                "--comment",
+            ],
+            &[],
+        );
         assert_eq!(run.code, 4, "{run:?}");
         let expected = "error: failed to comment on the pull request: there is no open pull request of `lonely`\nhint: --pull-request NUMBER\n";
         assert_eq!(run.stderr, expected);
@@ -121,14 +199,30 @@ fn verify_keeps_its_verdict_in_one_comment() {
         repo.forge.server.clear_requests();
 
         // The proposal is not merged, so `verify` does not need to reach the cluster.
-        repo.local.write("kubeconfig", &kubeconfig_for(closed_port(), "{}"));
-        let args = ["verify", "--cluster", "pxc-a/cluster1", "--kubeconfig", "kubeconfig", "--comment"];
+        repo.local
+            .write("kubeconfig", &kubeconfig_for(closed_port(), "{}"));
+        let args = [
+            "verify",
+            "--cluster",
+            "pxc-a/cluster1",
+            "--kubeconfig",
+            "kubeconfig",
+            "--comment",
+        ];
         let run = repo.leeward(&args, &[]);
-        assert_eq!((run.code, run.stderr), (1, format!("note: comments of pull request {number}: created\n")));
+        assert_eq!(
+            (run.code, run.stderr),
+            (
+                1,
+                format!("note: comments of pull request {number}: created\n")
+            )
+        );
 
         let [comment] = repo.forge.state().comments.try_into().unwrap();
         assert!(
-            comment.body.starts_with("<!-- leeward:verify part=1 of=1 -->\n## waiting: incident"),
+            comment
+                .body
+                .starts_with("<!-- leeward:verify part=1 of=1 -->\n## waiting: incident"),
             "{}",
             comment.body
         );

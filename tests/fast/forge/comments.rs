@@ -8,7 +8,11 @@ use crate::forge::fixture::{ErrorText, preview_parts};
 
 /// Returns the last line of each comment, which leaves out the marker.
 fn comment_texts(fake: &FakeForge) -> Vec<String> {
-    fake.state().comments.iter().map(|comment| comment.body.rsplit('\n').next().unwrap().to_owned()).collect()
+    fake.state()
+        .comments
+        .iter()
+        .map(|comment| comment.body.rsplit('\n').next().unwrap().to_owned())
+        .collect()
 }
 
 #[test]
@@ -22,7 +26,11 @@ fn creates_updates_and_deletes_only_its_own_comments() {
         });
         let client = fake.client();
         let unrelated = comment_texts(&fake);
-        let counts = |created, updated, removed| CommentCounts { created, updated, removed };
+        let counts = |created, updated, removed| CommentCounts {
+            created,
+            updated,
+            removed,
+        };
         for (texts, expected) in [
             (vec!["a", "b", "c"], counts(3, 0, 0)),
             (vec!["a", "b", "c"], counts(0, 0, 0)),
@@ -33,7 +41,12 @@ fn creates_updates_and_deletes_only_its_own_comments() {
             (vec![], counts(0, 0, 0)),
         ] {
             fake.server.clear_requests();
-            assert_eq!(client.sync_comments(5, "preview", &preview_parts(&texts)).unwrap(), expected);
+            assert_eq!(
+                client
+                    .sync_comments(5, "preview", &preview_parts(&texts))
+                    .unwrap(),
+                expected
+            );
 
             let all_texts = comment_texts(&fake);
             assert_eq!(all_texts[..unrelated.len()], unrelated);
@@ -49,13 +62,28 @@ fn creates_updates_and_deletes_only_its_own_comments() {
 fn an_oversized_or_unmarked_part_is_never_sent() {
     for fake in FakeForge::all() {
         let long = preview_parts(&["short", &"x".repeat(1_000_000)]);
-        let error = fake.client().sync_comments(5, "preview", &long).unwrap_err();
+        let error = fake
+            .client()
+            .sync_comments(5, "preview", &long)
+            .unwrap_err();
         let message = ErrorText::new(&error, fake.server.port).message;
-        assert!(message.starts_with("a comment would have 10000"), "{message}");
+        assert!(
+            message.starts_with("a comment would have 10000"),
+            "{message}"
+        );
 
-        for wrong in [vec!["no mark".to_owned()], preview_parts(&["a", "b"])[1..].to_vec()] {
-            let error = fake.client().sync_comments(5, "preview", &wrong).unwrap_err();
-            assert_eq!(ErrorText::new(&error, fake.server.port).message, "a part of `preview` is without its mark");
+        for wrong in [
+            vec!["no mark".to_owned()],
+            preview_parts(&["a", "b"])[1..].to_vec(),
+        ] {
+            let error = fake
+                .client()
+                .sync_comments(5, "preview", &wrong)
+                .unwrap_err();
+            assert_eq!(
+                ErrorText::new(&error, fake.server.port).message,
+                "a part of `preview` is without its mark"
+            );
         }
         assert_eq!(fake.server.request_lines(), Vec::<String>::new());
     }
@@ -70,10 +98,15 @@ fn duplicate_comments_are_deleted_except_the_oldest() {
             }
         });
         let first = fake.state().comments[0].id;
-        fake.client().sync_comments(5, "preview", &preview_parts(&["new"])).unwrap();
+        fake.client()
+            .sync_comments(5, "preview", &preview_parts(&["new"]))
+            .unwrap();
         let comments = fake.state().comments;
         assert_eq!(comments.len(), 1);
         assert_eq!(comments[0].id, first);
-        assert_eq!(comments[0].body.as_str(), preview_parts(&["new"])[0].as_str());
+        assert_eq!(
+            comments[0].body.as_str(),
+            preview_parts(&["new"])[0].as_str()
+        );
     }
 }

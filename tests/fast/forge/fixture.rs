@@ -11,7 +11,8 @@ use leeward::model::name::IncidentId;
 use crate::forge::fake::endpoints;
 use crate::support::http::Server;
 
-pub(crate) const ALL_KINDS: [ForgeKind; 3] = [ForgeKind::GitHub, ForgeKind::GitLab, ForgeKind::Gitea];
+pub(crate) const ALL_KINDS: [ForgeKind; 3] =
+    [ForgeKind::GitHub, ForgeKind::GitLab, ForgeKind::Gitea];
 
 /// The forge token. It is distinctive so that tests can search for leaks.
 pub(crate) const CANARY: &str = "c4nary-t0ken-c4nary";
@@ -35,8 +36,13 @@ pub(crate) fn connect(kind: ForgeKind, server: &Server) -> Forge {
 
 /// Creates a client for a loopback port. `timeout` applies to each request.
 pub(crate) fn connect_with_timeout(kind: ForgeKind, port: u16, timeout: Duration) -> Forge {
-    let url = format!("http://u:{CANARY}@127.0.0.1:{port}/{}.git", endpoints::project_path(kind));
-    let environment = ForgeEnvironment::from_variables(ALL_KINDS.map(|kind| (token_variable(kind), CANARY.to_owned())));
+    let url = format!(
+        "http://u:{CANARY}@127.0.0.1:{port}/{}.git",
+        endpoints::project_path(kind)
+    );
+    let environment = ForgeEnvironment::from_variables(
+        ALL_KINDS.map(|kind| (token_variable(kind), CANARY.to_owned())),
+    );
 
     let project = Project::detect(&url, Some(kind), &environment).unwrap();
     let token = Token::choose(&project, &environment).unwrap();
@@ -93,8 +99,14 @@ pub(crate) struct ErrorText {
 impl ErrorText {
     /// Panics if the error contains the token.
     pub(crate) fn new(error: &anyhow::Error, port: u16) -> Self {
-        let failure = error.chain().find_map(|cause| cause.downcast_ref::<Failure>()).expect("the cause is a Failure");
-        assert!(!format!("{error:?} {error:#} {failure:?}").contains(CANARY), "{error:?}");
+        let failure = error
+            .chain()
+            .find_map(|cause| cause.downcast_ref::<Failure>())
+            .expect("the cause is a Failure");
+        assert!(
+            !format!("{error:?} {error:#} {failure:?}").contains(CANARY),
+            "{error:?}"
+        );
 
         let mask = |text: &str| text.replace(&format!("127.0.0.1:{port}"), "HOST:PORT");
         Self {

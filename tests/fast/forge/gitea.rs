@@ -10,11 +10,19 @@ use crate::forge::fixture::{marker, preview_parts, sample_draft};
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
     let fake = FakeForge::new(ForgeKind::Gitea);
-    let draft = PullRequestSpec { reviewers: vec!["ann".to_owned()], is_draft: true, ..sample_draft() };
+    let draft = PullRequestSpec {
+        reviewers: vec!["ann".to_owned()],
+        is_draft: true,
+        ..sample_draft()
+    };
     let client = fake.client();
 
-    let result = client.open_or_update(&draft, &marker(), ReopenPolicy::default()).unwrap();
-    client.sync_comments(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
+    let result = client
+        .open_or_update(&draft, &marker(), ReopenPolicy::default())
+        .unwrap();
+    client
+        .sync_comments(result.pull.number, "preview", &preview_parts(&["one"]))
+        .unwrap();
     let repo = "/api/v1/repos/o/r";
     assert_eq!(
         fake.server.request_lines(),
@@ -41,9 +49,15 @@ fn the_first_run_sends_these_requests_in_order() {
         requests[5].json(),
         json!({"name": "leeward/protect", "color": "#0e8a8a", "description": "set by leeward"})
     );
-    assert_eq!(requests[8].json()["title"], json!(format!("WIP: {}", sample_draft().title)));
+    assert_eq!(
+        requests[8].json()["title"],
+        json!(format!("WIP: {}", sample_draft().title))
+    );
     assert_eq!(requests[8].json()["labels"], json!([101]));
-    assert_eq!(requests[10].json(), json!({"reviewers": ["ann"], "team_reviewers": []}));
+    assert_eq!(
+        requests[10].json(),
+        json!({"reviewers": ["ann"], "team_reviewers": []})
+    );
     fake.assert_requests_were_valid();
 }
 
@@ -53,8 +67,12 @@ fn uses_the_oldest_of_two_labels_with_the_same_name_on_a_later_page() {
     let names = ["other", "more", "leeward/protect", "leeward/protect"];
     fake.edit(|state| state.labels.extend((1..).zip(names.map(str::to_owned))));
     fake.open_or_update(&sample_draft()).unwrap();
-    let sent =
-        fake.server.requests().into_iter().find(|request| request.line() == "POST /api/v1/repos/o/r/pulls").unwrap();
+    let sent = fake
+        .server
+        .requests()
+        .into_iter()
+        .find(|request| request.line() == "POST /api/v1/repos/o/r/pulls")
+        .unwrap();
     assert_eq!(sent.json()["labels"], json!([3]));
 }
 
@@ -63,10 +81,16 @@ fn a_rerun_lists_only_open_pull_requests() {
     let fake = FakeForge::new(ForgeKind::Gitea);
     fake.open_or_update(&sample_draft()).unwrap();
     fake.edit(|state| {
-        let old = (1..50).map(|number| StoredPull { is_open: false, ..StoredPull::new(number, "ann", "x", "") });
+        let old = (1..50).map(|number| StoredPull {
+            is_open: false,
+            ..StoredPull::new(number, "ann", "x", "")
+        });
         state.pulls.splice(0..0, old.collect::<Vec<_>>());
     });
     fake.server.clear_requests();
     fake.open_or_update(&sample_draft()).unwrap();
-    assert_eq!(fake.server.request_lines(), ["GET /api/v1/user", "GET /api/v1/repos/o/r/pulls"]);
+    assert_eq!(
+        fake.server.request_lines(),
+        ["GET /api/v1/user", "GET /api/v1/repos/o/r/pulls"]
+    );
 }

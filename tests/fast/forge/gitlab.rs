@@ -9,11 +9,19 @@ use crate::forge::fixture::{BRANCH, marker, preview_parts, sample_draft};
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
     let fake = FakeForge::new(ForgeKind::GitLab);
-    let draft = PullRequestSpec { reviewers: vec!["ann".to_owned()], is_draft: true, ..sample_draft() };
+    let draft = PullRequestSpec {
+        reviewers: vec!["ann".to_owned()],
+        is_draft: true,
+        ..sample_draft()
+    };
     let client = fake.client();
 
-    let result = client.open_or_update(&draft, &marker(), ReopenPolicy::default()).unwrap();
-    client.sync_comments(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
+    let result = client
+        .open_or_update(&draft, &marker(), ReopenPolicy::default())
+        .unwrap();
+    client
+        .sync_comments(result.pull.number, "preview", &preview_parts(&["one"]))
+        .unwrap();
     let merge_requests = "/api/v4/projects/g%2Fs%2Fr/merge_requests";
     assert_eq!(
         fake.server.request_lines(),
@@ -32,12 +40,19 @@ fn the_first_run_sends_these_requests_in_order() {
 
     let requests = fake.server.requests();
     let sent = requests[2].json();
-    assert_eq!(sent["title"], json!(format!("Draft: {}", sample_draft().title)));
+    assert_eq!(
+        sent["title"],
+        json!(format!("Draft: {}", sample_draft().title))
+    );
     assert_eq!(&sent["source_branch"], &json!(BRANCH));
     assert_eq!(&sent["target_branch"], &json!("main"));
     assert_eq!(sent["labels"], "leeward/protect");
     assert_eq!(requests[5].json(), json!({"reviewer_ids": [1003]}));
-    assert!(requests.iter().all(|request| !request.headers.contains_key("authorization")));
+    assert!(
+        requests
+            .iter()
+            .all(|request| !request.headers.contains_key("authorization"))
+    );
     fake.assert_requests_were_valid();
 }
 
@@ -47,16 +62,35 @@ fn quick_actions_are_escaped() {
     let fake = FakeForge::new(ForgeKind::GitLab);
     let text = "said:\n/merge\n\n```\n/srv/data\n```";
     let client = fake.client();
-    let draft = PullRequestSpec { body: text.to_owned(), ..sample_draft() };
+    let draft = PullRequestSpec {
+        body: text.to_owned(),
+        ..sample_draft()
+    };
 
-    let result = client.open_or_update(&draft, &marker(), ReopenPolicy::default()).unwrap();
-    client.sync_comments(result.pull.number, "preview", &preview_parts(&[text])).unwrap();
-    assert!(fake.only_pull().body.contains("\n\\/merge\n\n```\n/srv/data\n```"));
-    assert!(fake.state().comments[0].body.ends_with("\n\\/merge\n\n```\n/srv/data\n```"));
+    let result = client
+        .open_or_update(&draft, &marker(), ReopenPolicy::default())
+        .unwrap();
+    client
+        .sync_comments(result.pull.number, "preview", &preview_parts(&[text]))
+        .unwrap();
+    assert!(
+        fake.only_pull()
+            .body
+            .contains("\n\\/merge\n\n```\n/srv/data\n```")
+    );
+    assert!(
+        fake.state().comments[0]
+            .body
+            .ends_with("\n\\/merge\n\n```\n/srv/data\n```")
+    );
 
     fake.server.clear_requests();
-    client.open_or_update(&draft, &marker(), ReopenPolicy::default()).unwrap();
-    client.sync_comments(result.pull.number, "preview", &preview_parts(&[text])).unwrap();
+    client
+        .open_or_update(&draft, &marker(), ReopenPolicy::default())
+        .unwrap();
+    client
+        .sync_comments(result.pull.number, "preview", &preview_parts(&[text]))
+        .unwrap();
     fake.assert_no_writes();
 }
 
@@ -65,7 +99,14 @@ fn manually_added_reviewers_are_kept() {
     let fake = FakeForge::new(ForgeKind::GitLab);
     fake.open_or_update(&sample_draft()).unwrap();
     fake.edit(|state| state.pulls[0].reviewers.push("carla".to_owned()));
-    let with_reviewers = PullRequestSpec { reviewers: vec!["ann".to_owned()], ..sample_draft() };
+    let with_reviewers = PullRequestSpec {
+        reviewers: vec!["ann".to_owned()],
+        ..sample_draft()
+    };
     fake.open_or_update(&with_reviewers).unwrap();
-    assert_eq!(fake.only_pull().reviewers, ["1005", "1003"], "the fake's ids of carla and ann");
+    assert_eq!(
+        fake.only_pull().reviewers,
+        ["1005", "1003"],
+        "the fake's ids of carla and ann"
+    );
 }

@@ -16,11 +16,20 @@ use crate::support::leaks::assert_no_file_contains;
 use crate::support::repo::{Run, TestRepo};
 
 /// The arguments that propose a failover of all clusters and open a pull request.
-pub(crate) const PROPOSE_PR: [&str; 8] =
-    ["propose", "--all", "--storage", "minio-a", "--to", "minio-b", "--no-sign", "--pr"];
+pub(crate) const PROPOSE_PR: [&str; 8] = [
+    "propose",
+    "--all",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+    "--no-sign",
+    "--pr",
+];
 
 /// The input for `preview --live`.
-pub(crate) const LIVE_OBJECTS_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/overlays/live/prod-a.yaml");
+pub(crate) const LIVE_OBJECTS_FILE: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/overlays/live/prod-a.yaml");
 
 pub(crate) struct HostedRepo {
     /// The clone that leeward runs in. Its environment has the token, and a credential helper that passes it to git.
@@ -53,16 +62,29 @@ impl HostedRepo {
             git_http::serve(&root, request)
         });
 
-        let helper = format!("!f() {{ echo username=oauth2; echo \"password=${}\"; }}; f", token_variable(kind));
+        let helper = format!(
+            "!f() {{ echo username=oauth2; echo \"password=${}\"; }}; f",
+            token_variable(kind)
+        );
         local.set_env(token_variable(kind), CANARY);
         local.set_env("GIT_CONFIG_COUNT", "1");
         local.set_env("GIT_CONFIG_KEY_0", "credential.helper");
         local.set_env("GIT_CONFIG_VALUE_0", &helper);
 
-        local.git(&["remote", "add", "origin", &format!("{}/{project}.git", forge.server.url())]);
+        local.git(&[
+            "remote",
+            "add",
+            "origin",
+            &format!("{}/{project}.git", forge.server.url()),
+        ]);
         local.git(&["update-ref", "refs/remotes/origin/main", "main"]);
 
-        Self { local, origin, forge, pending_rejection }
+        Self {
+            local,
+            origin,
+            forge,
+            pending_rejection,
+        }
     }
 
     pub(crate) fn on_each_forge() -> [Self; 3] {
@@ -76,7 +98,12 @@ impl HostedRepo {
             ForgeKind::GitLab => "--forge=gitlab",
             ForgeKind::Gitea => "--forge=gitea",
         };
-        run_without_leak(self.local.leeward_command(args).arg(forge_flag).envs(env.iter().copied()))
+        run_without_leak(
+            self.local
+                .leeward_command(args)
+                .arg(forge_flag)
+                .envs(env.iter().copied()),
+        )
     }
 
     /// Runs [`PROPOSE_PR`] with additional flags.
@@ -108,21 +135,34 @@ impl HostedRepo {
 /// Runs a command and asserts that its output does not contain the token.
 #[track_caller]
 pub(crate) fn run_without_leak(command: &mut Command) -> Run {
-    let output =
-        command.output().unwrap_or_else(|error| panic!("this test needs {}: {error}", command.get_program().display()));
+    let output = command.output().unwrap_or_else(|error| {
+        panic!(
+            "this test needs {}: {error}",
+            command.get_program().display()
+        )
+    });
     let run = Run::from_output(output);
-    assert!(!contains_token(&run.stdout) && !contains_token(&run.stderr), "{run:?}");
+    assert!(
+        !contains_token(&run.stdout) && !contains_token(&run.stderr),
+        "{run:?}"
+    );
     run
 }
 
 /// Returns whether `text` contains the token, either plain or encoded for HTTP basic authentication.
 pub(crate) fn contains_token(text: &str) -> bool {
-    text.contains(CANARY) || basic_credentials().iter().any(|encoded| text.contains(encoded))
+    text.contains(CANARY)
+        || basic_credentials()
+            .iter()
+            .any(|encoded| text.contains(encoded))
 }
 
 /// Searches stdout. Returns an empty string if no line matches.
 pub(crate) fn last_line_with_prefix<'a>(run: &'a Run, prefix: &str) -> &'a str {
-    run.stdout.lines().rfind(|line| line.starts_with(prefix)).unwrap_or_default()
+    run.stdout
+        .lines()
+        .rfind(|line| line.starts_with(prefix))
+        .unwrap_or_default()
 }
 
 /// Encodes the token as git sends it, for each user name that the credential helpers use.
@@ -132,5 +172,7 @@ fn basic_credentials() -> [String; 2] {
 
 fn is_authorized(request: &Request) -> bool {
     let sent = request.header("authorization").unwrap_or_default();
-    basic_credentials().iter().any(|encoded| sent == format!("Basic {encoded}"))
+    basic_credentials()
+        .iter()
+        .any(|encoded| sent == format!("Basic {encoded}"))
 }

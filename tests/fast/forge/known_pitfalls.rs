@@ -26,8 +26,16 @@ fn assert_pull(run: &Run, operation: &str, state: &str) {
 fn merge_proposal(repo: &HostedRepo) {
     repo.local.git(&["fetch", "-q", "origin"]);
     repo.local.git(&["switch", "-q", "--detach", "origin/main"]);
-    repo.local.git(&["merge", "-q", "--no-ff", "-m", "merged", &format!("origin/{BRANCH}")]);
-    repo.local.git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
+    repo.local.git(&[
+        "merge",
+        "-q",
+        "--no-ff",
+        "-m",
+        "merged",
+        &format!("origin/{BRANCH}"),
+    ]);
+    repo.local
+        .git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
     repo.forge.merge_latest_pull(&repo.local.rev_parse("HEAD"));
 }
 
@@ -39,22 +47,36 @@ fn an_update_keeps_all_commits_and_moves_no_other_branch() {
     repo.propose(&[]).success();
     let proposal = repo.origin.rev_parse(BRANCH);
     let manual_commit = commit_and_push(&repo.local, BRANCH, "NOTE.md", "by a person\n");
-    let moved = commit_and_push(&repo.local, "main", "clusters/prod-a/pxc/README.md", "by a person\n");
+    let moved = commit_and_push(
+        &repo.local,
+        "main",
+        "clusters/prod-a/pxc/README.md",
+        "by a person\n",
+    );
 
     let run = repo.propose(&["--reason", "it burns", "--format=json"]);
     assert_pull(&run, "updated", "open");
 
     let history = repo.origin.git(&["rev-list", BRANCH]);
     for commit in [&first, &proposal, &manual_commit] {
-        assert!(history.contains(commit.as_str()), "{commit} is lost: {history}");
+        assert!(
+            history.contains(commit.as_str()),
+            "{commit} is lost: {history}"
+        );
     }
     assert_eq!(repo.origin.rev_parse("main"), moved);
 
-    let changed_paths = repo.origin.git(&["diff", "--name-only", &format!("main...{BRANCH}")]);
-    assert!(changed_paths.contains("NOTE.md") && changed_paths.contains("/recovery/"), "{changed_paths}");
+    let changed_paths = repo
+        .origin
+        .git(&["diff", "--name-only", &format!("main...{BRANCH}")]);
+    assert!(
+        changed_paths.contains("NOTE.md") && changed_paths.contains("/recovery/"),
+        "{changed_paths}"
+    );
 
-    let is_expected =
-        |path: &str| path == "NOTE.md" || path.contains("/recovery/") || path.ends_with("kustomization.yaml");
+    let is_expected = |path: &str| {
+        path == "NOTE.md" || path.contains("/recovery/") || path.ends_with("kustomization.yaml")
+    };
     assert!(changed_paths.lines().all(is_expected), "{changed_paths}");
 }
 
@@ -63,12 +85,20 @@ fn an_update_keeps_all_commits_and_moves_no_other_branch() {
 fn the_same_change_is_committed_only_once() {
     let repo = HostedRepo::new(ForgeKind::GitLab);
     repo.propose(&[]).success();
-    for day in ["2026-11-22T11:00:00Z", "2026-11-23T10:00:00Z", "2026-12-24T10:00:00Z"] {
+    for day in [
+        "2026-11-22T11:00:00Z",
+        "2026-11-23T10:00:00Z",
+        "2026-12-24T10:00:00Z",
+    ] {
         let args = [&PROPOSE_PR[..], &["--format=json"]].concat();
         let run = repo.leeward(&args, &[("LEEWARD_NOW", day)]);
         assert_pull(&run, "none", "open");
     }
-    assert_eq!(repo.origin.git(&["rev-list", "--count", &format!("main..{BRANCH}")]), "1");
+    assert_eq!(
+        repo.origin
+            .git(&["rev-list", "--count", &format!("main..{BRANCH}")]),
+        "1"
+    );
 }
 
 /// gitopscli opens a pull request from a new, randomly named branch on every run.
@@ -77,10 +107,12 @@ fn a_fresh_clone_reuses_the_branch_and_the_pull_request() {
     let repo = HostedRepo::new(ForgeKind::Gitea);
     repo.propose(&[]).success();
     repo.local.git(&["branch", "-q", "-D", BRANCH]);
-    repo.local.git(&["update-ref", "-d", &format!("refs/remotes/origin/{BRANCH}")]);
+    repo.local
+        .git(&["update-ref", "-d", &format!("refs/remotes/origin/{BRANCH}")]);
     assert_pull(&repo.propose(&["--format=json"]), "none", "open");
     assert_eq!(
-        repo.origin.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads"]),
+        repo.origin
+            .git(&["for-each-ref", "--format=%(refname:short)", "refs/heads"]),
         format!("{BRANCH}\nmain")
     );
     repo.forge.assert_one_pull();
@@ -95,14 +127,22 @@ fn a_reverted_merge_is_proposed_again() {
         assert_pull(&repo.propose(&["--format=json"]), "none", "merged");
 
         repo.local.git(&["revert", "-m", "1", "--no-edit", "HEAD"]);
-        repo.local.git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
+        repo.local
+            .git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
         let rerun = repo.propose(&["--format=json"]);
         assert_pull(&rerun, "created", "open");
         assert_eq!(repo.forge.state().pulls.len(), 2);
 
         // The reverted incident is over, so this proposal has a new incident id.
-        let changed_paths = repo.origin.git(&["diff", "--name-only", "main...leeward/minio-a-1122-2/protect"]);
-        assert!(changed_paths.contains("recovery/minio-a-1122-2/backup-patch.yaml"), "{changed_paths}");
+        let changed_paths = repo.origin.git(&[
+            "diff",
+            "--name-only",
+            "main...leeward/minio-a-1122-2/protect",
+        ]);
+        assert!(
+            changed_paths.contains("recovery/minio-a-1122-2/backup-patch.yaml"),
+            "{changed_paths}"
+        );
     }
 }
 
@@ -114,14 +154,17 @@ fn a_reverted_squash_is_proposed_again() {
         let tip = repo.origin.rev_parse(BRANCH);
         repo.local.git(&["fetch", "-q", "origin"]);
         repo.local.git(&["switch", "-q", "--detach", "origin/main"]);
-        repo.local.git(&["merge", "-q", "--squash", &format!("origin/{BRANCH}")]);
+        repo.local
+            .git(&["merge", "-q", "--squash", &format!("origin/{BRANCH}")]);
         let commit = repo.local.commit("squashed");
-        repo.local.git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
+        repo.local
+            .git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
         repo.forge.merge_latest_pull(&commit);
         assert_pull(&repo.propose(&["--format=json"]), "none", "merged");
 
         repo.local.git(&["revert", "--no-edit", "HEAD"]);
-        repo.local.git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
+        repo.local
+            .git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
         assert_pull(&repo.propose(&["--format=json"]), "created", "open");
         assert_pull(&repo.propose(&["--format=json"]), "none", "open");
         assert_eq!(repo.forge.state().pulls.len(), 2);
@@ -135,11 +178,17 @@ fn a_reverted_squash_is_proposed_again() {
 fn a_request_whose_response_was_lost_is_not_repeated() {
     for repo in HostedRepo::on_each_forge() {
         let endpoint = endpoints::create_pull(repo.forge.kind);
-        repo.forge.replace_next_response(&endpoint, Response::Disconnect);
+        repo.forge
+            .replace_next_response(&endpoint, Response::Disconnect);
         assert_pull(&repo.propose(&["--format=json"]), "created", "open");
         repo.forge.assert_one_pull();
 
-        let posts = repo.forge.take_writes().iter().filter(|line| **line == endpoint).count();
+        let posts = repo
+            .forge
+            .take_writes()
+            .iter()
+            .filter(|line| **line == endpoint)
+            .count();
         assert_eq!(posts, 1);
         assert_pull(&repo.propose(&["--format=json"]), "none", "open");
     }
@@ -156,14 +205,22 @@ fn a_commit_removed_from_the_remote_does_not_come_back() {
 
     // This run brings the commit into the local proposal branch.
     repo.propose(&[]).success();
-    repo.origin.git(&["update-ref", &format!("refs/heads/{BRANCH}"), &proposal]);
+    repo.origin
+        .git(&["update-ref", &format!("refs/heads/{BRANCH}"), &proposal]);
     let run = repo.propose(&["--reason", "it burns", "--format=json"]);
     let history = repo.origin.git(&["rev-list", BRANCH]);
     assert_pull(&run, "updated", "open");
-    assert!(!history.contains(&dropped) && history.contains(&proposal), "{history}");
+    assert!(
+        !history.contains(&dropped) && history.contains(&proposal),
+        "{history}"
+    );
 
     // The removed commit does not block later runs either.
-    assert_pull(&repo.propose(&["--reason", "it burns", "--format=json"]), "none", "open");
+    assert_pull(
+        &repo.propose(&["--reason", "it burns", "--format=json"]),
+        "none",
+        "open",
+    );
     assert!(!repo.local.git(&["rev-list", BRANCH]).contains(&dropped));
 }
 
@@ -176,7 +233,11 @@ fn a_push_that_loses_a_race_on_gitlab_is_retried() {
     let run = repo.propose(&["--format=json"]);
     assert!(!repo.has_pending_rejection());
     assert_pull(&run, "created", "open");
-    assert_eq!(repo.origin.git(&["rev-list", "--count", &format!("main..{BRANCH}")]), "1");
+    assert_eq!(
+        repo.origin
+            .git(&["rev-list", "--count", &format!("main..{BRANCH}")]),
+        "1"
+    );
 }
 
 /// Kargo (6021) sent label names to Gitea, which expects ids.
@@ -194,11 +255,15 @@ fn labels_are_set_on_gitea() {
 fn another_users_pull_request_is_not_edited_even_if_it_quotes_the_marker() {
     for repo in HostedRepo::on_each_forge() {
         let quoted = "> <!-- leeward:minio-a-1122/protect -->\nsee above";
-        repo.forge.edit(|state| state.pulls.push(StoredPull::new(7, "ann", BRANCH, quoted)));
+        repo.forge
+            .edit(|state| state.pulls.push(StoredPull::new(7, "ann", BRANCH, quoted)));
 
         let run = repo.propose(&["--format=json"]);
         assert_pull(&run, "none", "open");
-        assert_eq!(run.stderr, "note: pull request 7 belongs to somebody else, so its text did not change\n");
+        assert_eq!(
+            run.stderr,
+            "note: pull request 7 belongs to somebody else, so its text did not change\n"
+        );
         repo.forge.assert_no_writes();
         assert_eq!(repo.forge.only_pull().body, quoted.to_owned());
     }
@@ -211,8 +276,13 @@ fn no_pull_request_is_opened_if_listing_them_fails() {
         repo.propose(&[]).success();
         repo.forge.server.clear_requests();
         let login_page = html_response(200, "<title>Sign in</title>");
-        for response in [error_response(403, "no"), error_response(404, "no"), login_page] {
-            repo.forge.fail_next(&endpoints::list_pulls(repo.forge.kind), response);
+        for response in [
+            error_response(403, "no"),
+            error_response(404, "no"),
+            login_page,
+        ] {
+            repo.forge
+                .fail_next(&endpoints::list_pulls(repo.forge.kind), response);
 
             let run = repo.propose(&[]);
             assert_eq!(run.code, 4, "{run:?}");
@@ -228,20 +298,40 @@ fn a_long_preview_is_split_into_well_formed_comments() {
     let repo = HostedRepo::new(ForgeKind::GitHub);
     repo.propose(&[]).success();
     repo.local.git(&["switch", "-q", "--detach", BRANCH]);
-    repo.local.replace("clusters/prod-a/pxc/kustomization.yaml", "resources:\n", "resources:\n  - many.yaml\n");
+    repo.local.replace(
+        "clusters/prod-a/pxc/kustomization.yaml",
+        "resources:\n",
+        "resources:\n  - many.yaml\n",
+    );
     let config_map = |n: usize| {
-        let lines: Vec<String> = (0..40).map(|k| format!("  key-{k}: \"{}\"\n", "value ".repeat(8))).collect();
-        format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: map-{n}\ndata:\n{}", lines.concat())
+        let lines: Vec<String> = (0..40)
+            .map(|k| format!("  key-{k}: \"{}\"\n", "value ".repeat(8)))
+            .collect();
+        format!(
+            "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: map-{n}\ndata:\n{}",
+            lines.concat()
+        )
     };
     let maps: Vec<String> = (0..60).map(config_map).collect();
-    repo.local.write("clusters/prod-a/pxc/many.yaml", &maps.join("---\n"));
+    repo.local
+        .write("clusters/prod-a/pxc/many.yaml", &maps.join("---\n"));
     repo.local.commit("many");
     repo.local.git(&["switch", "-q", "-C", "many"]);
-    repo.local.git(&["push", "-q", "origin", &format!("many:{BRANCH}")]);
+    repo.local
+        .git(&["push", "-q", "origin", &format!("many:{BRANCH}")]);
     let number = repo.forge.only_pull().number.to_string();
 
     let run = repo.leeward(
-        &["preview", "--head", "many", "--live", LIVE_OBJECTS_FILE, "--comment", "--pull-request", &number],
+        &[
+            "preview",
+            "--head",
+            "many",
+            "--live",
+            LIVE_OBJECTS_FILE,
+            "--comment",
+            "--pull-request",
+            &number,
+        ],
         &[],
     );
     assert!(run.stderr.ends_with(": created\n"), "{}", run.stderr);
@@ -256,8 +346,16 @@ fn a_long_preview_is_split_into_well_formed_comments() {
             comments.len()
         )));
         assert!(comment.body.len() <= 65_536, "{}", comment.body.len());
-        assert_eq!(comment.body.matches("\n```").count() % 2, 0, "{}", comment.body);
-        assert_eq!(comment.body.matches("<details>").count(), comment.body.matches("</details>").count());
+        assert_eq!(
+            comment.body.matches("\n```").count() % 2,
+            0,
+            "{}",
+            comment.body
+        );
+        assert_eq!(
+            comment.body.matches("<details>").count(),
+            comment.body.matches("</details>").count()
+        );
     }
 
     // When the preview is short again, the extra comments are deleted.

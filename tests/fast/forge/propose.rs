@@ -22,10 +22,22 @@ fn opens_one_pull_request_and_writes_nothing_the_second_time() {
         assert_eq!((first.code, first.stderr.as_str()), (0, ""), "{first:?}");
 
         let created = repo.forge.only_pull();
-        assert_eq!(last_line_with_prefix(&first, "opened"), format!("opened    https://forge/{}", created.number));
-        assert_eq!(last_line_with_prefix(&first, "Next"), format!("Next: leeward preview --head {BRANCH}"));
-        assert_eq!(created.title, "backup: failover of 2 clusters from minio-a to minio-b, stage protect");
-        assert_eq!((created.head.as_str(), created.base.as_str()), (BRANCH, "main"));
+        assert_eq!(
+            last_line_with_prefix(&first, "opened"),
+            format!("opened    https://forge/{}", created.number)
+        );
+        assert_eq!(
+            last_line_with_prefix(&first, "Next"),
+            format!("Next: leeward preview --head {BRANCH}")
+        );
+        assert_eq!(
+            created.title,
+            "backup: failover of 2 clusters from minio-a to minio-b, stage protect"
+        );
+        assert_eq!(
+            (created.head.as_str(), created.base.as_str()),
+            (BRANCH, "main")
+        );
 
         let mut labels = created.labels.clone();
         labels.sort();
@@ -41,12 +53,16 @@ fn opens_one_pull_request_and_writes_nothing_the_second_time() {
         }
         let tip = repo.origin.rev_parse(BRANCH);
         let lines = repo.forge.take_writes();
-        assert!(lines.contains(&endpoints::create_pull(repo.forge.kind)), "{lines:?}");
+        assert!(
+            lines.contains(&endpoints::create_pull(repo.forge.kind)),
+            "{lines:?}"
+        );
 
         let rerun = repo.propose(&["--format=json"]);
         assert_eq!((rerun.code, rerun.stderr.as_str()), (0, ""), "{rerun:?}");
         let url = format!("https://forge/{}", created.number);
-        let expected = json!({"number": created.number, "url": url, "operation": "none", "state": "open"});
+        let expected =
+            json!({"number": created.number, "url": url, "operation": "none", "state": "open"});
         assert_eq!(reported_pull(&rerun), expected);
         assert_eq!(repo.origin.rev_parse(BRANCH), tip);
         repo.forge.assert_no_writes();
@@ -60,14 +76,28 @@ fn a_rerun_writes_only_the_changes() {
         repo.forge.server.clear_requests();
 
         let labelled = repo.propose(&["--label", "urgent", "--format=json"]);
-        assert_eq!(reported_pull(&labelled)["operation"], "updated", "{labelled:?}");
+        assert_eq!(
+            reported_pull(&labelled)["operation"],
+            "updated",
+            "{labelled:?}"
+        );
         assert!(repo.forge.only_pull().labels.contains(&"urgent".to_owned()));
 
         let writes = repo.forge.take_writes();
-        assert!(writes.iter().all(|line| line.contains("label") || line.starts_with("PUT ")), "{writes:?}");
+        assert!(
+            writes
+                .iter()
+                .all(|line| line.contains("label") || line.starts_with("PUT ")),
+            "{writes:?}"
+        );
 
-        let with_reviewer = repo.propose(&["--label", "urgent", "--reviewer", "ann", "--format=json"]);
-        assert_eq!(reported_pull(&with_reviewer)["operation"], "updated", "{with_reviewer:?}");
+        let with_reviewer =
+            repo.propose(&["--label", "urgent", "--reviewer", "ann", "--format=json"]);
+        assert_eq!(
+            reported_pull(&with_reviewer)["operation"],
+            "updated",
+            "{with_reviewer:?}"
+        );
         assert_eq!(repo.forge.only_pull().reviewers.len(), 1);
 
         repo.forge.server.clear_requests();
@@ -80,12 +110,23 @@ fn a_rerun_writes_only_the_changes() {
             state.pulls[0].title = "by a person".to_owned();
             state.pulls[0].body = format!("Seen by ops.\n\n{}", state.pulls[0].body);
         });
-        let with_reason = repo.propose(&["--label", "urgent", "--reviewer", "ann", "--reason", "it burns"]);
+        let with_reason = repo.propose(&[
+            "--label",
+            "urgent",
+            "--reviewer",
+            "ann",
+            "--reason",
+            "it burns",
+        ]);
         assert_eq!(with_reason.code, 0, "{with_reason:?}");
 
         let stored = repo.forge.only_pull();
         assert_eq!(stored.title, "by a person");
-        assert!(stored.body.starts_with("Seen by ops.\n\n") && stored.body.contains("it burns"), "{}", stored.body);
+        assert!(
+            stored.body.starts_with("Seen by ops.\n\n") && stored.body.contains("it burns"),
+            "{}",
+            stored.body
+        );
     }
 }
 
@@ -129,12 +170,19 @@ fn refuses_a_base_other_than_the_target_of_the_open_pull_request() {
         let expected = format!(
             "error: the open pull request {number} of `{BRANCH}` goes to `main`, not to `release`\nhint: --incident ID\n"
         );
-        assert_eq!((run.code, run.stdout.as_str(), run.stderr), (3, "", expected));
+        assert_eq!(
+            (run.code, run.stdout.as_str(), run.stderr),
+            (3, "", expected)
+        );
 
         // The pull request is also left unchanged if there is nothing to commit.
         let run = repo.propose(&["--base", "origin/release"]);
         assert_eq!(run.code, 4, "{run:?}");
-        assert!(run.stderr.contains("goes to `main`, not to `release`\nhint: --incident ID\n"), "{run:?}");
+        assert!(
+            run.stderr
+                .contains("goes to `main`, not to `release`\nhint: --incident ID\n"),
+            "{run:?}"
+        );
         assert_eq!(repo.origin.rev_parse(BRANCH), tip);
         repo.forge.assert_no_writes();
         assert_eq!(repo.forge.only_pull().body, created.body);
@@ -151,12 +199,18 @@ fn refuses_a_base_that_lacks_the_commit_that_the_branch_starts_from() {
     repo.propose(&[]).success();
     let tip = repo.origin.rev_parse(BRANCH);
     repo.forge.server.clear_requests();
-    for flags in [&["--base", "origin/release"][..], &["--base", "release", "--reason", "it burns"]] {
+    for flags in [
+        &["--base", "origin/release"][..],
+        &["--base", "release", "--reason", "it burns"],
+    ] {
         let run = repo.propose(flags);
         let expected = format!(
             "error: failed to prepare `{BRANCH}`\ncaused by: branch `{BRANCH}` starts from a commit that the base does not have\nhint: --incident ID\n"
         );
-        assert_eq!((run.code, run.stdout.as_str(), run.stderr), (3, "", expected));
+        assert_eq!(
+            (run.code, run.stdout.as_str(), run.stderr),
+            (3, "", expected)
+        );
     }
     assert_eq!(repo.origin.rev_parse(BRANCH), tip);
     repo.forge.assert_no_writes();
@@ -174,8 +228,16 @@ fn opens_a_draft_on_each_forge() {
             ForgeKind::GitLab => "Draft: ",
             ForgeKind::Gitea => "WIP: ",
         };
-        assert!(created.title.starts_with(&format!("{prefix}backup: ")), "{}", created.title);
-        assert_eq!((state, is_draft), (json!("draft"), prefix.is_empty()), "{run:?}");
+        assert!(
+            created.title.starts_with(&format!("{prefix}backup: ")),
+            "{}",
+            created.title
+        );
+        assert_eq!(
+            (state, is_draft),
+            (json!("draft"), prefix.is_empty()),
+            "{run:?}"
+        );
     }
 }
 
@@ -186,14 +248,20 @@ fn finds_its_pull_request_among_several_pages_of_others() {
         let original = repo.forge.only_pull();
         repo.forge.edit(|state| {
             let others = (200..207).map(|number| StoredPull::new(number, "ann", "another", ""));
-            let forks = (300..303)
-                .map(|number| StoredPull { is_fork: true, ..StoredPull::new(number, "eve", BRANCH, &original.body) });
+            let forks = (300..303).map(|number| StoredPull {
+                is_fork: true,
+                ..StoredPull::new(number, "eve", BRANCH, &original.body)
+            });
             state.pulls.extend(others.chain(forks));
         });
         repo.forge.server.clear_requests();
 
         let rerun = repo.propose(&["--format=json"]);
-        assert_eq!(reported_pull(&rerun)["number"], json!(original.number), "{rerun:?}");
+        assert_eq!(
+            reported_pull(&rerun)["number"],
+            json!(original.number),
+            "{rerun:?}"
+        );
         repo.forge.assert_no_writes();
     }
 }
@@ -201,8 +269,16 @@ fn finds_its_pull_request_among_several_pages_of_others() {
 #[test]
 fn pushes_the_branch_and_prints_a_compare_url_if_the_forge_refuses() {
     for (code, body, message) in [
-        (401, json!({"message": "Bad credentials"}), "401: Bad credentials"),
-        (403, json!({"message": "Resource not accessible"}), "403: Resource not accessible"),
+        (
+            401,
+            json!({"message": "Bad credentials"}),
+            "401: Bad credentials",
+        ),
+        (
+            403,
+            json!({"message": "Resource not accessible"}),
+            "403: Resource not accessible",
+        ),
         (404, json!({"message": "Not Found"}), "404: Not Found"),
         (
             422,
@@ -222,15 +298,25 @@ fn pushes_the_branch_and_prints_a_compare_url_if_the_forge_refuses() {
             let run = repo.propose(&[]);
             assert_eq!(run.code, 4, "{run:?}");
 
-            let (error, hint) = run.stderr.trim_end().split_once("\nhint: ").unwrap_or((&run.stderr, ""));
-            assert!(error.starts_with("error: ") && error.contains(message), "{run:?}");
+            let (error, hint) = run
+                .stderr
+                .trim_end()
+                .split_once("\nhint: ")
+                .unwrap_or((&run.stderr, ""));
+            assert!(
+                error.starts_with("error: ") && error.contains(message),
+                "{run:?}"
+            );
             assert_eq!(hint.is_empty(), code == 422, "{run:?}");
 
             // The pull request may exist already, so leeward must not open one.
             repo.forge.assert_no_writes();
             assert_eq!(repo.forge.state().pulls.len(), 0);
             assert_eq!(repo.origin.rev_parse(BRANCH), repo.local.rev_parse(BRANCH));
-            assert!(last_line_with_prefix(&run, "compare").contains("leeward"), "{run:?}");
+            assert!(
+                last_line_with_prefix(&run, "compare").contains("leeward"),
+                "{run:?}"
+            );
         }
     }
 }
@@ -242,13 +328,17 @@ fn waits_for_a_short_rate_limit_and_reports_a_long_one() {
         json_response(403, &body).with_header("retry-after", seconds)
     };
     let repo = HostedRepo::new(ForgeKind::GitHub);
-    repo.forge.fail_next(&endpoints::create_pull(ForgeKind::GitHub), rate_limit("1"));
+    repo.forge
+        .fail_next(&endpoints::create_pull(ForgeKind::GitHub), rate_limit("1"));
 
     let run = repo.propose(&[]);
     assert_eq!(run.code, 0, "{run:?}");
     repo.forge.assert_one_pull();
 
-    repo.forge.fail_next(&endpoints::list_pulls(ForgeKind::GitHub), rate_limit("3600"));
+    repo.forge.fail_next(
+        &endpoints::list_pulls(ForgeKind::GitHub),
+        rate_limit("3600"),
+    );
     let run = repo.propose(&[]);
     assert_eq!(run.code, 4, "{run:?}");
     assert!(run.stderr.contains("secondary rate limit"), "{run:?}");

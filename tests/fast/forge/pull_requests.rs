@@ -10,16 +10,24 @@ use crate::forge::fixture::{BRANCH, marker, sample_draft};
 fn opens_a_pull_request_and_a_rerun_writes_nothing() {
     for fake in FakeForge::all() {
         let first = fake.open_or_update(&sample_draft()).unwrap();
-        assert_eq!((first.action, first.warnings), (PullRequestAction::Created, vec![]));
+        assert_eq!(
+            (first.action, first.warnings),
+            (PullRequestAction::Created, vec![])
+        );
 
         let stored = fake.only_pull();
         assert_eq!(
             (stored.title, stored.head, stored.base),
             (sample_draft().title, BRANCH.to_owned(), "main".to_owned())
         );
-        assert_eq!((stored.labels, stored.is_draft), (sample_draft().labels, false));
+        assert_eq!(
+            (stored.labels, stored.is_draft),
+            (sample_draft().labels, false)
+        );
         assert!(
-            stored.body.starts_with("<!-- leeward:minio-a-1122/protect -->\n## What happened\n"),
+            stored
+                .body
+                .starts_with("<!-- leeward:minio-a-1122/protect -->\n## What happened\n"),
             "{}",
             stored.body
         );
@@ -39,23 +47,37 @@ fn opens_a_pull_request_and_a_rerun_writes_nothing() {
 #[test]
 fn a_draft_stays_a_draft_when_its_title_changes() {
     for fake in FakeForge::all() {
-        let draft = PullRequestSpec { is_draft: true, ..sample_draft() };
+        let draft = PullRequestSpec {
+            is_draft: true,
+            ..sample_draft()
+        };
         fake.open_or_update(&draft).unwrap();
 
         let rerun = fake.open_or_update(&draft).unwrap();
         assert_eq!(
             (rerun.action, rerun.pull.state, rerun.pull.title),
-            (PullRequestAction::Nothing, PullRequestState::Draft, sample_draft().title)
+            (
+                PullRequestAction::Nothing,
+                PullRequestState::Draft,
+                sample_draft().title
+            )
         );
 
-        let renamed = PullRequestSpec { title: "Another title".to_owned(), ..draft };
+        let renamed = PullRequestSpec {
+            title: "Another title".to_owned(),
+            ..draft
+        };
         let rerun = fake.open_or_update(&renamed).unwrap();
         assert_eq!(rerun.action, PullRequestAction::Updated);
 
         let rerun = fake.open_or_update(&renamed).unwrap();
         assert_eq!(
             (rerun.action, rerun.pull.state, rerun.pull.title.as_str()),
-            (PullRequestAction::Nothing, PullRequestState::Draft, "Another title")
+            (
+                PullRequestAction::Nothing,
+                PullRequestState::Draft,
+                "Another title"
+            )
         );
     }
 }
@@ -68,23 +90,36 @@ fn an_update_keeps_text_labels_and_reviewers_that_people_added() {
             let pull = &mut state.pulls[0];
             pull.labels.push("urgent".to_owned());
             pull.reviewers.push("ann".to_owned());
-            pull.body = format!("Please read!\r\n\r\n{}\r\n\r\nI did.", pull.body.replace('\n', "\r\n"));
+            pull.body = format!(
+                "Please read!\r\n\r\n{}\r\n\r\nI did.",
+                pull.body.replace('\n', "\r\n")
+            );
         });
         fake.server.clear_requests();
-        let updated = PullRequestSpec { body: "## New\n\nwords".to_owned(), ..sample_draft() };
+        let updated = PullRequestSpec {
+            body: "## New\n\nwords".to_owned(),
+            ..sample_draft()
+        };
 
         let result = fake.open_or_update(&updated).unwrap();
         assert_eq!(result.action, PullRequestAction::Updated);
         assert_eq!(fake.take_writes().len(), 1);
 
         let stored = fake.only_pull();
+        assert!(stored.body.starts_with(
+            "Please read!\r\n\r\n<!-- leeward:minio-a-1122/protect -->\n## New\n\nwords\n"
+        ));
         assert!(
-            stored.body.starts_with("Please read!\r\n\r\n<!-- leeward:minio-a-1122/protect -->\n## New\n\nwords\n")
+            stored.body.ends_with(" -->\r\n\r\nI did."),
+            "{}",
+            stored.body
         );
-        assert!(stored.body.ends_with(" -->\r\n\r\nI did."), "{}", stored.body);
         assert_eq!(stored.labels, ["leeward/protect", "urgent"]);
         assert_eq!(stored.reviewers, ["ann"]);
-        assert_eq!(fake.open_or_update(&updated).unwrap().action, PullRequestAction::Nothing);
+        assert_eq!(
+            fake.open_or_update(&updated).unwrap().action,
+            PullRequestAction::Nothing
+        );
         fake.assert_no_writes();
     }
 }
@@ -97,12 +132,24 @@ fn a_closed_pull_request_is_reopened_only_on_request() {
         fake.server.clear_requests();
 
         let unchanged = fake.open_or_update(&sample_draft()).unwrap();
-        assert_eq!((unchanged.action, unchanged.pull.state), (PullRequestAction::Nothing, PullRequestState::Closed));
+        assert_eq!(
+            (unchanged.action, unchanged.pull.state),
+            (PullRequestAction::Nothing, PullRequestState::Closed)
+        );
         fake.assert_no_writes();
 
-        let options = ReopenPolicy { reopen: true, ..ReopenPolicy::default() };
-        let opened = fake.client().open_or_update(&sample_draft(), &marker(), options).unwrap();
-        assert_eq!((opened.action, opened.pull.state), (PullRequestAction::Reopened, PullRequestState::Open));
+        let options = ReopenPolicy {
+            reopen: true,
+            ..ReopenPolicy::default()
+        };
+        let opened = fake
+            .client()
+            .open_or_update(&sample_draft(), &marker(), options)
+            .unwrap();
+        assert_eq!(
+            (opened.action, opened.pull.state),
+            (PullRequestAction::Reopened, PullRequestState::Open)
+        );
         assert_eq!(fake.take_writes().len(), 1);
         assert!(fake.only_pull().is_open);
     }
@@ -118,18 +165,35 @@ fn a_merged_pull_request_is_reported_with_its_commit_and_replaced_on_request() {
         let result = fake.open_or_update(&sample_draft()).unwrap();
         assert_eq!(
             (result.action, result.pull.state),
-            (PullRequestAction::Nothing, PullRequestState::Merged { commit: Some("c0ffee".to_owned()) })
+            (
+                PullRequestAction::Nothing,
+                PullRequestState::Merged {
+                    commit: Some("c0ffee".to_owned())
+                }
+            )
         );
         fake.assert_no_writes();
 
         // The caller asks for a new pull request if the merge was reverted.
-        let options = ReopenPolicy { open_another: true, ..ReopenPolicy::default() };
-        let other = fake.client().open_or_update(&sample_draft(), &marker(), options).unwrap();
-        assert_eq!((other.action, other.pull.state), (PullRequestAction::Created, PullRequestState::Open));
+        let options = ReopenPolicy {
+            open_another: true,
+            ..ReopenPolicy::default()
+        };
+        let other = fake
+            .client()
+            .open_or_update(&sample_draft(), &marker(), options)
+            .unwrap();
+        assert_eq!(
+            (other.action, other.pull.state),
+            (PullRequestAction::Created, PullRequestState::Open)
+        );
         assert_eq!(fake.state().pulls.len(), 2);
 
         // Later runs use the open pull request.
-        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().action, PullRequestAction::Nothing);
+        assert_eq!(
+            fake.open_or_update(&sample_draft()).unwrap().action,
+            PullRequestAction::Nothing
+        );
     }
 }
 
@@ -141,22 +205,46 @@ fn prefers_the_open_pull_request_and_then_the_newest_across_pages() {
         let number = fake.only_pull().number;
         fake.edit(|state| {
             let current = state.pulls.remove(0);
-            let closed_pull = |number| StoredPull { is_open: false, ..StoredPull::new(number, "bot", BRANCH, &body) };
-            state.pulls.extend([closed_pull(1), closed_pull(2), current]);
-            state.pulls.extend((200..205).map(|number| StoredPull::new(number, "ann", "another", "")));
-            state.pulls.push(StoredPull { is_fork: true, ..StoredPull::new(300, "bot", BRANCH, &body) });
+            let closed_pull = |number| StoredPull {
+                is_open: false,
+                ..StoredPull::new(number, "bot", BRANCH, &body)
+            };
+            state
+                .pulls
+                .extend([closed_pull(1), closed_pull(2), current]);
+            state
+                .pulls
+                .extend((200..205).map(|number| StoredPull::new(number, "ann", "another", "")));
+            state.pulls.push(StoredPull {
+                is_fork: true,
+                ..StoredPull::new(300, "bot", BRANCH, &body)
+            });
             state.pulls.push(StoredPull {
                 merge_commit: Some("0dd".to_owned()),
                 is_open: false,
                 ..StoredPull::new(301, "bot", BRANCH, "")
             });
         });
-        let found = fake.client().find(BRANCH, "main", &marker()).unwrap().unwrap();
-        assert_eq!((found.number, found.state), (number, PullRequestState::Open));
+        let found = fake
+            .client()
+            .find(BRANCH, "main", &marker())
+            .unwrap()
+            .unwrap();
+        assert_eq!(
+            (found.number, found.state),
+            (number, PullRequestState::Open)
+        );
 
         fake.edit(|state| state.pull_mut(&number.to_string()).is_open = false);
-        let found = fake.client().find(BRANCH, "main", &marker()).unwrap().unwrap();
-        assert_eq!((found.number, found.state), (number, PullRequestState::Closed));
+        let found = fake
+            .client()
+            .find(BRANCH, "main", &marker())
+            .unwrap()
+            .unwrap();
+        assert_eq!(
+            (found.number, found.state),
+            (number, PullRequestState::Closed)
+        );
     }
 }
 
@@ -165,10 +253,17 @@ fn never_edits_a_pull_request_with_another_author_or_without_the_marker() {
     for fake in FakeForge::all() {
         fake.open_or_update(&sample_draft()).unwrap();
         let marked = fake.only_pull().body;
-        for (author, body) in [("ann", marked.as_str()), ("ann", "mine"), ("bot", "a person took the mark away")] {
+        for (author, body) in [
+            ("ann", marked.as_str()),
+            ("ann", "mine"),
+            ("bot", "a person took the mark away"),
+        ] {
             fake.edit(|state| state.pulls = vec![StoredPull::new(7, author, BRANCH, body)]);
             fake.server.clear_requests();
-            let updated = PullRequestSpec { body: "new".to_owned(), ..sample_draft() };
+            let updated = PullRequestSpec {
+                body: "new".to_owned(),
+                ..sample_draft()
+            };
 
             let result = fake.open_or_update(&updated).unwrap();
             assert_eq!(
@@ -199,33 +294,57 @@ fn finds_its_pull_request_with_a_token_that_cannot_read_its_user() {
 #[test]
 fn reviews_are_requested_once_and_an_unknown_reviewer_is_not_an_error() {
     for fake in FakeForge::all() {
-        let with_reviewers = PullRequestSpec { reviewers: vec!["ann".to_owned(), "bot".to_owned()], ..sample_draft() };
+        let with_reviewers = PullRequestSpec {
+            reviewers: vec!["ann".to_owned(), "bot".to_owned()],
+            ..sample_draft()
+        };
         let result = fake.open_or_update(&with_reviewers).unwrap();
-        assert_eq!((result.action, result.warnings), (PullRequestAction::Created, vec![]));
+        assert_eq!(
+            (result.action, result.warnings),
+            (PullRequestAction::Created, vec![])
+        );
         assert_eq!(fake.only_pull().reviewers.len(), 1);
 
         fake.edit(|state| state.pulls[0].reviewers.clear());
         fake.server.clear_requests();
-        assert_eq!(fake.open_or_update(&with_reviewers).unwrap().action, PullRequestAction::Nothing);
+        assert_eq!(
+            fake.open_or_update(&with_reviewers).unwrap().action,
+            PullRequestAction::Nothing
+        );
         fake.assert_no_writes();
 
-        let with_reviewers = PullRequestSpec { reviewers: vec!["nobody".to_owned()], ..sample_draft() };
+        let with_reviewers = PullRequestSpec {
+            reviewers: vec!["nobody".to_owned()],
+            ..sample_draft()
+        };
         let result = fake.open_or_update(&with_reviewers).unwrap();
-        assert_eq!((result.action, result.warnings.len()), (PullRequestAction::Updated, 1));
+        assert_eq!(
+            (result.action, result.warnings.len()),
+            (PullRequestAction::Updated, 1)
+        );
     }
 }
 
 #[test]
 fn an_oversized_body_is_refused_and_a_long_title_is_shortened() {
     for fake in FakeForge::all() {
-        let long = PullRequestSpec { body: "x".repeat(1_000_000), ..sample_draft() };
+        let long = PullRequestSpec {
+            body: "x".repeat(1_000_000),
+            ..sample_draft()
+        };
         let error = fake.open_or_update(&long).unwrap_err();
         assert_eq!(leeward::failure::kind_of(&error).exit_code(), 3);
 
-        let fits = PullRequestSpec { body: "x".repeat(fake.client().max_body_bytes()), ..sample_draft() };
+        let fits = PullRequestSpec {
+            body: "x".repeat(fake.client().max_body_bytes()),
+            ..sample_draft()
+        };
         fake.server.clear_requests();
         fake.open_or_update(&fits).unwrap();
-        let long_title = PullRequestSpec { title: "t\n".repeat(999), ..sample_draft() };
+        let long_title = PullRequestSpec {
+            title: "t\n".repeat(999),
+            ..sample_draft()
+        };
         fake.open_or_update(&long_title).unwrap();
         assert_eq!(fake.only_pull().title.chars().count(), 240);
     }

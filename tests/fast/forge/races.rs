@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 use leeward::forge::{ForgeKind, PullRequestAction, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
-use crate::forge::fake::responses::{error_response, html_response, json_response, truncated_response};
+use crate::forge::fake::responses::{
+    error_response, html_response, json_response, truncated_response,
+};
 use crate::forge::fake::state::{DelayedLabels, StoredPull};
 use crate::forge::fake::{FakeForge, endpoints};
 use crate::forge::fixture::{BRANCH, ErrorText, in_parallel, marker, preview_parts, sample_draft};
@@ -27,10 +29,18 @@ fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
         let created: usize = thread::scope(|scope| {
             let run = || {
                 let client = fake.client();
-                let result = client.open_or_update(&sample_draft(), &marker(), ReopenPolicy::default()).unwrap();
+                let result = client
+                    .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+                    .unwrap();
                 assert_eq!(result.warnings, []);
 
-                client.sync_comments(result.pull.number, "preview", &preview_parts(&["one", "two"])).unwrap();
+                client
+                    .sync_comments(
+                        result.pull.number,
+                        "preview",
+                        &preview_parts(&["one", "two"]),
+                    )
+                    .unwrap();
                 usize::from(result.action == PullRequestAction::Created)
             };
             let runs: Vec<_> = (0..20).map(|_| scope.spawn(run)).collect();
@@ -41,7 +51,11 @@ fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
 
         let state = fake.state();
         assert_eq!(
-            state.comments.iter().map(|comment| comment.body.clone()).collect::<Vec<_>>(),
+            state
+                .comments
+                .iter()
+                .map(|comment| comment.body.clone())
+                .collect::<Vec<_>>(),
             preview_parts(&["one", "two"])
         );
         assert!(state.labels.len() <= 1, "{:?}", state.labels);
@@ -50,12 +64,18 @@ fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
 
 #[test]
 fn a_run_that_did_not_push_waits_for_another_to_open_the_pull_request() {
-    let follower_draft = PullRequestSpec { moved_branch: false, ..sample_draft() };
+    let follower_draft = PullRequestSpec {
+        moved_branch: false,
+        ..sample_draft()
+    };
     for fake in FakeForge::all() {
         thread::scope(|scope| {
             let follower = scope.spawn(|| fake.open_or_update(&follower_draft).unwrap());
             wait_for_first_request(&fake);
-            assert_eq!(fake.open_or_update(&sample_draft()).unwrap().action, PullRequestAction::Created);
+            assert_eq!(
+                fake.open_or_update(&sample_draft()).unwrap().action,
+                PullRequestAction::Created
+            );
             assert_ne!(follower.join().unwrap().action, PullRequestAction::Created);
         });
         fake.assert_one_pull();
@@ -63,28 +83,49 @@ fn a_run_that_did_not_push_waits_for_another_to_open_the_pull_request() {
 
     // If no other run opens the pull request, the waiting run does.
     let fake = FakeForge::new(ForgeKind::Gitea);
-    assert_eq!(fake.open_or_update(&follower_draft).unwrap().action, PullRequestAction::Created);
+    assert_eq!(
+        fake.open_or_update(&follower_draft).unwrap().action,
+        PullRequestAction::Created
+    );
 }
 
 #[test]
 fn a_run_that_finds_the_pull_request_before_its_labels_writes_nothing() {
-    let follower_draft = PullRequestSpec { moved_branch: false, ..sample_draft() };
+    let follower_draft = PullRequestSpec {
+        moved_branch: false,
+        ..sample_draft()
+    };
 
     // On GitHub, labels need a separate request after the pull request is created.
     let fake = FakeForge::new(ForgeKind::GitHub);
-    let unlabelled = PullRequestSpec { labels: Vec::new(), ..sample_draft() };
-    assert_eq!(fake.open_or_update(&unlabelled).unwrap().action, PullRequestAction::Created);
+    let unlabelled = PullRequestSpec {
+        labels: Vec::new(),
+        ..sample_draft()
+    };
+    assert_eq!(
+        fake.open_or_update(&unlabelled).unwrap().action,
+        PullRequestAction::Created
+    );
 
     fake.server.clear_requests();
     fake.edit(|state| {
-        state.delayed_labels = Some(DelayedLabels { after_listings: 1, names: follower_draft.labels.clone() });
+        state.delayed_labels = Some(DelayedLabels {
+            after_listings: 1,
+            names: follower_draft.labels.clone(),
+        });
     });
-    assert_eq!(fake.open_or_update(&follower_draft).unwrap().action, PullRequestAction::Nothing);
+    assert_eq!(
+        fake.open_or_update(&follower_draft).unwrap().action,
+        PullRequestAction::Nothing
+    );
     fake.assert_no_writes();
 
     // The run adds the labels if they never appear, because a person removed them or the first run crashed.
     fake.edit(|state| state.pulls[0].labels.clear());
-    assert_eq!(fake.open_or_update(&follower_draft).unwrap().action, PullRequestAction::Updated);
+    assert_eq!(
+        fake.open_or_update(&follower_draft).unwrap().action,
+        PullRequestAction::Updated
+    );
     assert_eq!(fake.only_pull().labels, follower_draft.labels);
 }
 
@@ -101,9 +142,10 @@ fn gitlab_and_gitea_get_the_labels_with_the_new_pull_request() {
 
 #[test]
 fn forbidden_labels_are_neither_an_error_nor_an_update() {
-    for (kind, line) in
-        [(ForgeKind::GitHub, "POST /api/v3/repos/o/r/labels"), (ForgeKind::Gitea, "POST /api/v1/repos/o/r/labels")]
-    {
+    for (kind, line) in [
+        (ForgeKind::GitHub, "POST /api/v3/repos/o/r/labels"),
+        (ForgeKind::Gitea, "POST /api/v1/repos/o/r/labels"),
+    ] {
         let fake = FakeForge::new(kind);
 
         // On Gitea, a run tries to create the label both before and after it opens the pull request.
@@ -114,11 +156,19 @@ fn forbidden_labels_are_neither_an_error_nor_an_update() {
 
         deny_twice();
         let first = fake.open_or_update(&sample_draft()).unwrap();
-        assert_eq!((first.action, first.warnings.len()), (PullRequestAction::Created, 1), "{first:?}");
+        assert_eq!(
+            (first.action, first.warnings.len()),
+            (PullRequestAction::Created, 1),
+            "{first:?}"
+        );
 
         deny_twice();
         let rerun = fake.open_or_update(&sample_draft()).unwrap();
-        assert_eq!((rerun.action, rerun.warnings.len()), (PullRequestAction::Nothing, 1), "{rerun:?}");
+        assert_eq!(
+            (rerun.action, rerun.warnings.len()),
+            (PullRequestAction::Nothing, 1),
+            "{rerun:?}"
+        );
     }
 }
 
@@ -126,9 +176,15 @@ fn forbidden_labels_are_neither_an_error_nor_an_update() {
 fn a_401_after_successful_requests_is_retried() {
     in_parallel(FakeForge::all(), |fake| {
         for _ in 0..2 {
-            fake.fail_next(&endpoints::create_pull(fake.kind), error_response(401, "database is closed"));
+            fake.fail_next(
+                &endpoints::create_pull(fake.kind),
+                error_response(401, "database is closed"),
+            );
         }
-        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().action, PullRequestAction::Created);
+        assert_eq!(
+            fake.open_or_update(&sample_draft()).unwrap().action,
+            PullRequestAction::Created
+        );
         fake.assert_one_pull();
     });
 }
@@ -136,9 +192,12 @@ fn a_401_after_successful_requests_is_retried() {
 #[test]
 fn after_an_unclear_response_the_client_checks_whether_the_pull_request_exists() {
     in_parallel(FakeForge::all(), |fake| {
-        for response in
-            [Response::Disconnect, truncated_response(), json_response(502, &json!({})), html_response(200, "<p>")]
-        {
+        for response in [
+            Response::Disconnect,
+            truncated_response(),
+            json_response(502, &json!({})),
+            html_response(200, "<p>"),
+        ] {
             // The forge creates the pull request, but the response is lost.
             fake.edit(|state| state.pulls.clear());
             fake.replace_next_response(&endpoints::create_pull(fake.kind), response.clone());
@@ -162,7 +221,10 @@ fn after_an_unclear_response_the_client_checks_whether_the_pull_request_exists()
         }
         let error = fake.open_or_update(&sample_draft()).unwrap_err();
         let ErrorText { message, .. } = ErrorText::new(&error, fake.server.port);
-        assert_eq!(message, "the connection to `HOST:PORT` broke before the answer was complete");
+        assert_eq!(
+            message,
+            "the connection to `HOST:PORT` broke before the answer was complete"
+        );
         assert_eq!(fake.state().pulls.len(), 0);
     });
 }
@@ -170,8 +232,13 @@ fn after_an_unclear_response_the_client_checks_whether_the_pull_request_exists()
 #[test]
 fn a_comment_whose_response_is_lost_is_not_written_twice() {
     for fake in FakeForge::all() {
-        fake.replace_next_response(&endpoints::create_comment(fake.kind, 5), json_response(502, &json!({})));
-        fake.client().sync_comments(5, "preview", &preview_parts(&["one"])).unwrap();
+        fake.replace_next_response(
+            &endpoints::create_comment(fake.kind, 5),
+            json_response(502, &json!({})),
+        );
+        fake.client()
+            .sync_comments(5, "preview", &preview_parts(&["one"]))
+            .unwrap();
         assert_eq!(fake.state().comments.len(), 1);
     }
 }
@@ -206,13 +273,30 @@ fn closes_its_new_pull_request_if_an_older_duplicate_appears() {
         fake.open_or_update(&sample_draft()).unwrap();
         let older = fake.only_pull();
         fake.merge_latest_pull("c0ffee");
-        fake.edit(|state| state.hidden_pull = Some(StoredPull { number: 50, ..older }));
+        fake.edit(|state| {
+            state.hidden_pull = Some(StoredPull {
+                number: 50,
+                ..older
+            })
+        });
 
-        let options = ReopenPolicy { open_another: true, ..ReopenPolicy::default() };
-        let result = fake.client().open_or_update(&sample_draft(), &marker(), options).unwrap();
+        let options = ReopenPolicy {
+            open_another: true,
+            ..ReopenPolicy::default()
+        };
+        let result = fake
+            .client()
+            .open_or_update(&sample_draft(), &marker(), options)
+            .unwrap();
         assert_eq!(result.pull.number, 50);
 
-        let open: Vec<u64> = fake.state().pulls.iter().filter(|pull| pull.is_open).map(|pull| pull.number).collect();
+        let open: Vec<u64> = fake
+            .state()
+            .pulls
+            .iter()
+            .filter(|pull| pull.is_open)
+            .map(|pull| pull.number)
+            .collect();
         assert_eq!(open, [50]);
     }
 }

@@ -20,7 +20,10 @@ fn primary_limit(seconds: u64) -> Response {
     error_response(403, PRIMARY_LIMIT)
         .with_header("date", "Mon, 23 Nov 2026 03:00:00 GMT")
         .with_header("x-ratelimit-remaining", "0")
-        .with_header("x-ratelimit-reset", &(date_as_unix_time + seconds).to_string())
+        .with_header(
+            "x-ratelimit-reset",
+            &(date_as_unix_time + seconds).to_string(),
+        )
 }
 
 fn secondary_limit(retry_after: &str) -> Response {
@@ -31,15 +34,25 @@ fn secondary_limit(retry_after: &str) -> Response {
 fn a_rate_limited_post_is_retried_after_the_wait() {
     let too_many_requests = error_response(429, "too many").with_header("retry-after", "1");
 
-    in_parallel([secondary_limit("1"), too_many_requests, primary_limit(0)], |response| {
-        let fake = FakeForge::new(ForgeKind::GitHub);
-        fake.fail_next(CREATE_PULL, response);
+    in_parallel(
+        [secondary_limit("1"), too_many_requests, primary_limit(0)],
+        |response| {
+            let fake = FakeForge::new(ForgeKind::GitHub);
+            fake.fail_next(CREATE_PULL, response);
 
-        let started = Instant::now();
-        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().action, PullRequestAction::Created);
-        assert!(started.elapsed() >= Duration::from_secs(1), "{:?}", started.elapsed());
-        fake.assert_one_pull();
-    });
+            let started = Instant::now();
+            assert_eq!(
+                fake.open_or_update(&sample_draft()).unwrap().action,
+                PullRequestAction::Created
+            );
+            assert!(
+                started.elapsed() >= Duration::from_secs(1),
+                "{:?}",
+                started.elapsed()
+            );
+            fake.assert_one_pull();
+        },
+    );
 }
 
 #[test]
@@ -58,7 +71,10 @@ fn a_wait_beyond_the_timeout_fails_at_once() {
         let error = fake.open_or_update(&sample_draft()).unwrap_err();
         assert!(started.elapsed() < Duration::from_secs(5));
         let ErrorText { message, hint, .. } = ErrorText::new(&error, fake.server.port);
-        assert_eq!(message, format!("`{CREATE_PULL}` on `HOST:PORT` returned 403: {forge_message}"));
+        assert_eq!(
+            message,
+            format!("`{CREATE_PULL}` on `HOST:PORT` returned 403: {forge_message}")
+        );
         assert_eq!(hint, Some(format!("run the command again in {seconds} s")));
         assert_eq!(fake.state().pulls.len(), 0);
     }
@@ -73,6 +89,9 @@ fn retries_of_a_permanent_limit_stop_at_the_timeout() {
         .unwrap_err();
     assert!(started.elapsed() < Duration::from_secs(3));
     let ErrorText { message, hint, .. } = ErrorText::new(&error, server.port);
-    assert_eq!(message, "`GET /api/v4/user` on `HOST:PORT` returned 429: slow down");
+    assert_eq!(
+        message,
+        "`GET /api/v4/user` on `HOST:PORT` returned 429: slow down"
+    );
     assert_eq!(hint.as_deref(), Some("run the command again later"));
 }

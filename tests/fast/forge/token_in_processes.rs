@@ -20,7 +20,8 @@ use crate::support::script::write_script;
 fn install_recording_programs(repo: &HostedRepo, bin: &Path, log: &Path) {
     let install = |name: &str, behaviour: &str| {
         let log = log.display();
-        let record = format!("{{ echo \"argv {name} $*\"; env | sed 's/^/env {name} /'; }} >> '{log}'");
+        let record =
+            format!("{{ echo \"argv {name} $*\"; env | sed 's/^/env {name} /'; }} >> '{log}'");
         write_script(&bin.join(name), &format!("{record}\n{behaviour}"));
     };
     let exec_path = repo.local.git(&["--exec-path"]);
@@ -29,7 +30,10 @@ fn install_recording_programs(repo: &HostedRepo, bin: &Path, log: &Path) {
     install("git", &format!("exec '{exec_path}/git' \"$@\""));
 
     // ssh-keygen writes the signature next to the file in its last argument.
-    install("ssh-keygen", "for last; do :; done\necho '-----BEGIN SSH SIGNATURE-----' > \"$last.sig\"");
+    install(
+        "ssh-keygen",
+        "for last; do :; done\necho '-----BEGIN SSH SIGNATURE-----' > \"$last.sig\"",
+    );
     install("kustomize", "echo v5.6.0; exit 1");
     install("kubectl", "echo v5.6.0; exit 1");
     install("plugin", &format!("echo '{credential}'"));
@@ -38,7 +42,10 @@ fn install_recording_programs(repo: &HostedRepo, bin: &Path, log: &Path) {
 /// Returns a kubeconfig with a credential plugin, for a server that refuses connections.
 fn kubeconfig_with_plugin(plugin: &Path) -> String {
     let version = "client.authentication.k8s.io/v1";
-    let user = format!("{{exec: {{apiVersion: {version}, interactiveMode: Never, command: '{}'}}}}", plugin.display());
+    let user = format!(
+        "{{exec: {{apiVersion: {version}, interactiveMode: Never, command: '{}'}}}}",
+        plugin.display()
+    );
     kubeconfig_for(closed_port(), &user)
 }
 
@@ -46,19 +53,34 @@ fn kubeconfig_with_plugin(plugin: &Path) -> String {
 fn no_program_gets_the_token_in_an_argument_and_only_git_in_its_environment() {
     let repo = HostedRepo::new(ForgeKind::Gitea);
     repo.local.git(&["config", "gpg.format", "ssh"]);
-    repo.local.git(&["config", "user.signingkey", "key::ssh-ed25519 AAAA"]);
+    repo.local
+        .git(&["config", "user.signingkey", "key::ssh-ed25519 AAAA"]);
 
     // The log will contain the token, so it is outside the directory that is searched for leaks.
     let bin = TempDir::new().unwrap();
     let log = bin.path().join("log");
     install_recording_programs(&repo, bin.path(), &log);
-    repo.local.write("../kubeconfig", &kubeconfig_with_plugin(&bin.path().join("plugin")));
+    repo.local.write(
+        "../kubeconfig",
+        &kubeconfig_with_plugin(&bin.path().join("plugin")),
+    );
 
-    let path = format!("{}:{}", bin.path().display(), search_path_with_leeward().display());
+    let path = format!(
+        "{}:{}",
+        bin.path().display(),
+        search_path_with_leeward().display()
+    );
 
     let signing_args = PROPOSE_PR.map(|arg| if arg == "--no-sign" { "--sign" } else { arg });
-    repo.leeward(&[&signing_args[..], &["--kubeconfig", "../kubeconfig"]].concat(), &[("PATH", &path)]).success();
-    let failed_build = repo.leeward(&[&PROPOSE_PR[..], &["--builder=binary"]].concat(), &[("PATH", &path)]);
+    repo.leeward(
+        &[&signing_args[..], &["--kubeconfig", "../kubeconfig"]].concat(),
+        &[("PATH", &path)],
+    )
+    .success();
+    let failed_build = repo.leeward(
+        &[&PROPOSE_PR[..], &["--builder=binary"]].concat(),
+        &[("PATH", &path)],
+    );
     assert_ne!(failed_build.code, 0, "{failed_build:?}");
 
     let log = fs::read_to_string(&log).unwrap();
@@ -79,20 +101,36 @@ fn no_argument_and_no_other_variable_of_any_process_holds_the_token() {
     let log = tempfile::NamedTempFile::new().unwrap();
 
     let mut strace = repo.local.command_in_repo("strace");
-    strace.args(["-f", "-qq", "-v", "-s", "65536", "-e", "trace=execve", "-o"]).arg(log.path());
+    strace
+        .args(["-f", "-qq", "-v", "-s", "65536", "-e", "trace=execve", "-o"])
+        .arg(log.path());
     run_without_leak(strace.arg(LEEWARD).args(PROPOSE_PR).arg("--forge=gitlab")).success();
 
     let trace = fs::read_to_string(log.path()).unwrap();
-    assert!(trace.contains("git-remote-http") && trace.contains("--porcelain"), "{trace}");
-    assert!(contains_token(&trace), "the trace lacks the environments: {trace}");
+    assert!(
+        trace.contains("git-remote-http") && trace.contains("--porcelain"),
+        "{trace}"
+    );
+    assert!(
+        contains_token(&trace),
+        "the trace lacks the environments: {trace}"
+    );
 
     // Each line has the form `execve("program", ["argument", ...], ["NAME=value", ...])`.
     for line in trace.lines().filter(|line| contains_token(line)) {
         let (arguments, environment) = line.split_once("], [").unwrap_or_else(|| panic!("{line}"));
         assert!(!contains_token(arguments), "{arguments}");
 
-        for variable in environment.split("\", \"").filter(|variable| contains_token(variable)) {
-            assert!(variable.trim_start_matches('"').starts_with("GITLAB_TOKEN="), "{variable}");
+        for variable in environment
+            .split("\", \"")
+            .filter(|variable| contains_token(variable))
+        {
+            assert!(
+                variable
+                    .trim_start_matches('"')
+                    .starts_with("GITLAB_TOKEN="),
+                "{variable}"
+            );
         }
     }
     repo.assert_no_file_contains_token();

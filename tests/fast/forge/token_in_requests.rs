@@ -5,14 +5,19 @@ use serde_json::json;
 
 use crate::forge::fake::FakeForge;
 use crate::forge::fake::responses::{html_response, json_response};
-use crate::forge::fixture::{ALL_KINDS, CANARY, ErrorText, connect, in_parallel, marker, preview_parts, sample_draft};
+use crate::forge::fixture::{
+    ALL_KINDS, CANARY, ErrorText, connect, in_parallel, marker, preview_parts, sample_draft,
+};
 use crate::support::http::{Response, Server, closed_port};
 
 #[test]
 fn a_token_that_the_forge_echoes_is_masked_in_errors() {
     let redirect_url = format!("http://{CANARY}@127.0.0.1:{}/", closed_port());
     let responses = [
-        json_response(401, &json!({"message": format!("Bearer {CANARY} is wrong"), "errors": [{"message": CANARY}]})),
+        json_response(
+            401,
+            &json!({"message": format!("Bearer {CANARY} is wrong"), "errors": [{"message": CANARY}]}),
+        ),
         json_response(422, &json!({"message": {CANARY: [CANARY]}})),
         Response::new(500, format!("{CANARY}\u{1b}[2J\n{CANARY}")).with_content_type("text/plain"),
         html_response(502, &format!("<title>{CANARY}</title>")),
@@ -21,18 +26,25 @@ fn a_token_that_the_forge_echoes_is_masked_in_errors() {
 
     in_parallel(ALL_KINDS, |kind| {
         in_parallel(responses.clone(), |response| {
-            let Response::Complete { status, .. } = response else { unreachable!() };
+            let Response::Complete { status, .. } = response else {
+                unreachable!()
+            };
             let server = Server::always(response);
             let client = connect(kind, &server);
 
-            let error = client.open_or_update(&sample_draft(), &marker(), ReopenPolicy::default()).unwrap_err();
+            let error = client
+                .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+                .unwrap_err();
 
             // Another error, such as a timeout, would not contain the token in the first place.
             let message = ErrorText::new(&error, server.port).message;
             assert!(message.contains(&status.to_string()), "{message}");
 
             let printed = format!("{error:?}\n{error:#}\n{client:?}");
-            assert!(!printed.contains(CANARY) && !printed.contains('\u{1b}'), "{printed}");
+            assert!(
+                !printed.contains(CANARY) && !printed.contains('\u{1b}'),
+                "{printed}"
+            );
         });
     });
 }
@@ -41,17 +53,32 @@ fn a_token_that_the_forge_echoes_is_masked_in_errors() {
 fn the_token_is_in_one_header_of_each_request_and_nowhere_else() {
     for fake in FakeForge::all() {
         let client = fake.client();
-        let result = client.open_or_update(&sample_draft(), &marker(), ReopenPolicy::default()).unwrap();
-        client.sync_comments(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
+        let result = client
+            .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+            .unwrap();
+        client
+            .sync_comments(result.pull.number, "preview", &preview_parts(&["one"]))
+            .unwrap();
         let requests = fake.server.requests();
-        assert!(requests.iter().any(|request| request.method == "POST"), "{requests:?}");
+        assert!(
+            requests.iter().any(|request| request.method == "POST"),
+            "{requests:?}"
+        );
 
         for request in requests {
-            let headers_with_token: Vec<&String> =
-                request.headers.iter().filter(|(_, value)| value.contains(CANARY)).map(|(name, _)| name).collect();
+            let headers_with_token: Vec<&String> = request
+                .headers
+                .iter()
+                .filter(|(_, value)| value.contains(CANARY))
+                .map(|(name, _)| name)
+                .collect();
             assert_eq!(
                 headers_with_token,
-                [if fake.kind == ForgeKind::GitLab { "private-token" } else { "authorization" }]
+                [if fake.kind == ForgeKind::GitLab {
+                    "private-token"
+                } else {
+                    "authorization"
+                }]
             );
             assert!(!request.target.contains(CANARY) && !request.text().contains(CANARY));
         }
@@ -65,20 +92,34 @@ fn no_redirect_and_no_link_is_followed_to_another_server() {
     let other = Server::always(json_response(200, &json!([])));
     let other_url = format!("{}/api/v3/user", other.url());
     for status in [301, 302, 303, 307, 308] {
-        let server = Server::always(json_response(status, &json!({})).with_header("location", &other_url));
+        let server =
+            Server::always(json_response(status, &json!({})).with_header("location", &other_url));
 
         let error = connect(ForgeKind::GitHub, &server)
             .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
             .unwrap_err();
-        assert!(ErrorText::new(&error, server.port).message.contains("was redirected"), "{error:#}");
+        assert!(
+            ErrorText::new(&error, server.port)
+                .message
+                .contains("was redirected"),
+            "{error:#}"
+        );
     }
     let link = format!("<{other_url}>; rel=\"next\"");
-    let server = Server::start(move |request| match (request.path.as_str(), request.parameter("page")) {
-        ("/api/v3/user", _) => json_response(200, &json!({"login": "bot"})),
-        (_, Some("1")) => json_response(200, &json!([])).with_header("link", &link),
-        _ => json_response(200, &json!([])),
-    });
-    assert_eq!(connect(ForgeKind::GitHub, &server).find("x", "main", &marker()).unwrap(), None);
+    let server =
+        Server::start(
+            move |request| match (request.path.as_str(), request.parameter("page")) {
+                ("/api/v3/user", _) => json_response(200, &json!({"login": "bot"})),
+                (_, Some("1")) => json_response(200, &json!([])).with_header("link", &link),
+                _ => json_response(200, &json!([])),
+            },
+        );
+    assert_eq!(
+        connect(ForgeKind::GitHub, &server)
+            .find("x", "main", &marker())
+            .unwrap(),
+        None
+    );
     assert_eq!(server.request_lines().len(), 3);
     assert_eq!(other.request_lines(), Vec::<String>::new());
 }
@@ -99,6 +140,9 @@ fn parsing_a_remote_url_never_reveals_credentials() {
         format!("http://u:{CANARY}@[::1/o/r"),
     ] {
         let detected = Project::detect(&url, None, &environment);
-        assert!(!format!("{detected:?}").contains(CANARY), "{url}: {detected:?}");
+        assert!(
+            !format!("{detected:?}").contains(CANARY),
+            "{url}: {detected:?}"
+        );
     }
 }

@@ -27,27 +27,44 @@ fn closes_the_pull_request_and_writes_nothing_the_second_time() {
 
         // Every pull request from the deleted branch is closed, whoever opened it. Those from other branches stay open.
         repo.forge.edit(|state| {
-            state.pulls.push(StoredPull::new(number + 1, "ann", BRANCH, "to a release"));
-            state.pulls.push(StoredPull::new(number + 2, "ann", "another", ""));
+            state
+                .pulls
+                .push(StoredPull::new(number + 1, "ann", BRANCH, "to a release"));
+            state
+                .pulls
+                .push(StoredPull::new(number + 2, "ann", "another", ""));
         });
         repo.forge.server.clear_requests();
         let run = withdraw(&repo);
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
         assert!(
-            last_line_with_prefix(&run, "removed").starts_with(&format!("removed   {BRANCH} here and on origin, was ")),
+            last_line_with_prefix(&run, "removed")
+                .starts_with(&format!("removed   {BRANCH} here and on origin, was ")),
             "{run:?}"
         );
-        assert!(last_line_with_prefix(&run, "closed").starts_with("closed    https://forge/"), "{run:?}");
+        assert!(
+            last_line_with_prefix(&run, "closed").starts_with("closed    https://forge/"),
+            "{run:?}"
+        );
 
-        let open: Vec<u64> =
-            repo.forge.state().pulls.iter().filter(|pull| pull.is_open).map(|pull| pull.number).collect();
+        let open: Vec<u64> = repo
+            .forge
+            .state()
+            .pulls
+            .iter()
+            .filter(|pull| pull.is_open)
+            .map(|pull| pull.number)
+            .collect();
         assert_eq!(open, vec![number + 2]);
         assert_eq!(remote_branch(&repo), "");
         assert_eq!(repo.forge.take_writes().len(), 2);
 
         let rerun = withdraw(&repo);
         assert_eq!((rerun.code, rerun.stderr.as_str()), (0, ""), "{rerun:?}");
-        assert!(last_line_with_prefix(&rerun, "nothing").starts_with("nothing to withdraw: "), "{rerun:?}");
+        assert!(
+            last_line_with_prefix(&rerun, "nothing").starts_with("nothing to withdraw: "),
+            "{rerun:?}"
+        );
         repo.forge.assert_no_writes();
         repo.assert_no_file_contains_token();
     }
@@ -60,13 +77,16 @@ fn changes_nothing_if_the_branch_has_a_manual_commit() {
         repo.local.git(&["switch", "-q", "--detach", BRANCH]);
         repo.local.write("NOTE.md", "by a person\n");
         let manual_commit = repo.local.commit("a note");
-        repo.local.git(&["push", "-q", "origin", &format!("HEAD:refs/heads/{BRANCH}")]);
+        repo.local
+            .git(&["push", "-q", "origin", &format!("HEAD:refs/heads/{BRANCH}")]);
         repo.local.git(&["switch", "-q", "main"]);
         repo.forge.server.clear_requests();
 
         let run = withdraw(&repo);
-        let message =
-            format!("error: somebody else made commit {} `a note` on `{BRANCH}`\nhint: git push ", &manual_commit[..7]);
+        let message = format!(
+            "error: somebody else made commit {} `a note` on `{BRANCH}`\nhint: git push ",
+            &manual_commit[..7]
+        );
         assert_eq!(run.code, 3, "{run:?}");
         assert_eq!(run.stdout.as_str(), "", "{run:?}");
         assert!(run.stderr.starts_with(&message), "{run:?}");
@@ -80,19 +100,33 @@ fn changes_nothing_if_the_branch_has_a_manual_commit() {
 fn reports_a_partial_withdrawal_and_the_next_run_completes_it() {
     for repo in HostedRepo::on_each_forge() {
         repo.propose(&[]).success();
-        repo.forge.fail_next(&endpoints::list_pulls(repo.forge.kind), error_response(403, "not for you"));
+        repo.forge.fail_next(
+            &endpoints::list_pulls(repo.forge.kind),
+            error_response(403, "not for you"),
+        );
 
         let run = withdraw(&repo);
         assert_eq!(run.code, 4, "{run:?}");
         assert_eq!(remote_branch(&repo), "", "{run:?}");
         assert!(repo.forge.only_pull().is_open, "{run:?}");
-        assert!(last_line_with_prefix(&run, "removed").contains(" here and on origin, was "), "{run:?}");
-        assert!(run.stderr.starts_with(&format!("error: failed to close the pull request of `{BRANCH}`: ")), "{run:?}");
+        assert!(
+            last_line_with_prefix(&run, "removed").contains(" here and on origin, was "),
+            "{run:?}"
+        );
+        assert!(
+            run.stderr.starts_with(&format!(
+                "error: failed to close the pull request of `{BRANCH}`: "
+            )),
+            "{run:?}"
+        );
 
         let retry = withdraw(&repo);
         assert_eq!(retry.code, 0, "{retry:?}");
         assert!(!repo.forge.only_pull().is_open, "{retry:?}");
-        assert!(retry.stdout.starts_with("closed    https://forge/"), "{retry:?}");
+        assert!(
+            retry.stdout.starts_with("closed    https://forge/"),
+            "{retry:?}"
+        );
 
         // The pull request is closed even if the remote refuses to delete the branch.
         repo.propose(&["--reopen"]).success();
@@ -102,7 +136,11 @@ fn reports_a_partial_withdrawal_and_the_next_run_completes_it() {
         assert_eq!(run.code, 4, "{run:?}");
         assert_eq!(remote_branch(&repo).trim(), BRANCH, "{run:?}");
         assert!(!repo.forge.only_pull().is_open, "{run:?}");
-        assert!(run.stderr.starts_with(&format!("error: `{BRANCH}` may still be on `origin`: ")), "{run:?}");
+        assert!(
+            run.stderr
+                .starts_with(&format!("error: `{BRANCH}` may still be on `origin`: ")),
+            "{run:?}"
+        );
         let expected = format!(
             "protected branch hook declined\nhint: git push --force-with-lease={BRANCH}:{tip} origin :refs/heads/{BRANCH}\n"
         );
@@ -116,10 +154,17 @@ fn reports_a_pull_request_that_was_merged_during_the_run() {
         repo.propose(&[]).success();
 
         // The forge reports a merge that the fetched base does not contain yet.
-        repo.forge.merge_latest_pull("1234567890123456789012345678901234567890");
+        repo.forge
+            .merge_latest_pull("1234567890123456789012345678901234567890");
         let run = withdraw(&repo);
         let message = format!("error: the pull request of `{BRANCH}` was merged in the meantime\n");
-        assert_eq!((run.code, run.stderr), (4, format!("{message}hint: leeward status --incident minio-a-1122\n")));
+        assert_eq!(
+            (run.code, run.stderr),
+            (
+                4,
+                format!("{message}hint: leeward status --incident minio-a-1122\n")
+            )
+        );
     }
 }
 
@@ -135,14 +180,23 @@ fn a_pull_request_that_cannot_be_reopened_is_replaced_once() {
             ForgeKind::GitLab => format!("PUT /api/v4/projects/g%2Fs%2Fr/merge_requests/{number}"),
             ForgeKind::Gitea => format!("PATCH /api/v1/repos/o/r/pulls/{number}"),
         };
-        let open_states = || repo.forge.state().pulls.iter().map(|pull| pull.is_open).collect::<Vec<_>>();
+        let open_states = || {
+            repo.forge
+                .state()
+                .pulls
+                .iter()
+                .map(|pull| pull.is_open)
+                .collect::<Vec<_>>()
+        };
 
         // A missing permission is no reason for a second pull request.
-        repo.forge.fail_next(&reopen, error_response(403, "Forbidden"));
+        repo.forge
+            .fail_next(&reopen, error_response(403, "Forbidden"));
         assert_eq!(repo.propose(&["--reopen"]).code, 4);
         assert_eq!(open_states(), [false]);
 
-        repo.forge.fail_next(&reopen, error_response(422, "Validation Failed"));
+        repo.forge
+            .fail_next(&reopen, error_response(422, "Validation Failed"));
         for _ in 0..2 {
             let run = repo.propose(&["--reopen"]);
             assert_eq!(run.code, 0, "{run:?}");

@@ -2,7 +2,9 @@
 
 use leeward::failure::FailureKind;
 
-use crate::git::fixture::{BRANCH, TestRepoExt as _, assert_fails, propose, sample_changes, sample_repo};
+use crate::git::fixture::{
+    BRANCH, TestRepoExt as _, assert_fails, propose, sample_changes, sample_repo,
+};
 use crate::support::repo::TestRepo;
 
 fn default_base(repo: &TestRepo) -> String {
@@ -17,7 +19,10 @@ fn prefers_the_default_branch_of_the_remote() {
     clone.write("local.txt", "not pushed\n");
     clone.commit("local");
     assert_eq!(default_base(&clone), "origin/trunk");
-    assert_eq!(clone.open().base(None).unwrap().commit.id, repo.rev_parse("trunk"));
+    assert_eq!(
+        clone.open().base(None).unwrap().commit.id,
+        repo.rev_parse("trunk")
+    );
 }
 
 #[test]
@@ -37,21 +42,40 @@ fn falls_back_to_main_or_master_if_the_remote_has_no_default() {
     );
 
     clone.git(&["update-ref", "-d", "refs/remotes/origin/main"]);
-    clone.git(&["symbolic-ref", "refs/remotes/origin/HEAD", "refs/remotes/origin/gone"]);
+    clone.git(&[
+        "symbolic-ref",
+        "refs/remotes/origin/HEAD",
+        "refs/remotes/origin/gone",
+    ]);
     assert_eq!(default_base(&clone), "origin/master");
 
     clone.git(&["update-ref", "-d", "refs/remotes/origin/master"]);
-    assert_fails(clone.open().base(None), FailureKind::Refused, Some("--base REV"), &["`origin`"]);
+    assert_fails(
+        clone.open().base(None),
+        FailureKind::Refused,
+        Some("--base REV"),
+        &["`origin`"],
+    );
 }
 
 #[test]
 fn chooses_among_several_remotes() {
     let repo = sample_repo();
     for remote in ["fork", "other"] {
-        repo.git(&["remote", "add", remote, &format!("file://{}", repo.path().display())]);
+        repo.git(&[
+            "remote",
+            "add",
+            remote,
+            &format!("file://{}", repo.path().display()),
+        ]);
         repo.git(&["fetch", "-q", remote]);
     }
-    assert_fails(repo.open().base(None), FailureKind::Refused, Some("--base fork/main"), &["`fork`, `other`"]);
+    assert_fails(
+        repo.open().base(None),
+        FailureKind::Refused,
+        Some("--base fork/main"),
+        &["`fork`, `other`"],
+    );
 
     repo.git(&["config", "branch.main.remote", "other"]);
     assert_eq!(default_base(&repo), "other/main");
@@ -89,10 +113,20 @@ fn takes_the_checked_out_branch_without_a_remote() {
 #[test]
 fn refuses_an_unborn_branch_and_a_remote_that_was_never_fetched() {
     let repo = TestRepo::empty();
-    assert_fails(repo.open().base(None), FailureKind::Refused, Some("--base REV"), &["`main` has no commit yet"]);
+    assert_fails(
+        repo.open().base(None),
+        FailureKind::Refused,
+        Some("--base REV"),
+        &["`main` has no commit yet"],
+    );
 
     repo.git(&["remote", "add", "origin", "https://example.org/x.git"]);
-    assert_fails(repo.open().base(None), FailureKind::Refused, Some("git fetch origin"), &["`origin`"]);
+    assert_fails(
+        repo.open().base(None),
+        FailureKind::Refused,
+        Some("git fetch origin"),
+        &["`origin`"],
+    );
 }
 
 #[test]
@@ -103,30 +137,67 @@ fn resolves_revisions_and_refuses_missing_ones() {
     let repository = repo.open();
     for rev in ["v1", "main", "HEAD", "main^{commit}", &first[..10]] {
         let base = repository.base(Some(rev)).unwrap();
-        assert_eq!((base.commit.id.as_str(), base.name.as_str()), (first.as_str(), rev));
+        assert_eq!(
+            (base.commit.id.as_str(), base.name.as_str()),
+            (first.as_str(), rev)
+        );
         assert_eq!(base.commit.short(), &first[..7]);
         assert_eq!(base.commit.summary.as_str(), "first");
     }
     let hint = Some("--base main");
-    for missing in
-        ["nope", "main~1", "deadbeef", "deadbeefdeadbeefdeadbeefdeadbeefdeadbeef", "v2^{}", "main@{upstream}"]
-    {
-        assert_fails(repository.base(Some(missing)), FailureKind::Refused, hint, &[&format!("`{missing}`")]);
+    for missing in [
+        "nope",
+        "main~1",
+        "deadbeef",
+        "deadbeefdeadbeefdeadbeefdeadbeefdeadbeef",
+        "v2^{}",
+        "main@{upstream}",
+    ] {
+        assert_fails(
+            repository.base(Some(missing)),
+            FailureKind::Refused,
+            hint,
+            &[&format!("`{missing}`")],
+        );
     }
     for invalid in ["", "a b", "..", "main..v1", "\u{7}", "a\n"] {
-        assert_fails(repository.base(Some(invalid)), FailureKind::Refused, hint, &["failed to resolve revision"]);
+        assert_fails(
+            repository.base(Some(invalid)),
+            FailureKind::Refused,
+            hint,
+            &["failed to resolve revision"],
+        );
     }
-    assert_fails(repository.base(Some("main:docs")), FailureKind::Refused, Some("--base REV"), &["not a commit"]);
+    assert_fails(
+        repository.base(Some("main:docs")),
+        FailureKind::Refused,
+        Some("--base REV"),
+        &["not a commit"],
+    );
 }
 
 #[test]
 fn an_unreadable_commit_is_not_reported_as_missing() {
     let repo = sample_repo();
     let first = repo.rev_parse("main");
-    let object = repo.path().join(".git/objects").join(&first[..2]).join(&first[2..]);
+    let object = repo
+        .path()
+        .join(".git/objects")
+        .join(&first[..2])
+        .join(&first[2..]);
     std::fs::remove_file(object).unwrap();
-    assert_fails(repo.open().base(Some("main")), FailureKind::External, Some("git fsck --full"), &["`main`"]);
-    assert_fails(repo.open().base(None), FailureKind::External, None, &["refs/heads/main"]);
+    assert_fails(
+        repo.open().base(Some("main")),
+        FailureKind::External,
+        Some("git fsck --full"),
+        &["`main`"],
+    );
+    assert_fails(
+        repo.open().base(None),
+        FailureKind::External,
+        None,
+        &["refs/heads/main"],
+    );
 }
 
 #[test]
@@ -140,12 +211,17 @@ fn lists_local_and_remote_leeward_branches_once() {
     let main = clone.rev_parse("main");
 
     let list_branches = |repo: &TestRepo| repo.open().leeward_branches().unwrap();
-    let found: Vec<(String, String)> =
-        list_branches(&clone).into_iter().map(|(name, commit)| (name, commit.id)).collect();
+    let found: Vec<(String, String)> = list_branches(&clone)
+        .into_iter()
+        .map(|(name, commit)| (name, commit.id))
+        .collect();
     let published = clone.rev_parse(&format!("origin/{BRANCH}"));
     assert_eq!(
         found,
-        [(BRANCH.to_owned(), published), ("leeward/minio-a/resume".to_owned(), main)],
+        [
+            (BRANCH.to_owned(), published),
+            ("leeward/minio-a/resume".to_owned(), main)
+        ],
         "the remote branch wins over a local branch that is behind"
     );
     assert_eq!(list_branches(&repo).len(), 2);
@@ -158,14 +234,25 @@ fn finds_the_target_branch_and_whether_it_is_the_default() {
     let clone = repo.clone_to("clone", &[]).with_local_settings();
     let trunk_for = |base: Option<&str>| {
         let repository = clone.open();
-        let trunk = repository.base_branch(&repository.base(base).unwrap()).unwrap();
+        let trunk = repository
+            .base_branch(&repository.base(base).unwrap())
+            .unwrap();
         (trunk.branch, trunk.is_default)
     };
     let main = (Some("main".to_owned()), Some(true));
-    for base in [None, Some("main"), Some("origin/main"), Some("origin/HEAD"), Some("refs/heads/main")] {
+    for base in [
+        None,
+        Some("main"),
+        Some("origin/main"),
+        Some("origin/HEAD"),
+        Some("refs/heads/main"),
+    ] {
         assert_eq!(trunk_for(base), main, "{base:?}");
     }
-    assert_eq!(trunk_for(Some("origin/release/1")), (Some("release/1".to_owned()), Some(false)));
+    assert_eq!(
+        trunk_for(Some("origin/release/1")),
+        (Some("release/1".to_owned()), Some(false))
+    );
     assert_eq!(trunk_for(Some("HEAD~0")), (None, None));
 
     clone.git(&["remote", "set-head", "origin", "--delete"]);
@@ -176,8 +263,19 @@ fn finds_the_target_branch_and_whether_it_is_the_default() {
 fn remote_urls_are_returned_without_credentials() {
     let repo = sample_repo();
     let base = repo.open().base(None).unwrap();
-    assert_eq!(repo.open().base_branch(&base).unwrap().addresses, Vec::<String>::new());
+    assert_eq!(
+        repo.open().base_branch(&base).unwrap().addresses,
+        Vec::<String>::new()
+    );
 
-    repo.git(&["remote", "add", "far", "https://me:geheim@git.example.org/dba/fleet.git"]);
-    assert_eq!(repo.open().base_branch(&base).unwrap().addresses, ["https://git.example.org/dba/fleet.git"]);
+    repo.git(&[
+        "remote",
+        "add",
+        "far",
+        "https://me:geheim@git.example.org/dba/fleet.git",
+    ]);
+    assert_eq!(
+        repo.open().base_branch(&base).unwrap().addresses,
+        ["https://git.example.org/dba/fleet.git"]
+    );
 }

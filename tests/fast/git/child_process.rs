@@ -53,7 +53,12 @@ impl ChildRun {
 
 /// Prepares a child that commits the sample proposal. `wrapper` is a command such as `strace`, or empty.
 pub(crate) fn propose_command(wrapper: &[&str], repo: &Path) -> Command {
-    child_command(wrapper, &std::env::current_exe().unwrap(), PROPOSE_TEST, repo)
+    child_command(
+        wrapper,
+        &std::env::current_exe().unwrap(),
+        PROPOSE_TEST,
+        repo,
+    )
 }
 
 /// Prepares a child that commits and pushes the sample proposal.
@@ -64,11 +69,29 @@ pub(crate) fn push_command(wrapper: &[&str], repo: &Path) -> Command {
 }
 
 /// Prepares a child whose Git settings, including the identity, come only from the repository.
-pub(crate) fn child_command(wrapper: &[&str], test_binary: &Path, test: &str, repo: &Path) -> Command {
-    let argv = [wrapper, &[test_binary.to_str().unwrap(), "--exact", test, "--nocapture", "--test-threads=1"]].concat();
+pub(crate) fn child_command(
+    wrapper: &[&str],
+    test_binary: &Path,
+    test: &str,
+    repo: &Path,
+) -> Command {
+    let argv = [
+        wrapper,
+        &[
+            test_binary.to_str().unwrap(),
+            "--exact",
+            test,
+            "--nocapture",
+            "--test-threads=1",
+        ],
+    ]
+    .concat();
 
     let mut command = isolated_command(argv[0], Path::new("/nonexistent"));
-    command.args(&argv[1..]).env(REPO_VARIABLE, repo).current_dir("/");
+    command
+        .args(&argv[1..])
+        .env(REPO_VARIABLE, repo)
+        .current_dir("/");
     git::remove_identity(&mut command);
     command
 }
@@ -76,14 +99,24 @@ pub(crate) fn child_command(wrapper: &[&str], test_binary: &Path, test: &str, re
 /// Runs a prepared child. Panics if it prints no result, for example because the wrapper failed.
 #[track_caller]
 pub(crate) fn run_child(command: &mut Command) -> ChildRun {
-    let output =
-        command.output().unwrap_or_else(|error| panic!("this test needs {}: {error}", command.get_program().display()));
+    let output = command.output().unwrap_or_else(|error| {
+        panic!(
+            "this test needs {}: {error}",
+            command.get_program().display()
+        )
+    });
     let output = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
 
-    let Some(json) = output.lines().find_map(|line| line.strip_prefix(RESULT_PREFIX)) else {
+    let Some(json) = output
+        .lines()
+        .find_map(|line| line.strip_prefix(RESULT_PREFIX))
+    else {
         panic!("the child printed no result:\n{output}");
     };
-    ChildRun { result: serde_json::from_str(json).unwrap(), output }
+    ChildRun {
+        result: serde_json::from_str(json).unwrap(),
+        output,
+    }
 }
 
 /// Runs `job` in the child and returns the line to print for the parent.
@@ -94,7 +127,10 @@ fn result_line(repo: &Path, job: fn(&Repository) -> anyhow::Result<String>) -> S
         hint: hint_of(&error).map(ToString::to_string).unwrap_or_default(),
         message: format!("{error:#}"),
     });
-    format!("\n{RESULT_PREFIX}{}", serde_json::to_string(&result).unwrap())
+    format!(
+        "\n{RESULT_PREFIX}{}",
+        serde_json::to_string(&result).unwrap()
+    )
 }
 
 fn propose_job(repository: &Repository) -> anyhow::Result<String> {

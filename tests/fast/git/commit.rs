@@ -5,7 +5,8 @@ use leeward::git::{CommitRequest, Signing};
 
 use crate::git::child_process::{propose_command, run_child};
 use crate::git::fixture::{
-    BRANCH, INCIDENT, MESSAGE, TestRepoExt as _, assert_fails, file_changes, now, propose, sample_changes, sample_repo,
+    BRANCH, INCIDENT, MESSAGE, TestRepoExt as _, assert_fails, file_changes, now, propose,
+    sample_changes, sample_repo,
 };
 use crate::support::repo::TestRepo;
 
@@ -14,11 +15,17 @@ fn commit_with_interference(repo: &TestRepo, interfere: impl FnOnce()) -> anyhow
     let repository = repo.open();
     let base = repository.base(Some("main"))?.commit;
     let changes = sample_changes();
-    let prepared =
-        repository.prepare(&CommitRequest { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT })?;
+    let prepared = repository.prepare(&CommitRequest {
+        base: &base,
+        branch: BRANCH,
+        changes: &changes,
+        incident: INCIDENT,
+    })?;
 
     interfere();
-    repository.commit(prepared, MESSAGE, now(), Signing::AsConfigured).map(drop)
+    repository
+        .commit(prepared, MESSAGE, now(), Signing::AsConfigured)
+        .map(drop)
 }
 
 #[test]
@@ -26,18 +33,42 @@ fn never_moves_a_branch_that_moved_meanwhile() {
     let retry_hint = Some("run the command again");
     let repo = sample_repo();
     let result = commit_with_interference(&repo, || drop(repo.git(&["branch", BRANCH, "main"])));
-    assert_fails(result, FailureKind::External, retry_hint, &[BRANCH, "moved it in the meantime"]);
-    assert_eq!(repo.rev_parse(BRANCH), repo.rev_parse("main"), "the concurrent update is kept");
+    assert_fails(
+        result,
+        FailureKind::External,
+        retry_hint,
+        &[BRANCH, "moved it in the meantime"],
+    );
+    assert_eq!(
+        repo.rev_parse(BRANCH),
+        repo.rev_parse("main"),
+        "the concurrent update is kept"
+    );
 
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
-    let result =
-        commit_with_interference(&repo, || drop(repo.git(&["update-ref", &format!("refs/heads/{BRANCH}"), "main"])));
-    assert_fails(result, FailureKind::External, retry_hint, &["moved it in the meantime"]);
-    assert_eq!(repo.rev_parse(BRANCH), repo.rev_parse("main"), "the concurrent update is kept");
+    let result = commit_with_interference(&repo, || {
+        drop(repo.git(&["update-ref", &format!("refs/heads/{BRANCH}"), "main"]))
+    });
+    assert_fails(
+        result,
+        FailureKind::External,
+        retry_hint,
+        &["moved it in the meantime"],
+    );
+    assert_eq!(
+        repo.rev_parse(BRANCH),
+        repo.rev_parse("main"),
+        "the concurrent update is kept"
+    );
 
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     let result = commit_with_interference(&repo, || drop(repo.git(&["branch", "-D", BRANCH])));
-    assert_fails(result, FailureKind::External, retry_hint, &["moved it in the meantime"]);
+    assert_fails(
+        result,
+        FailureKind::External,
+        retry_hint,
+        &["moved it in the meantime"],
+    );
     assert!(!repo.has_branch(BRANCH), "it stays removed");
     repo.assert_fsck_passes();
 }
@@ -62,7 +93,11 @@ fn reports_a_lock_file_and_leaves_it_in_place() {
 
     // Signing would fail with another error. The lock must be noticed before the user is asked for a passphrase.
     repo.git(&["config", "commit.gpgsign", "true"]);
-    repo.git(&["config", "gpg.program", "/nonexistent/asks-for-a-passphrase"]);
+    repo.git(&[
+        "config",
+        "gpg.program",
+        "/nonexistent/asks-for-a-passphrase",
+    ]);
 
     let before = repo.work_tree_snapshot();
     assert_fails(
@@ -86,7 +121,12 @@ fn refuses_a_branch_that_is_checked_out_anywhere() {
 
     let before = repo.work_tree_snapshot();
     let hint = format!("git -C {} switch --detach", repo.path().display());
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::Refused, Some(&hint), &["checked out"]);
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::Refused,
+        Some(&hint),
+        &["checked out"],
+    );
     assert_eq!(before, repo.work_tree_snapshot());
 
     let same = file_changes(&[("a", Some("a\n"))]);
@@ -96,7 +136,12 @@ fn refuses_a_branch_that_is_checked_out_anywhere() {
     let linked = repo.temp_dir().join("linked");
     repo.git(&["worktree", "add", "-q", linked.to_str().unwrap(), BRANCH]);
     let hint = format!("git -C {} switch --detach", linked.display());
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::Refused, Some(&hint), &["checked out"]);
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::Refused,
+        Some(&hint),
+        &["checked out"],
+    );
 
     std::fs::remove_dir_all(&linked).unwrap();
     assert_fails(
@@ -111,14 +156,18 @@ fn refuses_a_branch_that_is_checked_out_anywhere() {
 
     let bare = repo.clone_to("bare", &["--bare"]).with_local_settings();
     bare.git(&["symbolic-ref", "HEAD", &format!("refs/heads/{BRANCH}")]);
-    propose(&bare.open(), "main", &file_changes(&[("b", Some("b\n"))])).expect("a bare repository has no work tree");
+    propose(&bare.open(), "main", &file_changes(&[("b", Some("b\n"))]))
+        .expect("a bare repository has no work tree");
 }
 
 #[test]
 fn refuses_a_branch_that_is_being_rebased() {
     let repo = sample_repo();
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
-    repo.write(".git/rebase-merge/head-name", &format!("refs/heads/{BRANCH}\n"));
+    repo.write(
+        ".git/rebase-merge/head-name",
+        &format!("refs/heads/{BRANCH}\n"),
+    );
     let hint = format!("git -C {} rebase --continue", repo.path().display());
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),
@@ -135,21 +184,35 @@ fn requires_the_incident_trailer_in_the_message() {
     let base = repository.base(None).unwrap().commit;
     let changes = sample_changes();
     let prepared = repository
-        .prepare(&CommitRequest { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT })
+        .prepare(&CommitRequest {
+            base: &base,
+            branch: BRANCH,
+            changes: &changes,
+            incident: INCIDENT,
+        })
         .unwrap();
     let result = repository.commit(prepared, "no trailer\n", now(), Signing::Never);
-    assert_fails(result, FailureKind::External, None, &["internal error", "Leeward-Incident"]);
+    assert_fails(
+        result,
+        FailureKind::External,
+        None,
+        &["internal error", "Leeward-Incident"],
+    );
 }
 
 #[test]
 fn takes_author_and_committer_from_git_settings_and_environment() {
     let repo = sample_repo();
-    let identities = |repo: &TestRepo| repo.git(&["log", "-1", "--format=%an <%ae>, %cn <%ce>", BRANCH]);
+    let identities =
+        |repo: &TestRepo| repo.git(&["log", "-1", "--format=%an <%ae>, %cn <%ce>", BRANCH]);
     let delete_branch = |repo: &TestRepo| drop(repo.try_git(&["branch", "-D", BRANCH]));
     repo.git(&["config", "author.name", "Ann"]);
     repo.git(&["config", "committer.email", "bot@example.org"]);
     run_child(&mut propose_command(&[], &repo.path()));
-    assert_eq!(identities(&repo), "Ann <jane@example.org>, Jane Doe <bot@example.org>");
+    assert_eq!(
+        identities(&repo),
+        "Ann <jane@example.org>, Jane Doe <bot@example.org>"
+    );
 
     delete_branch(&repo);
     run_child(
@@ -157,7 +220,10 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
             .env("GIT_AUTHOR_NAME", "Zoe <z>\n")
             .env("GIT_COMMITTER_EMAIL", "ci@example.org"),
     );
-    assert_eq!(identities(&repo), "Zoe z <jane@example.org>, Jane Doe <ci@example.org>");
+    assert_eq!(
+        identities(&repo),
+        "Zoe z <jane@example.org>, Jane Doe <ci@example.org>"
+    );
 
     delete_branch(&repo);
 
@@ -165,12 +231,19 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
         repo.git(&["config", "--unset", key]);
     }
     let error = run_child(&mut propose_command(&[], &repo.path())).error();
-    assert_eq!([error.kind, error.hint], ["refused", "git config --global user.name 'Jane Doe'"]);
+    assert_eq!(
+        [error.kind, error.hint],
+        ["refused", "git config --global user.name 'Jane Doe'"]
+    );
 
     let global = repo.temp_dir().join("gitconfig");
     std::fs::write(&global, "[user]\n\tname = Global\n").unwrap();
-    let error = run_child(propose_command(&[], &repo.path()).env("GIT_CONFIG_GLOBAL", &global)).error();
-    assert_eq!([error.kind, error.hint], ["refused", "git config --global user.email jane@example.org"]);
+    let error =
+        run_child(propose_command(&[], &repo.path()).env("GIT_CONFIG_GLOBAL", &global)).error();
+    assert_eq!(
+        [error.kind, error.hint],
+        ["refused", "git config --global user.email jane@example.org"]
+    );
 
     run_child(
         propose_command(&[], &repo.path())
@@ -179,5 +252,8 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
             .env("GIT_CONFIG_KEY_0", "user.email")
             .env("GIT_CONFIG_VALUE_0", "count@example.org"),
     );
-    assert_eq!(identities(&repo), "Global <count@example.org>, Global <count@example.org>");
+    assert_eq!(
+        identities(&repo),
+        "Global <count@example.org>, Global <count@example.org>"
+    );
 }

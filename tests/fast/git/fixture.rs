@@ -14,7 +14,8 @@ use crate::support::repo::{NOW, TestRepo, files_below};
 
 pub(crate) const INCIDENT: &str = "minio-a";
 pub(crate) const BRANCH: &str = "leeward/minio-a/protect";
-pub(crate) const MESSAGE: &str = "recovery: move the backups\n\nThe storage is gone.\n\nLeeward-Incident: minio-a\n";
+pub(crate) const MESSAGE: &str =
+    "recovery: move the backups\n\nThe storage is gone.\n\nLeeward-Incident: minio-a\n";
 /// The user's file that the proposal edits.
 pub(crate) const KUSTOMIZATION: &str = "clusters/prod/kustomization.yaml";
 /// The file that the proposal adds.
@@ -60,21 +61,30 @@ impl TestRepoExt for TestRepo {
     }
 
     fn has_branch(&self, branch: &str) -> bool {
-        self.try_git(&["rev-parse", "--verify", "-q", branch]).status.success()
+        self.try_git(&["rev-parse", "--verify", "-q", branch])
+            .status
+            .success()
     }
 
     fn is_ancestor(&self, ancestor: &str, descendant: &str) -> bool {
-        self.try_git(&["merge-base", "--is-ancestor", ancestor, descendant]).status.success()
+        self.try_git(&["merge-base", "--is-ancestor", ancestor, descendant])
+            .status
+            .success()
     }
 
     fn parents(&self, revision: &str) -> Vec<String> {
-        self.git(&["rev-parse", &format!("{revision}^@")]).lines().map(str::to_owned).collect()
+        self.git(&["rev-parse", &format!("{revision}^@")])
+            .lines()
+            .map(str::to_owned)
+            .collect()
     }
 
     fn work_tree_snapshot(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         let mut files = files_below(&self.path());
         files.retain(|path, _| {
-            !path.starts_with(".git") || path == Path::new(".git/index") || path == Path::new(".git/HEAD")
+            !path.starts_with(".git")
+                || path == Path::new(".git/index")
+                || path == Path::new(".git/HEAD")
         });
         files
     }
@@ -83,7 +93,10 @@ impl TestRepoExt for TestRepo {
     fn assert_fsck_passes(&self) {
         let output = self.try_git(&["fsck", "--strict", "--no-dangling"]);
         let stderr = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success() && stderr.trim().is_empty(), "{stderr}");
+        assert!(
+            output.status.success() && stderr.trim().is_empty(),
+            "{stderr}"
+        );
     }
 }
 
@@ -92,7 +105,10 @@ pub(crate) fn sample_repo() -> TestRepo {
     let files = [
         (KUSTOMIZATION, ORIGINAL_KUSTOMIZATION),
         ("clusters/prod/cr.yaml", "kind: PerconaXtraDBCluster\n"),
-        ("docs/README.md", "one\ntwo\nthree\nfour\nfive\nsix\nseven\n"),
+        (
+            "docs/README.md",
+            "one\ntwo\nthree\nfour\nfive\nsix\nseven\n",
+        ),
     ];
     TestRepo::with_files(files).with_local_settings()
 }
@@ -105,7 +121,10 @@ pub(crate) fn sample_changes() -> Changes {
 /// Returns the sample proposal for a base whose kustomization has the given content.
 pub(crate) fn changes_for_kustomization(kustomization: &str) -> Changes {
     let edited = format!("{kustomization}components: [recovery/minio-a]\n");
-    file_changes(&[(KUSTOMIZATION, Some(&edited)), (OVERLAY, Some("kind: Incident\n"))])
+    file_changes(&[
+        (KUSTOMIZATION, Some(&edited)),
+        (OVERLAY, Some("kind: Incident\n")),
+    ])
 }
 
 /// Returns the sample proposal with the given content in the overlay file.
@@ -116,7 +135,10 @@ pub(crate) fn changes_with_overlay(text: &str) -> Changes {
 }
 
 pub(crate) fn file_changes(files: &[(&str, Option<&str>)]) -> Changes {
-    files.iter().map(|(path, text)| (RepoPath::parse(path).unwrap(), text.map(Vec::from))).collect()
+    files
+        .iter()
+        .map(|(path, text)| (RepoPath::parse(path).unwrap(), text.map(Vec::from)))
+        .collect()
 }
 
 /// Returns the fixed commit time of proposals.
@@ -131,7 +153,12 @@ pub(crate) fn propose(
     changes: &Changes,
 ) -> anyhow::Result<(BranchUpdate, Commit)> {
     let base = repository.base(Some(base))?.commit;
-    let prepared = repository.prepare(&CommitRequest { base: &base, branch: BRANCH, changes, incident: INCIDENT })?;
+    let prepared = repository.prepare(&CommitRequest {
+        base: &base,
+        branch: BRANCH,
+        changes,
+        incident: INCIDENT,
+    })?;
     let outcome = prepared.outcome().clone();
     let commit = repository.commit(prepared, MESSAGE, now(), Signing::AsConfigured)?;
     Ok((outcome, commit))
@@ -139,14 +166,28 @@ pub(crate) fn propose(
 
 /// Asserts that `result` is an error with this kind and hint, and that its message contains all `fragments`.
 #[track_caller]
-pub(crate) fn assert_fails<T>(result: anyhow::Result<T>, kind: FailureKind, hint: Option<&str>, fragments: &[&str]) {
-    let Err(error) = result else { panic!("expected an error") };
+pub(crate) fn assert_fails<T>(
+    result: anyhow::Result<T>,
+    kind: FailureKind,
+    hint: Option<&str>,
+    fragments: &[&str],
+) {
+    let Err(error) = result else {
+        panic!("expected an error")
+    };
     let message = format!("{error:#}");
 
     assert_eq!(kind_of(&error), kind, "{message}");
-    assert_eq!(hint_of(&error).map(ToString::to_string).as_deref(), hint, "{message}");
+    assert_eq!(
+        hint_of(&error).map(ToString::to_string).as_deref(),
+        hint,
+        "{message}"
+    );
 
     for fragment in fragments {
-        assert!(message.contains(fragment), "`{fragment}` is not in: {message}");
+        assert!(
+            message.contains(fragment),
+            "`{fragment}` is not in: {message}"
+        );
     }
 }

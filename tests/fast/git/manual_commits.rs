@@ -4,15 +4,18 @@ use leeward::failure::FailureKind;
 use leeward::git::BranchUpdate;
 
 use crate::git::fixture::{
-    BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, assert_fails, changes_for_kustomization, file_changes,
-    propose, sample_changes, sample_repo,
+    BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, assert_fails,
+    changes_for_kustomization, file_changes, propose, sample_changes, sample_repo,
 };
 use crate::support::repo::TestRepo;
 
 /// Returns the sample changes with different content in the overlay file.
 fn revised_changes() -> Changes {
     let mut changes = sample_changes();
-    changes.extend(file_changes(&[(OVERLAY, Some("kind: Incident\nstage: other\n"))]));
+    changes.extend(file_changes(&[(
+        OVERLAY,
+        Some("kind: Incident\nstage: other\n"),
+    )]));
     changes
 }
 
@@ -39,28 +42,47 @@ fn builds_on_a_manual_commit_to_an_unrelated_file() {
 #[test]
 fn carries_changes_over_to_a_new_base() {
     let repo = repo_with_proposal();
-    repo.commit_on(BRANCH, "docs/README.md", "ONE\ntwo\nthree\nfour\nfive\nsix\nseven\n");
+    repo.commit_on(
+        BRANCH,
+        "docs/README.md",
+        "ONE\ntwo\nthree\nfour\nfive\nsix\nseven\n",
+    );
     repo.commit_on(BRANCH, "docs/runbook.md", "call Pat\n");
     repo.git(&["switch", "-q", BRANCH]);
     repo.git(&["rm", "-q", "clusters/prod/cr.yaml"]);
     let manual_commit = repo.commit("remove");
     repo.git(&["switch", "-q", "main"]);
-    repo.write("docs/README.md", "one\ntwo\nthree\nfour\nfive\nsix\nSEVEN\n");
+    repo.write(
+        "docs/README.md",
+        "one\ntwo\nthree\nfour\nfive\nsix\nSEVEN\n",
+    );
     repo.commit("other end");
 
     let (outcome, merge) = propose(&repo.open(), "main", &revised_changes()).unwrap();
     assert!(matches!(outcome, BranchUpdate::Merge { tip, .. } if tip.id == manual_commit));
-    assert_eq!(repo.show(BRANCH, "docs/README.md"), "ONE\ntwo\nthree\nfour\nfive\nsix\nSEVEN\n");
+    assert_eq!(
+        repo.show(BRANCH, "docs/README.md"),
+        "ONE\ntwo\nthree\nfour\nfive\nsix\nSEVEN\n"
+    );
 
     let paths = repo.git(&["diff", "--name-only", "main", BRANCH]);
-    let expected = ["clusters/prod/cr.yaml", KUSTOMIZATION, OVERLAY, "docs/README.md", "docs/runbook.md"];
+    let expected = [
+        "clusters/prod/cr.yaml",
+        KUSTOMIZATION,
+        OVERLAY,
+        "docs/README.md",
+        "docs/runbook.md",
+    ];
     assert_eq!(paths.lines().collect::<Vec<_>>(), expected);
 
     // The manual changes also survive a second merge of the base.
     repo.write("docs/other.md", "the base moved again\n");
     repo.commit("again");
     propose(&repo.open(), "main", &sample_changes()).unwrap();
-    assert_eq!(repo.show(BRANCH, "docs/README.md"), "ONE\ntwo\nthree\nfour\nfive\nsix\nSEVEN\n");
+    assert_eq!(
+        repo.show(BRANCH, "docs/README.md"),
+        "ONE\ntwo\nthree\nfour\nfive\nsix\nSEVEN\n"
+    );
     assert_eq!(repo.show(BRANCH, "docs/runbook.md"), "call Pat\n");
     assert_eq!(repo.show(BRANCH, "docs/other.md"), "the base moved again\n");
 
@@ -74,8 +96,18 @@ fn refuses_to_overwrite_an_edited_overlay_until_the_edit_is_reverted() {
     let manual_commit = repo.commit_on(BRANCH, OVERLAY, "kind: Incident\nby: hand\n");
     let hint = format!("git show {}", &manual_commit[..7]);
     let fragments = [&manual_commit[..7], OVERLAY, "until you revert it there"];
-    assert_fails(propose(&repo.open(), "main", &revised_changes()), FailureKind::Refused, Some(&hint), &fragments);
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::Refused, Some(&hint), &fragments);
+    assert_fails(
+        propose(&repo.open(), "main", &revised_changes()),
+        FailureKind::Refused,
+        Some(&hint),
+        &fragments,
+    );
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::Refused,
+        Some(&hint),
+        &fragments,
+    );
     assert_eq!(repo.rev_parse(BRANCH), manual_commit);
 
     repo.commit_on(BRANCH, OVERLAY, "kind: Incident\n");
@@ -93,18 +125,27 @@ fn an_amended_leeward_commit_counts_as_manual() {
     let manual_commit = repo.rev_parse(BRANCH);
 
     let (outcome, _) = propose(&repo.open(), "main", &sample_changes()).unwrap();
-    assert!(matches!(&outcome, BranchUpdate::AlreadyProposed(commit) if commit.id == manual_commit), "{outcome:?}");
+    assert!(
+        matches!(&outcome, BranchUpdate::AlreadyProposed(commit) if commit.id == manual_commit),
+        "{outcome:?}"
+    );
 
     let kustomization = "namePrefix: x-\nresources:\n  - cr.yaml\n";
     repo.write(KUSTOMIZATION, kustomization);
     repo.commit("prefix");
     let mut updated = changes_for_kustomization(kustomization);
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
-    assert!(matches!(&outcome, BranchUpdate::Merge { tip, .. } if tip.id == manual_commit), "{outcome:?}");
+    assert!(
+        matches!(&outcome, BranchUpdate::Merge { tip, .. } if tip.id == manual_commit),
+        "{outcome:?}"
+    );
     assert_eq!(repo.show(BRANCH, "docs/runbook.md"), "call Pat\n");
 
     // After the amend, leeward cannot tell which lines of the overlay were edited by hand.
-    updated.extend(file_changes(&[(OVERLAY, Some("kind: Incident\nstage: other\n"))]));
+    updated.extend(file_changes(&[(
+        OVERLAY,
+        Some("kind: Incident\nstage: other\n"),
+    )]));
     let hint = format!("git show {}", &manual_commit[..7]);
     assert_fails(
         propose(&repo.open(), "main", &updated),
@@ -127,7 +168,12 @@ fn refuses_to_take_over_a_file_that_people_changed() {
     let mut with_readme = revised_changes();
     with_readme.extend(file_changes(&[("docs/README.md", Some("ours\n"))]));
     let hint = format!("git show {}", &manual_commit[..7]);
-    assert_fails(propose(&repo.open(), "main", &with_readme), FailureKind::Refused, Some(&hint), &["`docs/README.md`"]);
+    assert_fails(
+        propose(&repo.open(), "main", &with_readme),
+        FailureKind::Refused,
+        Some(&hint),
+        &["`docs/README.md`"],
+    );
 }
 
 #[test]
@@ -139,7 +185,11 @@ fn a_conflict_with_the_base_is_refused_and_names_the_manual_commit() {
     let hint = format!("git show {}", &manual_commit[..7]);
 
     let result = propose(&repo.open(), "main", &revised_changes());
-    let fragments = [&manual_commit[..7], "`docs/README.md`", "so does the base: merge it into the branch by hand"];
+    let fragments = [
+        &manual_commit[..7],
+        "`docs/README.md`",
+        "so does the base: merge it into the branch by hand",
+    ];
     assert_fails(result, FailureKind::Refused, Some(&hint), &fragments);
     assert_eq!(repo.rev_parse(BRANCH), manual_commit);
 
@@ -175,13 +225,30 @@ fn a_clean_merge_of_the_base_is_not_a_manual_edit() {
     repo.git(&["switch", "-q", "main"]);
     let kustomization = "namePrefix: x-\nresources:\n  - cr.yaml\n";
 
-    let (outcome, _) = propose(&repo.open(), "main", &changes_for_kustomization(kustomization)).unwrap();
-    assert!(matches!(outcome, BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
+    let (outcome, _) = propose(
+        &repo.open(),
+        "main",
+        &changes_for_kustomization(kustomization),
+    )
+    .unwrap();
+    assert!(
+        matches!(outcome, BranchUpdate::AlreadyProposed(_)),
+        "{outcome:?}"
+    );
 
     let mut updated = changes_for_kustomization(kustomization);
-    updated.extend(file_changes(&[(OVERLAY, Some("kind: Incident\nstage: other\n"))]));
+    updated.extend(file_changes(&[(
+        OVERLAY,
+        Some("kind: Incident\nstage: other\n"),
+    )]));
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
-    assert!(matches!(outcome, BranchUpdate::FastForward { .. }), "{outcome:?}");
-    assert_eq!(repo.show(BRANCH, KUSTOMIZATION), format!("{kustomization}components: [recovery/minio-a]\n"));
+    assert!(
+        matches!(outcome, BranchUpdate::FastForward { .. }),
+        "{outcome:?}"
+    );
+    assert_eq!(
+        repo.show(BRANCH, KUSTOMIZATION),
+        format!("{kustomization}components: [recovery/minio-a]\n")
+    );
     repo.assert_fsck_passes();
 }

@@ -2,19 +2,26 @@
 
 use leeward::git::{ChangeStatus, Repository};
 
-use crate::git::fixture::{BRANCH, INCIDENT, OVERLAY, TestRepoExt as _, propose, sample_changes, sample_repo};
+use crate::git::fixture::{
+    BRANCH, INCIDENT, OVERLAY, TestRepoExt as _, propose, sample_changes, sample_repo,
+};
 use crate::support::repo::TestRepo;
 
 /// Looks up the sample proposal in the history of `main`.
 fn merge_state(repo: &Repository) -> ChangeStatus {
     let base = repo.base(Some("main")).unwrap().commit;
-    repo.change_status(&base, OVERLAY, INCIDENT, &|bytes| bytes.starts_with(b"kind: Incident")).unwrap()
+    repo.change_status(&base, OVERLAY, INCIDENT, &|bytes| {
+        bytes.starts_with(b"kind: Incident")
+    })
+    .unwrap()
 }
 
 /// Returns the commit that added the proposal to `main`, and its merge commit. Panics if it is not merged.
 fn commit_and_merge_ids(repo: &TestRepo) -> (Option<String>, Option<String>) {
     match merge_state(&repo.open()) {
-        ChangeStatus::Merged { commit, merge } => (commit.map(|commit| commit.id), merge.map(|merge| merge.id)),
+        ChangeStatus::Merged { commit, merge } => {
+            (commit.map(|commit| commit.id), merge.map(|merge| merge.id))
+        }
         other => panic!("{other:?}"),
     }
 }
@@ -31,11 +38,20 @@ fn finds_the_proposal_and_its_merge_below_later_commits() {
     let merge = repo.rev_parse("main");
     repo.write("docs/later.md", "x\n");
     repo.commit("later");
-    assert_eq!(commit_and_merge_ids(&repo), (Some(proposal.id.clone()), Some(merge)));
+    assert_eq!(
+        commit_and_merge_ids(&repo),
+        (Some(proposal.id.clone()), Some(merge))
+    );
 
     let base = repo.open().base(Some("main")).unwrap().commit;
-    assert_eq!(repo.open().latest_incident_commit(&base, INCIDENT).unwrap(), Some(proposal));
-    assert_eq!(repo.open().latest_incident_commit(&base, "other").unwrap(), None);
+    assert_eq!(
+        repo.open().latest_incident_commit(&base, INCIDENT).unwrap(),
+        Some(proposal)
+    );
+    assert_eq!(
+        repo.open().latest_incident_commit(&base, "other").unwrap(),
+        None
+    );
 }
 
 #[test]
@@ -68,12 +84,18 @@ fn finds_a_revert_and_the_revert_of_that_revert() {
     repo.commit("later");
     match merge_state(&repo.open()) {
         ChangeStatus::Reverted(commit) => {
-            assert_eq!((commit.id, commit.summary.as_str()), (revert, "Revert \"merge\""))
+            assert_eq!(
+                (commit.id, commit.summary.as_str()),
+                (revert, "Revert \"merge\"")
+            )
         }
         other => panic!("{other:?}"),
     }
     repo.git(&["revert", "--no-edit", "HEAD~1"]);
-    assert_eq!(commit_and_merge_ids(&repo), (Some(repo.rev_parse("main")), None));
+    assert_eq!(
+        commit_and_merge_ids(&repo),
+        (Some(repo.rev_parse("main")), None)
+    );
 }
 
 #[test]
@@ -85,7 +107,9 @@ fn the_oldest_commit_of_a_shallow_clone_is_not_mistaken_for_the_merge() {
         repo.write("docs/later.md", number);
         repo.commit("later");
     }
-    let shallow = repo.clone_to("shallow", &["--depth", "2"]).with_local_settings();
+    let shallow = repo
+        .clone_to("shallow", &["--depth", "2"])
+        .with_local_settings();
     assert_eq!(commit_and_merge_ids(&shallow), (None, None));
     assert_eq!(shallow.open().commit_by_id(&repo.rev_parse("main~3")), None);
     assert_eq!(repo.open().commit_by_id("no id"), None);

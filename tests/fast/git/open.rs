@@ -6,14 +6,23 @@ use leeward::failure::{FailureKind, hint_of};
 use leeward::git::{BranchUpdate, Repository};
 
 use crate::git::fixture::{
-    BRANCH, OVERLAY, TestRepoExt as _, assert_fails, file_changes, propose, sample_changes, sample_repo,
+    BRANCH, OVERLAY, TestRepoExt as _, assert_fails, file_changes, propose, sample_changes,
+    sample_repo,
 };
 use crate::support::repo::{Run, TestRepo};
 
 /// Asserts that opening the repository is refused, and runs the error's hint as a shell command.
 fn assert_refused_then_run_hint(repo: &TestRepo, fragments: &[&str]) {
-    let hint = Repository::open(&repo.path()).err().and_then(|error| hint_of(&error).map(ToString::to_string)).unwrap();
-    assert_fails(Repository::open(&repo.path()), FailureKind::Refused, Some(&hint), fragments);
+    let hint = Repository::open(&repo.path())
+        .err()
+        .and_then(|error| hint_of(&error).map(ToString::to_string))
+        .unwrap();
+    assert_fails(
+        Repository::open(&repo.path()),
+        FailureKind::Refused,
+        Some(&hint),
+        fragments,
+    );
 
     Run::from_command(repo.command_in_repo("sh").args(["-ec", &hint])).success();
 }
@@ -35,10 +44,24 @@ fn opens_a_subfolder_a_bare_repository_and_linked_work_trees() {
     let git_folder = repo.temp_dir().join("apart.git");
     let option = format!("--separate-git-dir={}", git_folder.display());
     repo.git(&["clone", "-q", &option, ".", work_tree.to_str().unwrap()]);
-    assert_eq!(Repository::open(&work_tree.join("docs")).unwrap().base(None).unwrap().name, "origin/main");
+    assert_eq!(
+        Repository::open(&work_tree.join("docs"))
+            .unwrap()
+            .base(None)
+            .unwrap()
+            .name,
+        "origin/main"
+    );
 
     let linked = repo.temp_dir().join("linked");
-    repo.git(&["worktree", "add", "-q", "-b", "work", linked.to_str().unwrap()]);
+    repo.git(&[
+        "worktree",
+        "add",
+        "-q",
+        "-b",
+        "work",
+        linked.to_str().unwrap(),
+    ]);
     let linked = repo.sibling("linked");
     let second = linked.commit("second");
     assert_eq!(linked.open().base(None).unwrap().commit.id, second);
@@ -46,7 +69,10 @@ fn opens_a_subfolder_a_bare_repository_and_linked_work_trees() {
 
     let before = (repo.work_tree_snapshot(), linked.work_tree_snapshot());
     propose(&linked.open(), "work", &sample_changes()).unwrap();
-    assert_eq!(before, (repo.work_tree_snapshot(), linked.work_tree_snapshot()));
+    assert_eq!(
+        before,
+        (repo.work_tree_snapshot(), linked.work_tree_snapshot())
+    );
     assert_eq!(repo.rev_parse(&format!("{BRANCH}~1")), second);
     repo.assert_fsck_passes();
 }
@@ -58,18 +84,33 @@ fn works_in_a_shallow_clone_and_a_worktree_of_it() {
         repo.write("docs/README.md", &format!("{n}\n"));
         repo.commit("next");
     }
-    let shallow = repo.clone_to("shallow", &["--depth=1"]).with_local_settings();
+    let shallow = repo
+        .clone_to("shallow", &["--depth=1"])
+        .with_local_settings();
     propose(&shallow.open(), "origin/main", &sample_changes()).unwrap();
     shallow.assert_fsck_passes();
 
     let linked = repo.temp_dir().join("linked");
-    shallow.git(&["worktree", "add", "-q", "--detach", linked.to_str().unwrap()]);
+    shallow.git(&[
+        "worktree",
+        "add",
+        "-q",
+        "--detach",
+        linked.to_str().unwrap(),
+    ]);
     let linked = repo.sibling("linked").open();
     let (outcome, _) = propose(&linked, "origin/main", &sample_changes()).unwrap();
-    assert!(matches!(outcome, BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
+    assert!(
+        matches!(outcome, BranchUpdate::AlreadyProposed(_)),
+        "{outcome:?}"
+    );
 
     let main = linked.base(Some("main")).unwrap().commit;
-    assert!(linked.is_ancestor(&main, &linked.base(Some(BRANCH)).unwrap().commit).unwrap());
+    assert!(
+        linked
+            .is_ancestor(&main, &linked.base(Some(BRANCH)).unwrap().commit)
+            .unwrap()
+    );
     assert_fails(
         linked.base(Some("main~1")),
         FailureKind::Refused,
@@ -84,14 +125,24 @@ fn needs_the_full_history_only_to_change_a_branch() {
     propose(&repo.open(), "main", &sample_changes()).unwrap();
     repo.write("docs/README.md", "moved\n");
     repo.commit("moved");
-    let shallow = repo.clone_to("shallow", &["--depth=1", "--no-single-branch"]).with_local_settings();
+    let shallow = repo
+        .clone_to("shallow", &["--depth=1", "--no-single-branch"])
+        .with_local_settings();
 
     let (outcome, _) = propose(&shallow.open(), "origin/main", &sample_changes()).unwrap();
-    assert!(matches!(outcome, BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
+    assert!(
+        matches!(outcome, BranchUpdate::AlreadyProposed(_)),
+        "{outcome:?}"
+    );
 
     let other = file_changes(&[(OVERLAY, Some("other\n"))]);
     let hint = Some("git fetch --unshallow");
-    assert_fails(propose(&shallow.open(), "origin/main", &other), FailureKind::Refused, hint, &["shallow"]);
+    assert_fails(
+        propose(&shallow.open(), "origin/main", &other),
+        FailureKind::Refused,
+        hint,
+        &["shallow"],
+    );
 
     shallow.git(&["fetch", "-q", "--unshallow"]);
     let (outcome, _) = propose(&shallow.open(), "origin/main", &other).unwrap();
@@ -108,14 +159,24 @@ fn refuses_to_change_a_branch_that_a_shallow_clone_shows_in_part() {
     repo.git(&["switch", "-q", BRANCH]);
     repo.git(&["merge", "-q", "--no-edit", "main"]);
     repo.git(&["switch", "-q", "main"]);
-    let shallow = repo.clone_to("shallow", &["--depth=2", "--no-single-branch"]).with_local_settings();
+    let shallow = repo
+        .clone_to("shallow", &["--depth=2", "--no-single-branch"])
+        .with_local_settings();
 
     let (outcome, _) = propose(&shallow.open(), "origin/main", &sample_changes()).unwrap();
-    assert!(matches!(outcome, BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
+    assert!(
+        matches!(outcome, BranchUpdate::AlreadyProposed(_)),
+        "{outcome:?}"
+    );
 
     let other = file_changes(&[(OVERLAY, Some("other\n"))]);
     let hint = Some("git fetch --unshallow");
-    assert_fails(propose(&shallow.open(), "origin/main", &other), FailureKind::Refused, hint, &["shallow"]);
+    assert_fails(
+        propose(&shallow.open(), "origin/main", &other),
+        FailureKind::Refused,
+        hint,
+        &["shallow"],
+    );
 }
 
 #[test]
@@ -139,7 +200,9 @@ fn refuses_a_folder_outside_a_repository() {
 fn refuses_a_partial_clone_until_all_objects_are_fetched() {
     let repo = sample_repo();
     repo.git(&["config", "uploadpack.allowFilter", "true"]);
-    let partial = repo.clone_to("partial", &["--filter=blob:none", "--no-checkout"]).with_local_settings();
+    let partial = repo
+        .clone_to("partial", &["--filter=blob:none", "--no-checkout"])
+        .with_local_settings();
     assert_refused_then_run_hint(&partial, &["partial clone", "`origin`"]);
 
     let repository = partial.open();
@@ -154,12 +217,27 @@ fn refuses_a_partial_clone_until_all_objects_are_fetched() {
 fn refuses_sha256_until_it_is_converted() {
     let repo = sample_repo();
     let other = repo.temp_dir().join("other");
-    repo.git(&["init", "-q", "-b", "main", "--object-format=sha256", other.to_str().unwrap()]);
+    repo.git(&[
+        "init",
+        "-q",
+        "-b",
+        "main",
+        "--object-format=sha256",
+        other.to_str().unwrap(),
+    ]);
     let other = repo.sibling("other");
     other.write("a", "a\n");
     other.commit("first");
     assert_refused_then_run_hint(&other, &["SHA-256"]);
-    assert_eq!(repo.sibling("sha1").open().base(None).unwrap().commit.summary, "first");
+    assert_eq!(
+        repo.sibling("sha1")
+            .open()
+            .base(None)
+            .unwrap()
+            .commit
+            .summary,
+        "first"
+    );
 }
 
 #[test]
@@ -168,9 +246,20 @@ fn refuses_reftable_and_unknown_extensions() {
     repo.git(&["config", "core.repositoryformatversion", "1"]);
     repo.git(&["config", "extensions.refstorage", "reftable"]);
     let hint = Some("git refs migrate --ref-format=files");
-    assert_fails(Repository::open(&repo.path()), FailureKind::Refused, hint, &["reftable"]);
+    assert_fails(
+        Repository::open(&repo.path()),
+        FailureKind::Refused,
+        hint,
+        &["reftable"],
+    );
 
-    repo.git(&["config", "-f", ".git/config", "--unset", "extensions.refstorage"]);
+    repo.git(&[
+        "config",
+        "-f",
+        ".git/config",
+        "--unset",
+        "extensions.refstorage",
+    ]);
     repo.git(&["config", "extensions.tomorrow", "true"]);
     assert_fails(
         Repository::open(&repo.path()),
@@ -184,8 +273,23 @@ fn refuses_reftable_and_unknown_extensions() {
 #[ignore = "needs root"]
 fn refuses_a_repository_of_another_user_as_git_does() {
     let repo = sample_repo();
-    let chown = Command::new("chown").args(["-R", "65534"]).arg(repo.path()).status().unwrap();
-    assert!(chown.success(), "this test needs root to change the owner of a repository");
-    let hint = format!("git config --global --add safe.directory {}", repo.path().display());
-    assert_fails(Repository::open(&repo.path()), FailureKind::Refused, Some(&hint), &["another user"]);
+    let chown = Command::new("chown")
+        .args(["-R", "65534"])
+        .arg(repo.path())
+        .status()
+        .unwrap();
+    assert!(
+        chown.success(),
+        "this test needs root to change the owner of a repository"
+    );
+    let hint = format!(
+        "git config --global --add safe.directory {}",
+        repo.path().display()
+    );
+    assert_fails(
+        Repository::open(&repo.path()),
+        FailureKind::Refused,
+        Some(&hint),
+        &["another user"],
+    );
 }

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use leeward::git::BranchUpdate;
 
 use crate::git::fixture::{
-    BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, changes_for_kustomization, file_changes, propose,
-    sample_repo,
+    BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, changes_for_kustomization,
+    file_changes, propose, sample_repo,
 };
 use crate::support::random::Random;
 use crate::support::repo::TestRepo;
@@ -41,7 +41,11 @@ impl History {
         if self.repo.has_branch(BRANCH) && !self.repo.is_ancestor(BRANCH, "main") {
             // A commit to the branch is twice as likely as the other events.
             events.extend([Event::CommitToBranch; 2]);
-            events.extend([Event::MergeBaseIntoBranch, Event::MergeBranch, Event::SquashBranch]);
+            events.extend([
+                Event::MergeBaseIntoBranch,
+                Event::MergeBranch,
+                Event::SquashBranch,
+            ]);
         }
         random.pick(&events)
     }
@@ -51,14 +55,20 @@ impl History {
 
         match self.pick_event(random) {
             Event::AddFileToBase => {
-                self.repo.write(&format!("base/{}.md", self.step), "from the base\n");
+                self.repo
+                    .write(&format!("base/{}.md", self.step), "from the base\n");
                 self.repo.commit("base");
             }
             Event::EditKustomization => {
                 self.kustomization = format!("# {}\nresources:\n  - cr.yaml\n", self.step);
                 let proposed = self.repo.show("main", KUSTOMIZATION).contains("components");
-                let tail = if proposed { "components: [recovery/minio-a]\n" } else { "" };
-                self.repo.write(KUSTOMIZATION, &format!("{}{tail}", self.kustomization));
+                let tail = if proposed {
+                    "components: [recovery/minio-a]\n"
+                } else {
+                    ""
+                };
+                self.repo
+                    .write(KUSTOMIZATION, &format!("{}{tail}", self.kustomization));
                 self.repo.commit("kustomization");
             }
             Event::CommitToBranch => {
@@ -69,7 +79,12 @@ impl History {
             }
             Event::MergeBaseIntoBranch => {
                 self.repo.git(&["switch", "-q", BRANCH]);
-                if !self.repo.try_git(&["merge", "-q", "--no-edit", "main"]).status.success() {
+                if !self
+                    .repo
+                    .try_git(&["merge", "-q", "--no-edit", "main"])
+                    .status
+                    .success()
+                {
                     self.repo.git(&["merge", "--abort"]);
                 }
                 self.repo.git(&["switch", "-q", "main"]);
@@ -79,7 +94,8 @@ impl History {
                 // A forge deletes the branch after a squash. If the squash had conflicts, the branch's edits are gone with it.
                 self.merge(&["--squash"]);
                 self.repo.git(&["branch", "-q", "-D", BRANCH]);
-                self.notes.retain(|path, _| self.repo.path().join(path).exists());
+                self.notes
+                    .retain(|path, _| self.repo.path().join(path).exists());
             }
         }
     }
@@ -97,10 +113,16 @@ impl History {
     fn propose_and_check(&self, random: &mut Random) {
         let mut proposed = changes_for_kustomization(&self.kustomization);
         if random.one_in(2) {
-            proposed.extend(file_changes(&[(OVERLAY, Some("kind: Incident\nstage: other\n"))]));
+            proposed.extend(file_changes(&[(
+                OVERLAY,
+                Some("kind: Incident\nstage: other\n"),
+            )]));
         }
         if random.one_in(4) {
-            proposed.extend(file_changes(&[("clusters/prod/recovery/minio-a/extra.yaml", Some("a: 1\n"))]));
+            proposed.extend(file_changes(&[(
+                "clusters/prod/recovery/minio-a/extra.yaml",
+                Some("a: 1\n"),
+            )]));
         }
         let before = self.repo.work_tree_snapshot();
         let old_tip = self.repo.try_git(&["rev-parse", "--verify", "-q", BRANCH]);
@@ -109,27 +131,42 @@ impl History {
 
         if old_tip.status.success() {
             let old_tip = String::from_utf8(old_tip.stdout).unwrap();
-            self.repo.git(&["merge-base", "--is-ancestor", old_tip.trim(), BRANCH]);
+            self.repo
+                .git(&["merge-base", "--is-ancestor", old_tip.trim(), BRANCH]);
         }
         self.assert_contents(&commit.id, &proposed, &outcome);
 
         let (again, same) = propose(&self.repo.open(), "main", &proposed).unwrap();
-        assert_eq!((again, &same), (BranchUpdate::AlreadyProposed(same.clone()), &commit));
+        assert_eq!(
+            (again, &same),
+            (BranchUpdate::AlreadyProposed(same.clone()), &commit)
+        );
     }
 
     /// Asserts that commit `id` has the proposed files and the manual edits, and changes nothing else.
     fn assert_contents(&self, id: &str, proposed: &Changes, outcome: &BranchUpdate) {
         for (path, bytes) in proposed {
             let text = String::from_utf8(bytes.clone().unwrap()).unwrap();
-            assert_eq!(self.repo.show(id, path.as_str()), text, "{path} {outcome:?}");
+            assert_eq!(
+                self.repo.show(id, path.as_str()),
+                text,
+                "{path} {outcome:?}"
+            );
         }
         for (path, text) in &self.notes {
             assert_eq!(self.repo.show(id, path), *text, "{path} {outcome:?}");
         }
         if !matches!(outcome, BranchUpdate::AlreadyProposed(_)) {
-            for path in self.repo.git(&["diff", "--name-only", "--no-renames", "main", id]).lines() {
+            for path in self
+                .repo
+                .git(&["diff", "--name-only", "--no-renames", "main", id])
+                .lines()
+            {
                 let is_proposed = proposed.keys().any(|key| key.as_str() == path);
-                assert!(is_proposed || self.notes.contains_key(path), "{path} {outcome:?}");
+                assert!(
+                    is_proposed || self.notes.contains_key(path),
+                    "{path} {outcome:?}"
+                );
             }
         }
     }
@@ -141,7 +178,12 @@ fn proposals_keep_all_commits_in_random_histories() {
     for seed in 0..8 {
         let mut random = Random::new(seed);
         let kustomization = "resources:\n  - cr.yaml\n".to_owned();
-        let mut history = History { repo: sample_repo(), kustomization, notes: BTreeMap::new(), step: 0 };
+        let mut history = History {
+            repo: sample_repo(),
+            kustomization,
+            notes: BTreeMap::new(),
+            step: 0,
+        };
         for _ in 0..14 {
             history.apply_random_event(&mut random);
             if random.one_in(2) {

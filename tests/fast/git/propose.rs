@@ -6,13 +6,16 @@ use leeward::failure::FailureKind;
 use leeward::git::{BranchUpdate, CommitRequest};
 
 use crate::git::fixture::{
-    BRANCH, INCIDENT, KUSTOMIZATION, MESSAGE, OVERLAY, TestRepoExt as _, assert_fails, changes_for_kustomization,
-    file_changes, propose, sample_changes, sample_repo,
+    BRANCH, INCIDENT, KUSTOMIZATION, MESSAGE, OVERLAY, TestRepoExt as _, assert_fails,
+    changes_for_kustomization, file_changes, propose, sample_changes, sample_repo,
 };
 use crate::support::repo::TestRepo;
 
 fn changed_paths(repo: &TestRepo, from: &str, to: &str) -> Vec<String> {
-    repo.git(&["diff", "--name-only", "--no-renames", from, to]).lines().map(str::to_owned).collect()
+    repo.git(&["diff", "--name-only", "--no-renames", from, to])
+        .lines()
+        .map(str::to_owned)
+        .collect()
 }
 
 #[test]
@@ -24,21 +27,54 @@ fn starts_with_one_commit_on_the_base() {
     assert_eq!(outcome, BranchUpdate::New);
     assert_eq!(commit.id, repo.rev_parse(BRANCH));
     assert_eq!(repo.parents(BRANCH), [repo.rev_parse("main")]);
-    assert_eq!(changed_paths(&repo, "main", BRANCH), [KUSTOMIZATION, OVERLAY]);
-    assert_eq!(repo.git(&["log", "-1", "--format=%B", BRANCH]), MESSAGE.trim_end());
+    assert_eq!(
+        changed_paths(&repo, "main", BRANCH),
+        [KUSTOMIZATION, OVERLAY]
+    );
+    assert_eq!(
+        repo.git(&["log", "-1", "--format=%B", BRANCH]),
+        MESSAGE.trim_end()
+    );
 
     let identity = "Jane Doe <jane@example.org> 2026-11-22T10:00:00+00:00";
-    assert_eq!(repo.git(&["log", "-1", "--date=iso-strict", "--format=%an <%ae> %ad", BRANCH]), identity);
-    assert_eq!(repo.git(&["log", "-1", "--date=iso-strict", "--format=%cn <%ce> %cd", BRANCH]), identity);
-    assert_eq!(repo.git(&["reflog", "-1", "--format=%gs", BRANCH]), "leeward: recovery: move the backups");
+    assert_eq!(
+        repo.git(&[
+            "log",
+            "-1",
+            "--date=iso-strict",
+            "--format=%an <%ae> %ad",
+            BRANCH
+        ]),
+        identity
+    );
+    assert_eq!(
+        repo.git(&[
+            "log",
+            "-1",
+            "--date=iso-strict",
+            "--format=%cn <%ce> %cd",
+            BRANCH
+        ]),
+        identity
+    );
+    assert_eq!(
+        repo.git(&["reflog", "-1", "--format=%gs", BRANCH]),
+        "leeward: recovery: move the backups"
+    );
     assert_eq!(before, repo.work_tree_snapshot());
     repo.assert_fsck_passes();
 }
 
 #[test]
 fn makes_the_same_commit_from_the_same_input() {
-    let ids: Vec<String> =
-        (0..2).map(|_| propose(&sample_repo().open(), "main", &sample_changes()).unwrap().1.id).collect();
+    let ids: Vec<String> = (0..2)
+        .map(|_| {
+            propose(&sample_repo().open(), "main", &sample_changes())
+                .unwrap()
+                .1
+                .id
+        })
+        .collect();
     assert_eq!(ids[0], ids[1]);
 }
 
@@ -47,11 +83,26 @@ fn prepared_files_can_be_read_before_the_commit() {
     let repo = sample_repo();
     let repository = repo.open();
     let base = repository.base(None).unwrap().commit;
-    let changes = file_changes(&[(OVERLAY, Some("kind: Incident\n")), ("docs/README.md", None)]);
-    let draft = CommitRequest { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT };
+    let changes = file_changes(&[
+        (OVERLAY, Some("kind: Incident\n")),
+        ("docs/README.md", None),
+    ]);
+    let draft = CommitRequest {
+        base: &base,
+        branch: BRANCH,
+        changes: &changes,
+        incident: INCIDENT,
+    };
     let prepared = repository.prepare(&draft).unwrap();
-    assert_eq!(&*prepared.files().read(OVERLAY).unwrap(), b"kind: Incident\n");
-    assert_eq!(prepared.files().entry("docs").unwrap(), None, "an emptied folder is removed");
+    assert_eq!(
+        &*prepared.files().read(OVERLAY).unwrap(),
+        b"kind: Incident\n"
+    );
+    assert_eq!(
+        prepared.files().entry("docs").unwrap(),
+        None,
+        "an emptied folder is removed"
+    );
     assert!(!repo.has_branch(BRANCH), "nothing is committed yet");
 }
 
@@ -61,7 +112,10 @@ fn does_nothing_when_it_is_proposed_already() {
     let (_, first) = propose(&repo.open(), "main", &sample_changes()).unwrap();
 
     let (outcome, again) = propose(&repo.open(), "main", &sample_changes()).unwrap();
-    assert_eq!((outcome, &again), (BranchUpdate::AlreadyProposed(first.clone()), &first));
+    assert_eq!(
+        (outcome, &again),
+        (BranchUpdate::AlreadyProposed(first.clone()), &first)
+    );
 
     repo.write("docs/README.md", "the base moved\n");
     repo.commit("elsewhere");
@@ -86,7 +140,11 @@ fn adds_a_commit_to_the_branch_when_the_files_change() {
     let (outcome, second) = propose(&repo.open(), "main", &updated).unwrap();
     assert_eq!(outcome, BranchUpdate::FastForward { tip: first.clone() });
     assert_eq!(repo.parents(BRANCH), [first.id]);
-    assert_eq!(changed_paths(&repo, "main", BRANCH), [KUSTOMIZATION], "the overlay file is no longer proposed");
+    assert_eq!(
+        changed_paths(&repo, "main", BRANCH),
+        [KUSTOMIZATION],
+        "the overlay file is no longer proposed"
+    );
 
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
     assert_eq!(outcome, BranchUpdate::AlreadyProposed(second));
@@ -101,7 +159,10 @@ fn removes_a_file_that_is_no_longer_proposed() {
     fewer.retain(|path, _| path.as_str() == KUSTOMIZATION);
 
     let (outcome, _) = propose(&repo.open(), "main", &fewer).unwrap();
-    assert!(matches!(outcome, BranchUpdate::FastForward { .. }), "{outcome:?}");
+    assert!(
+        matches!(outcome, BranchUpdate::FastForward { .. }),
+        "{outcome:?}"
+    );
     assert_eq!(changed_paths(&repo, "main", BRANCH), [KUSTOMIZATION]);
 }
 
@@ -117,16 +178,27 @@ fn merges_the_base_when_it_moved_and_the_files_differ() {
     let (outcome, merge) = propose(&repo.open(), "main", &updated).unwrap();
     assert!(matches!(outcome, BranchUpdate::Merge { .. }), "{outcome:?}");
     assert_eq!(repo.parents(BRANCH), [first.id, base]);
-    assert_eq!(changed_paths(&repo, "main", BRANCH), [KUSTOMIZATION, OVERLAY]);
+    assert_eq!(
+        changed_paths(&repo, "main", BRANCH),
+        [KUSTOMIZATION, OVERLAY]
+    );
 
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
     assert_eq!(outcome, BranchUpdate::AlreadyProposed(merge.clone()));
 
     repo.write(KUSTOMIZATION, "resources: []\n");
     repo.commit("less");
-    propose(&repo.open(), "main", &changes_for_kustomization("resources: []\n")).unwrap();
+    propose(
+        &repo.open(),
+        "main",
+        &changes_for_kustomization("resources: []\n"),
+    )
+    .unwrap();
     assert_eq!(repo.parents(BRANCH)[0], merge.id);
-    assert_eq!(changed_paths(&repo, "main", BRANCH), [KUSTOMIZATION, OVERLAY]);
+    assert_eq!(
+        changed_paths(&repo, "main", BRANCH),
+        [KUSTOMIZATION, OVERLAY]
+    );
     repo.assert_fsck_passes();
 }
 
@@ -155,10 +227,25 @@ fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
 
     clone.git(&["branch", "-q", BRANCH, &format!("origin/{BRANCH}")]);
 
-    let (_, second) = propose(&repo.open(), "main", &file_changes(&[(OVERLAY, Some("two\n"))])).unwrap();
+    let (_, second) = propose(
+        &repo.open(),
+        "main",
+        &file_changes(&[(OVERLAY, Some("two\n"))]),
+    )
+    .unwrap();
     clone.git(&["fetch", "-q"]);
-    let (outcome, _) = propose(&clone.open(), "origin/main", &file_changes(&[(OVERLAY, Some("three\n"))])).unwrap();
-    assert_eq!(outcome, BranchUpdate::FastForward { tip: second.clone() });
+    let (outcome, _) = propose(
+        &clone.open(),
+        "origin/main",
+        &file_changes(&[(OVERLAY, Some("three\n"))]),
+    )
+    .unwrap();
+    assert_eq!(
+        outcome,
+        BranchUpdate::FastForward {
+            tip: second.clone()
+        }
+    );
     assert_eq!(clone.parents(BRANCH), std::slice::from_ref(&second.id));
 
     clone.git(&["update-ref", &format!("refs/heads/{BRANCH}"), &first.id]);
@@ -168,7 +255,12 @@ fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
     clone.git(&["fetch", "-q"]);
 
     // An unpushed leeward commit is discarded in favour of the remote branch.
-    let (outcome, _) = propose(&clone.open(), "origin/main", &file_changes(&[(OVERLAY, Some("five\n"))])).unwrap();
+    let (outcome, _) = propose(
+        &clone.open(),
+        "origin/main",
+        &file_changes(&[(OVERLAY, Some("five\n"))]),
+    )
+    .unwrap();
     assert_eq!(outcome, BranchUpdate::FastForward { tip: second });
 
     clone.git(&["update-ref", &format!("refs/heads/{BRANCH}"), &first.id]);
@@ -225,9 +317,25 @@ fn refuses_conflicting_and_invalid_branch_names() {
 
     let repository = repo.open();
     let base = repository.base(None).unwrap().commit;
-    for branch in ["main", "leeward/a b/c", "leeward/../x", "leeward/a\n/b", "leeward/a.lock"] {
-        let draft = CommitRequest { base: &base, branch, changes: &sample_changes(), incident: INCIDENT };
-        assert_fails(repository.prepare(&draft).map(drop), FailureKind::Refused, None, &["not a branch of leeward"]);
+    for branch in [
+        "main",
+        "leeward/a b/c",
+        "leeward/../x",
+        "leeward/a\n/b",
+        "leeward/a.lock",
+    ] {
+        let draft = CommitRequest {
+            base: &base,
+            branch,
+            changes: &sample_changes(),
+            incident: INCIDENT,
+        };
+        assert_fails(
+            repository.prepare(&draft).map(drop),
+            FailureKind::Refused,
+            None,
+            &["not a branch of leeward"],
+        );
     }
 }
 
@@ -235,15 +343,30 @@ fn refuses_conflicting_and_invalid_branch_names() {
 fn keeps_modes_and_refuses_to_write_through_links_and_submodules() {
     let repo = sample_repo();
     repo.write("bin/run", "#!/bin/sh\n");
-    std::fs::set_permissions(repo.path().join("bin/run"), std::fs::Permissions::from_mode(0o755)).unwrap();
+    std::fs::set_permissions(
+        repo.path().join("bin/run"),
+        std::fs::Permissions::from_mode(0o755),
+    )
+    .unwrap();
     std::os::unix::fs::symlink("clusters", repo.path().join("linked")).unwrap();
     repo.git(&["add", "-A"]);
     let head = repo.rev_parse("HEAD");
-    repo.git(&["update-index", "--add", "--cacheinfo", &format!("160000,{head},sub")]);
+    repo.git(&[
+        "update-index",
+        "--add",
+        "--cacheinfo",
+        &format!("160000,{head},sub"),
+    ]);
     repo.git(&["commit", "-q", "-m", "full"]);
     for (path, message) in [
-        ("linked/x.yaml", "`linked/x.yaml` would be written through the symbolic link `linked`"),
-        ("sub/x.yaml", "`sub/x.yaml` would be written through the submodule `sub`"),
+        (
+            "linked/x.yaml",
+            "`linked/x.yaml` would be written through the symbolic link `linked`",
+        ),
+        (
+            "sub/x.yaml",
+            "`sub/x.yaml` would be written through the submodule `sub`",
+        ),
         ("docs/README.md/x", "through the file `docs/README.md`"),
         ("linked", "`linked` is a symbolic link"),
         ("sub", "`sub` is a submodule"),
@@ -256,30 +379,61 @@ fn keeps_modes_and_refuses_to_write_through_links_and_submodules() {
             &[message],
         );
     }
-    propose(&repo.open(), "main", &file_changes(&[("bin/run", Some("#!/bin/bash\n")), ("new.sh", Some("x\n"))]))
-        .unwrap();
-    let modes =
-        repo.git(&["ls-tree", "--format=%(objectmode) %(path)", "-r", BRANCH, "bin", "new.sh", "sub", "linked"]);
-    assert_eq!(modes, "100755 bin/run\n120000 linked\n100644 new.sh\n160000 sub");
+    propose(
+        &repo.open(),
+        "main",
+        &file_changes(&[("bin/run", Some("#!/bin/bash\n")), ("new.sh", Some("x\n"))]),
+    )
+    .unwrap();
+    let modes = repo.git(&[
+        "ls-tree",
+        "--format=%(objectmode) %(path)",
+        "-r",
+        BRANCH,
+        "bin",
+        "new.sh",
+        "sub",
+        "linked",
+    ]);
+    assert_eq!(
+        modes,
+        "100755 bin/run\n120000 linked\n100644 new.sh\n160000 sub"
+    );
     repo.assert_fsck_passes();
 }
 
 #[test]
 fn is_not_disturbed_by_attributes_filters_and_hooks() {
     let repo = sample_repo();
-    repo.write(".gitattributes", "*.bin filter=lfs diff=lfs merge=lfs -text\n*.yaml text eol=crlf ident\n");
-    repo.write("big.bin", "version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 5\n");
+    repo.write(
+        ".gitattributes",
+        "*.bin filter=lfs diff=lfs merge=lfs -text\n*.yaml text eol=crlf ident\n",
+    );
+    repo.write(
+        "big.bin",
+        "version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 5\n",
+    );
     repo.commit("pointers");
     for key in ["filter.lfs.clean", "filter.lfs.smudge"] {
         repo.git(&["config", key, "false"]);
     }
     repo.git(&["config", "filter.lfs.required", "true"]);
-    for hook in ["pre-commit", "commit-msg", "post-commit", "reference-transaction"] {
+    for hook in [
+        "pre-commit",
+        "commit-msg",
+        "post-commit",
+        "reference-transaction",
+    ] {
         repo.write(&format!(".git/hooks/{hook}"), "#!/bin/sh\nexit 1\n");
         let path = repo.path().join(".git/hooks").join(hook);
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
     }
-    propose(&repo.open(), "main", &file_changes(&[("a.yaml", Some("$Id$\n")), ("b.bin", Some("raw\n"))])).unwrap();
+    propose(
+        &repo.open(),
+        "main",
+        &file_changes(&[("a.yaml", Some("$Id$\n")), ("b.bin", Some("raw\n"))]),
+    )
+    .unwrap();
     assert_eq!(repo.show(BRANCH, "a.yaml"), "$Id$\n");
     assert_eq!(repo.show(BRANCH, "b.bin"), "raw\n");
 }

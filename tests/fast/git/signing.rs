@@ -7,7 +7,8 @@ use leeward::failure::FailureKind;
 use leeward::git::{CommitRequest, Signing};
 
 use crate::git::fixture::{
-    BRANCH, INCIDENT, MESSAGE, TestRepoExt as _, assert_fails, now, propose, sample_changes, sample_repo,
+    BRANCH, INCIDENT, MESSAGE, TestRepoExt as _, assert_fails, now, propose, sample_changes,
+    sample_repo,
 };
 use crate::support::repo::TestRepo;
 use crate::support::script::write_script;
@@ -15,8 +16,10 @@ use crate::support::script::write_script;
 /// Generates an SSH key, configures the repository to sign with it, and returns the path of the private key.
 fn enable_ssh_signing(repo: &TestRepo) -> PathBuf {
     let key = repo.temp_dir().join("id");
-    let keygen =
-        Command::new("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-C", "jane", "-f"]).arg(&key).status();
+    let keygen = Command::new("ssh-keygen")
+        .args(["-q", "-t", "ed25519", "-N", "", "-C", "jane", "-f"])
+        .arg(&key)
+        .status();
     assert!(keygen.expect("this test needs ssh-keygen").success());
 
     let public_key = std::fs::read_to_string(key.with_extension("pub")).unwrap();
@@ -25,8 +28,14 @@ fn enable_ssh_signing(repo: &TestRepo) -> PathBuf {
     for (name, value) in [
         ("commit.gpgsign", "true"),
         ("gpg.format", "ssh"),
-        ("user.signingkey", key.with_extension("pub").to_str().unwrap()),
-        ("gpg.ssh.allowedSignersFile", allowed_signers.to_str().unwrap()),
+        (
+            "user.signingkey",
+            key.with_extension("pub").to_str().unwrap(),
+        ),
+        (
+            "gpg.ssh.allowedSignersFile",
+            allowed_signers.to_str().unwrap(),
+        ),
     ] {
         repo.git(&["config", name, value]);
     }
@@ -54,7 +63,11 @@ fn signs_with_an_ssh_key_as_configured() {
     );
 
     let public_key = key.with_extension("pub");
-    repo.git(&["config", "gpg.ssh.defaultKeyCommand", &format!("cat {}", public_key.display())]);
+    repo.git(&[
+        "config",
+        "gpg.ssh.defaultKeyCommand",
+        &format!("cat {}", public_key.display()),
+    ]);
     let agent = repo.temp_dir().join("ssh-keygen");
     write_script(
         &agent,
@@ -74,13 +87,23 @@ fn signs_with_an_ssh_key_as_configured() {
 fn signing_flags_override_the_git_settings() {
     let repo = sample_repo();
     enable_ssh_signing(&repo);
-    for (signing, configured, expected) in [(Signing::Never, "true", "N"), (Signing::Always, "false", "G")] {
+    for (signing, configured, expected) in [
+        (Signing::Never, "true", "N"),
+        (Signing::Always, "false", "G"),
+    ] {
         repo.git(&["config", "commit.gpgsign", configured]);
         let repository = repo.open();
         let base = repository.base(Some("main")).unwrap().commit;
         let changes = sample_changes();
-        let draft = CommitRequest { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT };
-        repository.commit(repository.prepare(&draft).unwrap(), MESSAGE, now(), signing).unwrap();
+        let draft = CommitRequest {
+            base: &base,
+            branch: BRANCH,
+            changes: &changes,
+            incident: INCIDENT,
+        };
+        repository
+            .commit(repository.prepare(&draft).unwrap(), MESSAGE, now(), signing)
+            .unwrap();
         assert_eq!(repo.git(&["log", "-1", "--format=%G?", BRANCH]), expected);
 
         repo.git(&["branch", "-D", BRANCH]);
@@ -92,13 +115,35 @@ fn signing_flags_override_the_git_settings() {
 fn signs_with_gpg() {
     let repo = sample_repo();
     // The path must be short, because the agent's socket is created in it.
-    let home = tempfile::Builder::new().prefix("g").tempdir_in("/tmp").unwrap();
-    let args = ["--batch", "--passphrase", "", "--quick-gen-key", "Jane Doe <jane@example.org>", "ed25519", "sign"];
-    let keygen = Command::new("gpg").env("GNUPGHOME", home.path()).args(args).output().expect("this test needs gpg");
-    assert!(keygen.status.success(), "{}", String::from_utf8_lossy(&keygen.stderr));
+    let home = tempfile::Builder::new()
+        .prefix("g")
+        .tempdir_in("/tmp")
+        .unwrap();
+    let args = [
+        "--batch",
+        "--passphrase",
+        "",
+        "--quick-gen-key",
+        "Jane Doe <jane@example.org>",
+        "ed25519",
+        "sign",
+    ];
+    let keygen = Command::new("gpg")
+        .env("GNUPGHOME", home.path())
+        .args(args)
+        .output()
+        .expect("this test needs gpg");
+    assert!(
+        keygen.status.success(),
+        "{}",
+        String::from_utf8_lossy(&keygen.stderr)
+    );
 
     let wrapper = repo.temp_dir().join("gpg");
-    write_script(&wrapper, &format!("GNUPGHOME={} exec gpg \"$@\"\n", home.path().display()));
+    write_script(
+        &wrapper,
+        &format!("GNUPGHOME={} exec gpg \"$@\"\n", home.path().display()),
+    );
     repo.git(&["config", "gpg.program", wrapper.to_str().unwrap()]);
     repo.git(&["config", "commit.gpgsign", "true"]);
     propose(&repo.open(), "main", &sample_changes()).unwrap();
@@ -116,7 +161,12 @@ fn signs_with_gpg() {
     );
     assert!(!repo.has_branch(BRANCH));
 
-    drop(Command::new("gpgconf").env("GNUPGHOME", home.path()).args(["--kill", "all"]).output());
+    drop(
+        Command::new("gpgconf")
+            .env("GNUPGHOME", home.path())
+            .args(["--kill", "all"])
+            .output(),
+    );
 }
 
 #[test]
@@ -135,12 +185,27 @@ fn a_signing_failure_is_reported_and_creates_no_branch() {
     );
 
     repo.git(&["config", "gpg.program", "/nonexistent/gpg"]);
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::External, hint, &["/nonexistent/gpg"]);
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::External,
+        hint,
+        &["/nonexistent/gpg"],
+    );
 
     repo.git(&["config", "gpg.format", "pgp"]);
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::External, hint, &["pgp"]);
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::External,
+        hint,
+        &["pgp"],
+    );
 
     repo.git(&["config", "commit.gpgsign", "perhaps"]);
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::External, None, &["`commit.gpgsign`"]);
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::External,
+        None,
+        &["`commit.gpgsign`"],
+    );
     assert!(!repo.has_branch(BRANCH));
 }

@@ -13,7 +13,15 @@ use crate::git::fixture::{BRANCH, TestRepoExt as _, propose, sample_changes, sam
 use crate::support::repo::TestRepo;
 
 fn run_shell(dir: &Path, line: &str) {
-    assert!(Command::new("sh").current_dir(dir).args(["-ec", line]).status().unwrap().success(), "{line}");
+    assert!(
+        Command::new("sh")
+            .current_dir(dir)
+            .args(["-ec", line])
+            .status()
+            .unwrap()
+            .success(),
+        "{line}"
+    );
 }
 
 /// Asserts that `git for-each-ref` still prints `branches` and that the repository is not corrupt.
@@ -40,20 +48,41 @@ fn reports_a_read_only_repository() {
     let mut child = if is_root {
         // Root ignores permission bits, so the child runs as the user `nobody`. It needs a readable copy of this binary.
         let binary = temp_dir.join("test-binary");
-        assert!(Command::new("cp").arg(std::env::current_exe().unwrap()).arg(&binary).status().unwrap().success());
+        assert!(
+            Command::new("cp")
+                .arg(std::env::current_exe().unwrap())
+                .arg(&binary)
+                .status()
+                .unwrap()
+                .success()
+        );
 
-        run_shell(temp_dir, "chown -R 65534:65534 repo && chmod 755 . test-binary");
+        run_shell(
+            temp_dir,
+            "chown -R 65534:65534 repo && chmod 755 . test-binary",
+        );
 
-        let setpriv = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
+        let setpriv = [
+            "setpriv",
+            "--reuid=65534",
+            "--regid=65534",
+            "--clear-groups",
+        ];
         child_command(&setpriv, &binary, PROPOSE_TEST, &repo.path())
     } else {
         propose_command(&[], &repo.path())
     };
 
-    run_shell(&repo.path(), "find .git/objects -type d -exec chmod a-w {} +");
+    run_shell(
+        &repo.path(),
+        "find .git/objects -type d -exec chmod a-w {} +",
+    );
     assert_write_fails(&mut child, "failed to write the object of `clusters/prod/");
 
-    run_shell(&repo.path(), "find .git/objects -type d -exec chmod u+w {} + && chmod a-w .git/refs/heads");
+    run_shell(
+        &repo.path(),
+        "find .git/objects -type d -exec chmod u+w {} + && chmod a-w .git/refs/heads",
+    );
     assert_write_fails(&mut child, &format!("failed to move branch `{BRANCH}`"));
 
     run_shell(&repo.path(), "chmod u+w .git/refs/heads");
@@ -69,7 +98,10 @@ fn reports_a_read_only_repository() {
 fn reports_an_exceeded_file_size_limit() {
     let repo = sample_repo();
     let branches = repo.git(&["for-each-ref"]);
-    let mut child = propose_command(&["sh", "-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"], &repo.path());
+    let mut child = propose_command(
+        &["sh", "-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"],
+        &repo.path(),
+    );
     assert_write_fails(&mut child, "failed to write the object of `clusters/prod/");
     assert_unchanged(&repo, &branches);
 
@@ -82,8 +114,14 @@ fn reports_a_full_disk() {
     let repo = sample_repo();
     let mount = repo.temp_dir().join("small");
     std::fs::create_dir(&mount).unwrap();
-    let trial = Command::new("unshare").args(["-m", "mount", "-t", "tmpfs", "tmpfs"]).arg(&mount).output();
-    assert!(trial.is_ok_and(|output| output.status.success()), "this test needs permission to mount a tmpfs");
+    let trial = Command::new("unshare")
+        .args(["-m", "mount", "-t", "tmpfs", "tmpfs"])
+        .arg(&mount)
+        .output();
+    assert!(
+        trial.is_ok_and(|output| output.status.success()),
+        "this test needs permission to mount a tmpfs"
+    );
 
     // Copy the repository to a small disk, fill the disk, run the child, and copy the repository out for inspection.
     let line = format!(
@@ -92,7 +130,10 @@ fn reports_a_full_disk() {
         mount.display(),
         repo.path().display()
     );
-    let mut child = propose_command(&["unshare", "-m", "sh", "-c", &line, "sh"], &mount.join("repo"));
+    let mut child = propose_command(
+        &["unshare", "-m", "sh", "-c", &line, "sh"],
+        &mount.join("repo"),
+    );
     assert_write_fails(&mut child, "No space left on device");
 
     let after = repo.sibling("small.after");
@@ -103,7 +144,9 @@ fn reports_a_full_disk() {
 
 #[test]
 fn the_next_run_makes_the_same_commit_after_a_kill() {
-    let expected = propose(&sample_repo().open(), "main", &sample_changes()).unwrap().1;
+    let expected = propose(&sample_repo().open(), "main", &sample_changes())
+        .unwrap()
+        .1;
     let mut killed = 0;
     let mut locked = 0;
     let mut round: u64 = 0;
@@ -112,8 +155,16 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
     while round < 20 || (killed == 0 && round < 60) {
         let repo = sample_repo();
         let before = repo.work_tree_snapshot();
-        let mut child = propose_command(&[], &repo.path()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-        let delay_micros = if round < 20 { 2_000 + 700 * round } else { 50 * (60 - round) };
+        let mut child = propose_command(&[], &repo.path())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
+        let delay_micros = if round < 20 {
+            2_000 + 700 * round
+        } else {
+            50 * (60 - round)
+        };
         std::thread::sleep(Duration::from_micros(delay_micros));
         round += 1;
         child.kill().unwrap();
@@ -127,12 +178,21 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
             std::fs::remove_file(&lock).unwrap();
         }
         let (outcome, commit) = propose(&repo.open(), "main", &sample_changes()).unwrap();
-        assert!(matches!(outcome, BranchUpdate::New | BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
+        assert!(
+            matches!(
+                outcome,
+                BranchUpdate::New | BranchUpdate::AlreadyProposed(_)
+            ),
+            "{outcome:?}"
+        );
         assert_eq!(commit.id.as_str(), expected.id.as_str());
         assert_eq!(repo.rev_parse(BRANCH).as_str(), expected.id.as_str());
         repo.assert_fsck_passes();
     }
-    assert!(killed > 0, "every run of {round} ended before it could be killed");
+    assert!(
+        killed > 0,
+        "every run of {round} ended before it could be killed"
+    );
 
     eprintln!("{round} rounds: {killed} killed before the end, {locked} holding the lock");
 }

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use crate::support::http::{Request, Response};
 use crate::support::repo::{Run, TestRepo, files_below};
 use crate::support::s3::{
-    ADMIN_VARIABLES, FakeS3, KEY_FILE, dead_endpoint, is_signed, minio_header_error, repo_with_storages, s3_error,
-    starts_with, storage_spec, url_contains,
+    ADMIN_VARIABLES, FakeS3, KEY_FILE, dead_endpoint, is_signed, minio_header_error,
+    repo_with_storages, s3_error, starts_with, storage_spec, url_contains,
 };
 use crate::support::text::one_line;
 
@@ -40,7 +40,11 @@ fn repo_with_minio(mut first_error: Option<Response>) -> (TestRepo, FakeS3) {
     });
 
     let repo = TestRepo::gitops();
-    repo.replace("base/pxc/cluster.yaml", "https://minio.a.example:9000", &storage.endpoint());
+    repo.replace(
+        "base/pxc/cluster.yaml",
+        "https://minio.a.example:9000",
+        &storage.endpoint(),
+    );
     repo.commit("on loopback");
     (repo, storage)
 }
@@ -57,7 +61,10 @@ fn run_key(repo: &TestRepo, flags: &[&str]) -> Run {
 
 fn key_file_value(repo: &TestRepo, name: &str) -> String {
     let text = std::fs::read_to_string(key_file(repo)).unwrap();
-    text.lines().find_map(|line| line.strip_prefix(&format!("{name}="))).unwrap().to_owned()
+    text.lines()
+        .find_map(|line| line.strip_prefix(&format!("{name}=")))
+        .unwrap()
+        .to_owned()
 }
 
 #[test]
@@ -72,21 +79,42 @@ fn a_key_is_created_once_and_tested_on_each_run() {
 
     let next = run.stdout.lines().last().unwrap();
     assert!(
-        next.starts_with("Next: leeward propose ") && next.ends_with(" --storage minio-a --action rotate"),
+        next.starts_with("Next: leeward propose ")
+            && next.ends_with(" --storage minio-a --action rotate"),
         "{run:?}"
     );
-    assert_eq!(std::fs::metadata(key_file(&repo)).unwrap().permissions().mode() & 0o777, 0o600);
+    assert_eq!(
+        std::fs::metadata(key_file(&repo))
+            .unwrap()
+            .permissions()
+            .mode()
+            & 0o777,
+        0o600
+    );
 
-    let keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|name| key_file_value(&repo, name));
+    let keys =
+        ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|name| key_file_value(&repo, name));
     assert_eq!(keys.each_ref().map(String::len), [20, 40]);
 
-    let again = repo.leeward(&["key", "--credentials", "../new.env", "--storage", "minio-a", "--format", "json"]);
+    let again = repo.leeward(&[
+        "key",
+        "--credentials",
+        "../new.env",
+        "--storage",
+        "minio-a",
+        "--format",
+        "json",
+    ]);
     let report = again.json();
     assert_eq!(report["operation"], "tested", "{again:?}");
     assert_eq!(report["works"], true, "{again:?}");
 
     let location = &report["places"][0];
-    let allowed_calls = location["calls"].as_array().unwrap().iter().filter(|call| call["answer"] == "allowed");
+    let allowed_calls = location["calls"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|call| call["answer"] == "allowed");
     assert_eq!(allowed_calls.count(), 9);
     assert_eq!(location["is_wider"], false);
     assert_eq!(storage.count_requests(starts_with(CREATE_KEY)), 1);
@@ -95,7 +123,8 @@ fn a_key_is_created_once_and_tested_on_each_run() {
     let files: Vec<u8> = files_below(&repo.path()).into_values().flatten().collect();
     let everything_else = format!("{run:?}{again:?}{}", String::from_utf8_lossy(&files));
     assert!(
-        !keys.iter().any(|key| everything_else.contains(key)) && !everything_else.contains("sesame"),
+        !keys.iter().any(|key| everything_else.contains(key))
+            && !everything_else.contains("sesame"),
         "{everything_else}"
     );
 }
@@ -107,9 +136,15 @@ fn a_rerun_completes_an_interrupted_run() {
     let text = "AWS_ACCESS_KEY_ID=leeward0123456789abc\nAWS_SECRET_ACCESS_KEY=sesame-secret\n";
     std::fs::write(key_file(&repo), text).unwrap();
     let run = run_key(&repo, &[]);
-    assert!(run.code == 0 && run.stdout.starts_with("Made a key"), "{run:?}");
+    assert!(
+        run.code == 0 && run.stdout.starts_with("Made a key"),
+        "{run:?}"
+    );
     assert_eq!(
-        (std::fs::read_to_string(key_file(&repo)).unwrap().as_str(), storage.count_requests(starts_with(CREATE_KEY))),
+        (
+            std::fs::read_to_string(key_file(&repo)).unwrap().as_str(),
+            storage.count_requests(starts_with(CREATE_KEY))
+        ),
         (text, 1)
     );
 
@@ -121,11 +156,18 @@ fn a_rerun_completes_an_interrupted_run() {
     let (repo, _) = repo_with_minio(Some(Response::new(503, "{\"Code\":\"SlowDown\"}")));
     let run = run_key(&repo, &[]);
     assert_eq!(run.code, 4, "{run:?}");
-    assert!(run.stderr.contains("(SlowDown); the storage may have the key of `../new.env`"), "{run:?}");
+    assert!(
+        run.stderr
+            .contains("(SlowDown); the storage may have the key of `../new.env`"),
+        "{run:?}"
+    );
 
     let key = key_file_value(&repo, "AWS_ACCESS_KEY_ID");
     let run = run_key(&repo, &[]);
-    assert!(run.code == 0 && key_file_value(&repo, "AWS_ACCESS_KEY_ID") == key, "{run:?}");
+    assert!(
+        run.code == 0 && key_file_value(&repo, "AWS_ACCESS_KEY_ID") == key,
+        "{run:?}"
+    );
 }
 
 /// `key` is suggested only in hints, whose effects are not printed. So this test calls the library.
@@ -147,23 +189,39 @@ fn the_suggested_rerun_declares_that_it_writes_to_the_storage() {
 
     let error = leeward::commands::run(&cli, jiff::Timestamp::UNIX_EPOCH, &|_| {}).unwrap_err();
 
-    let Some(Hint::Command(rerun)) = leeward::failure::hint_of(&error) else { panic!("{error:?}") };
+    let Some(Hint::Command(rerun)) = leeward::failure::hint_of(&error) else {
+        panic!("{error:?}")
+    };
     assert_eq!(rerun.args()[..2], ["leeward", "key"]);
-    assert_eq!(rerun.writes(), Some([Writes::Files, Writes::Storage].into()));
+    assert_eq!(
+        rerun.writes(),
+        Some([Writes::Files, Writes::Storage].into())
+    );
 }
 
 #[test]
 fn no_file_remains_if_the_key_was_not_created() {
     let (repo, _) = repo_with_minio(Some(Response::new(403, "{\"Code\":\"AccessDenied\"}")));
     let run = run_key(&repo, &[]);
-    assert!(run.code == 4 && run.stderr.contains("the admin credentials lack a right (AccessDenied)"), "{run:?}");
+    assert!(
+        run.code == 4
+            && run
+                .stderr
+                .contains("the admin credentials lack a right (AccessDenied)"),
+        "{run:?}"
+    );
     assert!(!key_file(&repo).exists());
 
     // A server other than MinIO would store the admin request as an object, so leeward must not send it.
-    let storage = FakeS3::start().on(url_contains("/minio/"), Response::new(404, "")).with_rule(deny_bucket_listing);
+    let storage = FakeS3::start()
+        .on(url_contains("/minio/"), Response::new(404, ""))
+        .with_rule(deny_bucket_listing);
     let repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
     let run = run_key(&repo, &[]);
-    assert!(run.code == 3 && run.stderr.contains("the storage is no MinIO"), "{run:?}");
+    assert!(
+        run.code == 3 && run.stderr.contains("the storage is no MinIO"),
+        "{run:?}"
+    );
     assert!(!key_file(&repo).exists());
     assert_eq!(storage.count_requests(starts_with("PUT")), 0);
 }
@@ -178,21 +236,36 @@ fn a_key_file_in_the_work_tree_must_be_ignored_by_git() {
     assert!(!repo.path().join("new.env").exists());
 
     repo.write(".gitignore", "*.env\n");
-    assert_eq!(repo.leeward_with_env(&file_in_repo, &ADMIN_VARIABLES).code, 0);
+    assert_eq!(
+        repo.leeward_with_env(&file_in_repo, &ADMIN_VARIABLES).code,
+        0
+    );
 
     let run = repo.leeward(&["key", "--credentials", "other.env", "--storage", "minio-a"]);
-    assert!(run.code == 3 && run.stderr.ends_with("hint: --admin-credentials FILE\n"), "{run:?}");
+    assert!(
+        run.code == 3 && run.stderr.ends_with("hint: --admin-credentials FILE\n"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn a_folder_that_fails_to_build_only_adds_a_warning() {
     let (repo, _) = repo_with_minio(None);
-    repo.write("clusters/odd/kustomization.yaml", "resources: [cluster.yaml, missing.yaml]\n");
-    repo.write("clusters/odd/cluster.yaml", "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n");
+    repo.write(
+        "clusters/odd/kustomization.yaml",
+        "resources: [cluster.yaml, missing.yaml]\n",
+    );
+    repo.write(
+        "clusters/odd/cluster.yaml",
+        "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n",
+    );
     repo.commit("odd");
     let run = run_key(&repo, &[]);
     assert!(
-        run.code == 0 && run.stderr.contains("the key may miss a folder: `clusters/odd` cannot be read: "),
+        run.code == 0
+            && run
+                .stderr
+                .contains("the key may miss a folder: `clusters/odd` cannot be read: "),
         "{run:?}"
     );
 }
@@ -207,9 +280,19 @@ fn the_report_names_failing_calls_and_excess_permissions() {
     std::fs::write(key_file(&repo), KEY_FILE).unwrap();
     let run = repo.leeward(&["key", "--credentials", "../new.env"]);
     let expected = "The key in ../new.env does not work on minio-a: PutObject is refused in pxc/c1 (AccessDenied) ";
-    assert!(run.code == 1 && one_line(&run.stdout).starts_with(expected), "{run:?}");
-    assert!(one_line(&run.stdout).contains("DeleteObject no clear answer: 503"), "{run:?}");
-    assert!(run.stdout.contains("the key can also list names outside these folders"), "{run:?}");
+    assert!(
+        run.code == 1 && one_line(&run.stdout).starts_with(expected),
+        "{run:?}"
+    );
+    assert!(
+        one_line(&run.stdout).contains("DeleteObject no clear answer: 503"),
+        "{run:?}"
+    );
+    assert!(
+        run.stdout
+            .contains("the key can also list names outside these folders"),
+        "{run:?}"
+    );
     assert!(!run.stdout.contains("Next:"), "{run:?}");
 }
 
@@ -228,9 +311,22 @@ fn an_older_minio_gets_the_policy_that_it_needs() {
         }
     });
     let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
-    let target = ["--to", "minio-b", "--endpoint", &storage.endpoint(), "--bucket", "dr"];
-    let run = repo.leeward_with_env(&[&["key", "--credentials", "../b.env"][..], &target].concat(), &ADMIN_VARIABLES);
-    assert!(run.code == 0 && run.stdout.starts_with("Made a key"), "{run:?}");
+    let target = [
+        "--to",
+        "minio-b",
+        "--endpoint",
+        &storage.endpoint(),
+        "--bucket",
+        "dr",
+    ];
+    let run = repo.leeward_with_env(
+        &[&["key", "--credentials", "../b.env"][..], &target].concat(),
+        &ADMIN_VARIABLES,
+    );
+    assert!(
+        run.code == 0 && run.stdout.starts_with("Made a key"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -248,11 +344,25 @@ fn a_new_storage_gets_its_bucket() {
         }
     });
     let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
-    let target = ["--to", "minio-b", "--endpoint", &storage.endpoint(), "--bucket", "dr", "--prefix", "pxc"];
-    let run = repo.leeward_with_env(&[&["key", "--credentials", "../b.env"][..], &target].concat(), &ADMIN_VARIABLES);
+    let target = [
+        "--to",
+        "minio-b",
+        "--endpoint",
+        &storage.endpoint(),
+        "--bucket",
+        "dr",
+        "--prefix",
+        "pxc",
+    ];
+    let run = repo.leeward_with_env(
+        &[&["key", "--credentials", "../b.env"][..], &target].concat(),
+        &ADMIN_VARIABLES,
+    );
     assert!(
         run.code == 0
-            && run.stdout.starts_with("Made a key and wrote it to ../b.env. It works on minio-b, in 1 folder\n"),
+            && run.stdout.starts_with(
+                "Made a key and wrote it to ../b.env. It works on minio-b, in 1 folder\n"
+            ),
         "{run:?}"
     );
 }
@@ -261,15 +371,28 @@ fn a_new_storage_gets_its_bucket() {
 fn the_next_command_records_the_expiry_date() {
     let (repo, _) = repo_with_minio(None);
     let run = run_key(&repo, &["--expires", "30"]);
-    assert!(run.stdout.ends_with(" --action rotate --key-expires 2026-12-22\n"), "{run:?}");
-    assert!(run.stdout.contains("pxc-a/minio-a-credentials (not in Git)"), "{run:?}");
+    assert!(
+        run.stdout
+            .ends_with(" --action rotate --key-expires 2026-12-22\n"),
+        "{run:?}"
+    );
+    assert!(
+        run.stdout
+            .contains("pxc-a/minio-a-credentials (not in Git)"),
+        "{run:?}"
+    );
 
     // kubectl would store quotes as a part of the key, so no command is printed for such a file.
-    let text =
-        format!("AWS_ACCESS_KEY_ID='{}'\nAWS_SECRET_ACCESS_KEY='x'\n", key_file_value(&repo, "AWS_ACCESS_KEY_ID"));
+    let text = format!(
+        "AWS_ACCESS_KEY_ID='{}'\nAWS_SECRET_ACCESS_KEY='x'\n",
+        key_file_value(&repo, "AWS_ACCESS_KEY_ID")
+    );
     std::fs::write(key_file(&repo), text).unwrap();
     let run = run_key(&repo, &[]);
-    assert!(!run.stdout.contains("kubectl") && run.stderr.contains("without quotes"), "{run:?}");
+    assert!(
+        !run.stdout.contains("kubectl") && run.stderr.contains("without quotes"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -280,10 +403,17 @@ fn a_rotation_is_suggested_only_for_clusters_with_a_binlog_collector() {
     repo.replace("clusters/prod-b/pxc/kustomization.yaml", anchor, patch);
     repo.commit("no binlogs");
     let run = run_key(&repo, &[]);
-    assert!(run.stdout.ends_with(" --action rotate --cluster pxc-a/cluster1\n"), "{run:?}");
+    assert!(
+        run.stdout
+            .ends_with(" --action rotate --cluster pxc-a/cluster1\n"),
+        "{run:?}"
+    );
 
     let without_collector = run_key(&repo, &["--cluster", "pxc-b/cluster1"]);
-    assert!(without_collector.code == 0 && !without_collector.stdout.contains("Next: "), "{without_collector:?}");
+    assert!(
+        without_collector.code == 0 && !without_collector.stdout.contains("Next: "),
+        "{without_collector:?}"
+    );
 }
 
 #[test]
@@ -292,7 +422,15 @@ fn commands_store_nothing_once_the_key_file_is_gone() {
     let report: Value = run_key(&repo, &["--format", "json"]).json();
     let command = report["deliveries"][0]["commands"][0].as_str().unwrap();
     let script = format!("kubectl() {{ cat >/dev/null; echo called; }}; {command}");
-    let calls_kubectl = || !repo.command("sh").args(["-c", &script]).output().unwrap().stdout.is_empty();
+    let calls_kubectl = || {
+        !repo
+            .command("sh")
+            .args(["-c", &script])
+            .output()
+            .unwrap()
+            .stdout
+            .is_empty()
+    };
     assert!(calls_kubectl());
 
     std::fs::remove_file(key_file(&repo)).unwrap();

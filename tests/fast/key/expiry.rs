@@ -6,7 +6,14 @@ use crate::support::text::one_line;
 #[test]
 fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
     let repo = TestRepo::gitops();
-    let rotate = ["propose", "--storage", "minio-a", "--action", "rotate", "--key-expires"];
+    let rotate = [
+        "propose",
+        "--storage",
+        "minio-a",
+        "--action",
+        "rotate",
+        "--key-expires",
+    ];
     let propose_and_merge = |args: &[&str], branch: &str| {
         let run = repo.leeward(args);
         assert_eq!(run.code, 0, "{run:?}");
@@ -17,14 +24,26 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
         let run = repo.leeward_with_env(args, &[("LEEWARD_NOW", now)]);
         one_line(&run.stdout)
     };
-    propose_and_merge(&[&rotate[..], &["2027-03-01"]].concat(), "leeward/minio-a-1122/protect");
+    propose_and_merge(
+        &[&rotate[..], &["2027-03-01"]].concat(),
+        "leeward/minio-a-1122/protect",
+    );
     assert!(!output_at(&["status"], "2027-01-29T10:00:00Z").contains("key-expires"));
 
     let before_expiry = output_at(&["status"], "2027-02-20T10:00:00Z");
     let warning = "key-expires: the key of `minio-a` ends on 2027-03-01, in 9 days: pxc-a/cluster1, pxc-b/cluster1";
     assert!(before_expiry.contains(warning), "{before_expiry}");
 
-    propose_and_merge(&["propose", "--incident", "minio-a-1122", "--stage", "cleanup"], "leeward/minio-a-1122/cleanup");
+    propose_and_merge(
+        &[
+            "propose",
+            "--incident",
+            "minio-a-1122",
+            "--stage",
+            "cleanup",
+        ],
+        "leeward/minio-a-1122/cleanup",
+    );
     let after_expiry = output_at(&[], "2027-03-02T10:00:00Z");
     assert!(
         after_expiry.starts_with("No open incident.")

@@ -17,8 +17,7 @@ const SECRET_PATH: &str = "/api/v1/namespaces/pxc/secrets/keys";
 const OLD_KEY_BASE64: &str = "c2VzYW1lLW9sZA==";
 const NEW_KEY_BASE64: &str = "c2VzYW1lLW5ldw==";
 /// `{"accounts":null}`, encrypted for the admin credentials.
-const NO_ACCESS_KEYS: &str =
-    "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQECAgICAgICAgJUenv3Ji44i8PTuX7p/dfMVTGuXqpVuPFtT+hIQfriAzA=";
+const NO_ACCESS_KEYS: &str = "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQECAgICAgICAgJUenv3Ji44i8PTuX7p/dfMVTGuXqpVuPFtT+hIQfriAzA=";
 const NEW_KEY_FILE: &str = "AWS_ACCESS_KEY_ID=sesame-new\nAWS_SECRET_ACCESS_KEY=sesame-secret\nOLD_ACCESS_KEY_ID=\"sesame-old\" # of the user\n";
 
 fn secret(access_key: &str, updated_at: &str) -> Value {
@@ -39,7 +38,8 @@ fn secret(access_key: &str, updated_at: &str) -> Value {
     })
 }
 
-const DISABLE_OLD_USER: &str = "PUT /minio/admin/v3/set-user-status?accessKey=sesame-old&status=disabled";
+const DISABLE_OLD_USER: &str =
+    "PUT /minio/admin/v3/set-user-status?accessKey=sesame-old&status=disabled";
 
 /// Starts a MinIO server on which the old key belongs to a user, and no key may access the bucket `closed`.
 fn start_minio() -> FakeS3 {
@@ -47,16 +47,29 @@ fn start_minio() -> FakeS3 {
     let mut is_disabled = false;
 
     FakeS3::start()
-        .on(starts_with("GET /minio/admin/v3/user-info?accessKey=sesame-old"), Response::new(200, "{}"))
-        .on(starts_with("GET /minio/admin/v3/list-service-accounts?user=sesame-old"), no_access_keys)
-        .on(|request| request.path.starts_with("/closed/"), s3_error(403, "AccessDenied"))
+        .on(
+            starts_with("GET /minio/admin/v3/user-info?accessKey=sesame-old"),
+            Response::new(200, "{}"),
+        )
+        .on(
+            starts_with("GET /minio/admin/v3/list-service-accounts?user=sesame-old"),
+            no_access_keys,
+        )
+        .on(
+            |request| request.path.starts_with("/closed/"),
+            s3_error(403, "AccessDenied"),
+        )
         .with_rule(move |request| {
             if starts_with(DISABLE_OLD_USER)(request) {
                 is_disabled = true;
             }
 
             // leeward tests the old access key with a wrong secret key. The error shows whether the key is still active.
-            let code = if is_disabled { "InvalidAccessKeyId" } else { "SignatureDoesNotMatch" };
+            let code = if is_disabled {
+                "InvalidAccessKeyId"
+            } else {
+                "SignatureDoesNotMatch"
+            };
             (request.method == "GET" && request.target == "/").then(|| s3_error(403, code))
         })
 }
@@ -96,11 +109,18 @@ impl Rotation {
         repo.write("../new.env", NEW_KEY_FILE);
 
         let rotated_secret = Response::json(200, &secret(NEW_KEY_BASE64, "2026-11-22T08:00:00Z"));
-        Self { api: live.with_route(SECRET_PATH, rotated_secret).start_api(), repo, storage }
+        Self {
+            api: live.with_route(SECRET_PATH, rotated_secret).start_api(),
+            repo,
+            storage,
+        }
     }
 
     fn is_old_key_disabled(&self) -> bool {
-        self.storage.request_lines().iter().any(|line| line == DISABLE_OLD_USER)
+        self.storage
+            .request_lines()
+            .iter()
+            .any(|line| line == DISABLE_OLD_USER)
     }
 
     /// Starts the API server of a second site, as context `us`.
@@ -110,23 +130,43 @@ impl Rotation {
             collector_pods: Vec::new(),
             ..LiveCluster::during_outage()
         };
-        let site =
-            live.with_route(SECRET_PATH, Response::json(200, &secret(access_key, "2026-11-22T08:00:00Z"))).start_api();
+        let site = live
+            .with_route(
+                SECRET_PATH,
+                Response::json(200, &secret(access_key, "2026-11-22T08:00:00Z")),
+            )
+            .start_api();
 
-        let server = format!("clusters: [{{name: us, cluster: {{server: 'http://127.0.0.1:{}'}}}}, ", site.port);
+        let server = format!(
+            "clusters: [{{name: us, cluster: {{server: 'http://127.0.0.1:{}'}}}}, ",
+            site.port
+        );
         let config = kubeconfig_for(self.api.port, "{}")
             .replace("clusters: [", &server)
-            .replace("contexts: [", "contexts: [{name: us, context: {cluster: us, user: u}}, ");
+            .replace(
+                "contexts: [",
+                "contexts: [{name: us, context: {cluster: us, user: u}}, ",
+            );
         std::fs::write(self.api.kubeconfig_path(), config).unwrap();
         site
     }
 
     fn revoke(&self) -> Run {
         let kubeconfig = self.api.kubeconfig_path();
-        let command =
-            ["key", "--credentials", "../new.env", "--storage", "minio-a", "--revoke", "--details", "--kubeconfig"];
-        let run =
-            self.repo.leeward_with_env(&[&command[..], &[kubeconfig.to_str().unwrap()]].concat(), &ADMIN_VARIABLES);
+        let command = [
+            "key",
+            "--credentials",
+            "../new.env",
+            "--storage",
+            "minio-a",
+            "--revoke",
+            "--details",
+            "--kubeconfig",
+        ];
+        let run = self.repo.leeward_with_env(
+            &[&command[..], &[kubeconfig.to_str().unwrap()]].concat(),
+            &ADMIN_VARIABLES,
+        );
         assert!(!format!("{run:?}").contains("sesame"), "{run:?}");
 
         run
@@ -135,7 +175,10 @@ impl Rotation {
     #[track_caller]
     fn assert_revoke_refused(&self, reason: &str) {
         let run = self.revoke();
-        assert!(run.code == 3 && run.stderr.contains(reason), "{reason}: {run:?}");
+        assert!(
+            run.code == 3 && run.stderr.contains(reason),
+            "{reason}: {run:?}"
+        );
         assert!(!self.is_old_key_disabled(), "{run:?}");
     }
 }
@@ -150,20 +193,40 @@ fn an_unused_key_is_disabled_and_a_rerun_changes_nothing() {
     assert!(run.stdout.contains("the whole user is disabled"), "{run:?}");
 
     let run = rotation.revoke();
-    assert!(run.code == 0 && run.stdout.starts_with("The old key was disabled already: minio-a."), "{run:?}");
+    assert!(
+        run.code == 0
+            && run
+                .stdout
+                .starts_with("The old key was disabled already: minio-a."),
+        "{run:?}"
+    );
 
-    let secrets = rotation.api.sorted_requests().into_iter().filter(|line| line.contains("/secrets"));
-    assert_eq!(secrets.collect::<Vec<_>>(), [format!("GET {SECRET_PATH}"), format!("GET {SECRET_PATH}")], "no list");
+    let secrets = rotation
+        .api
+        .sorted_requests()
+        .into_iter()
+        .filter(|line| line.contains("/secrets"));
+    assert_eq!(
+        secrets.collect::<Vec<_>>(),
+        [format!("GET {SECRET_PATH}"), format!("GET {SECRET_PATH}")],
+        "no list"
+    );
 }
 
 #[test]
 fn a_key_that_git_would_restore_stays() {
     let rotation = Rotation::ready();
-    rotation.repo.write("pxc/kustomization.yaml", "resources: [cluster.yaml, keys.yaml]\n");
+    rotation.repo.write(
+        "pxc/kustomization.yaml",
+        "resources: [cluster.yaml, keys.yaml]\n",
+    );
 
     for (field, value) in [("data", OLD_KEY_BASE64), ("stringData", "sesame-old")] {
         let head = "apiVersion: v1\nkind: Secret\nmetadata: {name: keys, namespace: pxc}";
-        rotation.repo.write("pxc/keys.yaml", &format!("{head}\n{field}: {{AWS_ACCESS_KEY_ID: {value}}}\n"));
+        rotation.repo.write(
+            "pxc/keys.yaml",
+            &format!("{head}\n{field}: {{AWS_ACCESS_KEY_ID: {value}}}\n"),
+        );
         rotation.repo.commit("Keep the Secret in Git");
 
         rotation.assert_revoke_refused("`pxc/keys.yaml` still has the old key");
@@ -172,18 +235,27 @@ fn a_key_that_git_would_restore_stays() {
 
 #[test]
 fn a_key_that_the_cluster_uses_or_may_use_stays() {
-    Rotation::with_secret(Response::json(200, &secret(OLD_KEY_BASE64, "2026-11-22T08:00:00Z")))
-        .assert_revoke_refused("Secret `pxc/keys` still has the old key");
+    Rotation::with_secret(Response::json(
+        200,
+        &secret(OLD_KEY_BASE64, "2026-11-22T08:00:00Z"),
+    ))
+    .assert_revoke_refused("Secret `pxc/keys` still has the old key");
 
     Rotation::with_secret(Response::json(200, &secret(NEW_KEY_BASE64, "2026-11-22T09:30:00Z"))).assert_revoke_refused(
         "the binlog collector of pxc/cluster1 may use the old key: it started before its Secret changed",
     );
 
     let denied = failure(403, "Forbidden", "secrets \"keys\" is forbidden");
-    Rotation::with_secret(denied).assert_revoke_refused("a Secret in `pxc` may still have the old key: ");
+    Rotation::with_secret(denied)
+        .assert_revoke_refused("a Secret in `pxc` may still have the old key: ");
 
     Rotation::with_cluster(|live| {
-        live.backups.push(scheduled_backup("now", "minio-a", "2026-11-22T09:00:00Z", "Running"))
+        live.backups.push(scheduled_backup(
+            "now",
+            "minio-a",
+            "2026-11-22T09:00:00Z",
+            "Running",
+        ))
     })
     .assert_revoke_refused("Backup `pxc/now` is not finished, and may use the old key");
 
@@ -194,13 +266,17 @@ fn a_key_that_the_cluster_uses_or_may_use_stays() {
         json!({"name": "cluster1", "group": "pxc.percona.com", "kind": "perconaxtradbclusters"}),
     );
     Rotation::with_cluster(|live| live.overrides.push((CLUSTER_URL.to_owned(), not_found)))
-        .assert_revoke_refused("pxc/cluster1 may still use the old key: it is in none of the clusters that were read");
+        .assert_revoke_refused(
+            "pxc/cluster1 may still use the old key: it is in none of the clusters that were read",
+        );
 
     // A Backup can name a Secret of its own.
     Rotation::with_cluster(|live| {
         live.backups[1]["status"]["s3"] = json!({"credentialsSecret": "others"});
         let path = SECRET_PATH.replace("keys", "others");
-        let other = secret(OLD_KEY_BASE64, "2026-11-22T08:00:00Z").to_string().replace("\"keys\"", "\"others\"");
+        let other = secret(OLD_KEY_BASE64, "2026-11-22T08:00:00Z")
+            .to_string()
+            .replace("\"keys\"", "\"others\"");
         live.overrides.push((path, Response::json(200, &other)));
     })
     .assert_revoke_refused("still has the old key");
@@ -208,20 +284,43 @@ fn a_key_that_the_cluster_uses_or_may_use_stays() {
 
 #[test]
 fn the_old_key_is_read_from_its_secret_only_with_read_secrets() {
-    let rotation = Rotation::with_secret(Response::json(200, &secret(OLD_KEY_BASE64, "2026-11-22T08:00:00Z")));
+    let rotation = Rotation::with_secret(Response::json(
+        200,
+        &secret(OLD_KEY_BASE64, "2026-11-22T08:00:00Z"),
+    ));
     let kubeconfig = rotation.api.kubeconfig_path();
-    for (file, flags) in
-        [("../a.env", &[][..]), ("../b.env", &["--read-secrets", "--kubeconfig", kubeconfig.to_str().unwrap()])]
-    {
+    for (file, flags) in [
+        ("../a.env", &[][..]),
+        (
+            "../b.env",
+            &[
+                "--read-secrets",
+                "--kubeconfig",
+                kubeconfig.to_str().unwrap(),
+            ],
+        ),
+    ] {
         let run = rotation.repo.leeward_with_env(
-            &[&["key", "--credentials", file, "--storage", "minio-a"], flags].concat(),
+            &[
+                &["key", "--credentials", file, "--storage", "minio-a"],
+                flags,
+            ]
+            .concat(),
             &ADMIN_VARIABLES,
         );
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
 
         let text = std::fs::read_to_string(rotation.repo.path().join(file)).unwrap();
-        assert_eq!(text.contains("\nOLD_ACCESS_KEY_ID=sesame-old\n"), !flags.is_empty(), "{file}");
-        assert_eq!(run.stdout.contains("--revoke needs the old access key"), flags.is_empty(), "{run:?}");
+        assert_eq!(
+            text.contains("\nOLD_ACCESS_KEY_ID=sesame-old\n"),
+            !flags.is_empty(),
+            "{file}"
+        );
+        assert_eq!(
+            run.stdout.contains("--revoke needs the old access key"),
+            flags.is_empty(),
+            "{run:?}"
+        );
     }
 }
 
@@ -229,8 +328,12 @@ fn the_old_key_is_read_from_its_secret_only_with_read_secrets() {
 fn the_old_key_is_added_to_an_existing_file_while_a_secret_has_it() {
     let new_key = "AWS_ACCESS_KEY_ID=sesame-new\nAWS_SECRET_ACCESS_KEY=sesame-secret";
 
-    for (stored, added) in [(OLD_KEY_BASE64, "\nOLD_ACCESS_KEY_ID=sesame-old\n"), (NEW_KEY_BASE64, "")] {
-        let rotation = Rotation::with_secret(Response::json(200, &secret(stored, "2026-11-22T08:00:00Z")));
+    for (stored, added) in [
+        (OLD_KEY_BASE64, "\nOLD_ACCESS_KEY_ID=sesame-old\n"),
+        (NEW_KEY_BASE64, ""),
+    ] {
+        let rotation =
+            Rotation::with_secret(Response::json(200, &secret(stored, "2026-11-22T08:00:00Z")));
         let file = rotation.repo.temp_dir().join("new.env");
         std::fs::write(&file, new_key).unwrap();
         let kubeconfig = rotation.api.kubeconfig_path();
@@ -247,7 +350,10 @@ fn the_old_key_is_added_to_an_existing_file_while_a_secret_has_it() {
 
         for _ in 0..2 {
             let run = rotation.repo.leeward(&command);
-            assert_eq!(std::fs::read_to_string(&file).unwrap(), format!("{new_key}{added}"));
+            assert_eq!(
+                std::fs::read_to_string(&file).unwrap(),
+                format!("{new_key}{added}")
+            );
             assert_eq!(
                 run.stderr.contains("the Secrets have the new key already"),
                 stored == NEW_KEY_BASE64,
@@ -270,8 +376,9 @@ fn the_old_key_stays_if_the_stored_key_is_not_the_tested_one() {
 
 #[test]
 fn the_old_key_stays_if_the_new_one_cannot_reach_a_backup() {
-    let rotation =
-        Rotation::with_cluster(|live| live.backups[1]["status"]["destination"] = "s3://closed/2025/full".into());
+    let rotation = Rotation::with_cluster(|live| {
+        live.backups[1]["status"]["destination"] = "s3://closed/2025/full".into()
+    });
 
     rotation.assert_revoke_refused("is not known to work in `closed/2025`");
 }
@@ -279,13 +386,21 @@ fn the_old_key_stays_if_the_new_one_cannot_reach_a_backup() {
 #[test]
 fn the_old_key_stays_until_each_site_was_read() {
     let rotation = Rotation::ready();
-    let manifest = rotation.repo.read("pxc/cluster.yaml").replace("pxc-a", "pxc-us");
+    let manifest = rotation
+        .repo
+        .read("pxc/cluster.yaml")
+        .replace("pxc-a", "pxc-us");
     rotation.repo.write("us/cluster.yaml", &manifest);
-    rotation.repo.write("us/kustomization.yaml", "resources: [cluster.yaml]\n");
+    rotation
+        .repo
+        .write("us/kustomization.yaml", "resources: [cluster.yaml]\n");
     rotation.repo.commit("add a site");
     rotation.assert_revoke_refused("us:pxc/cluster1 may still use the old key");
 
-    rotation.repo.write("leeward.yaml", "version: 1\nclusters: {'us:pxc/cluster1': {context: us}}\n");
+    rotation.repo.write(
+        "leeward.yaml",
+        "version: 1\nclusters: {'us:pxc/cluster1': {context: us}}\n",
+    );
     rotation.repo.commit("name its context");
 
     let _before = rotation.start_site(&manifest, OLD_KEY_BASE64);
@@ -293,7 +408,10 @@ fn the_old_key_stays_until_each_site_was_read() {
 
     let _after = rotation.start_site(&manifest, NEW_KEY_BASE64);
     let run = rotation.revoke();
-    assert!(run.stdout.contains("No Secret of 2 clusters has it") && rotation.is_old_key_disabled(), "{run:?}");
+    assert!(
+        run.stdout.contains("No Secret of 2 clusters has it") && rotation.is_old_key_disabled(),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -306,7 +424,9 @@ fn one_api_server_does_not_vouch_for_a_folder_that_two_sites_deploy() {
         "spec": {"path": "pxc", "sourceRef": {"kind": "GitRepository", "name": "flux-system"}},
     });
     for site in ["eu", "us"] {
-        rotation.repo.write(&format!("flux/{site}/db.yaml"), &deployment.to_string());
+        rotation
+            .repo
+            .write(&format!("flux/{site}/db.yaml"), &deployment.to_string());
     }
     rotation.repo.commit("deploy twice");
 
@@ -316,19 +436,39 @@ fn one_api_server_does_not_vouch_for_a_folder_that_two_sites_deploy() {
 #[test]
 fn a_named_site_is_checked_even_if_git_does_not_show_it() {
     let rotation = Rotation::ready();
-    let manifest = rotation.repo.read("pxc/cluster.yaml").replace("\"bucket\":\"", "\"bucket\":\"us-");
+    let manifest = rotation
+        .repo
+        .read("pxc/cluster.yaml")
+        .replace("\"bucket\":\"", "\"bucket\":\"us-");
     let _site = rotation.start_site(&manifest, OLD_KEY_BASE64);
     let kubeconfig = rotation.api.kubeconfig_path();
 
-    let command = ["key", "--credentials", "../new.env", "--storage", "minio-a", "--revoke", "--context", "here,us"];
-    let run = rotation.repo.leeward_with_env(&command, &[("KUBECONFIG", kubeconfig.to_str().unwrap())]);
-    assert!(run.code == 3 && run.stderr.contains("still has the old key in context `us`"), "{run:?}");
+    let command = [
+        "key",
+        "--credentials",
+        "../new.env",
+        "--storage",
+        "minio-a",
+        "--revoke",
+        "--context",
+        "here,us",
+    ];
+    let run = rotation
+        .repo
+        .leeward_with_env(&command, &[("KUBECONFIG", kubeconfig.to_str().unwrap())]);
+    assert!(
+        run.code == 3 && run.stderr.contains("still has the old key in context `us`"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn the_old_key_stays_while_discovery_skips_a_folder_with_a_cluster() {
     let rotation = Rotation::ready();
-    rotation.repo.write("us/kustomization.yaml", "resources: [../pxc/cluster.yaml, 'https://git.example/base']\n");
+    rotation.repo.write(
+        "us/kustomization.yaml",
+        "resources: [../pxc/cluster.yaml, 'https://git.example/base']\n",
+    );
     rotation.repo.commit("add a site with a remote base");
 
     rotation.assert_revoke_refused("a cluster that Git has may still use the old key: `us`");
@@ -345,7 +485,9 @@ fn a_key_stays_if_git_does_not_show_the_endpoint_of_a_helm_release() {
             "metadata": {"name": "wiki", "namespace": "wiki"},
             "spec": spec,
         });
-        rotation.repo.write("wiki.yaml", &serde_yaml::to_string(&release).unwrap());
+        rotation
+            .repo
+            .write("wiki.yaml", &serde_yaml::to_string(&release).unwrap());
         rotation.repo.commit("Install a chart");
     };
     let on_endpoint = |url: &str| {
@@ -353,7 +495,10 @@ fn a_key_stays_if_git_does_not_show_the_endpoint_of_a_helm_release() {
         json!({"values": {"backup": {"storages": {"s3": storage}}}})
     };
 
-    for spec in [json!({"valuesFrom": [{"kind": "Secret", "name": "values"}]}), on_endpoint("${S3_URL}")] {
+    for spec in [
+        json!({"valuesFrom": [{"kind": "Secret", "name": "values"}]}),
+        on_endpoint("${S3_URL}"),
+    ] {
         commit_release(spec);
         rotation.assert_revoke_refused("wiki.yaml");
     }
@@ -365,7 +510,9 @@ fn a_key_stays_if_git_does_not_show_the_endpoint_of_a_helm_release() {
 #[test]
 fn a_key_stays_if_a_plain_folder_with_an_unknown_controller_may_use_it() {
     let rotation = Rotation::ready();
-    rotation.repo.write("us/cluster.yaml", &rotation.repo.read("pxc/cluster.yaml"));
+    rotation
+        .repo
+        .write("us/cluster.yaml", &rotation.repo.read("pxc/cluster.yaml"));
     rotation.repo.commit("Add a site");
 
     rotation.assert_revoke_refused("us/cluster.yaml");

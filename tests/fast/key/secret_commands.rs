@@ -12,7 +12,8 @@ use crate::support::s3::FakeS3;
 
 const SITES: [&str; 2] = ["eu", "us"];
 const KEY: &str = "AWS_ACCESS_KEY_ID=sesame-id\nAWS_SECRET_ACCESS_KEY=sesame/+=\n";
-const CONTEXTS: &str = "version: 1\nclusters: {'eu:shop/db': {context: eu}, 'us:shop/db': {context: us}}\n";
+const CONTEXTS: &str =
+    "version: 1\nclusters: {'eu:shop/db': {context: eu}, 'us:shop/db': {context: us}}\n";
 const CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----\n";
 
 /// A storage that accepts every key.
@@ -104,7 +105,9 @@ struct SitesWithSecrets {
 
 impl SitesWithSecrets {
     fn new() -> Self {
-        let sites = Self { repo: TestRepo::empty() };
+        let sites = Self {
+            repo: TestRepo::empty(),
+        };
         sites.repo.write("leeward.yaml", CONTEXTS);
         sites.write_key(KEY.as_bytes());
         for site in SITES {
@@ -129,12 +132,19 @@ impl SitesWithSecrets {
     fn append(&self, folder: &str, lines: &str) {
         let file = format!("{folder}/kustomization.yaml");
         let old = std::fs::read_to_string(self.repo.path().join(&file));
-        self.repo.write(&file, &format!("{}{lines}\n", old.as_deref().unwrap_or("namespace: shop\nresources:\n")));
+        self.repo.write(
+            &file,
+            &format!(
+                "{}{lines}\n",
+                old.as_deref().unwrap_or("namespace: shop\nresources:\n")
+            ),
+        );
     }
 
     /// Writes an object to `FOLDER/NAME.yaml` and adds that file to the folder's kustomization.
     fn add(&self, folder: &str, name: &str, object: &Value) {
-        self.repo.write(&format!("{folder}/{name}.yaml"), &object.to_string());
+        self.repo
+            .write(&format!("{folder}/{name}.yaml"), &object.to_string());
         self.append(folder, &format!("- {name}.yaml"));
     }
 
@@ -147,15 +157,27 @@ impl SitesWithSecrets {
             "metadata": {"name": name, "namespace": "flux-system"},
             "spec": spec,
         });
-        self.repo.write(&format!("flux/{site}/{name}.yaml"), &object.to_string());
+        self.repo
+            .write(&format!("flux/{site}/{name}.yaml"), &object.to_string());
     }
 
     /// Commits all changes, runs `key`, and checks that it succeeds without printing the key.
     fn run(&self, flags: &[&str]) -> Run {
         self.repo.commit("change");
-        let command = ["key", "--storage", "main", "--credentials", "../new key.env", "--format", "json"];
+        let command = [
+            "key",
+            "--storage",
+            "main",
+            "--credentials",
+            "../new key.env",
+            "--format",
+            "json",
+        ];
         let run = self.repo.leeward(&[&command, flags].concat());
-        assert!(run.code == 0 && !format!("{run:?}").contains("sesame"), "{run:?}");
+        assert!(
+            run.code == 0 && !format!("{run:?}").contains("sesame"),
+            "{run:?}"
+        );
 
         run
     }
@@ -167,23 +189,42 @@ impl SitesWithSecrets {
     /// Returns one script per delivery, with `eu` first. Asserts that a delivery without commands has a note.
     fn scripts(&self) -> Vec<String> {
         let join = |delivery: &Value| {
-            let commands: Vec<String> = serde_json::from_value(delivery["commands"].clone()).unwrap();
-            assert!(!commands.is_empty() || delivery["note"].is_string(), "{delivery}");
+            let commands: Vec<String> =
+                serde_json::from_value(delivery["commands"].clone()).unwrap();
+            assert!(
+                !commands.is_empty() || delivery["note"].is_string(),
+                "{delivery}"
+            );
             commands.join("\n")
         };
-        self.report(&[])["deliveries"].as_array().unwrap().iter().map(join).collect()
+        self.report(&[])["deliveries"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(join)
+            .collect()
     }
 
     /// Returns the folders that the key is tested in when only `eu:shop/db` is selected.
     fn folders_of_eu(&self) -> Vec<String> {
         let report = self.report(&["--cluster", "eu:shop/db"]);
-        report["places"].as_array().unwrap().iter().map(|place| place["path"].as_str().unwrap().to_owned()).collect()
+        report["places"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|place| place["path"].as_str().unwrap().to_owned())
+            .collect()
     }
 
     /// Runs a script with shell functions in place of the clients, and returns their input.
     fn capture_input(&self, script: &str) -> String {
         let clients = "vault() { cat; printf '|'; }; kubectl() { cat; }";
-        let output = self.repo.command("sh").args(["-ec", &format!("{clients}\n{script}")]).output().unwrap();
+        let output = self
+            .repo
+            .command("sh")
+            .args(["-ec", &format!("{clients}\n{script}")])
+            .output()
+            .unwrap();
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
@@ -197,7 +238,8 @@ fn assert_contains(text: &str, part: &str) {
 #[test]
 fn commands_store_exactly_the_tested_key() {
     let sites = SitesWithSecrets::with_store(extract_spec("db"), &vault_provider("kv"));
-    let unrelated = "AWS_REGION=x\n# AWS_ACCESS_KEY_ID=a\nAWS_ACCESS_KEY_ID_OLD=b\nAWS_SESSION_TOKEN=\n";
+    let unrelated =
+        "AWS_REGION=x\n# AWS_ACCESS_KEY_ID=a\nAWS_ACCESS_KEY_ID_OLD=b\nAWS_SESSION_TOKEN=\n";
 
     for content in [KEY, KEY.trim_end(), &format!("{unrelated}{KEY}")] {
         sites.write_key(content.as_bytes());
@@ -207,7 +249,10 @@ fn commands_store_exactly_the_tested_key() {
     }
 
     sites.write_key(format!("{KEY}AWS_SESSION_TOKEN=t\n").as_bytes());
-    assert_eq!(sites.capture_input(&sites.scripts()[0]), "sesame-id|sesame/+=|t|");
+    assert_eq!(
+        sites.capture_input(&sites.scripts()[0]),
+        "sesame-id|sesame/+=|t|"
+    );
 }
 
 #[test]
@@ -219,10 +264,19 @@ fn a_key_file_that_commands_would_misread_gets_advice() {
         (KEY.repeat(2), "only one line"),
         (format!("\u{feff}{KEY}"), "byte order mark"),
         (KEY.replace('\n', " \n"), "a line of its own"),
-        (format!("{KEY}export AWS_ACCESS_KEY_ID=later\n"), "a line of its own"),
+        (
+            format!("{KEY}export AWS_ACCESS_KEY_ID=later\n"),
+            "a line of its own",
+        ),
         (format!("{KEY}AWS_SESSION_TOKEN='t'\n"), "without quotes"),
-        ("AWS_ACCESS_KEY_ID=YWJj\nAWS_SECRET_ACCESS_KEY=ZGVm\n".to_owned(), "Base64"),
-        (format!("[default]\n{}", KEY.replace('/', "\\")), "special character"),
+        (
+            "AWS_ACCESS_KEY_ID=YWJj\nAWS_SECRET_ACCESS_KEY=ZGVm\n".to_owned(),
+            "Base64",
+        ),
+        (
+            format!("[default]\n{}", KEY.replace('/', "\\")),
+            "special character",
+        ),
     ];
 
     for (content, advice) in cases {
@@ -240,8 +294,14 @@ fn a_key_file_of_an_earlier_release_still_works() {
 
     let report = sites.report(&[]);
     assert_contains(report["next"].as_str().unwrap(), "--key-expires 2026-12-22");
-    assert!(!report["warnings"].to_string().contains("OLD_ACCESS_KEY_ID"), "{report}");
-    assert_eq!(sites.capture_input(&sites.scripts()[0]), content.split_inclusive('\n').take(2).collect::<String>());
+    assert!(
+        !report["warnings"].to_string().contains("OLD_ACCESS_KEY_ID"),
+        "{report}"
+    );
+    assert_eq!(
+        sites.capture_input(&sites.scripts()[0]),
+        content.split_inclusive('\n').take(2).collect::<String>()
+    );
 }
 
 #[test]
@@ -253,7 +313,12 @@ fn kubectl_names_each_site_or_is_not_printed() {
 
     sites.repo.write("leeward.yaml", "version: 1\n");
     assert_eq!(sites.scripts(), ["", ""]);
-    assert!(!sites.run(&["--context", "eu"]).stdout.contains("kubectl --context"));
+    assert!(
+        !sites
+            .run(&["--context", "eu"])
+            .stdout
+            .contains("kubectl --context")
+    );
 }
 
 #[test]
@@ -281,8 +346,13 @@ fn a_shared_base_widens_the_key_until_an_overlay_overrides_it() {
     }
     assert_eq!(sites.folders_of_eu(), ["backups/eu", "backups/us"]);
 
-    sites.repo.write("eu/patch.yaml", &encrypted_secret("age1eu").to_string());
-    sites.append("eu", "patches: [{path: patch.yaml, target: {kind: Secret}}]");
+    sites
+        .repo
+        .write("eu/patch.yaml", &encrypted_secret("age1eu").to_string());
+    sites.append(
+        "eu",
+        "patches: [{path: patch.yaml, target: {kind: Secret}}]",
+    );
     assert_eq!(sites.folders_of_eu(), ["backups/eu"]);
     assert_contains(&sites.scripts()[0], "--value-stdin eu/patch.yaml");
 }
@@ -302,7 +372,9 @@ fn the_key_covers_every_cluster_that_reads_the_secret_or_its_store_entry() {
 fn a_secret_that_also_serves_another_server_gets_no_command() {
     let sites = SitesWithSecrets::new();
     sites.add("eu", "second", &cluster("second", "second"));
-    sites.repo.replace("eu/second.yaml", &ENDPOINT, "https://other.example");
+    sites
+        .repo
+        .replace("eu/second.yaml", &ENDPOINT, "https://other.example");
 
     let delivery = &sites.report(&["--cluster", "eu:shop/db"])["deliveries"][0];
     assert_eq!(delivery["commands"], json!([]));
@@ -312,8 +384,14 @@ fn a_secret_that_also_serves_another_server_gets_no_command() {
 #[test]
 fn a_secret_that_git_creates_is_never_applied_with_kubectl() {
     let cases = [
-        ("secretGenerator: [{name: keys, envs: [keys.env], options: {disableNameSuffixHash: true}}]", "plain-text"),
-        ("secretGenerator: [{name: keys, files: [keys.env], options: {disableNameSuffixHash: true}}]", "generator"),
+        (
+            "secretGenerator: [{name: keys, envs: [keys.env], options: {disableNameSuffixHash: true}}]",
+            "plain-text",
+        ),
+        (
+            "secretGenerator: [{name: keys, files: [keys.env], options: {disableNameSuffixHash: true}}]",
+            "generator",
+        ),
         ("- item.yaml", "other"),
     ];
 
@@ -321,9 +399,10 @@ fn a_secret_that_git_creates_is_never_applied_with_kubectl() {
         let sites = SitesWithSecrets::new();
         sites.repo.write("eu/keys.env", KEY);
         sites.append("eu", lines);
-        sites
-            .repo
-            .write("eu/item.yaml", "apiVersion: onepassword.com/v1\nkind: OnePasswordItem\nmetadata: {name: keys}\n");
+        sites.repo.write(
+            "eu/item.yaml",
+            "apiVersion: onepassword.com/v1\nkind: OnePasswordItem\nmetadata: {name: keys}\n",
+        );
 
         let delivery = &sites.report(&[])["deliveries"][0];
         assert_eq!(delivery["kept_by"], kept_by);
@@ -338,7 +417,10 @@ fn sops_never_overwrites_other_objects_or_writes_plain_text() {
         sites.add(site, "keys", &encrypted_secret("a"));
     }
     let config_map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: other}";
-    sites.repo.write("eu/keys.yaml", &format!("{config_map}\n---\n{}", encrypted_secret("a")));
+    sites.repo.write(
+        "eu/keys.yaml",
+        &format!("{config_map}\n---\n{}", encrypted_secret("a")),
+    );
     sites.repo.replace("us/keys.yaml", "ENC[a]", "sesame");
 
     assert_eq!(sites.scripts(), ["sops edit eu/keys.yaml", ""]);
@@ -356,9 +438,15 @@ fn a_new_secret_is_encrypted_like_the_others_and_overwrites_no_file() {
             "bucket": "second",
             "credentialsSecret": secret,
         });
-        sites.repo.write("leeward.yaml", &format!("{CONTEXTS}targets: {{dr: {target}}}\n"));
+        sites.repo.write(
+            "leeward.yaml",
+            &format!("{CONTEXTS}targets: {{dr: {target}}}\n"),
+        );
         sites.repo.commit("add a target");
-        sites.repo.leeward(&["key", "--to", "dr", "--credentials", "../new key.env"]).stdout
+        sites
+            .repo
+            .leeward(&["key", "--to", "dr", "--credentials", "../new key.env"])
+            .stdout
     };
 
     let output = plan("dr-keys");
@@ -373,11 +461,19 @@ fn kubeseal_uses_the_certificate_or_controller_of_its_own_site() {
     for site in SITES {
         sites.add(site, "keys", &sealed_secret());
     }
-    sites.repo.write("flux/us/pub-sealed-secrets.pem", CERTIFICATE);
+    sites
+        .repo
+        .write("flux/us/pub-sealed-secrets.pem", CERTIFICATE);
     sites.repo.write("sealed-secrets.pem", CERTIFICATE);
     let scripts = sites.scripts();
-    assert_contains(&scripts[0], "kubeseal --context eu --format yaml --merge-into eu/keys.yaml");
-    assert_contains(&scripts[1], "--cert flux/us/pub-sealed-secrets.pem --merge-into us/keys.yaml");
+    assert_contains(
+        &scripts[0],
+        "kubeseal --context eu --format yaml --merge-into eu/keys.yaml",
+    );
+    assert_contains(
+        &scripts[1],
+        "--cert flux/us/pub-sealed-secrets.pem --merge-into us/keys.yaml",
+    );
 
     let release = json!({
         "apiVersion": "helm.toolkit.fluxcd.io/v2",
@@ -391,7 +487,10 @@ fn kubeseal_uses_the_certificate_or_controller_of_its_own_site() {
     });
     sites.add("infra", "release", &release);
     sites.deploy("eu", "infra", json!({"path": "infra"}));
-    assert_contains(&sites.scripts()[0], "--controller-namespace tools --controller-name sealed-secrets ");
+    assert_contains(
+        &sites.scripts()[0],
+        "--controller-namespace tools --controller-name sealed-secrets ",
+    );
 
     sites.repo.write("leeward.yaml", "version: 1\n");
     assert_eq!(sites.scripts()[0], "");
@@ -424,11 +523,15 @@ fn a_store_is_read_as_each_site_deploys_it() {
     let scripts = sites.scripts();
     assert_contains(&scripts[0], "-mount=eu db ");
     assert_contains(&scripts[1], "-mount=us db ");
-    assert_contains(&scripts[1], "kubectl --context us annotate externalsecret keys -n shop ");
+    assert_contains(
+        &scripts[1],
+        "kubectl --context us annotate externalsecret keys -n shop ",
+    );
 
-    for (field, value) in
-        [("targetNamespace", json!("other")), ("patches", json!([{"target": {"kind": "SecretStore"}}]))]
-    {
+    for (field, value) in [
+        ("targetNamespace", json!("other")),
+        ("patches", json!([{"target": {"kind": "SecretStore"}}])),
+    ] {
         let mut spec = infra("eu");
         spec[field] = value;
         sites.deploy("eu", "infra", spec);
@@ -442,19 +545,43 @@ fn commands_name_the_whole_address() {
     templated["target"]["template"]["data"] =
         json!({"AWS_ACCESS_KEY_ID": "{{ .id }}", "AWS_SECRET_ACCESS_KEY": "{{.pw}}"});
     let without_mount = json!({"vault": {"server": "https://vault.example", "namespace": "team"}});
-    let aws = json!({"aws": {"service": "SecretsManager", "region": "eu-west-3", "prefix": "live/"}});
+    let aws =
+        json!({"aws": {"service": "SecretsManager", "region": "eu-west-3", "prefix": "live/"}});
 
     let cases = [
-        (extract_spec("kv/data/a/b"), vault_provider("kv"), "-address=https://vault.example -mount=kv a/b "),
+        (
+            extract_spec("kv/data/a/b"),
+            vault_provider("kv"),
+            "-address=https://vault.example -mount=kv a/b ",
+        ),
         (extract_spec("kv/a"), vault_provider("kv"), "-mount=kv a "),
-        (extract_spec("kv2/a"), vault_provider("kv"), "-mount=kv kv2/a "),
-        (extract_spec("x/y/data/a"), without_mount, "-namespace=team -mount=x/y a "),
+        (
+            extract_spec("kv2/a"),
+            vault_provider("kv"),
+            "-mount=kv kv2/a ",
+        ),
+        (
+            extract_spec("x/y/data/a"),
+            without_mount,
+            "-namespace=team -mount=x/y a ",
+        ),
         (templated, vault_provider("kv"), "-mount=kv db pw=-"),
-        (two_entry_spec(), aws, "--region eu-west-3 --secret-id live/id "),
-        (two_entry_spec(), json!({"gcpsm": {"projectID": "live"}}), "add secret --project live "),
+        (
+            two_entry_spec(),
+            aws,
+            "--region eu-west-3 --secret-id live/id ",
+        ),
+        (
+            two_entry_spec(),
+            json!({"gcpsm": {"projectID": "live"}}),
+            "add secret --project live ",
+        ),
     ];
     for (spec, provider, address) in cases {
-        assert_contains(&SitesWithSecrets::with_store(spec, &provider).scripts()[0], address);
+        assert_contains(
+            &SitesWithSecrets::with_store(spec, &provider).scripts()[0],
+            address,
+        );
     }
 }
 
@@ -467,12 +594,24 @@ fn an_uncertain_address_gets_no_command() {
 
     let cases = [
         (extract_spec("db"), vault_provider("${MOUNT}")),
-        (extract_spec("db"), json!({"vault": {"server": "http://vault.tools.svc:8200", "path": "kv"}})),
+        (
+            extract_spec("db"),
+            json!({"vault": {"server": "http://vault.tools.svc:8200", "path": "kv"}}),
+        ),
         (extract_spec("db"), json!({"onepassword": {}})),
         (computed, vault_provider("kv")),
-        (json!({"dataFrom": [{"extract": {"key": "a"}}, {"extract": {"key": "b"}}]}), vault_provider("kv")),
-        (json!({"dataFrom": [{"extract": {"key": "a", "version": "3"}}]}), vault_provider("kv")),
-        (json!({"dataFrom": [{"extract": {"key": "a", "decodingStrategy": "Base64"}}]}), vault_provider("kv")),
+        (
+            json!({"dataFrom": [{"extract": {"key": "a"}}, {"extract": {"key": "b"}}]}),
+            vault_provider("kv"),
+        ),
+        (
+            json!({"dataFrom": [{"extract": {"key": "a", "version": "3"}}]}),
+            vault_provider("kv"),
+        ),
+        (
+            json!({"dataFrom": [{"extract": {"key": "a", "decodingStrategy": "Base64"}}]}),
+            vault_provider("kv"),
+        ),
         (
             json!({
                 "dataFrom": [{"extract": {"key": "a"}, "sourceRef": {"storeRef": {"name": "b"}}}],
@@ -481,21 +620,35 @@ fn an_uncertain_address_gets_no_command() {
         ),
         (half_known, json!({"gcpsm": {"projectID": "live"}})),
         (two_entry_spec(), json!({"gcpsm": {}})),
-        (two_entry_spec(), json!({"aws": {"service": "SecretsManager", "region": "eu-west-3", "role": "arn:other"}})),
+        (
+            two_entry_spec(),
+            json!({"aws": {"service": "SecretsManager", "region": "eu-west-3", "role": "arn:other"}}),
+        ),
     ];
     for (spec, provider) in cases {
-        assert_eq!(SitesWithSecrets::with_store(spec.clone(), &provider).scripts()[0], "", "{spec} {provider}");
+        assert_eq!(
+            SitesWithSecrets::with_store(spec.clone(), &provider).scripts()[0],
+            "",
+            "{spec} {provider}"
+        );
     }
 }
 
 #[test]
 fn no_refresh_is_printed_if_the_operator_would_ignore_it() {
-    for (field, value) in [("refreshPolicy", "CreatedOnce"), ("refreshInterval", "0h0m")] {
+    for (field, value) in [
+        ("refreshPolicy", "CreatedOnce"),
+        ("refreshInterval", "0h0m"),
+    ] {
         let mut spec = extract_spec("db");
         spec[field] = value.into();
 
-        let delivery = &SitesWithSecrets::with_store(spec, &vault_provider("kv")).report(&[])["deliveries"][0];
-        assert!(!delivery["commands"].to_string().contains("force-sync"), "{delivery}");
+        let delivery =
+            &SitesWithSecrets::with_store(spec, &vault_provider("kv")).report(&[])["deliveries"][0];
+        assert!(
+            !delivery["commands"].to_string().contains("force-sync"),
+            "{delivery}"
+        );
         assert_contains(delivery["note"].as_str().unwrap(), field);
     }
 }
@@ -503,9 +656,15 @@ fn no_refresh_is_printed_if_the_operator_would_ignore_it() {
 #[test]
 fn the_key_covers_further_installations_and_helm_releases() {
     let sites = SitesWithSecrets::new();
-    sites.repo.replace("eu/db.yaml", "backups/eu", "backups/${SITE}");
+    sites
+        .repo
+        .replace("eu/db.yaml", "backups/eu", "backups/${SITE}");
     for site in ["eu", "uk"] {
-        sites.deploy(site, "db", json!({"path": "eu", "postBuild": {"substitute": {"SITE": site}}}));
+        sites.deploy(
+            site,
+            "db",
+            json!({"path": "eu", "postBuild": {"substitute": {"SITE": site}}}),
+        );
     }
     assert_eq!(sites.folders_of_eu(), ["backups/eu", "backups/uk"]);
 
@@ -519,6 +678,12 @@ fn the_key_covers_further_installations_and_helm_releases() {
         },
     });
     sites.add("eu", "release", &release);
-    assert_eq!(sites.folders_of_eu(), ["backups/eu", "backups/uk", "backups/helm"]);
-    assert_contains(&sites.run(&[]).stderr, "uses the same endpoint, and leeward cannot check it");
+    assert_eq!(
+        sites.folders_of_eu(),
+        ["backups/eu", "backups/uk", "backups/helm"]
+    );
+    assert_contains(
+        &sites.run(&[]).stderr,
+        "uses the same endpoint, and leeward cannot check it",
+    );
 }

@@ -11,12 +11,14 @@ use leeward::model::object::ObjectId;
 use serde_json::{Value, json};
 
 use super::fixtures::{
-    NAMESPACE_PATH, PXC_PATH, config_map, healthy_api, healthy_api_with, namespace_not_found, object_id, pxc_id,
-    pxc_object, read_request, truncated_body, truncated_headers, typed_response,
+    NAMESPACE_PATH, PXC_PATH, config_map, healthy_api, healthy_api_with, namespace_not_found,
+    object_id, pxc_id, pxc_object, read_request, truncated_body, truncated_headers, typed_response,
 };
 use crate::support::http::Response;
 use crate::support::kube_api::Route;
-use crate::support::kube_api::responses::{failure, failure_with_details, page_not_found, plain_text};
+use crate::support::kube_api::responses::{
+    failure, failure_with_details, page_not_found, plain_text,
+};
 
 const CONFIG_MAPS_PATH: &str = "/api/v1/namespaces/pxc/configmaps";
 const FIRST_PAGE: &str = "/api/v1/namespaces/pxc/configmaps?limit=500";
@@ -30,29 +32,56 @@ fn numbered_names(count: usize) -> Vec<String> {
 fn list_page(names: &[String], metadata: &Value) -> Response {
     let mut items: Vec<Value> = names.iter().map(|name| config_map(name)).collect();
     for item in &mut items {
-        item.as_object_mut().unwrap().retain(|field, _| field != "apiVersion" && field != "kind");
+        item.as_object_mut()
+            .unwrap()
+            .retain(|field, _| field != "apiVersion" && field != "kind");
     }
-    Response::json(200, &json!({"kind": "ConfigMapList", "apiVersion": "v1", "metadata": metadata, "items": items}))
+    Response::json(
+        200,
+        &json!({"kind": "ConfigMapList", "apiVersion": "v1", "metadata": metadata, "items": items}),
+    )
 }
 
 /// Returns the routes that serve each config map by its name.
 fn object_routes(names: &[String]) -> Vec<Route> {
-    names.iter().map(|name| (format!("{CONFIG_MAPS_PATH}/{name}"), Response::json(200, &config_map(name)))).collect()
+    names
+        .iter()
+        .map(|name| {
+            (
+                format!("{CONFIG_MAPS_PATH}/{name}"),
+                Response::json(200, &config_map(name)),
+            )
+        })
+        .collect()
 }
 
 /// Returns the result for each name, and the number of requests that read a single config map.
 fn read_config_maps(routes: Vec<Route>, names: &[String]) -> (BTreeMap<String, ReadResult>, usize) {
     let api = healthy_api_with(routes);
-    let requests: Vec<ReadRequest> =
-        names.iter().map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole)).collect();
+    let requests: Vec<ReadRequest> = names
+        .iter()
+        .map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole))
+        .collect();
 
-    let results = api.client().read(&requests).into_iter().map(|(id, result)| (id.name, result)).collect();
-    let reads_by_name = api.sorted_requests().iter().filter(|line| line.contains("/configmaps/")).count();
+    let results = api
+        .client()
+        .read(&requests)
+        .into_iter()
+        .map(|(id, result)| (id.name, result))
+        .collect();
+    let reads_by_name = api
+        .sorted_requests()
+        .iter()
+        .filter(|line| line.contains("/configmaps/"))
+        .count();
     (results, reads_by_name)
 }
 
 fn all_found(names: &[String]) -> BTreeMap<String, ReadResult> {
-    names.iter().map(|name| (name.clone(), ReadResult::Found(config_map(name)))).collect()
+    names
+        .iter()
+        .map(|name| (name.clone(), ReadResult::Found(config_map(name))))
+        .collect()
 }
 
 fn route(url: &str, response: Response) -> Route {
@@ -63,9 +92,15 @@ fn route(url: &str, response: Response) -> Route {
 fn sixteen_or_more_objects_are_read_with_one_list() {
     for (count, reads_by_name) in [(15, 15), (16, 0), (60, 0)] {
         let names = numbered_names(count);
-        let routes =
-            object_routes(&names).into_iter().chain([route(FIRST_PAGE, list_page(&names, &json!({})))]).collect();
-        assert_eq!(read_config_maps(routes, &names), (all_found(&names), reads_by_name), "{count}");
+        let routes = object_routes(&names)
+            .into_iter()
+            .chain([route(FIRST_PAGE, list_page(&names, &json!({})))])
+            .collect();
+        assert_eq!(
+            read_config_maps(routes, &names),
+            (all_found(&names), reads_by_name),
+            "{count}"
+        );
     }
 }
 
@@ -78,30 +113,87 @@ fn objects_that_the_list_does_not_return_are_read_by_name() {
     let secret_list = json!({"kind": "SecretList", "apiVersion": "v1", "metadata": {}, "items": [config_map("m00")]});
     let expired = || failure(410, "Expired", "the token is too old");
     for (case, first_page, second_page, reads_by_name) in [
-        ("whole in two pages", first_half(continues.clone()), second_half(), 0),
-        ("the second page is gone", first_half(continues.clone()), expired(), 10),
-        ("the second page is cut", first_half(continues.clone()), truncated_body(), 10),
+        (
+            "whole in two pages",
+            first_half(continues.clone()),
+            second_half(),
+            0,
+        ),
+        (
+            "the second page is gone",
+            first_half(continues.clone()),
+            expired(),
+            10,
+        ),
+        (
+            "the second page is cut",
+            first_half(continues.clone()),
+            truncated_body(),
+            10,
+        ),
         (
             "too many others follow",
             first_half(json!({"continue": "t+k", "remainingItemCount": 4000})),
             second_half(),
             10,
         ),
-        ("some are not in it", first_half(json!({})), second_half(), 10),
-        ("forbidden", failure(403, "Forbidden", "no"), second_half(), 20),
+        (
+            "some are not in it",
+            first_half(json!({})),
+            second_half(),
+            10,
+        ),
+        (
+            "forbidden",
+            failure(403, "Forbidden", "no"),
+            second_half(),
+            20,
+        ),
         ("gone", expired(), second_half(), 20),
         ("unknown", failure(404, "NotFound", "x"), second_half(), 20),
-        ("busy", typed_response(429, "application/json", "{}"), second_half(), 20),
-        ("failed", typed_response(500, "text/html", "<html>"), second_half(), 20),
-        ("a page", typed_response(200, "text/html", "<html>"), second_half(), 20),
-        ("another list", Response::json(200, &secret_list), second_half(), 20),
-        ("no list", Response::json(200, &config_map("m00")), second_half(), 20),
+        (
+            "busy",
+            typed_response(429, "application/json", "{}"),
+            second_half(),
+            20,
+        ),
+        (
+            "failed",
+            typed_response(500, "text/html", "<html>"),
+            second_half(),
+            20,
+        ),
+        (
+            "a page",
+            typed_response(200, "text/html", "<html>"),
+            second_half(),
+            20,
+        ),
+        (
+            "another list",
+            Response::json(200, &secret_list),
+            second_half(),
+            20,
+        ),
+        (
+            "no list",
+            Response::json(200, &config_map("m00")),
+            second_half(),
+            20,
+        ),
         ("cut in headers", truncated_headers(), second_half(), 20),
         ("cut in body", truncated_body(), second_half(), 20),
     ] {
-        let lists = [route(FIRST_PAGE, first_page), route(SECOND_PAGE, second_page)];
+        let lists = [
+            route(FIRST_PAGE, first_page),
+            route(SECOND_PAGE, second_page),
+        ];
         let routes = object_routes(&names).into_iter().chain(lists).collect();
-        assert_eq!(read_config_maps(routes, &names), (all_found(&names), reads_by_name), "{case}");
+        assert_eq!(
+            read_config_maps(routes, &names),
+            (all_found(&names), reads_by_name),
+            "{case}"
+        );
     }
 }
 
@@ -111,7 +203,10 @@ fn a_list_item_with_another_identity_is_ignored() {
     let list_with_edited_item = |pointer: &str, value: Value| {
         let mut items: Vec<Value> = names.iter().map(|name| config_map(name)).collect();
         *items[3].pointer_mut(pointer).unwrap() = value;
-        Response::json(200, &json!({"kind": "ConfigMapList", "apiVersion": "v1", "metadata": {}, "items": items}))
+        Response::json(
+            200,
+            &json!({"kind": "ConfigMapList", "apiVersion": "v1", "metadata": {}, "items": items}),
+        )
     };
     for response in [
         list_with_edited_item("/metadata/namespace", json!("other")),
@@ -120,7 +215,10 @@ fn a_list_item_with_another_identity_is_ignored() {
         list_with_edited_item("/apiVersion", json!("v2")),
         list_with_edited_item("", json!("text")),
     ] {
-        let routes = object_routes(&names).into_iter().chain([route(FIRST_PAGE, response)]).collect();
+        let routes = object_routes(&names)
+            .into_iter()
+            .chain([route(FIRST_PAGE, response)])
+            .collect();
         assert_eq!(read_config_maps(routes, &names), (all_found(&names), 1));
     }
 }
@@ -128,13 +226,21 @@ fn a_list_item_with_another_identity_is_ignored() {
 #[test]
 fn after_a_failed_list_each_object_gets_its_own_result() {
     let names = numbered_names(20);
-    for first_page in
-        [truncated_body(), failure(403, "Forbidden", "no"), list_page(&[], &json!({})), plain_text(503, "")]
-    {
+    for first_page in [
+        truncated_body(),
+        failure(403, "Forbidden", "no"),
+        list_page(&[], &json!({})),
+        plain_text(503, ""),
+    ] {
         let mut routes = vec![route(FIRST_PAGE, first_page)];
         let mut expected = BTreeMap::new();
         for (index, name) in names.iter().enumerate() {
-            let missing = failure_with_details(404, "NotFound", "x", json!({"name": name, "kind": "configmaps"}));
+            let missing = failure_with_details(
+                404,
+                "NotFound",
+                "x",
+                json!({"name": name, "kind": "configmaps"}),
+            );
             let (response, exists) = match index % 4 {
                 0 => (truncated_body(), Err(ErrorReason::Unreachable)),
                 1 => (missing, Ok(false)),
@@ -151,7 +257,10 @@ fn after_a_failed_list_each_object_gets_its_own_result() {
             ReadResult::Unread(error) => Err(error.reason),
         };
         let (results, _) = read_config_maps(routes, &names);
-        let actual: BTreeMap<_, _> = results.into_iter().map(|(name, result)| (name, exists(result))).collect();
+        let actual: BTreeMap<_, _> = results
+            .into_iter()
+            .map(|(name, result)| (name, exists(result)))
+            .collect();
         assert_eq!(actual, expected);
     }
 }
@@ -159,17 +268,35 @@ fn after_a_failed_list_each_object_gets_its_own_result() {
 #[test]
 fn an_empty_list_alone_does_not_prove_absence() {
     let names = numbered_names(16);
-    let routes = || vec![route(FIRST_PAGE, list_page(&[], &json!({}))), route(NAMESPACE_PATH, namespace_not_found())];
+    let routes = || {
+        vec![
+            route(FIRST_PAGE, list_page(&[], &json!({}))),
+            route(NAMESPACE_PATH, namespace_not_found()),
+        ]
+    };
     let (results, _) = read_config_maps(routes(), &names);
-    let is_inconclusive =
-        |result: &ReadResult| matches!(result, ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell);
+    let is_inconclusive = |result: &ReadResult| matches!(result, ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell);
     assert!(results.values().all(is_inconclusive), "{results:?}");
 
-    let missing =
-        |name: &String| failure_with_details(404, "NotFound", "x", json!({"name": name, "kind": "configmaps"}));
-    let missing = names.iter().map(|name| (format!("{CONFIG_MAPS_PATH}/{name}"), missing(name)));
-    let (results, reads_by_name) = read_config_maps(routes().into_iter().chain(missing).collect(), &names);
-    assert!(results.values().all(|result| *result == ReadResult::Absent(Absence::Namespace)), "{results:?}");
+    let missing = |name: &String| {
+        failure_with_details(
+            404,
+            "NotFound",
+            "x",
+            json!({"name": name, "kind": "configmaps"}),
+        )
+    };
+    let missing = names
+        .iter()
+        .map(|name| (format!("{CONFIG_MAPS_PATH}/{name}"), missing(name)));
+    let (results, reads_by_name) =
+        read_config_maps(routes().into_iter().chain(missing).collect(), &names);
+    assert!(
+        results
+            .values()
+            .all(|result| *result == ReadResult::Absent(Absence::Namespace)),
+        "{results:?}"
+    );
     assert_eq!(reads_by_name, 16);
 }
 
@@ -194,14 +321,23 @@ fn objects_in_many_namespaces_are_read_with_one_list() {
         "metadata": {},
         "items": items,
     });
-    let api =
-        healthy_api_with([("/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500", Response::json(200, &list))]);
-    let requests: Vec<ReadRequest> =
-        names.iter().map(|name| read_request(&id_in_namespace(name), ReadDetail::Whole)).collect();
-    let expected: BTreeMap<ObjectId, ReadResult> =
-        names.iter().map(|name| (id_in_namespace(name), ReadResult::Found(object(name)))).collect();
+    let api = healthy_api_with([(
+        "/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500",
+        Response::json(200, &list),
+    )]);
+    let requests: Vec<ReadRequest> = names
+        .iter()
+        .map(|name| read_request(&id_in_namespace(name), ReadDetail::Whole))
+        .collect();
+    let expected: BTreeMap<ObjectId, ReadResult> = names
+        .iter()
+        .map(|name| (id_in_namespace(name), ReadResult::Found(object(name))))
+        .collect();
     assert_eq!(api.client().read(&requests), expected);
-    assert_eq!(api.sorted_requests(), ["GET /apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500"]);
+    assert_eq!(
+        api.sorted_requests(),
+        ["GET /apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500"]
+    );
 }
 
 #[test]
@@ -213,13 +349,20 @@ fn secrets_and_metadata_are_never_listed() {
         ("ConfigMap", "configmaps", ReadDetail::MetadataOnly),
     ] {
         let api = healthy_api();
-        let requests: Vec<ReadRequest> =
-            names.iter().map(|name| read_request(&object_id("", kind, name), depth)).collect();
+        let requests: Vec<ReadRequest> = names
+            .iter()
+            .map(|name| read_request(&object_id("", kind, name), depth))
+            .collect();
         api.client().read(&requests);
 
-        let is_named = |line: &String| line.starts_with(&format!("GET /api/v1/namespaces/pxc/{plural}/"));
+        let is_named =
+            |line: &String| line.starts_with(&format!("GET /api/v1/namespaces/pxc/{plural}/"));
         let lines = api.sorted_requests();
-        assert_eq!(lines.iter().filter(|line| is_named(line)).count(), 60, "{kind} {depth:?}");
+        assert_eq!(
+            lines.iter().filter(|line| is_named(line)).count(),
+            60,
+            "{kind} {depth:?}"
+        );
         assert!(!lines.iter().any(|line| line.contains('?')), "{lines:?}");
     }
 }
@@ -228,7 +371,10 @@ fn secrets_and_metadata_are_never_listed() {
 fn discovery_corrects_a_wrong_built_in_scope() {
     let path = "/apis/pxc.percona.com/v1/perconaxtradbclusters/c1";
     let mut object = pxc_object();
-    object["metadata"].as_object_mut().unwrap().remove("namespace");
+    object["metadata"]
+        .as_object_mut()
+        .unwrap()
+        .remove("namespace");
     let resource = json!({"name": "perconaxtradbclusters", "kind": "PerconaXtraDBCluster", "namespaced": false});
     let kinds = json!({
         "kind": "APIResourceList",
@@ -242,14 +388,24 @@ fn discovery_corrects_a_wrong_built_in_scope() {
     ]);
     let client = api.client();
     let scope = |scopes: BTreeMap<ObjectId, Option<ResourceScope>>| scopes[&pxc_id()];
-    assert_eq!(scope(client.scopes(&[pxc_id()])), Some(ResourceScope::Namespaced));
+    assert_eq!(
+        scope(client.scopes(&[pxc_id()])),
+        Some(ResourceScope::Namespaced)
+    );
     assert_eq!(
         client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]),
         [(pxc_id(), ReadResult::Found(object))].into()
     );
-    assert_eq!(scope(client.cached_scopes(&[pxc_id()])), Some(ResourceScope::Cluster));
+    assert_eq!(
+        scope(client.cached_scopes(&[pxc_id()])),
+        Some(ResourceScope::Cluster)
+    );
 
-    let expected = [format!("GET {PXC_PATH}"), "GET /apis/pxc.percona.com/v1".to_owned(), format!("GET {path}")];
+    let expected = [
+        format!("GET {PXC_PATH}"),
+        "GET /apis/pxc.percona.com/v1".to_owned(),
+        format!("GET {path}"),
+    ];
     assert_eq!(api.request_lines(), expected);
 }
 
@@ -257,11 +413,21 @@ fn discovery_corrects_a_wrong_built_in_scope() {
 fn each_kind_is_batched_separately() {
     let names = numbered_names(16);
     let api = healthy_api_with([(FIRST_PAGE, list_page(&names, &json!({})))]);
-    let mut requests: Vec<ReadRequest> =
-        names.iter().map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole)).collect();
+    let mut requests: Vec<ReadRequest> = names
+        .iter()
+        .map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole))
+        .collect();
     requests.push(read_request(&pxc_id(), ReadDetail::Whole));
     let results = api.client().read(&requests);
     assert_eq!(results.len(), 17);
-    assert!(results.values().all(|result| matches!(result, ReadResult::Found(_))), "{results:?}");
-    assert_eq!(api.sorted_requests(), [format!("GET {FIRST_PAGE}"), format!("GET {PXC_PATH}")]);
+    assert!(
+        results
+            .values()
+            .all(|result| matches!(result, ReadResult::Found(_))),
+        "{results:?}"
+    );
+    assert_eq!(
+        api.sorted_requests(),
+        [format!("GET {FIRST_PAGE}"), format!("GET {PXC_PATH}")]
+    );
 }

@@ -8,12 +8,14 @@ use leeward::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use serde_json::json;
 
 use super::fixtures::{
-    NAMESPACE_PATH, PXC_PATH, THING_DISCOVERY_PATH, THING_PATH, healthy_api_with, html_page, namespace_not_found,
-    object_id, pxc_id, pxc_object, read_request, served_groups, thing_id, truncated_body, truncated_headers,
-    typed_response,
+    NAMESPACE_PATH, PXC_PATH, THING_DISCOVERY_PATH, THING_PATH, healthy_api_with, html_page,
+    namespace_not_found, object_id, pxc_id, pxc_object, read_request, served_groups, thing_id,
+    truncated_body, truncated_headers, typed_response,
 };
 use crate::support::http::Response;
-use crate::support::kube_api::responses::{group_list, object_not_found, page_not_found, plain_text, resource_list};
+use crate::support::kube_api::responses::{
+    group_list, object_not_found, page_not_found, plain_text, resource_list,
+};
 
 const HINT: &str = "`server` and `proxy-url` of the cluster in the kubeconfig";
 
@@ -28,20 +30,44 @@ fn broken_responses() -> Vec<BrokenResponse> {
     let object = pxc_object().to_string();
     let mut cases = Vec::new();
     let mut add = |response, reason, message: &str| {
-        cases.push(BrokenResponse { response, reason, message: message.to_owned() });
+        cases.push(BrokenResponse {
+            response,
+            reason,
+            message: message.to_owned(),
+        });
     };
 
     let not_http = Response::Raw(b"SSH-2.0-OpenSSH_9.6\r\n".to_vec());
-    for response in [truncated_headers(), truncated_body(), Response::Disconnect, not_http] {
-        add(response, ErrorReason::Unreachable, "the connection to `SERVER` broke before the answer was complete");
+    for response in [
+        truncated_headers(),
+        truncated_body(),
+        Response::Disconnect,
+        not_http,
+    ] {
+        add(
+            response,
+            ErrorReason::Unreachable,
+            "the connection to `SERVER` broke before the answer was complete",
+        );
     }
 
-    for response in [Response::Stall, Response::json(200, &object).trickle(Duration::from_millis(200))] {
-        add(response, ErrorReason::TimedOut, "`SERVER` did not answer completely within 3 s");
+    for response in [
+        Response::Stall,
+        Response::json(200, &object).trickle(Duration::from_millis(200)),
+    ] {
+        add(
+            response,
+            ErrorReason::TimedOut,
+            "`SERVER` did not answer completely within 3 s",
+        );
     }
 
     for body in ["", "{", &object[..40], &object.repeat(2)] {
-        add(Response::json(200, body), ErrorReason::CannotTell, "the answer is not a complete JSON object");
+        add(
+            Response::json(200, body),
+            ErrorReason::CannotTell,
+            "the answer is not a complete JSON object",
+        );
     }
 
     for (response, description) in [
@@ -49,16 +75,34 @@ fn broken_responses() -> Vec<BrokenResponse> {
         (html_page(403), "(403) is `text/html`"),
         (html_page(500), "(500) is `text/html`"),
         (html_page(502), "(502) is `text/html`"),
-        (html_page(302).with_header("location", "/login"), "is a redirect (302)"),
+        (
+            html_page(302).with_header("location", "/login"),
+            "is a redirect (302)",
+        ),
         (plain_text(200, &object), "(200) is `text/plain`"),
-        (Response::new(200, object.as_str()), "(200) has no media type"),
+        (
+            Response::new(200, object.as_str()),
+            "(200) has no media type",
+        ),
         (Response::json(204, ""), "(204) is `application/json`"),
     ] {
-        add(response, ErrorReason::CannotTell, &format!("the answer {description}, so it is not from an API server"));
+        add(
+            response,
+            ErrorReason::CannotTell,
+            &format!("the answer {description}, so it is not from an API server"),
+        );
     }
 
-    add(Response::Endless, ErrorReason::CannotTell, "the answer is larger than 64 MiB");
-    add(html_page(401), ErrorReason::Unauthorized, "the token or certificate is missing, wrong or expired");
+    add(
+        Response::Endless,
+        ErrorReason::CannotTell,
+        "the answer is larger than 64 MiB",
+    );
+    add(
+        html_page(401),
+        ErrorReason::Unauthorized,
+        "the token or certificate is missing, wrong or expired",
+    );
     cases
 }
 
@@ -81,7 +125,11 @@ fn a_broken_object_or_discovery_response_is_an_error() {
             let ReadResult::Unread(error) = api.read(&id, ReadDetail::Whole) else {
                 panic!("{path}: expected {}", case.message)
             };
-            assert_eq!((error.reason, api.mask_url(&error.message)), (case.reason, case.message), "{path}");
+            assert_eq!(
+                (error.reason, api.mask_url(&error.message)),
+                (case.reason, case.message),
+                "{path}"
+            );
         });
     }
 }
@@ -89,8 +137,16 @@ fn a_broken_object_or_discovery_response_is_an_error() {
 #[test]
 fn a_broken_namespace_response_reports_only_the_object_as_absent() {
     for_each_broken_response(|case| {
-        let api = healthy_api_with([(PXC_PATH, object_not_found(PXC_PATH)), (NAMESPACE_PATH, case.response)]);
-        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Absent(Absence::Object), "{}", case.message);
+        let api = healthy_api_with([
+            (PXC_PATH, object_not_found(PXC_PATH)),
+            (NAMESPACE_PATH, case.response),
+        ]);
+        assert_eq!(
+            api.read(&pxc_id(), ReadDetail::Whole),
+            ReadResult::Absent(Absence::Object),
+            "{}",
+            case.message
+        );
     });
 }
 
@@ -111,20 +167,48 @@ fn a_404_that_does_not_name_the_object_does_not_prove_absence() {
         "code": 404,
         "details": {"name": "c2", "group": "pxc.percona.com", "kind": "perconaxtradbclusters"},
     });
-    let not_an_api_server = "got 404: the configured server does not look like a Kubernetes API server";
+    let not_an_api_server =
+        "got 404: the configured server does not look like a Kubernetes API server";
     let other_object = "the API server reports that something else is missing, not the object";
     for (name, response, message, hint) in [
         ("page", page("text/html"), not_an_api_server, Some(HINT)),
         ("text", page("text/plain"), not_an_api_server, Some(HINT)),
-        ("page as JSON", page("application/json"), not_an_api_server, Some(HINT)),
-        ("another JSON", Response::json(404, &json!({"message": "no Route matched"})), not_an_api_server, Some(HINT)),
-        ("status of nothing", Response::json(404, &without_details), other_object, None),
-        ("status of another", Response::json(404, &other_name), other_object, None),
+        (
+            "page as JSON",
+            page("application/json"),
+            not_an_api_server,
+            Some(HINT),
+        ),
+        (
+            "another JSON",
+            Response::json(404, &json!({"message": "no Route matched"})),
+            not_an_api_server,
+            Some(HINT),
+        ),
+        (
+            "status of nothing",
+            Response::json(404, &without_details),
+            other_object,
+            None,
+        ),
+        (
+            "status of another",
+            Response::json(404, &other_name),
+            other_object,
+            None,
+        ),
     ] {
         let api = healthy_api_with([(PXC_PATH, response)]);
-        let expected =
-            RequestError { reason: ErrorReason::CannotTell, message: message.to_owned(), hint: hint.map(Into::into) };
-        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Unread(expected), "{name}");
+        let expected = RequestError {
+            reason: ErrorReason::CannotTell,
+            message: message.to_owned(),
+            hint: hint.map(Into::into),
+        };
+        assert_eq!(
+            api.read(&pxc_id(), ReadDetail::Whole),
+            ReadResult::Unread(expected),
+            "{name}"
+        );
     }
 }
 
@@ -166,28 +250,62 @@ fn a_response_with_another_object_is_an_error() {
 #[test]
 fn a_missing_object_namespace_and_kind_are_distinguished() {
     for (name, api, expected) in [
-        ("object", healthy_api_with([(PXC_PATH, object_not_found(PXC_PATH))]), Absence::Object),
+        (
+            "object",
+            healthy_api_with([(PXC_PATH, object_not_found(PXC_PATH))]),
+            Absence::Object,
+        ),
         (
             "namespace",
-            healthy_api_with([(PXC_PATH, object_not_found(PXC_PATH)), (NAMESPACE_PATH, namespace_not_found())]),
+            healthy_api_with([
+                (PXC_PATH, object_not_found(PXC_PATH)),
+                (NAMESPACE_PATH, namespace_not_found()),
+            ]),
             Absence::Namespace,
         ),
-        ("namespace at once", healthy_api_with([(PXC_PATH, namespace_not_found())]), Absence::Namespace),
+        (
+            "namespace at once",
+            healthy_api_with([(PXC_PATH, namespace_not_found())]),
+            Absence::Namespace,
+        ),
     ] {
-        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Absent(expected), "{name}");
+        assert_eq!(
+            api.read(&pxc_id(), ReadDetail::Whole),
+            ReadResult::Absent(expected),
+            "{name}"
+        );
     }
 
     // After a plain 404, the client uses discovery even for a kind that it knows.
-    for (id, path, group) in [(pxc_id(), PXC_PATH, "pxc.percona.com"), (thing_id(), THING_PATH, "things.example")] {
+    for (id, path, group) in [
+        (pxc_id(), PXC_PATH, "pxc.percona.com"),
+        (thing_id(), THING_PATH, "things.example"),
+    ] {
         let discovery_path = format!("/apis/{group}/v1");
 
         for (name, resources, groups) in [
             ("group is missing", page_not_found(), group_list(&[], "v1")),
-            ("version is missing", page_not_found(), group_list(&[group], "v2")),
-            ("kind is missing", resource_list(&format!("{group}/v1"), &[]), served_groups()),
+            (
+                "version is missing",
+                page_not_found(),
+                group_list(&[group], "v2"),
+            ),
+            (
+                "kind is missing",
+                resource_list(&format!("{group}/v1"), &[]),
+                served_groups(),
+            ),
         ] {
-            let api = healthy_api_with([(path, page_not_found()), (&discovery_path, resources), ("/apis", groups)]);
-            assert_eq!(api.read(&id, ReadDetail::Whole), ReadResult::Absent(Absence::Kind), "{group}: {name}");
+            let api = healthy_api_with([
+                (path, page_not_found()),
+                (&discovery_path, resources),
+                ("/apis", groups),
+            ]);
+            assert_eq!(
+                api.read(&id, ReadDetail::Whole),
+                ReadResult::Absent(Absence::Kind),
+                "{group}: {name}"
+            );
         }
     }
 }
@@ -196,14 +314,21 @@ fn a_missing_object_namespace_and_kind_are_distinguished() {
 fn a_version_is_absent_only_if_the_group_list_confirms_it() {
     for (name, groups) in [
         ("listed", served_groups()),
-        ("no list", Response::json(200, &json!({"kind": "Status", "apiVersion": "v1"}))),
+        (
+            "no list",
+            Response::json(200, &json!({"kind": "Status", "apiVersion": "v1"})),
+        ),
         ("a page", html_page(404)),
         ("a cut", truncated_body()),
-        ("another list", Response::json(200, &json!({"kind": "APIVersions", "groups": []}))),
+        (
+            "another list",
+            Response::json(200, &json!({"kind": "APIVersions", "groups": []})),
+        ),
     ] {
-        for (id, path, discovery_path) in
-            [(pxc_id(), PXC_PATH, "/apis/pxc.percona.com/v1"), (thing_id(), THING_PATH, THING_DISCOVERY_PATH)]
-        {
+        for (id, path, discovery_path) in [
+            (pxc_id(), PXC_PATH, "/apis/pxc.percona.com/v1"),
+            (thing_id(), THING_PATH, THING_DISCOVERY_PATH),
+        ] {
             let api = healthy_api_with([
                 (path, page_not_found()),
                 (discovery_path, page_not_found()),
@@ -223,23 +348,45 @@ fn the_deadline_keeps_finished_reads_and_stops_new_ones() {
     let api = healthy_api_with([("/api/v1/namespaces/pxc/configmaps/slow", Response::Stall)]);
     let slow = object_id("", "ConfigMap", "slow");
     let deadline = Duration::from_secs(1);
-    let mut client = KubeClient::connect(&KubeOptions { deadline, ..api.client_options() }).unwrap();
+    let mut client = KubeClient::connect(&KubeOptions {
+        deadline,
+        ..api.client_options()
+    })
+    .unwrap();
     let started = Instant::now();
-    let results = client.read(&[read_request(&slow, ReadDetail::Whole), read_request(&pxc_id(), ReadDetail::Whole)]);
+    let results = client.read(&[
+        read_request(&slow, ReadDetail::Whole),
+        read_request(&pxc_id(), ReadDetail::Whole),
+    ]);
     assert!(started.elapsed() < Duration::from_secs(5));
 
     let message = "it was not read within the time limit for all reads, 1 s";
     let timed_out = RequestError::new(ErrorReason::TimedOut, message).hint("--timeout 2");
     assert_eq!(
         results,
-        [(slow.clone(), ReadResult::Unread(timed_out.clone())), (pxc_id(), ReadResult::Found(pxc_object()))].into()
+        [
+            (slow.clone(), ReadResult::Unread(timed_out.clone())),
+            (pxc_id(), ReadResult::Found(pxc_object()))
+        ]
+        .into()
     );
 
     let request_count = client.request_count();
-    assert_eq!(client.read(&[read_request(&slow, ReadDetail::Whole)]), [(slow, ReadResult::Unread(timed_out))].into());
-    assert_eq!(client.request_count(), request_count, "no request is sent after the deadline");
+    assert_eq!(
+        client.read(&[read_request(&slow, ReadDetail::Whole)]),
+        [(slow, ReadResult::Unread(timed_out))].into()
+    );
+    assert_eq!(
+        client.request_count(),
+        request_count,
+        "no request is sent after the deadline"
+    );
 
     client.restart_deadline();
     let again = client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]);
-    assert_eq!(again, [(pxc_id(), ReadResult::Found(pxc_object()))].into(), "the time begins again");
+    assert_eq!(
+        again,
+        [(pxc_id(), ReadResult::Found(pxc_object()))].into(),
+        "the time begins again"
+    );
 }

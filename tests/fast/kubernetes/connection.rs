@@ -15,20 +15,34 @@ use crate::support::kube_api::responses::page_not_found;
 use crate::support::kube_api::{FakeKubeApi, kubeconfig_for};
 
 /// Writes a kubeconfig and returns the [`connection_error`] that it causes.
-fn error_for_kubeconfig(folder: &Path, text: &str, context: Option<&str>) -> (FailureKind, String, Option<String>) {
+fn error_for_kubeconfig(
+    folder: &Path,
+    text: &str,
+    context: Option<&str>,
+) -> (FailureKind, String, Option<String>) {
     let path = folder.join("kubeconfig");
     std::fs::write(&path, text).unwrap();
     connection_error(
         folder,
-        &KubeOptions { kubeconfig: Some(path), context: context.map(str::to_owned), ..KubeOptions::default() },
+        &KubeOptions {
+            kubeconfig: Some(path),
+            context: context.map(str::to_owned),
+            ..KubeOptions::default()
+        },
     )
 }
 
 /// Returns the kind, message and hint of a failure to connect, with the folder replaced by `DIR`.
 fn connection_error(folder: &Path, options: &KubeOptions) -> (FailureKind, String, Option<String>) {
-    let Err(error) = KubeClient::connect(options) else { panic!("connected") };
+    let Err(error) = KubeClient::connect(options) else {
+        panic!("connected")
+    };
     let mask_folder = |text: &str| text.replace(folder.to_str().unwrap(), "DIR");
-    (kind_of(&error), mask_folder(&format!("{error:#}")), hint_of(&error).map(|hint| mask_folder(&hint.to_string())))
+    (
+        kind_of(&error),
+        mask_folder(&format!("{error:#}")),
+        hint_of(&error).map(|hint| mask_folder(&hint.to_string())),
+    )
 }
 
 #[test]
@@ -38,20 +52,23 @@ fn an_unusable_kubeconfig_is_refused_with_the_faulty_entry() {
     let context_prefix = "failed to use context `here` of kubeconfig `DIR/kubeconfig`: ";
     let file_prefix = "failed to use kubeconfig `DIR/kubeconfig`: ";
     let valid = || kubeconfig_for(1, "{token: t0ken-t0ken}");
-    let with_tls_field = |field: &str| valid().replace("server: \"http", &format!("{field}, server: \"https"));
+    let with_tls_field =
+        |field: &str| valid().replace("server: \"http", &format!("{field}, server: \"https"));
     let context_hint = Some("--context here");
     let view_hint = Some("kubectl config view");
     for (text, requested_context, message, hint) in [
         (
             "users: [\n - token: t0ken-t0ken\n - {".to_owned(),
             None,
-            "failed to read kubeconfig `DIR/kubeconfig`: line 2: this is not a kubeconfig".to_owned(),
+            "failed to read kubeconfig `DIR/kubeconfig`: line 2: this is not a kubeconfig"
+                .to_owned(),
             Some("kubectl config view --kubeconfig FILE"),
         ),
         (
             "t0ken-t0ken".to_owned(),
             None,
-            "failed to read kubeconfig `DIR/kubeconfig`: line 1: this is not a kubeconfig".to_owned(),
+            "failed to read kubeconfig `DIR/kubeconfig`: line 1: this is not a kubeconfig"
+                .to_owned(),
             Some("kubectl config view --kubeconfig FILE"),
         ),
         (
@@ -66,17 +83,26 @@ fn an_unusable_kubeconfig_is_refused_with_the_faulty_entry() {
             format!("{file_prefix}it has no current context; it has `here`"),
             context_hint,
         ),
-        (valid(), Some("there"), format!("{file_prefix}it has no context `there`; it has `here`"), context_hint),
+        (
+            valid(),
+            Some("there"),
+            format!("{file_prefix}it has no context `there`; it has `here`"),
+            context_hint,
+        ),
         (
             valid().replace("cluster: c,", "cluster: d,"),
             None,
-            format!("{file_prefix}context `here` uses cluster `d`, which it does not have; it has `here`"),
+            format!(
+                "{file_prefix}context `here` uses cluster `d`, which it does not have; it has `here`"
+            ),
             Some("--kubeconfig FILE"),
         ),
         (
             valid().replace("user: u}", "user: v}"),
             None,
-            format!("{file_prefix}context `here` uses user `v`, which it does not have; it has `here`"),
+            format!(
+                "{file_prefix}context `here` uses user `v`, which it does not have; it has `here`"
+            ),
             Some("--kubeconfig FILE"),
         ),
         (
@@ -123,13 +149,24 @@ fn an_unusable_kubeconfig_is_refused_with_the_faulty_entry() {
         ),
     ] {
         let expected = (FailureKind::Refused, message, hint.map(str::to_owned));
-        assert_eq!(error_for_kubeconfig(folder.path(), &text, requested_context), expected, "{text}");
+        assert_eq!(
+            error_for_kubeconfig(folder.path(), &text, requested_context),
+            expected,
+            "{text}"
+        );
     }
-    let missing = KubeOptions { kubeconfig: Some(folder.path().join("missing")), ..KubeOptions::default() };
+    let missing = KubeOptions {
+        kubeconfig: Some(folder.path().join("missing")),
+        ..KubeOptions::default()
+    };
     let message = "failed to read kubeconfig `DIR/missing`: no such file".to_owned();
     assert_eq!(
         connection_error(folder.path(), &missing),
-        (FailureKind::Refused, message, Some("--kubeconfig FILE".to_owned()))
+        (
+            FailureKind::Refused,
+            message,
+            Some("--kubeconfig FILE".to_owned())
+        )
     );
 }
 
@@ -152,7 +189,11 @@ fn a_failing_credential_plugin_is_named_but_not_quoted() {
             "credential plugin `/bin/sh` ended with 3",
             whoami.clone(),
         ),
-        ("/bin/sh, args: [-c, \"echo t0ken\"]", "credential plugin `/bin/sh` printed no `ExecCredential`", whoami),
+        (
+            "/bin/sh, args: [-c, \"echo t0ken\"]",
+            "credential plugin `/bin/sh` printed no `ExecCredential`",
+            whoami,
+        ),
     ] {
         assert_eq!(
             error_for_kubeconfig(folder.path(), &exec(command), None),
@@ -160,7 +201,11 @@ fn a_failing_credential_plugin_is_named_but_not_quoted() {
             "{command}"
         );
     }
-    std::fs::write(folder.path().join("kubeconfig"), exec("/bin/sh, args: [-c, \"exec sleep 5\"]")).unwrap();
+    std::fs::write(
+        folder.path().join("kubeconfig"),
+        exec("/bin/sh, args: [-c, \"exec sleep 5\"]"),
+    )
+    .unwrap();
     let options = KubeOptions {
         kubeconfig: Some(folder.path().join("kubeconfig")),
         deadline: Duration::from_millis(500),
@@ -170,7 +215,11 @@ fn a_failing_credential_plugin_is_named_but_not_quoted() {
     let message = "credential plugin `/bin/sh` gave no credentials within 0.5 s".to_owned();
     assert_eq!(
         connection_error(folder.path(), &options),
-        (FailureKind::External, message, Some("--timeout 2".to_owned()))
+        (
+            FailureKind::External,
+            message,
+            Some("--timeout 2".to_owned())
+        )
     );
     assert!(started.elapsed() < Duration::from_secs(4));
 }
@@ -183,8 +232,15 @@ fn the_token_from_a_credential_plugin_is_sent() {
         "{{exec: {{apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: echo, args: [\"{credential}\"]}}}}"
     );
     std::fs::write(api.kubeconfig_path(), kubeconfig_for(api.port, &user)).unwrap();
-    assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Found(pxc_object()));
-    assert!(api.requests().iter().all(|request| request.headers["authorization"] == "Bearer p1ugged"));
+    assert_eq!(
+        api.read(&pxc_id(), ReadDetail::Whole),
+        ReadResult::Found(pxc_object())
+    );
+    assert!(
+        api.requests()
+            .iter()
+            .all(|request| request.headers["authorization"] == "Bearer p1ugged")
+    );
 }
 
 #[test]
@@ -193,7 +249,10 @@ fn a_trimmed_token_file_and_impersonation_headers_are_sent() {
     std::fs::write(api.kubeconfig_path().with_file_name("token"), "f1le\n").unwrap();
     let user = "{tokenFile: token, as: ops, as-groups: [a, b]}";
     std::fs::write(api.kubeconfig_path(), kubeconfig_for(api.port, user)).unwrap();
-    assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Found(pxc_object()));
+    assert_eq!(
+        api.read(&pxc_id(), ReadDetail::Whole),
+        ReadResult::Found(pxc_object())
+    );
 
     for request in api.requests() {
         assert_eq!(request.headers["authorization"], "Bearer f1le");
@@ -204,22 +263,33 @@ fn a_trimmed_token_file_and_impersonation_headers_are_sent() {
 #[test]
 fn the_description_of_a_connection_has_no_credentials() {
     let api = healthy_api();
-    assert_eq!(api.mask_url(&api.client().describe()), "context `here` at `SERVER`");
+    assert_eq!(
+        api.mask_url(&api.client().describe()),
+        "context `here` at `SERVER`"
+    );
 }
 
 /// Asserts that each read from this `server` of a kubeconfig fails as unreachable, with the given message.
 #[track_caller]
 fn assert_unreachable(server: &str, message: &str) {
     let api = FakeKubeApi::with_routes(Vec::new());
-    std::fs::write(api.kubeconfig_path(), api.mask_url(&api.kubeconfig()).replace("SERVER", server)).unwrap();
+    std::fs::write(
+        api.kubeconfig_path(),
+        api.mask_url(&api.kubeconfig()).replace("SERVER", server),
+    )
+    .unwrap();
     let config_map_id = object_id("", "ConfigMap", "m");
 
-    let results = api
-        .client()
-        .read(&[read_request(&pxc_id(), ReadDetail::Whole), read_request(&config_map_id, ReadDetail::Whole)]);
+    let results = api.client().read(&[
+        read_request(&pxc_id(), ReadDetail::Whole),
+        read_request(&config_map_id, ReadDetail::Whole),
+    ]);
 
     let expected = ReadResult::Unread(RequestError::new(ErrorReason::Unreachable, message));
-    assert_eq!(results, [(pxc_id(), expected.clone()), (config_map_id, expected)].into());
+    assert_eq!(
+        results,
+        [(pxc_id(), expected.clone()), (config_map_id, expected)].into()
+    );
 }
 
 #[test]
@@ -230,14 +300,21 @@ fn a_closed_port_is_unreachable() {
 
 #[test]
 fn an_unresolvable_host_is_unreachable() {
-    assert_unreachable("http://nowhere.invalid:1", "the host name in `http://nowhere.invalid:1` does not resolve");
+    assert_unreachable(
+        "http://nowhere.invalid:1",
+        "the host name in `http://nowhere.invalid:1` does not resolve",
+    );
 }
 
 #[test]
 fn an_https_url_of_a_plain_http_server_is_unreachable() {
-    let url = format!("https://127.0.0.1:{}", Server::always(page_not_found()).port);
-    let message =
-        format!("`{url}` closes the connection during the TLS handshake: it is stopping, or does not use TLS");
+    let url = format!(
+        "https://127.0.0.1:{}",
+        Server::always(page_not_found()).port
+    );
+    let message = format!(
+        "`{url}` closes the connection during the TLS handshake: it is stopping, or does not use TLS"
+    );
     assert_unreachable(&url, &message);
 }
 
@@ -245,5 +322,8 @@ fn an_https_url_of_a_plain_http_server_is_unreachable() {
 fn a_server_behind_a_refusing_proxy_is_unreachable() {
     let proxy = Server::always(page_not_found());
     let server_and_proxy = format!("https://api.example.com\", proxy-url: \"{}", proxy.url());
-    assert_unreachable(&server_and_proxy, "the proxy cannot connect to `https://api.example.com`");
+    assert_unreachable(
+        &server_and_proxy,
+        "the proxy cannot connect to `https://api.example.com`",
+    );
 }

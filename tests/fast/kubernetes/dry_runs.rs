@@ -6,7 +6,8 @@ use leeward::model::object::ObjectId;
 use serde_json::{Value, json};
 
 use super::fixtures::{
-    PXC_PATH, healthy_api, healthy_api_with, namespace_not_found, pxc_id, pxc_object, typed_response,
+    PXC_PATH, healthy_api, healthy_api_with, namespace_not_found, pxc_id, pxc_object,
+    typed_response,
 };
 use crate::support::http::Response;
 use crate::support::kube_api::FakeKubeApi;
@@ -22,7 +23,11 @@ fn request() -> DryRunRequest {
         "managedFields": [],
         "generation": 2,
     });
-    DryRunRequest { id: pxc_id(), object, manager: "kustomize controller&dryRun=None".to_owned() }
+    DryRunRequest {
+        id: pxc_id(),
+        object,
+        manager: "kustomize controller&dryRun=None".to_owned(),
+    }
 }
 
 /// Runs the dry run against a server that gives this response.
@@ -67,7 +72,8 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
             },
         ],
     });
-    let fields = json!({"causes": [{"reason": "FieldValueInvalid", "message": "m", "field": "spec.size"}]});
+    let fields =
+        json!({"causes": [{"reason": "FieldValueInvalid", "message": "m", "field": "spec.size"}]});
     let denied = "perconaxtradbclusters.pxc.percona.com \"c1\" is forbidden: User \"dev\" cannot patch resource \"perconaxtradbclusters\" in API group \"pxc.percona.com\" in the namespace \"pxc\"";
     let policy = "perconaxtradbclusters.pxc.percona.com \"c1\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' denied request: only dry runs";
     for (response, reason, message, hint) in [
@@ -84,7 +90,11 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
             Some("`spec.size` in Git"),
         ),
         (
-            failure(500, "", "failed to create typed patch object (pxc/c1): .spec.size: expected integer"),
+            failure(
+                500,
+                "",
+                "failed to create typed patch object (pxc/c1): .spec.size: expected integer",
+            ),
             ErrorReason::Rejected,
             "the API server rejects the object: failed to create typed patch object (pxc/c1): .spec.size: expected integer",
             None,
@@ -93,7 +103,9 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
             failure(403, "Forbidden", denied),
             ErrorReason::Forbidden,
             "user `dev` may not `patch` `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`",
-            Some("grant verb `patch` on `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`"),
+            Some(
+                "grant verb `patch` on `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`",
+            ),
         ),
         (
             failure(403, "Forbidden", policy),
@@ -107,7 +119,12 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
             "namespace `pxc` does not exist",
             Some("kubectl create namespace pxc"),
         ),
-        (object_not_found(PXC_PATH), ErrorReason::CannotTell, "the object was deleted during the request", None),
+        (
+            object_not_found(PXC_PATH),
+            ErrorReason::CannotTell,
+            "the object was deleted during the request",
+            None,
+        ),
         (
             typed_response(404, "text/html", ""),
             ErrorReason::CannotTell,
@@ -115,13 +132,20 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
             None,
         ),
         (
-            Response::json(200, &json!({"kind": "Status", "apiVersion": "v1", "status": "Success"})),
+            Response::json(
+                200,
+                &json!({"kind": "Status", "apiVersion": "v1", "status": "Success"}),
+            ),
             ErrorReason::CannotTell,
             "the answer is a status, not an object",
             None,
         ),
     ] {
-        let expected = RequestError { reason, message: message.to_owned(), hint: hint.map(Into::into) };
+        let expected = RequestError {
+            reason,
+            message: message.to_owned(),
+            hint: hint.map(Into::into),
+        };
         assert_eq!(dry_run(response).1, Err(expected));
     }
 }
@@ -129,26 +153,51 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
 #[test]
 fn a_dry_run_of_an_unknown_kind_is_rejected() {
     let api = healthy_api();
-    let id = ObjectId { kind: "Nope".to_owned(), ..pxc_id() };
-    let request = DryRunRequest { id: id.clone(), ..request() };
+    let id = ObjectId {
+        kind: "Nope".to_owned(),
+        ..pxc_id()
+    };
+    let request = DryRunRequest {
+        id: id.clone(),
+        ..request()
+    };
     let message = "the API server does not know kind `Nope` of `pxc.percona.com/v1`";
-    let expected = RequestError::new(ErrorReason::Rejected, message).hint("apply its CustomResourceDefinition first");
-    assert_eq!(api.client().dry_run(&[request]), [(id, Err(expected))].into());
+    let expected = RequestError::new(ErrorReason::Rejected, message)
+        .hint("apply its CustomResourceDefinition first");
+    assert_eq!(
+        api.client().dry_run(&[request]),
+        [(id, Err(expected))].into()
+    );
 }
 
 #[test]
 fn a_missing_or_invalid_schema_is_an_error() {
     let document = json!({"openapi": "3.0.0", "components": {}});
     let api = healthy_api_with([
-        ("/openapi/v3/apis/pxc.percona.com/v1", Response::json(200, &document)),
-        ("/openapi/v3/api/v1", Response::json(200, &json!({"swagger": "2.0"}))),
+        (
+            "/openapi/v3/apis/pxc.percona.com/v1",
+            Response::json(200, &document),
+        ),
+        (
+            "/openapi/v3/api/v1",
+            Response::json(200, &json!({"swagger": "2.0"})),
+        ),
     ]);
     let api_versions = ["pxc.percona.com/v1", "v1", "apps/v1"].map(str::to_owned);
     let error = |message: &str| Err(RequestError::new(ErrorReason::CannotTell, message));
     let expected = [
-        ("apps/v1".to_owned(), error("the API server publishes no schema of `apps/v1`")),
+        (
+            "apps/v1".to_owned(),
+            error("the API server publishes no schema of `apps/v1`"),
+        ),
         ("pxc.percona.com/v1".to_owned(), Ok(document)),
-        ("v1".to_owned(), error("the schema of `v1` is not an OpenAPI v3 document")),
+        (
+            "v1".to_owned(),
+            error("the schema of `v1` is not an OpenAPI v3 document"),
+        ),
     ];
-    assert_eq!(api.client().openapi_documents(&api_versions), expected.into());
+    assert_eq!(
+        api.client().openapi_documents(&api_versions),
+        expected.into()
+    );
 }

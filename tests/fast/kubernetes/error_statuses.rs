@@ -5,8 +5,8 @@ use leeward::model::live::{ErrorReason, ReadResult, RequestError};
 use serde_json::json;
 
 use super::fixtures::{
-    PXC_PATH, THING_DISCOVERY_PATH, healthy_api, healthy_api_with, html_page, pxc_id, pxc_object, thing_id,
-    truncated_body, truncated_headers,
+    PXC_PATH, THING_DISCOVERY_PATH, healthy_api, healthy_api_with, html_page, pxc_id, pxc_object,
+    thing_id, truncated_body, truncated_headers,
 };
 use crate::support::http::Response;
 use crate::support::kube_api::responses::{failure, failure_with_details};
@@ -21,7 +21,8 @@ fn forbidden_message(user: &str) -> String {
 #[test]
 #[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn each_error_status_has_its_own_reason_and_hint() {
-    let details = || json!({"name": "c1", "group": "pxc.percona.com", "kind": "perconaxtradbclusters"});
+    let details =
+        || json!({"name": "c1", "group": "pxc.percona.com", "kind": "perconaxtradbclusters"});
     let grant = "grant verb `get` on `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`";
     let login = "log in again, then: kubectl auth whoami";
     let impersonate = "users \"ops\" is forbidden: User \"dev\" cannot impersonate resource \"users\" in API group \"\" at the cluster scope";
@@ -126,7 +127,10 @@ fn each_error_status_has_its_own_reason_and_hint() {
 fn a_transient_error_is_retried() {
     for (name, response) in [
         ("429", Response::json(429, "{}")),
-        ("429 with Retry-After", Response::json(429, "{}").with_header("retry-after", "1")),
+        (
+            "429 with Retry-After",
+            Response::json(429, "{}").with_header("retry-after", "1"),
+        ),
         ("503", failure(503, "ServiceUnavailable", "not yet")),
         ("502", html_page(502)),
         ("cut in headers", truncated_headers()),
@@ -135,7 +139,11 @@ fn a_transient_error_is_retried() {
         let api = healthy_api();
         api.respond_once(PXC_PATH, response);
 
-        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Found(pxc_object()), "{name}");
+        assert_eq!(
+            api.read(&pxc_id(), ReadDetail::Whole),
+            ReadResult::Found(pxc_object()),
+            "{name}"
+        );
 
         let expected = [format!("GET {PXC_PATH}"), format!("GET {PXC_PATH}")];
         assert_eq!(api.sorted_requests(), expected, "{name}");
@@ -147,7 +155,8 @@ fn a_retry_after_beyond_the_deadline_is_not_waited_for() {
     for seconds in [300, u64::MAX] {
         let busy = Response::json(429, "{}").with_header("retry-after", &seconds.to_string());
         let api = healthy_api_with([(PXC_PATH, busy)]);
-        let message = format!("the API server is throttling requests (429) and asks for {seconds} s");
+        let message =
+            format!("the API server is throttling requests (429) and asks for {seconds} s");
         assert_eq!(
             api.read(&pxc_id(), ReadDetail::Whole),
             ReadResult::Unread(RequestError::new(ErrorReason::CannotTell, message))
@@ -159,7 +168,13 @@ fn a_retry_after_beyond_the_deadline_is_not_waited_for() {
 #[test]
 fn a_throttled_request_is_tried_five_times() {
     let api = healthy_api_with([(PXC_PATH, Response::new(429, ""))]);
-    let expected = RequestError::new(ErrorReason::CannotTell, "the API server is throttling requests (429)");
-    assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Unread(expected));
+    let expected = RequestError::new(
+        ErrorReason::CannotTell,
+        "the API server is throttling requests (429)",
+    );
+    assert_eq!(
+        api.read(&pxc_id(), ReadDetail::Whole),
+        ReadResult::Unread(expected)
+    );
     assert_eq!(api.sorted_requests().len(), 5);
 }

@@ -16,7 +16,8 @@ use crate::support::kube_api::responses::{
 };
 use crate::support::kube_api::{FakeKubeApi, Route};
 
-pub(super) const PXC_PATH: &str = "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusters/c1";
+pub(super) const PXC_PATH: &str =
+    "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusters/c1";
 pub(super) const PXC_DISCOVERY_PATH: &str = "/apis/pxc.percona.com/v1";
 pub(super) const THING_PATH: &str = "/apis/things.example/v1/namespaces/pxc/things/t1";
 pub(super) const THING_DISCOVERY_PATH: &str = "/apis/things.example/v1";
@@ -68,11 +69,19 @@ pub(super) fn config_map(name: &str) -> Value {
 }
 
 pub(super) fn read_request(id: &ObjectId, depth: ReadDetail) -> ReadRequest {
-    ReadRequest { id: id.clone(), detail: depth }
+    ReadRequest {
+        id: id.clone(),
+        detail: depth,
+    }
 }
 
 pub(super) fn namespace_not_found() -> Response {
-    failure_with_details(404, "NotFound", "namespaces \"pxc\" not found", json!({"name": "pxc", "kind": "namespaces"}))
+    failure_with_details(
+        404,
+        "NotFound",
+        "namespaces \"pxc\" not found",
+        json!({"name": "pxc", "kind": "namespaces"}),
+    )
 }
 
 pub(super) fn typed_response(code: u16, content_type: &str, body: &str) -> Response {
@@ -101,11 +110,19 @@ pub(super) fn healthy_api() -> FakeKubeApi {
 }
 
 /// Starts the healthy server with additional routes, which take precedence.
-pub(super) fn healthy_api_with(overrides: impl IntoIterator<Item = (impl Into<String>, Response)>) -> FakeKubeApi {
-    let mut routes: Vec<Route> = overrides.into_iter().map(|(url, response)| (url.into(), response)).collect();
+pub(super) fn healthy_api_with(
+    overrides: impl IntoIterator<Item = (impl Into<String>, Response)>,
+) -> FakeKubeApi {
+    let mut routes: Vec<Route> = overrides
+        .into_iter()
+        .map(|(url, response)| (url.into(), response))
+        .collect();
     routes.extend([
         ("/apis".to_owned(), served_groups()),
-        (THING_DISCOVERY_PATH.to_owned(), resource_list("things.example/v1", &[api_resource("things", "Thing")])),
+        (
+            THING_DISCOVERY_PATH.to_owned(),
+            resource_list("things.example/v1", &[api_resource("things", "Thing")]),
+        ),
         (THING_PATH.to_owned(), Response::json(200, &thing_object())),
         (PXC_PATH.to_owned(), Response::json(200, &pxc_object())),
     ]);
@@ -139,6 +156,9 @@ impl FakeKubeApi {
 
     /// Replaces the server's URL with `SERVER` in the message of an error.
     pub(super) fn mask_error(&self, error: RequestError) -> RequestError {
-        RequestError { message: self.mask_url(&error.message), ..error }
+        RequestError {
+            message: self.mask_url(&error.message),
+            ..error
+        }
     }
 }

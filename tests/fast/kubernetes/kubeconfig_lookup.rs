@@ -22,14 +22,24 @@ const RESULT_PREFIX: &str = "RESULT ";
 /// `DIR` stands for the folder, both in the variables and in the result.
 fn connect_in_child(folder: &Path, variables: &[(&str, &str)]) -> String {
     let folder = folder.to_str().unwrap();
-    let test_name = "kubernetes::kubeconfig_lookup::a_broken_kubeconfig_never_falls_back_to_another_source";
+    let test_name =
+        "kubernetes::kubeconfig_lookup::a_broken_kubeconfig_never_falls_back_to_another_source";
 
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args([test_name, "--exact", "--nocapture"]).env_clear().env(CHILD_VARIABLE, "1");
-    command.envs(variables.iter().map(|(name, value)| (name, value.replace("DIR", folder))));
+    command
+        .args([test_name, "--exact", "--nocapture"])
+        .env_clear()
+        .env(CHILD_VARIABLE, "1");
+    command.envs(
+        variables
+            .iter()
+            .map(|(name, value)| (name, value.replace("DIR", folder))),
+    );
     let output = String::from_utf8(command.output().unwrap().stdout).unwrap();
 
-    let (_, result) = output.split_once(RESULT_PREFIX).unwrap_or_else(|| panic!("no result in {output}"));
+    let (_, result) = output
+        .split_once(RESULT_PREFIX)
+        .unwrap_or_else(|| panic!("no result in {output}"));
     result.lines().next().unwrap().replace(folder, "DIR")
 }
 
@@ -39,7 +49,10 @@ fn a_broken_kubeconfig_never_falls_back_to_another_source() {
         match KubeClient::connect(&KubeOptions::default()) {
             Ok(client) => println!("{RESULT_PREFIX}{}", client.describe()),
             Err(error) => {
-                println!("{RESULT_PREFIX}{error:#} | {}", hint_of(&error).map(ToString::to_string).unwrap_or_default())
+                println!(
+                    "{RESULT_PREFIX}{error:#} | {}",
+                    hint_of(&error).map(ToString::to_string).unwrap_or_default()
+                )
             }
         }
     } else {
@@ -62,10 +75,22 @@ fn check_each_environment() {
     let home = ("HOME", "DIR/home");
     let broken = "line 1: this is not a kubeconfig | kubectl config view --kubeconfig FILE";
     for (variables, expected) in [
-        (vec![home], "context `here` at `http://127.0.0.1:1`".to_owned()),
-        (vec![home, in_pod], "context `here` at `http://127.0.0.1:1`".to_owned()),
-        (vec![home, ("KUBECONFIG", "DIR/two")], "context `two` at `http://127.0.0.1:2`".to_owned()),
-        (vec![home, ("KUBECONFIG", "DIR/none:DIR/two")], "context `two` at `http://127.0.0.1:2`".to_owned()),
+        (
+            vec![home],
+            "context `here` at `http://127.0.0.1:1`".to_owned(),
+        ),
+        (
+            vec![home, in_pod],
+            "context `here` at `http://127.0.0.1:1`".to_owned(),
+        ),
+        (
+            vec![home, ("KUBECONFIG", "DIR/two")],
+            "context `two` at `http://127.0.0.1:2`".to_owned(),
+        ),
+        (
+            vec![home, ("KUBECONFIG", "DIR/none:DIR/two")],
+            "context `two` at `http://127.0.0.1:2`".to_owned(),
+        ),
         (
             vec![home, ("KUBECONFIG", "DIR/two:DIR/home/.kube/config")],
             "context `two` at `http://127.0.0.1:2`".to_owned(),
@@ -82,7 +107,10 @@ fn check_each_environment() {
             vec![home, in_pod, ("KUBECONFIG", "DIR/none:DIR/no")],
             "none of `DIR/none`, `DIR/no` exists | --kubeconfig FILE".to_owned(),
         ),
-        (vec![home, in_pod, ("KUBECONFIG", "DIR/broken")], format!("failed to read kubeconfig `DIR/broken`: {broken}")),
+        (
+            vec![home, in_pod, ("KUBECONFIG", "DIR/broken")],
+            format!("failed to read kubeconfig `DIR/broken`: {broken}"),
+        ),
         (
             vec![home, in_pod, ("KUBECONFIG", "DIR/two:DIR/broken")],
             format!("failed to read kubeconfig `DIR/broken`: {broken}"),
@@ -91,11 +119,21 @@ fn check_each_environment() {
             vec![in_pod, ("HOME", "DIR/broken-home")],
             format!("failed to read kubeconfig `DIR/broken-home/.kube/config`: {broken}"),
         ),
-        (vec![("HOME", "DIR/nowhere")], "there is no kubeconfig, and this is not a pod | --kubeconfig FILE".to_owned()),
+        (
+            vec![("HOME", "DIR/nowhere")],
+            "there is no kubeconfig, and this is not a pod | --kubeconfig FILE".to_owned(),
+        ),
     ] {
-        assert_eq!(connect_in_child(folder.path(), &variables), expected, "{variables:?}");
+        assert_eq!(
+            connect_in_child(folder.path(), &variables),
+            expected,
+            "{variables:?}"
+        );
     }
     let empty_home = TempDir::new().unwrap();
     let error = connect_in_child(empty_home.path(), &[("HOME", "DIR"), in_pod]);
-    assert!(error.starts_with("failed to use the service account of the pod: "), "{error}");
+    assert!(
+        error.starts_with("failed to use the service account of the pod: "),
+        "{error}"
+    );
 }

@@ -9,8 +9,8 @@ use leeward::model::object::ObjectId;
 use serde_json::json;
 
 use super::fixtures::{
-    PXC_PATH, THING_DISCOVERY_PATH, THING_PATH, config_map, healthy_api, healthy_api_with, object_id, pxc_id,
-    pxc_object, read_request, thing_id, thing_object, truncated_body,
+    PXC_PATH, THING_DISCOVERY_PATH, THING_PATH, config_map, healthy_api, healthy_api_with,
+    object_id, pxc_id, pxc_object, read_request, thing_id, thing_object, truncated_body,
 };
 use crate::support::http::Response;
 use crate::support::kube_api::responses::{failure, failure_with_details, plain_text};
@@ -18,8 +18,18 @@ use crate::support::kube_api::responses::{failure, failure_with_details, plain_t
 #[test]
 fn a_failed_read_does_not_affect_other_objects() {
     let path = |name: &str| format!("/api/v1/namespaces/pxc/configmaps/{name}");
-    let missing = |name: &str| failure_with_details(404, "NotFound", "x", json!({"name": name, "kind": "configmaps"}));
-    let mut routes = vec![("/apis/broken.io/v1".to_owned(), failure(503, "ServiceUnavailable", "x"))];
+    let missing = |name: &str| {
+        failure_with_details(
+            404,
+            "NotFound",
+            "x",
+            json!({"name": name, "kind": "configmaps"}),
+        )
+    };
+    let mut routes = vec![(
+        "/apis/broken.io/v1".to_owned(),
+        failure(503, "ServiceUnavailable", "x"),
+    )];
     let mut expected = BTreeMap::new();
     for index in 0..100 {
         let name = format!("m{index:02}");
@@ -27,16 +37,25 @@ fn a_failed_read_does_not_affect_other_objects() {
             0 => (truncated_body(), Err(ErrorReason::Unreachable)),
             1 => (missing(&name), Ok(None)),
             2 => (failure(403, "Forbidden", "no"), Err(ErrorReason::Forbidden)),
-            _ => (Response::json(200, &config_map(&name)), Ok(Some(config_map(&name)))),
+            _ => (
+                Response::json(200, &config_map(&name)),
+                Ok(Some(config_map(&name))),
+            ),
         };
         routes.push((path(&name), response));
         expected.insert(object_id("", "ConfigMap", &name), result);
     }
     expected.insert(pxc_id(), Ok(Some(pxc_object())));
-    expected.insert(object_id("broken.io", "Thing", "t"), Err(ErrorReason::CannotTell));
+    expected.insert(
+        object_id("broken.io", "Thing", "t"),
+        Err(ErrorReason::CannotTell),
+    );
 
     let api = healthy_api_with(routes);
-    let requests: Vec<ReadRequest> = expected.keys().map(|id| read_request(id, ReadDetail::Whole)).collect();
+    let requests: Vec<ReadRequest> = expected
+        .keys()
+        .map(|id| read_request(id, ReadDetail::Whole))
+        .collect();
     let results = api.client().read(&requests);
     let simplify = |(id, result)| match result {
         ReadResult::Found(value) => (id, Ok(Some(value))),
@@ -44,17 +63,31 @@ fn a_failed_read_does_not_affect_other_objects() {
         ReadResult::Absent(other) => panic!("{id}: {other:?}"),
         ReadResult::Unread(error) => (id, Err(error.reason)),
     };
-    assert_eq!(results.into_iter().map(simplify).collect::<BTreeMap<_, _>>(), expected);
+    assert_eq!(
+        results
+            .into_iter()
+            .map(simplify)
+            .collect::<BTreeMap<_, _>>(),
+        expected
+    );
 }
 
 #[test]
 fn discovery_is_cached_but_objects_are_not() {
     let names = ["a", "b", "c"];
-    let maps =
-        names.map(|name| (format!("/api/v1/namespaces/pxc/configmaps/{name}"), Response::json(200, &config_map(name))));
+    let maps = names.map(|name| {
+        (
+            format!("/api/v1/namespaces/pxc/configmaps/{name}"),
+            Response::json(200, &config_map(name)),
+        )
+    });
     let api = healthy_api_with(maps);
     let client = api.client();
-    assert_eq!((client.request_count(), api.requests().len()), (0, 0), "connecting sends no request");
+    assert_eq!(
+        (client.request_count(), api.requests().len()),
+        (0, 0),
+        "connecting sends no request"
+    );
 
     let maps = names.map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole));
     client.read(&maps);
@@ -82,8 +115,15 @@ fn failed_discovery_is_not_cached() {
     let api = healthy_api();
     api.respond_once(THING_DISCOVERY_PATH, plain_text(500, ""));
     let client = api.client();
-    let read_thing = || client.read(&[read_request(&thing_id(), ReadDetail::Whole)]).remove(&thing_id()).unwrap();
-    assert!(matches!(read_thing(), ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell));
+    let read_thing = || {
+        client
+            .read(&[read_request(&thing_id(), ReadDetail::Whole)])
+            .remove(&thing_id())
+            .unwrap()
+    };
+    assert!(
+        matches!(read_thing(), ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell)
+    );
     assert_eq!(read_thing(), ReadResult::Found(thing_object()));
 }
 
@@ -92,7 +132,12 @@ fn maximal_timeouts_do_not_overflow() {
     let api = healthy_api();
     let deadline = Duration::MAX;
     let request_timeout = Duration::MAX;
-    let client = KubeClient::connect(&KubeOptions { deadline, request_timeout, ..api.client_options() }).unwrap();
+    let client = KubeClient::connect(&KubeOptions {
+        deadline,
+        request_timeout,
+        ..api.client_options()
+    })
+    .unwrap();
     assert_eq!(
         client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]),
         [(pxc_id(), ReadResult::Found(pxc_object()))].into()
@@ -109,25 +154,56 @@ fn reading_no_objects_sends_no_request() {
 #[test]
 fn an_incomplete_id_is_not_requested() {
     let api = healthy_api();
-    let with_name = |name: &str| ObjectId { name: name.to_owned(), ..pxc_id() };
-    let without_namespace = ObjectId { namespace: None, ..pxc_id() };
+    let with_name = |name: &str| ObjectId {
+        name: name.to_owned(),
+        ..pxc_id()
+    };
+    let without_namespace = ObjectId {
+        namespace: None,
+        ..pxc_id()
+    };
     for (id, reason) in [
         (with_name(""), ErrorReason::Rejected),
         (with_name(".."), ErrorReason::Rejected),
-        (ObjectId { kind: String::new(), ..pxc_id() }, ErrorReason::Rejected),
+        (
+            ObjectId {
+                kind: String::new(),
+                ..pxc_id()
+            },
+            ErrorReason::Rejected,
+        ),
         (without_namespace, ErrorReason::CannotTell),
     ] {
         let result = api.read(&id, ReadDetail::Whole);
-        assert!(matches!(&result, ReadResult::Unread(error) if error.reason == reason), "{id}: {result:?}");
+        assert!(
+            matches!(&result, ReadResult::Unread(error) if error.reason == reason),
+            "{id}: {result:?}"
+        );
     }
     let lines = api.sorted_requests();
-    assert!(lines.iter().all(|line| line.starts_with("GET /apis/") && line.ends_with("/v1")), "{lines:?}");
+    assert!(
+        lines
+            .iter()
+            .all(|line| line.starts_with("GET /apis/") && line.ends_with("/v1")),
+        "{lines:?}"
+    );
 }
 
 #[test]
 fn a_name_is_percent_encoded_in_the_path() {
     let api = healthy_api();
-    api.read(&ObjectId { name: "../c1?x=y#z".to_owned(), ..pxc_id() }, ReadDetail::Whole);
-    let expected = "GET /apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusters/..%2Fc1%3Fx%3Dy%23z";
-    assert!(api.sorted_requests().contains(&expected.to_owned()), "{:?}", api.sorted_requests());
+    api.read(
+        &ObjectId {
+            name: "../c1?x=y#z".to_owned(),
+            ..pxc_id()
+        },
+        ReadDetail::Whole,
+    );
+    let expected =
+        "GET /apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusters/..%2Fc1%3Fx%3Dy%23z";
+    assert!(
+        api.sorted_requests().contains(&expected.to_owned()),
+        "{:?}",
+        api.sorted_requests()
+    );
 }

@@ -52,17 +52,29 @@ fn a_metadata_read_returns_no_secret_value() {
                 },
             },
         });
-        assert_eq!(api.read(&object_id("", "Secret", "s1"), ReadDetail::MetadataOnly), ReadResult::Found(expected));
+        assert_eq!(
+            api.read(&object_id("", "Secret", "s1"), ReadDetail::MetadataOnly),
+            ReadResult::Found(expected)
+        );
 
-        let request = api.requests().into_iter().find(|request| request.target == SECRET_PATH).unwrap();
-        assert_eq!(request.headers["accept"], "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1");
+        let request = api
+            .requests()
+            .into_iter()
+            .find(|request| request.target == SECRET_PATH)
+            .unwrap();
+        assert_eq!(
+            request.headers["accept"],
+            "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
+        );
         assert_eq!(request.headers["authorization"], "Bearer t0ken-t0ken");
     }
 }
 
 #[test]
 fn a_server_message_about_a_secret_is_not_quoted() {
-    let message = format!("Secret \"s1\" is invalid: data[PASSWORD]: Invalid value: \"{PASSWORD}\" {PASSWORD_BASE64}");
+    let message = format!(
+        "Secret \"s1\" is invalid: data[PASSWORD]: Invalid value: \"{PASSWORD}\" {PASSWORD_BASE64}"
+    );
     for (code, reason) in [
         (400, "BadRequest"),
         (403, "Forbidden"),
@@ -78,11 +90,18 @@ fn a_server_message_about_a_secret_is_not_quoted() {
             "metadata": {"name": "s1"},
             "stringData": {"a": PASSWORD},
         });
-        let request = DryRunRequest { id: object_id("", "Secret", "s1"), object, manager: "m".to_owned() };
+        let request = DryRunRequest {
+            id: object_id("", "Secret", "s1"),
+            object,
+            manager: "m".to_owned(),
+        };
         let output = format!(
             "{:?} {:?}",
             api.read(&object_id("", "Secret", "s1"), ReadDetail::Whole),
-            api.client().dry_run(&[request]).values().collect::<Vec<_>>()
+            api.client()
+                .dry_run(&[request])
+                .values()
+                .collect::<Vec<_>>()
         );
         for part in [PASSWORD, PASSWORD_BASE64, "t0ken", "Invalid value"] {
             assert!(!output.contains(part), "{code}: {output}");
@@ -98,7 +117,11 @@ fn a_password_in_a_dry_run_is_masked_in_the_error() {
     let mut object = pxc_object();
     object["spec"]["password"] = PASSWORD.into();
     let id = pxc_id();
-    let request = DryRunRequest { id: id.clone(), object, manager: "m".to_owned() };
+    let request = DryRunRequest {
+        id: id.clone(),
+        object,
+        manager: "m".to_owned(),
+    };
     let expected = "the API server rejects the object: PerconaXtraDBCluster is invalid: spec.password: Invalid value: \"***\": too short";
     assert_eq!(
         api.client().dry_run(&[request]),

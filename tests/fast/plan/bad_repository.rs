@@ -50,16 +50,29 @@ fn refuses_a_tree_without_a_cluster() {
     let repo = TestRepo::empty();
     repo.write("README.md", "nothing to see\n");
     repo.write("app/kustomization.yaml", "resources: [app.yaml]\n");
-    repo.write("app/app.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: app}\n");
+    repo.write(
+        "app/app.yaml",
+        "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: app}\n",
+    );
     repo.commit("no cluster");
-    repo.assert_refuses(&FAILOVER, 3, "error: no `PerconaXtraDBCluster` in any root of the base\nhint: --base REV\n");
+    repo.assert_refuses(
+        &FAILOVER,
+        3,
+        "error: no `PerconaXtraDBCluster` in any root of the base\nhint: --base REV\n",
+    );
 }
 
 #[test]
 fn reports_a_missing_git_object() {
     let repo = TestRepo::gitops();
     let id = repo.rev_parse("HEAD:base/pxc/cluster.yaml");
-    std::fs::remove_file(repo.path().join(".git/objects").join(&id[..2]).join(&id[2..])).unwrap();
+    std::fs::remove_file(
+        repo.path()
+            .join(".git/objects")
+            .join(&id[..2])
+            .join(&id[2..]),
+    )
+    .unwrap();
     repo.assert_refuses(
         &FAILOVER,
         4,
@@ -72,7 +85,8 @@ fn reports_a_missing_git_object() {
 fn needs_kustomize_only_for_features_that_the_built_in_builder_lacks() {
     let repo = TestRepo::gitops();
     let without_programs = ["env", "PATH=/nonexistent"];
-    repo.leeward_through(&without_programs, &FAILOVER, &[]).success();
+    repo.leeward_through(&without_programs, &FAILOVER, &[])
+        .success();
 
     let kustomization = "clusters/prod-a/pxc/kustomization.yaml";
     repo.append(kustomization, "validators:\n- check.yaml\n");
@@ -91,7 +105,11 @@ fn needs_kustomize_only_for_features_that_the_built_in_builder_lacks() {
 #[test]
 fn refuses_a_root_that_does_not_build() {
     let repo = TestRepo::gitops();
-    repo.replace("clusters/prod-a/pxc/kustomization.yaml", "../../../base/pxc", "../../../base/pxc\n  - missing.yaml");
+    repo.replace(
+        "clusters/prod-a/pxc/kustomization.yaml",
+        "../../../base/pxc",
+        "../../../base/pxc\n  - missing.yaml",
+    );
     repo.commit("missing");
     repo.assert_refuses(
         &FAILOVER,
@@ -112,7 +130,15 @@ fn refuses_a_patch_that_does_not_apply() {
     );
     repo.commit("nowhere");
     repo.assert_refuses(
-        &["plan", "--cluster", "pxc-b/cluster1", "--storage", "minio-a", "--to", "minio-b"],
+        &[
+            "plan",
+            "--cluster",
+            "pxc-b/cluster1",
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+        ],
         3,
         "error: cluster `pxc-b/cluster1` cannot be read: failed to build `clusters/prod-b/pxc`: \
             `clusters/prod-b/pxc/kustomization.yaml` is invalid: a JSON patch names the \
@@ -121,7 +147,11 @@ fn refuses_a_patch_that_does_not_apply() {
     // A broken root that is not selected only causes a warning.
     let run = repo.leeward(&FAILOVER);
     run.assert_clean_exit();
-    assert!(run.stdout.contains("warning   root-unbuildable: `clusters/prod-b/pxc` is left out"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("warning   root-unbuildable: `clusters/prod-b/pxc` is left out"),
+        "{run:?}"
+    );
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -173,7 +203,10 @@ fn follows_a_symlinked_kustomization_only_inside_the_repository() {
     let branch = "leeward/minio-a-1122/protect";
     let shared = repo.show(branch, "shared.yaml");
     assert!(shared.contains("recovery/minio-a-1122"), "{shared}");
-    assert!(repo.git(&["ls-tree", branch, "clusters/prod-a/pxc/kustomization.yaml"]).starts_with("120000"));
+    assert!(
+        repo.git(&["ls-tree", branch, "clusters/prod-a/pxc/kustomization.yaml"])
+            .starts_with("120000")
+    );
 
     std::fs::remove_file(&file).unwrap();
     std::os::unix::fs::symlink("../../../../outside.yaml", &file).unwrap();

@@ -5,7 +5,8 @@ use crate::support::repo::TestRepo;
 #[test]
 fn refuses_unknown_storages_and_targets() {
     let repo = TestRepo::gitops();
-    let plan_with = |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1"], flags].concat();
+    let plan_with =
+        |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1"], flags].concat();
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b"]),
         2,
@@ -30,7 +31,9 @@ fn refuses_unknown_storages_and_targets() {
         let run = repo.leeward(&plan_with(&flags));
         assert_eq!((run.stderr.as_str(), run.code), (stderr, 3));
         assert!(
-            run.stdout.starts_with("Refused, nothing was changed: move the backups of pxc-a/cluster1 from"),
+            run.stdout.starts_with(
+                "Refused, nothing was changed: move the backups of pxc-a/cluster1 from"
+            ),
             "{run:?}"
         );
     }
@@ -111,8 +114,27 @@ const INVALID_TARGETS: [(&str, &str, &str, &str); 10] = [
 fn refuses_invalid_endpoints_buckets_and_prefixes() {
     let repo = TestRepo::gitops();
     for (endpoint, bucket, prefix, stderr) in INVALID_TARGETS {
-        let inline = ["--endpoint", endpoint, "--bucket", bucket, "--prefix", prefix, "--credentials-secret", "keys"];
-        let args = [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"][..], &inline].concat();
+        let inline = [
+            "--endpoint",
+            endpoint,
+            "--bucket",
+            bucket,
+            "--prefix",
+            prefix,
+            "--credentials-secret",
+            "keys",
+        ];
+        let args = [
+            &[
+                "plan",
+                "--cluster",
+                "pxc-a/cluster1",
+                "--storage",
+                "minio-a",
+            ][..],
+            &inline,
+        ]
+        .concat();
         repo.assert_refuses(&args, 3, stderr);
         let run = repo.leeward_details(&args);
         assert!(!(run.stdout + &run.stderr).contains("sesame"));
@@ -122,10 +144,22 @@ fn refuses_invalid_endpoints_buckets_and_prefixes() {
 #[test]
 fn refuses_invalid_secrets_names_regions_and_sizes() {
     let repo = TestRepo::gitops();
-    let plan_with =
-        |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"], flags].concat();
-    let plan_s3_with =
-        |flags: &[&'static str]| plan_with(&[&["--endpoint", "https://c", "--bucket", "dr"], flags].concat());
+    let plan_with = |flags: &[&'static str]| {
+        [
+            &[
+                "plan",
+                "--cluster",
+                "pxc-a/cluster1",
+                "--storage",
+                "minio-a",
+            ],
+            flags,
+        ]
+        .concat()
+    };
+    let plan_s3_with = |flags: &[&'static str]| {
+        plan_with(&[&["--endpoint", "https://c", "--bucket", "dr"], flags].concat())
+    };
     repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "Keys!"]),
         3,
@@ -161,8 +195,19 @@ fn refuses_invalid_secrets_names_regions_and_sizes() {
 #[test]
 fn refuses_flags_that_do_not_fit_the_target() {
     let repo = TestRepo::gitops();
-    let plan_with =
-        |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"], flags].concat();
+    let plan_with = |flags: &[&'static str]| {
+        [
+            &[
+                "plan",
+                "--cluster",
+                "pxc-a/cluster1",
+                "--storage",
+                "minio-a",
+            ],
+            flags,
+        ]
+        .concat()
+    };
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--credentials-secret", "keys"]),
         2,

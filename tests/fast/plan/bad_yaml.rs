@@ -8,7 +8,12 @@ const KUSTOMIZATION: &str = "clusters/prod-a/pxc/kustomization.yaml";
 /// The manifest that both clusters share.
 const MANIFEST: &str = "base/pxc/cluster.yaml";
 /// A wrapper command that allows 1 GiB of memory and 20 seconds of CPU time.
-const LIMITS: [&str; 4] = ["sh", "-c", "ulimit -v 1048576; ulimit -t 20; exec \"$@\"", "sh"];
+const LIMITS: [&str; 4] = [
+    "sh",
+    "-c",
+    "ulimit -v 1048576; ulimit -t 20; exec \"$@\"",
+    "sh",
+];
 
 /// Returns the example repository with one file replaced or added.
 fn repo_with_file(path: &str, text: &str) -> TestRepo {
@@ -57,20 +62,32 @@ fn refuses_a_broken_kustomization() {
 #[test]
 fn refuses_a_broken_cluster() {
     for (suffix, cause) in [
-        ("  more: {\n", "did not find expected node content at line 76 column 1, while parsing a flow node"),
-        ("  pxc: {}\n", "spec: duplicate entry with key \"pxc\" at line 7 column 3"),
+        (
+            "  more: {\n",
+            "did not find expected node content at line 76 column 1, while parsing a flow node",
+        ),
+        (
+            "  pxc: {}\n",
+            "spec: duplicate entry with key \"pxc\" at line 7 column 3",
+        ),
         (
             "      storageName: again\n",
             "spec.backup.pitr: duplicate entry with key \"storageName\" at line 71 column 7",
         ),
     ] {
-        repo_with_appended(MANIFEST, suffix).assert_refuses(&FAILOVER, 3, &unreadable_manifest_error(cause));
+        repo_with_appended(MANIFEST, suffix).assert_refuses(
+            &FAILOVER,
+            3,
+            &unreadable_manifest_error(cause),
+        );
     }
 }
 
 /// Returns the expected stderr if the manifest that both roots include cannot be parsed.
 fn unreadable_manifest_error(cause: &str) -> String {
-    let left_out = |root: &str| format!("; `clusters/{root}/pxc` is left out: `{MANIFEST}` cannot be read: {cause}");
+    let left_out = |root: &str| {
+        format!("; `clusters/{root}/pxc` is left out: `{MANIFEST}` cannot be read: {cause}")
+    };
     let roots = left_out("prod-a") + &left_out("prod-b");
     format!("error: no `PerconaXtraDBCluster` in any root of the base{roots}\nhint: --base REV\n")
 }
@@ -135,14 +152,22 @@ fn refuses_a_config_with_missing_or_invalid_values() {
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: missing field `version`\nhint: version: 1\n",
     );
-    repo_with_file("leeward.yaml", "version: 1\ntargets: {minio-b: {type: ftp}}\n").assert_refuses(
+    repo_with_file(
+        "leeward.yaml",
+        "version: 1\ntargets: {minio-b: {type: ftp}}\n",
+    )
+    .assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.minio-b.type: unknown variant `ftp`, expected `s3` or `filesystem` at \
         line 2 column 27\n",
     );
-    repo_with_file("leeward.yaml", "version: 1\ntargets: {minio-b: {type: s3, bucket: dr}}\n").assert_refuses(
+    repo_with_file(
+        "leeward.yaml",
+        "version: 1\ntargets: {minio-b: {type: s3, bucket: dr}}\n",
+    )
+    .assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
@@ -195,7 +220,11 @@ fn refuses_a_broken_incident() {
         3,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\ncaused by: missing field `stage`\n",
     );
-    repo_with_file(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\ncolour: red\n").assert_refuses(
+    repo_with_file(
+        path,
+        "apiVersion: leeward/v1\nkind: Incident\nid: old\ncolour: red\n",
+    )
+    .assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
@@ -214,15 +243,26 @@ fn wide_alias_bomb() -> String {
 
 /// Returns nested aliases that expand to 9^12 nodes.
 fn deep_alias_bomb() -> String {
-    let level = |n: usize| format!("a{n}: &a{n} [{}]\n", vec![format!("*a{}", n - 1); 9].join(", "));
-    std::iter::once("a0: &a0 [x, x, x, x, x, x, x, x, x]\n".to_owned()).chain((1..12).map(level)).collect()
+    let level = |n: usize| {
+        format!(
+            "a{n}: &a{n} [{}]\n",
+            vec![format!("*a{}", n - 1); 9].join(", ")
+        )
+    };
+    std::iter::once("a0: &a0 [x, x, x, x, x, x, x, x, x]\n".to_owned())
+        .chain((1..12).map(level))
+        .collect()
 }
 
 #[test]
 fn refuses_alias_bombs_within_memory_and_time_limits() {
     for (path, header, context) in [
         ("leeward.yaml", "version: 1\n", "failed to read config"),
-        ("clusters/prod-a/pxc/recovery/old/incident.yaml", "apiVersion: leeward/v1\n", "failed to read"),
+        (
+            "clusters/prod-a/pxc/recovery/old/incident.yaml",
+            "apiVersion: leeward/v1\n",
+            "failed to read",
+        ),
     ] {
         for (bomb, line) in [(wide_alias_bomb(), 3), (deep_alias_bomb(), 7)] {
             let stderr = format!(
@@ -230,19 +270,31 @@ fn refuses_alias_bombs_within_memory_and_time_limits() {
                  caused by: line {line}: aliases make it grow by more than 1 MiB\n\
                  hint: write out the alias in line {line}\n"
             );
-            repo_with_file(path, &format!("{header}{bomb}")).assert_refuses_through(&LIMITS, &FAILOVER, 3, &stderr);
+            repo_with_file(path, &format!("{header}{bomb}"))
+                .assert_refuses_through(&LIMITS, &FAILOVER, 3, &stderr);
         }
     }
     let manifests = [
         (KUSTOMIZATION, "resources: [../../../base/pxc]\n"),
-        (MANIFEST, "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n"),
+        (
+            MANIFEST,
+            "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n",
+        ),
     ];
     for (path, header) in manifests {
         for bomb in [wide_alias_bomb(), deep_alias_bomb()] {
-            let run = repo_with_file(path, &(header.to_owned() + &bomb)).leeward_through(&LIMITS, &FAILOVER, &[]);
+            let run = repo_with_file(path, &(header.to_owned() + &bomb)).leeward_through(
+                &LIMITS,
+                &FAILOVER,
+                &[],
+            );
             let expected = format!("`{path}` cannot be read: line ");
             assert!(run.code == 3 && run.stderr.contains(&expected), "{run:?}");
-            assert!(run.stderr.contains("aliases make it grow by more than 1 MiB"), "{run:?}");
+            assert!(
+                run.stderr
+                    .contains("aliases make it grow by more than 1 MiB"),
+                "{run:?}"
+            );
         }
     }
 }
@@ -284,5 +336,9 @@ fn a_flow_style_components_list_falls_back_to_a_patch() {
     );
     let run = repo.leeward_details(&FAILOVER);
     run.assert_clean_exit();
-    assert!(run.stdout.contains("active by the patch at the end of the root's `patches`"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("active by the patch at the end of the root's `patches`"),
+        "{run:?}"
+    );
 }

@@ -14,44 +14,100 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
     let flux = repo.read("flux/pxc-b.yaml");
     for number in 0..CLUSTER_COUNT {
         let name = format!("shop{number:02}");
-        let root = kustomization.replace("pxc-b", &name).replace("cluster2", &name);
+        let root = kustomization
+            .replace("pxc-b", &name)
+            .replace("cluster2", &name);
         let root = root.replace(&format!("pxc-archive/{name}"), "pxc-archive");
         repo.write(&format!("clusters/{name}/pxc/kustomization.yaml"), &root);
-        repo.write(&format!("flux/{name}.yaml"), &flux.replace("pxc-b", &name).replace("prod-b", &name));
+        repo.write(
+            &format!("flux/{name}.yaml"),
+            &flux.replace("pxc-b", &name).replace("prod-b", &name),
+        );
     }
-    repo.git(&["rm", "-q", "-r", "clusters/prod-a", "clusters/prod-b", "flux/pxc-a.yaml", "flux/pxc-b.yaml"]);
+    repo.git(&[
+        "rm",
+        "-q",
+        "-r",
+        "clusters/prod-a",
+        "clusters/prod-b",
+        "flux/pxc-a.yaml",
+        "flux/pxc-b.yaml",
+    ]);
     repo.commit("a fleet");
 
-    let run = repo.leeward(&["plan", "-v", "--all", "--storage", "minio-a", "--to", "minio-b", "--format", "json"]);
+    let run = repo.leeward(&[
+        "plan",
+        "-v",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--format",
+        "json",
+    ]);
     assert_eq!(run.code, 0, "{}", run.stderr);
     assert_eq!(run.stderr.matches("] build ").count(), 3 * CLUSTER_COUNT);
 
     let plan = run.json();
     let shared_location_messages = |cluster: &Value| -> Vec<String> {
-        let findings = cluster["findings"].as_array().unwrap().iter().filter(|finding| finding["id"] == "place-shared");
-        findings.map(|finding| finding["fact"].as_str().unwrap().to_owned()).collect()
+        let findings = cluster["findings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|finding| finding["id"] == "place-shared");
+        findings
+            .map(|finding| finding["fact"].as_str().unwrap().to_owned())
+            .collect()
     };
-    let shared: Vec<Vec<String>> = plan["clusters"].as_array().unwrap().iter().map(shared_location_messages).collect();
+    let shared: Vec<Vec<String>> = plan["clusters"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(shared_location_messages)
+        .collect();
     // Each pair of clusters is reported once. A cluster names at most ten others and summarizes the rest.
-    let summary = "13 more clusters write to the same place `s3.eu-central-1.amazonaws.com:443/pxc-archive`";
+    let summary =
+        "13 more clusters write to the same place `s3.eu-central-1.amazonaws.com:443/pxc-archive`";
     assert_eq!((shared[0].len(), shared[0][10].as_str()), (11, summary));
-    assert_eq!(shared.iter().map(Vec::len).sum::<usize>(), 13 * 11 + (0..=10).sum::<usize>());
+    assert_eq!(
+        shared.iter().map(Vec::len).sum::<usize>(),
+        13 * 11 + (0..=10).sum::<usize>()
+    );
 }
 
 /// Fails over `cluster_count` clusters in one file. Returns the number of builds of the proposal and of a rerun.
 fn count_builds_for_one_file(cluster_count: usize) -> [usize; 2] {
     let sites = TwoSites::new("");
     let repo = &sites.repo;
-    let manifest =
-        |index| CLUSTER.replace("name: db", &format!("name: db{index}")).replace("pxc/", &format!("pxc{index}/"));
-    repo.write(MANIFEST, &(0..cluster_count).map(manifest).collect::<Vec<_>>().join("---\n"));
+    let manifest = |index| {
+        CLUSTER
+            .replace("name: db", &format!("name: db{index}"))
+            .replace("pxc/", &format!("pxc{index}/"))
+    };
+    repo.write(
+        MANIFEST,
+        &(0..cluster_count)
+            .map(manifest)
+            .collect::<Vec<_>>()
+            .join("---\n"),
+    );
     repo.commit("Add clusters");
 
-    let protect = repo.leeward(&["propose", "-v", "--storage", "old", "--to", "new"]).success();
+    let protect = repo
+        .leeward(&["propose", "-v", "--storage", "old", "--to", "new"])
+        .success();
     repo.merge("leeward/old-1122/protect");
-    assert_eq!(kustomize_build(&repo.path().join("eu")).matches("name: daily-old-1122").count(), cluster_count);
+    assert_eq!(
+        kustomize_build(&repo.path().join("eu"))
+            .matches("name: daily-old-1122")
+            .count(),
+        cluster_count
+    );
 
-    let rerun = repo.leeward(&["plan", "-v", "--incident", "old-1122", "--format", "json"]).success();
+    let rerun = repo
+        .leeward(&["plan", "-v", "--incident", "old-1122", "--format", "json"])
+        .success();
     assert_eq!(rerun.json()["files"], serde_json::json!([]));
 
     [protect, rerun].map(|run| run.stderr.matches("] build ").count())

@@ -12,11 +12,16 @@ fn repo_with_plain_folder(owner: &str) -> TestRepo {
     std::fs::remove_dir_all(repo.path().join("clusters/prod-b")).unwrap();
     std::fs::remove_file(repo.path().join("flux/pxc-b.yaml")).unwrap();
     std::fs::remove_file(repo.path().join("clusters/prod-a/pxc/kustomization.yaml")).unwrap();
-    let manifest =
-        repo.read("base/pxc/cluster.yaml").replace("  name: cluster1\n", "  name: cluster1\n  namespace: pxc-a\n");
+    let manifest = repo.read("base/pxc/cluster.yaml").replace(
+        "  name: cluster1\n",
+        "  name: cluster1\n  namespace: pxc-a\n",
+    );
     std::fs::remove_dir_all(repo.path().join("base")).unwrap();
     repo.write("clusters/prod-a/pxc/cluster.yaml", &manifest);
-    repo.write("clusters/prod-a/pxc/more/config.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: more}\n");
+    repo.write(
+        "clusters/prod-a/pxc/more/config.yaml",
+        "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: more}\n",
+    );
     if !owner.is_empty() {
         repo.write("flux/pxc-a.yaml", owner);
     }
@@ -36,8 +41,16 @@ const APPLICATION: &str = "apiVersion: argoproj.io/v1alpha1\n\
 #[test]
 fn creates_a_kustomization_of_the_deployed_files_only_with_the_flag() {
     for (owner, controller, listed) in [
-        ("", "Flux `Kustomization flux-system/pxc-a`", &["cluster.yaml", "more/config.yaml"][..]),
-        (APPLICATION, "Argo CD `Application argocd/pxc-a`", &["cluster.yaml"]),
+        (
+            "",
+            "Flux `Kustomization flux-system/pxc-a`",
+            &["cluster.yaml", "more/config.yaml"][..],
+        ),
+        (
+            APPLICATION,
+            "Argo CD `Application argocd/pxc-a`",
+            &["cluster.yaml"],
+        ),
     ] {
         let repo = repo_with_plain_folder(owner);
         repo.assert_refuses(
@@ -52,27 +65,56 @@ fn creates_a_kustomization_of_the_deployed_files_only_with_the_flag() {
         run.assert_clean_exit();
         let kustomization = repo.show(BRANCH, "clusters/prod-a/pxc/kustomization.yaml");
         for file in ["cluster.yaml", "more/config.yaml"] {
-            assert_eq!(kustomization.contains(file), listed.contains(&file), "{kustomization}");
+            assert_eq!(
+                kustomization.contains(file),
+                listed.contains(&file),
+                "{kustomization}"
+            );
         }
-        assert!(kustomization.contains("recovery/minio-a-1122"), "{kustomization}");
+        assert!(
+            kustomization.contains("recovery/minio-a-1122"),
+            "{kustomization}"
+        );
     }
 }
 
 #[test]
 fn a_cluster_that_a_created_kustomization_includes_is_planned_once() {
     let repo = repo_with_plain_folder("");
-    let manifest = repo.read("clusters/prod-a/pxc/cluster.yaml").replace("namespace: pxc-a", "namespace: pxc-own");
+    let manifest = repo
+        .read("clusters/prod-a/pxc/cluster.yaml")
+        .replace("namespace: pxc-a", "namespace: pxc-own");
     repo.write("clusters/prod-a/pxc/own/cluster.yaml", &manifest);
-    repo.write("clusters/prod-a/pxc/own/kustomization.yaml", "resources: [cluster.yaml]\n");
+    repo.write(
+        "clusters/prod-a/pxc/own/kustomization.yaml",
+        "resources: [cluster.yaml]\n",
+    );
     repo.commit("a kustomization among plain manifests");
 
-    let all = ["propose", "--all", "--storage", "minio-a", "--to", "minio-b"];
+    let all = [
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ];
     let run = repo.leeward_details(&[&all[..], &["--incident", "own"]].concat());
     run.assert_clean_exit();
     assert_eq!(run.stdout.matches("cluster-left-out").count(), 1, "{run:?}");
 
     repo.git(&["checkout", "-q", "leeward/own/protect"]);
-    let resume = ["plan", "--base", "HEAD", "--incident", "own", "--stage", "resume", "--confirmed-backup", "full-1"];
+    let resume = [
+        "plan",
+        "--base",
+        "HEAD",
+        "--incident",
+        "own",
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "full-1",
+    ];
     let run = repo.leeward(&resume);
     run.assert_clean_exit();
 
@@ -100,12 +142,25 @@ fn reads_outside_of_the_root_only_where_the_controller_would() {
 
     let strict = repo.leeward(&failover_with(&["--load-restrictor", "root-only"]));
     assert_eq!(strict.code, 3, "{strict:?}");
-    assert!(strict.stderr.contains("failed to build `clusters/prod-a/pxc`"), "{strict:?}");
+    assert!(
+        strict
+            .stderr
+            .contains("failed to build `clusters/prod-a/pxc`"),
+        "{strict:?}"
+    );
 
     repo.write("flux/pxc-a.yaml", APPLICATION);
     repo.commit("argo");
-    assert_eq!(repo.leeward(&failover_with(&["--incident", "argo"])).code, 3);
-    let loose = repo.leeward(&failover_with(&["--incident", "argo", "--load-restrictor", "none"]));
+    assert_eq!(
+        repo.leeward(&failover_with(&["--incident", "argo"])).code,
+        3
+    );
+    let loose = repo.leeward(&failover_with(&[
+        "--incident",
+        "argo",
+        "--load-restrictor",
+        "none",
+    ]));
     loose.assert_clean_exit();
 }
 
@@ -113,10 +168,25 @@ fn reads_outside_of_the_root_only_where_the_controller_would() {
 fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
     let repo = TestRepo::gitops();
     let component = repo.leeward_details(&failover_with(&["--incident", "plain"]));
-    assert!(component.stdout.contains("  active by a line in the root's `components`\n"), "{component:?}");
+    assert!(
+        component
+            .stdout
+            .contains("  active by a line in the root's `components`\n"),
+        "{component:?}"
+    );
 
-    let append = repo.leeward_details(&failover_with(&["--incident", "append", "--activation", "append"]));
-    assert!(append.stdout.contains("active by the patch at the end of the root's `patches`\n"), "{append:?}");
+    let append = repo.leeward_details(&failover_with(&[
+        "--incident",
+        "append",
+        "--activation",
+        "append",
+    ]));
+    assert!(
+        append
+            .stdout
+            .contains("active by the patch at the end of the root's `patches`\n"),
+        "{append:?}"
+    );
 
     let file = "clusters/prod-a/pxc/kustomization.yaml";
     let later_step = "patches:\n\
@@ -128,12 +198,24 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
 
     let fallback = repo.leeward_details(&failover_with(&["--incident", "climbed"]));
     fallback.assert_clean_exit();
-    assert!(fallback.stdout.contains("active by the patch at the end of the root's `patches`, since"), "{fallback:?}");
+    assert!(
+        fallback
+            .stdout
+            .contains("active by the patch at the end of the root's `patches`, since"),
+        "{fallback:?}"
+    );
 
-    let forced = repo.leeward(&failover_with(&["--incident", "stuck", "--activation", "component"]));
+    let forced = repo.leeward(&failover_with(&[
+        "--incident",
+        "stuck",
+        "--activation",
+        "component",
+    ]));
     assert_eq!((forced.code, forced.stdout.as_str()), (3, ""), "{forced:?}");
     assert!(
-        forced.stderr.contains("`patches` (clusters/prod-a/pxc/kustomization.yaml:6) overrides the patch"),
+        forced
+            .stderr
+            .contains("`patches` (clusters/prod-a/pxc/kustomization.yaml:6) overrides the patch"),
         "{forced:?}"
     );
 }
@@ -182,6 +264,11 @@ fn the_out_flag_writes_the_same_files_as_a_proposal() {
     let files = files_below(&out);
     assert_eq!(files.len(), 4);
     for (path, bytes) in files {
-        assert_eq!(String::from_utf8(bytes).unwrap(), repo.show(BRANCH, path.to_str().unwrap()), "{}", path.display());
+        assert_eq!(
+            String::from_utf8(bytes).unwrap(),
+            repo.show(BRANCH, path.to_str().unwrap()),
+            "{}",
+            path.display()
+        );
     }
 }

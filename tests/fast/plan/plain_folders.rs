@@ -11,7 +11,8 @@ use crate::support::repo::{Run, TestRepo};
 const PROTECT: &str = "propose --incident out --storage old --to new --create-kustomization";
 const CLEANUP: &str = "propose --incident out --stage cleanup";
 const CREATED: &str = "eu/kustomization.yaml";
-const JSON_MANIFEST: &str = r#"{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "from-json"}}"#;
+const JSON_MANIFEST: &str =
+    r#"{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "from-json"}}"#;
 
 const CONFIG: &str = "version: 1
 targets:
@@ -65,7 +66,10 @@ fn create_sites(controller: &str) -> TestRepo {
     for site in ["eu", "us"] {
         repo.write(&format!("{site}/db.yaml"), &CLUSTER.replace("SITE", site));
         repo.write(&format!("{site}/operator.yml"), &config_map("operator"));
-        repo.write(&format!("deploy/{site}.yaml"), &controller.replace("SITE", site));
+        repo.write(
+            &format!("deploy/{site}.yaml"),
+            &controller.replace("SITE", site),
+        );
     }
     repo.commit("Add two sites");
     repo
@@ -90,17 +94,30 @@ fn run_json(repo: &TestRepo, command: &str) -> Value {
 #[track_caller]
 fn propose_and_merge(repo: &TestRepo, command: &str) -> Value {
     let report = run_json(repo, command);
-    repo.git(&["merge", "-q", "--no-ff", "--no-edit", report["proposal"]["branch"].as_str().unwrap()]);
+    repo.git(&[
+        "merge",
+        "-q",
+        "--no-ff",
+        "--no-edit",
+        report["proposal"]["branch"].as_str().unwrap(),
+    ]);
     report
 }
 
 fn find_finding<'a>(report: &'a Value, id: &str) -> Option<&'a Value> {
-    report["findings"].as_array().unwrap().iter().find(|finding| finding["id"] == id)
+    report["findings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|finding| finding["id"] == id)
 }
 
 #[track_caller]
 fn assert_finding(report: &Value, id: &str, text: &str) {
-    assert!(find_finding(report, id).is_some_and(|finding| finding.to_string().contains(text)), "{text}: {report:#}");
+    assert!(
+        find_finding(report, id).is_some_and(|finding| finding.to_string().contains(text)),
+        "{text}: {report:#}"
+    );
 }
 
 fn read_resources(repo: &TestRepo) -> Value {
@@ -113,13 +130,18 @@ fn assert_refused(repo: &TestRepo, reason: &str) {
     let before = repo.snapshot();
     let selected = run(repo, &format!("{PROTECT} --cluster eu:shop/db"));
     assert!(
-        selected.code == 3 && selected.stderr.contains(reason) && selected.stderr.contains("\nhint: "),
+        selected.code == 3
+            && selected.stderr.contains(reason)
+            && selected.stderr.contains("\nhint: "),
         "{reason}: {selected:?}"
     );
     assert!(repo.snapshot() == before);
 
     assert_finding(&run_json(repo, PROTECT), "cluster-left-out", reason);
-    assert_eq!(repo.git(&["diff", "main", "leeward/out/protect", "--", "eu"]), "");
+    assert_eq!(
+        repo.git(&["diff", "main", "leeward/out/protect", "--", "eu"]),
+        ""
+    );
 }
 
 #[test]
@@ -128,24 +150,87 @@ fn refuses_folders_that_a_kustomization_might_change() {
     let local = format!("{extra}  annotations: {{config.kubernetes.io/local-config: 'true'}}\n");
     let source = "apiVersion: source.toolkit.fluxcd.io/v1\nkind: GitRepository\n\
                   metadata: {name: flux-system, namespace: flux-system}\nspec: {ignore: /eu/op*}\n";
-    let argo_with = |field: &str| ARGO.replace("path: SITE", &format!("path: eu, {field}")).replace("SITE", "eu");
+    let argo_with = |field: &str| {
+        ARGO.replace("path: SITE", &format!("path: eu, {field}"))
+            .replace("SITE", "eu")
+    };
 
     for (controller, path, text, reason) in [
-        (UNKNOWN, "eu/more/extra.yaml", extra.as_str(), "`eu/more/extra.yaml` is in a subfolder"),
-        (UNKNOWN, "eu/more/kustomization.yaml", "resources: []", "is in a subfolder"),
-        (UNKNOWN, "eu/values.yaml", "image:\n  kind: slim\n", "`eu/values.yaml` is not a Kubernetes manifest"),
-        (UNKNOWN, "eu/copy.yaml", &config_map("operator"), "defined twice, in `eu/copy.yaml` and `eu/operator.yml`"),
-        (UNKNOWN, "eu/extra.yaml", &format!("# +argocd:skip-file-rendering\n{extra}"), "makes Argo CD skip it"),
+        (
+            UNKNOWN,
+            "eu/more/extra.yaml",
+            extra.as_str(),
+            "`eu/more/extra.yaml` is in a subfolder",
+        ),
+        (
+            UNKNOWN,
+            "eu/more/kustomization.yaml",
+            "resources: []",
+            "is in a subfolder",
+        ),
+        (
+            UNKNOWN,
+            "eu/values.yaml",
+            "image:\n  kind: slim\n",
+            "`eu/values.yaml` is not a Kubernetes manifest",
+        ),
+        (
+            UNKNOWN,
+            "eu/copy.yaml",
+            &config_map("operator"),
+            "defined twice, in `eu/copy.yaml` and `eu/operator.yml`",
+        ),
+        (
+            UNKNOWN,
+            "eu/extra.yaml",
+            &format!("# +argocd:skip-file-rendering\n{extra}"),
+            "makes Argo CD skip it",
+        ),
         (UNKNOWN, "eu/extra.jsonnet", "{}", "is Jsonnet"),
         (UNKNOWN, "eu/a\\b.yaml", &extra, "cannot list a file"),
         (UNKNOWN, "eu/extra.yaml", &local, "is deployed only without"),
-        (ARGO, "eu/extra.yaml", &format!("{extra}immutable: yes\n"), "`/immutable`"),
-        (ARGO, "eu/hook.yaml", &extra.replace("name:", "generateName:"), "without `metadata.name`"),
-        (ARGO, "deploy/eu.yaml", &argo_with("plugin: {}"), "`spec.source.plugin`"),
-        (ARGO, "deploy/eu.yaml", &argo_with("directory: {exclude: op*}"), "a kustomization there has no effect"),
-        (FLUX, "eu/values.yaml", "replicas: 3\n", "is not a Kubernetes manifest"),
-        (FLUX, "eu/.sourceignore", "*.yml\n", "`eu/operator.yml` matches an ignore rule"),
-        (FLUX, "deploy/source.yaml", source, "`eu/operator.yml` matches an ignore rule"),
+        (
+            ARGO,
+            "eu/extra.yaml",
+            &format!("{extra}immutable: yes\n"),
+            "`/immutable`",
+        ),
+        (
+            ARGO,
+            "eu/hook.yaml",
+            &extra.replace("name:", "generateName:"),
+            "without `metadata.name`",
+        ),
+        (
+            ARGO,
+            "deploy/eu.yaml",
+            &argo_with("plugin: {}"),
+            "`spec.source.plugin`",
+        ),
+        (
+            ARGO,
+            "deploy/eu.yaml",
+            &argo_with("directory: {exclude: op*}"),
+            "a kustomization there has no effect",
+        ),
+        (
+            FLUX,
+            "eu/values.yaml",
+            "replicas: 3\n",
+            "is not a Kubernetes manifest",
+        ),
+        (
+            FLUX,
+            "eu/.sourceignore",
+            "*.yml\n",
+            "`eu/operator.yml` matches an ignore rule",
+        ),
+        (
+            FLUX,
+            "deploy/source.yaml",
+            source,
+            "`eu/operator.yml` matches an ignore rule",
+        ),
     ] {
         let repo = create_sites(controller);
         commit_file(&repo, path, text);
@@ -155,7 +240,11 @@ fn refuses_folders_that_a_kustomization_might_change() {
 
 #[test]
 fn refuses_links_to_files_outside_the_folder() {
-    for (controller, reason) in [(UNKNOWN, "symbolic link"), (FLUX, "symbolic link"), (ARGO, "a file outside `eu`")] {
+    for (controller, reason) in [
+        (UNKNOWN, "symbolic link"),
+        (FLUX, "symbolic link"),
+        (ARGO, "a file outside `eu`"),
+    ] {
         let repo = create_sites(controller);
         symlink("../shared/extra.yaml", repo.path().join("eu/extra.yaml")).unwrap();
         commit_file(&repo, "shared/extra.yaml", &config_map("extra"));
@@ -178,11 +267,18 @@ fn kustomization_from_the_hint_settles_a_refusal_and_survives_cleanup() {
     let command = format!("{PROTECT} --cluster eu:shop/db");
 
     let refusal = run(&repo, &command).stderr;
-    commit_file(&repo, CREATED, &format!("{}\n", refusal.rsplit('`').nth(1).unwrap()));
+    commit_file(
+        &repo,
+        CREATED,
+        &format!("{}\n", refusal.rsplit('`').nth(1).unwrap()),
+    );
     propose_and_merge(&repo, &command);
     propose_and_merge(&repo, CLEANUP);
 
-    assert_eq!(read_resources(&repo), json!(["db.yaml", "operator.yml", "more/extra.yaml"]));
+    assert_eq!(
+        read_resources(&repo),
+        json!(["db.yaml", "operator.yml", "more/extra.yaml"])
+    );
 }
 
 #[test]
@@ -195,30 +291,87 @@ fn incident_in_one_folder_does_not_hide_the_other() {
     assert_finding(&second, "kustomization-created", "`us`");
 
     propose_and_merge(&repo, &format!("{CLEANUP} --cluster eu:shop/db"));
-    assert_eq!(repo.git(&["ls-files", "??/kustomization.yaml"]), "us/kustomization.yaml");
+    assert_eq!(
+        repo.git(&["ls-files", "??/kustomization.yaml"]),
+        "us/kustomization.yaml"
+    );
 }
 
 #[test]
 fn cleanup_says_why_a_kustomization_stays() {
     let extra = config_map("extra");
-    let needs_kustomize = ARGO.replace("path: SITE", "path: eu, kustomize: {version: v5}").replace("SITE", "eu");
+    let needs_kustomize = ARGO
+        .replace("path: SITE", "path: eu, kustomize: {version: v5}")
+        .replace("SITE", "eu");
 
     for (controller, path, text, resources, reason) in [
-        (FLUX, "eu/extra.yaml", extra.as_str(), "resources:", "`eu/extra.yaml` is deployed only without"),
-        (FLUX, "eu/extra.json", JSON_MANIFEST, "resources:\n- extra.json", "is deployed only with the"),
-        (FLUX, "notes.txt", "", "commonAnnotations: {team: db}\nresources:", "it has `commonAnnotations`"),
-        (FLUX, "all/kustomization.yaml", "resources: [../eu]", "resources:", "in `all` includes it"),
-        (ARGO, "eu/more/extra.yaml", &extra, "resources:\n- more/extra.yaml", "is deployed only with the"),
-        (ARGO, "deploy/eu.yaml", &needs_kustomize, "resources:", "has `kustomize` settings"),
-        (UNKNOWN, "eu/more/extra.yaml", &extra, "resources:\n- more/extra.yaml", "is in a subfolder"),
-        (UNKNOWN, "eu/extra.json", JSON_MANIFEST, "resources:\n- extra.json", "Flux would skip `eu/extra.json`"),
+        (
+            FLUX,
+            "eu/extra.yaml",
+            extra.as_str(),
+            "resources:",
+            "`eu/extra.yaml` is deployed only without",
+        ),
+        (
+            FLUX,
+            "eu/extra.json",
+            JSON_MANIFEST,
+            "resources:\n- extra.json",
+            "is deployed only with the",
+        ),
+        (
+            FLUX,
+            "notes.txt",
+            "",
+            "commonAnnotations: {team: db}\nresources:",
+            "it has `commonAnnotations`",
+        ),
+        (
+            FLUX,
+            "all/kustomization.yaml",
+            "resources: [../eu]",
+            "resources:",
+            "in `all` includes it",
+        ),
+        (
+            ARGO,
+            "eu/more/extra.yaml",
+            &extra,
+            "resources:\n- more/extra.yaml",
+            "is deployed only with the",
+        ),
+        (
+            ARGO,
+            "deploy/eu.yaml",
+            &needs_kustomize,
+            "resources:",
+            "has `kustomize` settings",
+        ),
+        (
+            UNKNOWN,
+            "eu/more/extra.yaml",
+            &extra,
+            "resources:\n- more/extra.yaml",
+            "is in a subfolder",
+        ),
+        (
+            UNKNOWN,
+            "eu/extra.json",
+            JSON_MANIFEST,
+            "resources:\n- extra.json",
+            "Flux would skip `eu/extra.json`",
+        ),
     ] {
         let repo = create_sites(controller);
         propose_and_merge(&repo, PROTECT);
         repo.replace(CREATED, "resources:", resources);
         commit_file(&repo, path, text);
 
-        assert_finding(&propose_and_merge(&repo, CLEANUP), "kustomization-stays", reason);
+        assert_finding(
+            &propose_and_merge(&repo, CLEANUP),
+            "kustomization-stays",
+            reason,
+        );
         assert_eq!(repo.git(&["ls-files", "??/kustomization.yaml"]), CREATED);
     }
 }
@@ -227,15 +380,29 @@ fn cleanup_says_why_a_kustomization_stays() {
 fn cleanup_removes_a_reformatted_kustomization_with_a_new_entry() {
     let repo = create_sites(UNKNOWN);
     propose_and_merge(&repo, PROTECT);
-    repo.write(CREATED, "components:\n- recovery/out\nresources:\n- ./operator.yml\n- extra.yaml\n- db.yaml\n");
+    repo.write(
+        CREATED,
+        "components:\n- recovery/out\nresources:\n- ./operator.yml\n- extra.yaml\n- db.yaml\n",
+    );
     commit_file(&repo, "eu/extra.yaml", &config_map("extra"));
 
     // The second run updates a branch that has no kustomization any more.
     run_json(&repo, CLEANUP);
-    commit_file(&repo, "eu/db.yaml", &repo.read("eu/db.yaml").replace("backup:8.0", "backup:8.4"));
-    assert_finding(&propose_and_merge(&repo, CLEANUP), "kustomization-removed", CREATED);
+    commit_file(
+        &repo,
+        "eu/db.yaml",
+        &repo.read("eu/db.yaml").replace("backup:8.0", "backup:8.4"),
+    );
+    assert_finding(
+        &propose_and_merge(&repo, CLEANUP),
+        "kustomization-removed",
+        CREATED,
+    );
 
-    assert_eq!(repo.git(&["ls-files", "eu"]), "eu/db.yaml\neu/extra.yaml\neu/operator.yml");
+    assert_eq!(
+        repo.git(&["ls-files", "eu"]),
+        "eu/db.yaml\neu/extra.yaml\neu/operator.yml"
+    );
 }
 
 #[test]
@@ -245,13 +412,24 @@ fn status_warns_about_an_incomplete_kustomization_of_an_earlier_release() {
     let repo = create_sites(UNKNOWN);
     commit_file(&repo, CREATED, released);
 
-    assert_finding(&run_json(&repo, "status"), "kustomization-incomplete", "does not list `operator.yml`");
+    assert_finding(
+        &run_json(&repo, "status"),
+        "kustomization-incomplete",
+        "does not list `operator.yml`",
+    );
     assert!(repo.leeward(&[]).stdout.contains("`operator.yml`"));
-    assert_finding(&propose_and_merge(&repo, PROTECT), "kustomization-incomplete", "`operator.yml`");
+    assert_finding(
+        &propose_and_merge(&repo, PROTECT),
+        "kustomization-incomplete",
+        "`operator.yml`",
+    );
 
     repo.replace(CREATED, "resources:", "resources:\n- operator.yml");
     repo.commit("Follow the hint");
-    assert_eq!(find_finding(&run_json(&repo, "status"), "kustomization-incomplete"), None);
+    assert_eq!(
+        find_finding(&run_json(&repo, "status"), "kustomization-incomplete"),
+        None
+    );
 
     propose_and_merge(&repo, CLEANUP);
     assert_eq!(repo.git(&["ls-files", "*kustomization.yaml"]), "");
@@ -263,12 +441,20 @@ fn status_warns_about_manifests_added_or_removed_before_the_merge() {
     run_json(&repo, PROTECT);
     commit_file(&repo, "eu/extra.yaml", &config_map("extra"));
 
-    assert_finding(&run_json(&repo, "status"), "kustomization-incomplete", "does not list `extra.yaml`");
+    assert_finding(
+        &run_json(&repo, "status"),
+        "kustomization-incomplete",
+        "does not list `extra.yaml`",
+    );
     run_json(&repo, PROTECT);
 
     repo.git(&["rm", "-q", "eu/operator.yml"]);
     repo.commit("Remove a manifest");
-    assert_finding(&run_json(&repo, "status"), "kustomization-incomplete", "lists `eu/operator.yml`");
+    assert_finding(
+        &run_json(&repo, "status"),
+        "kustomization-incomplete",
+        "lists `eu/operator.yml`",
+    );
     propose_and_merge(&repo, PROTECT);
 
     assert_eq!(read_resources(&repo), json!(["db.yaml", "extra.yaml"]));
@@ -278,16 +464,29 @@ fn status_warns_about_manifests_added_or_removed_before_the_merge() {
 fn refuses_to_include_a_subfolder_with_an_open_incident() {
     let repo = create_sites(FLUX);
     repo.write("eu/crm/kustomization.yaml", "resources: [db.yaml]\n");
-    commit_file(&repo, "eu/crm/db.yaml", &CLUSTER.replace("SITE", "crm").replace("shop", "crm"));
+    commit_file(
+        &repo,
+        "eu/crm/db.yaml",
+        &CLUSTER.replace("SITE", "crm").replace("shop", "crm"),
+    );
     propose_and_merge(&repo, "propose --incident first --storage old --to new");
 
     let refusal = run(&repo, &format!("{PROTECT} --cluster eu:shop/db"));
-    assert!(refusal.code == 3 && refusal.stderr.contains("the incident that is open in `eu/crm`"), "{refusal:?}");
+    assert!(
+        refusal.code == 3
+            && refusal
+                .stderr
+                .contains("the incident that is open in `eu/crm`"),
+        "{refusal:?}"
+    );
 
     repo.write("eu/shop/kustomization.yaml", "resources: [db.yaml]\n");
     repo.git(&["mv", "eu/db.yaml", "eu/shop"]);
     repo.commit("Follow the hint");
-    propose_and_merge(&repo, "propose --incident second --storage old --to new --cluster eu/shop:shop/db");
+    propose_and_merge(
+        &repo,
+        "propose --incident second --storage old --to new --cluster eu/shop:shop/db",
+    );
     propose_and_merge(&repo, "propose --incident first --stage cleanup");
 }
 
@@ -300,17 +499,34 @@ fn preview_changes_no_other_object_when_a_kustomization_comes_or_goes() {
             repo.write("eu/web/kustomization.yaml", "resources: [web.yaml]\n");
             commit_file(&repo, "eu/web/web.yaml", &config_map("web"));
         }
-        let live = [repo.read("eu/db.yaml"), config_map("operator"), config_map("web"), repo.read("deploy/eu.yaml")];
+        let live = [
+            repo.read("eu/db.yaml"),
+            config_map("operator"),
+            config_map("web"),
+            repo.read("deploy/eu.yaml"),
+        ];
         repo.write("../live.yaml", &live.join("---\n"));
 
         for command in [PROTECT, CLEANUP] {
             propose_and_merge(&repo, &format!("{command} --cluster eu:shop/db"));
-            let output = run(&repo, "preview --base main~1 --head main --live ../live.yaml --format json");
+            let output = run(
+                &repo,
+                "preview --base main~1 --head main --live ../live.yaml --format json",
+            );
             let preview = output.json();
 
-            let [root] = &preview["roots"].as_array().unwrap()[..] else { panic!("{preview:#}") };
-            let mut others = root["objects"].as_array().unwrap().iter().filter(|object| object["id"]["name"] != "db");
-            assert!(others.all(|object| object["intended"] == json!([])), "{preview:#}");
+            let [root] = &preview["roots"].as_array().unwrap()[..] else {
+                panic!("{preview:#}")
+            };
+            let mut others = root["objects"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .filter(|object| object["id"]["name"] != "db");
+            assert!(
+                others.all(|object| object["intended"] == json!([])),
+                "{preview:#}"
+            );
             assert_eq!(preview["summary"]["create"], 0);
             assert_eq!(preview["summary"]["delete"], 0);
             assert_eq!(find_finding(&preview, "owner-leaves"), None);
@@ -322,9 +538,15 @@ fn preview_changes_no_other_object_when_a_kustomization_comes_or_goes() {
 fn verify_reads_a_plain_folder_at_every_stage() {
     let repo = create_sites(UNKNOWN);
     let cluster: Value = serde_yaml::from_str(&repo.read("eu/db.yaml")).unwrap();
-    serve_json(&repo, [(pxc_path("shop", "perconaxtradbclusters", "db"), cluster)]);
+    serve_json(
+        &repo,
+        [(pxc_path("shop", "perconaxtradbclusters", "db"), cluster)],
+    );
     let check_merged = || {
-        let output = run(&repo, "verify --incident out --kubeconfig ../kubeconfig --timeout 0 --format json");
+        let output = run(
+            &repo,
+            "verify --incident out --kubeconfig ../kubeconfig --timeout 0 --format json",
+        );
         let mut verdict = output.json();
         assert_eq!(verdict["kind"], "Verdict", "{output:?}");
         verdict["checks"][0]["outcome"].take()

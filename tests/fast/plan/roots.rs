@@ -30,37 +30,66 @@ fn a_kustomization_for_another_repository_does_not_change_the_plan() {
     let after = repo.leeward_details(&ALL);
     assert_eq!(after.code, 0, "{after:?}");
     assert!(!after.stdout.contains("root-shared"), "{}", after.stdout);
-    let files =
-        |text: &str| text.lines().filter(|line| line.contains(".yaml  ")).map(str::to_owned).collect::<Vec<_>>();
+    let files = |text: &str| {
+        text.lines()
+            .filter(|line| line.contains(".yaml  "))
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
     assert_eq!(files(&after.stdout), files(&before.stdout));
 }
 
 #[test]
 fn broken_roots_are_reported_and_block_only_themselves() {
     let repo = TestRepo::gitops();
-    repo.write("templates/new/kustomization.yaml", "namespace: {{ name }}\nresources:\n- ../../base/pxc\n");
-    repo.write("clusters/prod-b/pxc/Kustomization", "resources: [../../../base/pxc]\n");
+    repo.write(
+        "templates/new/kustomization.yaml",
+        "namespace: {{ name }}\nresources:\n- ../../base/pxc\n",
+    );
+    repo.write(
+        "clusters/prod-b/pxc/Kustomization",
+        "resources: [../../../base/pxc]\n",
+    );
     repo.commit("a template, and two kustomizations in a folder");
 
     let run = repo.leeward_details(&ALL);
     run.assert_clean_exit();
-    for expected in
-        ["`templates/new` is left out", "`clusters/prod-b/pxc` is left out", "git rm clusters/prod-b/pxc/Kustomization"]
-    {
+    for expected in [
+        "`templates/new` is left out",
+        "`clusters/prod-b/pxc` is left out",
+        "git rm clusters/prod-b/pxc/Kustomization",
+    ] {
         assert!(run.stdout.contains(expected), "{expected}: {}", run.stdout);
     }
-    let select_broken_root =
-        ["plan", "--cluster", "clusters/prod-b/pxc:cluster1", "--storage", "minio-a", "--to", "minio-b"];
+    let select_broken_root = [
+        "plan",
+        "--cluster",
+        "clusters/prod-b/pxc:cluster1",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ];
     let run = repo.leeward(&select_broken_root);
     assert_eq!(run.code, 3, "{run:?}");
-    assert!(run.stderr.contains("there is more than one kustomization file"), "{}", run.stderr);
+    assert!(
+        run.stderr
+            .contains("there is more than one kustomization file"),
+        "{}",
+        run.stderr
+    );
 }
 
 #[test]
 fn a_utf_16_kustomization_keeps_its_encoding() {
     let repo = TestRepo::gitops();
     let text = repo.read(KUSTOMIZATION);
-    let utf16 = |text: &str| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+    let utf16 = |text: &str| {
+        format!("\u{feff}{text}")
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect::<Vec<u8>>()
+    };
     std::fs::write(repo.path().join(KUSTOMIZATION), utf16(&text)).unwrap();
     repo.commit("saved on Windows");
 

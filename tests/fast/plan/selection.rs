@@ -15,7 +15,9 @@ fn planned_clusters(repo: &TestRepo, args: &[&str]) -> Vec<String> {
     let run = repo.leeward(&[args, &["--format", "json"]].concat());
     let plan = run.json();
     let clusters = plan["clusters"].as_array().unwrap().iter();
-    clusters.map(|cluster| cluster["cluster"].as_str().unwrap().to_owned()).collect()
+    clusters
+        .map(|cluster| cluster["cluster"].as_str().unwrap().to_owned())
+        .collect()
 }
 
 #[test]
@@ -24,11 +26,32 @@ fn selects_by_name_by_root_and_by_exclusion() {
     let a = "pxc-a/cluster1";
     let b = "pxc-b/cluster1";
     assert_eq!(planned_clusters(&repo, &plan_args(&["--cluster", a])), [a]);
-    assert_eq!(planned_clusters(&repo, &plan_args(&["--cluster", "clusters/prod-b/pxc:cluster1"])), [b]);
-    assert_eq!(planned_clusters(&repo, &plan_args(&["--cluster", "clusters/prod-b/pxc/:pxc-b/cluster1"])), [b]);
-    assert_eq!(planned_clusters(&repo, &plan_args(&["--cluster", b, "--cluster", a, "--cluster", b])), [b, a]);
+    assert_eq!(
+        planned_clusters(
+            &repo,
+            &plan_args(&["--cluster", "clusters/prod-b/pxc:cluster1"])
+        ),
+        [b]
+    );
+    assert_eq!(
+        planned_clusters(
+            &repo,
+            &plan_args(&["--cluster", "clusters/prod-b/pxc/:pxc-b/cluster1"])
+        ),
+        [b]
+    );
+    assert_eq!(
+        planned_clusters(
+            &repo,
+            &plan_args(&["--cluster", b, "--cluster", a, "--cluster", b])
+        ),
+        [b, a]
+    );
     assert_eq!(planned_clusters(&repo, &plan_args(&["--all"])), [a, b]);
-    assert_eq!(planned_clusters(&repo, &plan_args(&["--all", "--exclude", a])), [b]);
+    assert_eq!(
+        planned_clusters(&repo, &plan_args(&["--all", "--exclude", a])),
+        [b]
+    );
 }
 
 #[test]
@@ -49,7 +72,11 @@ fn all_refuses_a_storage_name_with_different_endpoints() {
 
     let run = repo.leeward(&plan_args(&["--all"]));
     assert_eq!(run.code, 3);
-    assert!(run.stderr.contains("storage `minio-a` has different endpoints"), "{run:?}");
+    assert!(
+        run.stderr
+            .contains("storage `minio-a` has different endpoints"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -79,12 +106,19 @@ fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
     ]);
     assert_eq!(run.code, 3, "{run:?}");
     assert!(
-        run.stdout.starts_with("Refused, nothing was changed: ") && run.stdout.contains("/cluster1: refused\n"),
+        run.stdout.starts_with("Refused, nothing was changed: ")
+            && run.stdout.contains("/cluster1: refused\n"),
         "{run:?}"
     );
     assert_eq!(repo.snapshot(), before);
 
-    let hint = run.stderr.lines().last().unwrap().strip_prefix("hint: leeward ").unwrap();
+    let hint = run
+        .stderr
+        .lines()
+        .last()
+        .unwrap()
+        .strip_prefix("hint: leeward ")
+        .unwrap();
     assert_eq!(
         hint,
         "propose --storage minio-a --to minio-b --reason 'disk'\\''s gone' --cluster \
@@ -92,7 +126,10 @@ fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
     );
     let run = Run::from_command(&mut repo.shell_command(&format!("leeward {hint}")));
     run.assert_clean_exit();
-    assert!(repo.git(&["log", "-1", "--format=%B", "leeward/minio-a-1122/protect"]).contains("disk's gone"));
+    assert!(
+        repo.git(&["log", "-1", "--format=%B", "leeward/minio-a-1122/protect"])
+            .contains("disk's gone")
+    );
 }
 
 #[test]
@@ -105,13 +142,29 @@ fn an_unknown_namespace_is_shown_as_a_dash_and_not_written() {
     repo.commit("no namespaces");
 
     let cluster = "clusters/prod-a/pxc:-/cluster1";
-    let run = repo.leeward(&["propose", "--cluster", cluster, "--storage", "minio-a", "--to", "minio-b"]);
+    let run = repo.leeward(&[
+        "propose",
+        "--cluster",
+        cluster,
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ]);
     run.assert_clean_exit();
-    assert!(run.stdout.contains("\nMove the backups of -/cluster1 from"), "{run:?}");
-    let overlay =
-        repo.show("leeward/minio-a-1122/protect", "clusters/prod-a/pxc/recovery/minio-a-1122/kustomization.yaml");
+    assert!(
+        run.stdout.contains("\nMove the backups of -/cluster1 from"),
+        "{run:?}"
+    );
+    let overlay = repo.show(
+        "leeward/minio-a-1122/protect",
+        "clusters/prod-a/pxc/recovery/minio-a-1122/kustomization.yaml",
+    );
     assert!(!overlay.contains("namespace"), "{overlay}");
-    let incident = repo.show("leeward/minio-a-1122/protect", "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml");
+    let incident = repo.show(
+        "leeward/minio-a-1122/protect",
+        "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
+    );
     assert!(incident.contains("  namespace: \"\"\n"), "{incident}");
 }
 
@@ -121,7 +174,8 @@ fn only_storage_is_refused_while_binlogs_stay_on_the_endpoint() {
     let run = repo.leeward(&failover_with(&["--only-storage"]));
     assert_eq!(run.code, 3);
     assert!(
-        run.stderr.contains("pitr-left-behind") && run.stderr.ends_with("hint: leave out --only-storage\n"),
+        run.stderr.contains("pitr-left-behind")
+            && run.stderr.ends_with("hint: leave out --only-storage\n"),
         "{run:?}"
     );
     repo.replace(
@@ -132,30 +186,61 @@ fn only_storage_is_refused_while_binlogs_stay_on_the_endpoint() {
     repo.commit("no binlogs");
     let run = repo.leeward(&failover_with(&["--only-storage"]));
     run.assert_clean_exit();
-    assert!(run.stdout.contains("\nMove the backups of pxc-a/cluster1 from minio-a to"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("\nMove the backups of pxc-a/cluster1 from minio-a to"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn the_operator_version_comes_from_the_flag_then_the_config_then_the_manifest() {
     let repo = TestRepo::gitops();
     let from_manifest = repo.leeward_details(&plan_args(&["--cluster", "pxc-a/cluster1"]));
-    assert!(from_manifest.stdout.contains("assuming operator 1.19.0, because of `crVersion`"), "{from_manifest:?}");
-    repo.append("leeward.yaml", "clusters:\n  pxc-a/cluster1: {operatorVersion: 1.18.0}\n");
+    assert!(
+        from_manifest
+            .stdout
+            .contains("assuming operator 1.19.0, because of `crVersion`"),
+        "{from_manifest:?}"
+    );
+    repo.append(
+        "leeward.yaml",
+        "clusters:\n  pxc-a/cluster1: {operatorVersion: 1.18.0}\n",
+    );
     repo.commit("version");
 
-    let target_with_ca =
-        ["--endpoint", "https://c", "--bucket", "dr", "--credentials-secret", "k", "--ca-secret", "ca/ca.crt"];
+    let target_with_ca = [
+        "--endpoint",
+        "https://c",
+        "--bucket",
+        "dr",
+        "--credentials-secret",
+        "k",
+        "--ca-secret",
+        "ca/ca.crt",
+    ];
     let plan_with = |flags: &[&'static str]| {
         repo.leeward(
-            &[&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"], &target_with_ca[..], flags].concat(),
+            &[
+                &[
+                    "plan",
+                    "--cluster",
+                    "pxc-a/cluster1",
+                    "--storage",
+                    "minio-a",
+                ],
+                &target_with_ca[..],
+                flags,
+            ]
+            .concat(),
         )
     };
     let from_config = plan_with(&[]);
     assert_eq!(from_config.code, 3);
     assert!(
-        from_config
-            .stderr
-            .contains("`caBundle` of storage `secondary-daily` has no effect: operator 1.18.0 ignores it"),
+        from_config.stderr.contains(
+            "`caBundle` of storage `secondary-daily` has no effect: operator 1.18.0 ignores it"
+        ),
         "{from_config:?}"
     );
     let from_flag = plan_with(&["--operator-version", "1.20.0"]);
@@ -165,7 +250,11 @@ fn the_operator_version_comes_from_the_flag_then_the_config_then_the_manifest() 
 #[test]
 fn checks_an_existing_target_storage_against_unselected_clusters() {
     let repo = TestRepo::gitops();
-    repo.replace("clusters/prod-b/pxc/kustomization.yaml", "pxc-archive/cluster2", "pxc-archive/cluster1");
+    repo.replace(
+        "clusters/prod-b/pxc/kustomization.yaml",
+        "pxc-archive/cluster2",
+        "pxc-archive/cluster1",
+    );
     repo.replace(
         "base/pxc/cluster.yaml",
         "      enabled: true\n      storageName",
@@ -173,22 +262,51 @@ fn checks_an_existing_target_storage_against_unselected_clusters() {
     );
     repo.commit("one archive for both");
 
-    let to_archive = |cluster| ["plan", "--cluster", cluster, "--storage", "minio-a", "--to", "archive"];
+    let to_archive = |cluster| {
+        [
+            "plan",
+            "--cluster",
+            cluster,
+            "--storage",
+            "minio-a",
+            "--to",
+            "archive",
+        ]
+    };
     let run = repo.leeward(&to_archive("pxc-a/cluster1"));
-    assert!(run.stdout.contains("place-shared: schedule `monthly` of pxc-a/cluster1 and schedule"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("place-shared: schedule `monthly` of pxc-a/cluster1 and schedule"),
+        "{run:?}"
+    );
 
     let run = repo.leeward_details(&to_archive("clusters/prod-a/pxc:cluster1"));
     assert!(!run.stdout.contains("place-shared"), "{run:?}");
-    assert!(run.stdout.contains("note      clusters-unread: not checked: whether clusters in other roots"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("note      clusters-unread: not checked: whether clusters in other roots"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn another_clusters_target_with_the_same_name_does_not_decide_the_action() {
-    let sites = TwoSites::new("clusters:\n  'us:shop/db':\n    targets:\n      new: {type: filesystem, size: 10Gi}\n");
+    let sites = TwoSites::new(
+        "clusters:\n  'us:shop/db':\n    targets:\n      new: {type: filesystem, size: 10Gi}\n",
+    );
 
     for (cluster, action) in [("eu:shop/db", "failover"), ("us:shop/db", "buffer")] {
-        let run =
-            sites.repo.leeward(&["plan", "--cluster", cluster, "--storage", "old", "--to", "new", "--format", "json"]);
+        let run = sites.repo.leeward(&[
+            "plan",
+            "--cluster",
+            cluster,
+            "--storage",
+            "old",
+            "--to",
+            "new",
+            "--format",
+            "json",
+        ]);
         assert_eq!(run.success().json()["action"], action);
     }
 }

@@ -17,7 +17,15 @@ const LIVE_OBJECTS: &str = include_str!("../../../overlays/live/prod-a.yaml");
 /// Creates the example repository with a failover on [`BRANCH`], and writes the live objects to `../live.yaml`.
 fn repo_with_proposal() -> TestRepo {
     let repo = TestRepo::gitops();
-    repo.leeward(&["propose", "--all", "--storage", "minio-a", "--to", "minio-b"]).success();
+    repo.leeward(&[
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ])
+    .success();
     repo.write("../live.yaml", LIVE_OBJECTS);
     repo
 }
@@ -31,9 +39,17 @@ fn objects_and_findings(report: &Value) -> Vec<String> {
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     let mut lines = Vec::new();
 
-    for root in report["roots"].as_array().unwrap_or_else(|| panic!("{report}")) {
+    for root in report["roots"]
+        .as_array()
+        .unwrap_or_else(|| panic!("{report}"))
+    {
         for object in root["objects"].as_array().unwrap() {
-            lines.push(format!("{} {} {}", text(&root["path"]), text(&object["id"]["name"]), object["action"]));
+            lines.push(format!(
+                "{} {} {}",
+                text(&root["path"]),
+                text(&object["id"]["name"]),
+                object["action"]
+            ));
         }
     }
     for finding in report["findings"].as_array().into_iter().flatten() {
@@ -49,13 +65,26 @@ fn collapse_whitespace(text: &str) -> String {
 #[test]
 fn lists_reverted_drift_together_with_the_proposed_changes() {
     let repo = repo_with_proposal();
-    let run = preview(&repo, &["--head", BRANCH, "--cluster", "pxc-a/cluster1", "--format", "json"]);
+    let run = preview(
+        &repo,
+        &[
+            "--head",
+            BRANCH,
+            "--cluster",
+            "pxc-a/cluster1",
+            "--format",
+            "json",
+        ],
+    );
     assert_eq!((run.code, run.stderr.as_str()), (1, ""));
 
     let report = run.json();
     let root = &report["roots"][0];
     let changes = root["objects"][0]["effective"].as_array().unwrap();
-    let changed_fields: Vec<&str> = changes.iter().map(|change| change["path"].as_str().unwrap()).collect();
+    let changed_fields: Vec<&str> = changes
+        .iter()
+        .map(|change| change["path"].as_str().unwrap())
+        .collect();
     let expected_fields = [
         "spec.backup.pitr.enabled",
         "spec.backup.pitr.storageName",
@@ -77,8 +106,15 @@ fn lists_reverted_drift_together_with_the_proposed_changes() {
 #[test]
 fn an_object_missing_from_the_files_is_reported_as_unknown() {
     let repo = repo_with_proposal();
-    let run = preview(&repo, &["--head", BRANCH, "--cluster", "pxc-b/cluster1", "--details"]);
-    let lines: Vec<&str> = run.stdout.lines().filter(|line| line.starts_with("  trouble")).collect();
+    let run = preview(
+        &repo,
+        &["--head", BRANCH, "--cluster", "pxc-b/cluster1", "--details"],
+    );
+    let lines: Vec<&str> = run
+        .stdout
+        .lines()
+        .filter(|line| line.starts_with("  trouble"))
+        .collect();
     let expected = "  trouble   the files do not have it, but the cluster may";
     assert_eq!((run.code, lines), (1, vec![expected]));
     assert!(!run.stdout.contains("no difference"), "{}", run.stdout);
@@ -91,14 +127,26 @@ fn a_comment_only_change_is_no_difference() {
     // Remove the drift, so that the live cluster matches Git.
     let live = LIVE_OBJECTS.replace("size: 5", "size: 3");
     let (before, rest) = live.split_once("      temporary:\n").unwrap();
-    let after: Vec<&str> = rest.lines().skip_while(|line| line.starts_with("       ")).collect();
-    std::fs::write(repo.temp_dir().join("live.yaml"), format!("{before}{}\n", after.join("\n"))).unwrap();
+    let after: Vec<&str> = rest
+        .lines()
+        .skip_while(|line| line.starts_with("       "))
+        .collect();
+    std::fs::write(
+        repo.temp_dir().join("live.yaml"),
+        format!("{before}{}\n", after.join("\n")),
+    )
+    .unwrap();
     repo.git(&["checkout", "-q", "-b", "comment"]);
     let text = repo.read("clusters/prod-a/pxc/kustomization.yaml");
-    repo.write("clusters/prod-a/pxc/kustomization.yaml", &format!("# Who may change this: dba\n{text}"));
+    repo.write(
+        "clusters/prod-a/pxc/kustomization.yaml",
+        &format!("# Who may change this: dba\n{text}"),
+    );
     repo.commit("a comment");
     let run = preview(&repo, &["--base", "main", "--details"]);
-    let is_same = run.stdout.starts_with("Merging changes nothing, 1 unchanged;");
+    let is_same = run
+        .stdout
+        .starts_with("Merging changes nothing, 1 unchanged;");
     assert_eq!(run.code, 0, "{}{}", run.stdout, run.stderr);
     assert!(is_same, "{}{}", run.stdout, run.stderr);
 }
@@ -109,7 +157,17 @@ fn warns_if_deployed_files_changed_on_the_base() {
     repo.replace("base/pxc/cluster.yaml", "size: 3", "size: 4");
     repo.commit("grow");
 
-    let run = preview(&repo, &["--head", BRANCH, "--cluster", "pxc-a/cluster1", "--format", "json"]);
+    let run = preview(
+        &repo,
+        &[
+            "--head",
+            BRANCH,
+            "--cluster",
+            "pxc-a/cluster1",
+            "--format",
+            "json",
+        ],
+    );
     let report = run.json();
     let expected = json!({
         "id": "base-moved", "level": "warn",
@@ -132,7 +190,10 @@ fn an_explicit_base_with_newer_commits_gives_the_same_preview_as_the_default() {
 
     // The only difference is that suggested commands repeat `--base`.
     let stdout = explicit.stdout.replace(" --base main\"", "\"");
-    assert_eq!((explicit.code, stdout, explicit.stderr), (implicit.code, implicit.stdout, implicit.stderr));
+    assert_eq!(
+        (explicit.code, stdout, explicit.stderr),
+        (implicit.code, implicit.stdout, implicit.stderr)
+    );
 }
 
 #[test]
@@ -146,22 +207,41 @@ fn names_changed_files_that_nothing_deploys() {
     let run = preview(&repo, &["--base", "main", "--details"]);
     let note = "note files-undeployed: changed files that nothing in this repository deploys are not previewed: `clusters/prod-c/cm.yaml` and 1 more";
     assert_eq!(run.code, 0, "{}{}", run.stdout, run.stderr);
-    assert!(collapse_whitespace(&run.stdout).contains(note), "{}{}", run.stdout, run.stderr);
+    assert!(
+        collapse_whitespace(&run.stdout).contains(note),
+        "{}{}",
+        run.stdout,
+        run.stderr
+    );
 }
 
 #[test]
 fn a_root_that_no_longer_builds_is_an_error_not_a_mass_deletion() {
     let repo = repo_with_proposal();
     repo.git(&["checkout", "-q", "-b", "broken"]);
-    repo.replace("clusters/prod-a/pxc/kustomization.yaml", "resources:", "resourcez:");
+    repo.replace(
+        "clusters/prod-a/pxc/kustomization.yaml",
+        "resources:",
+        "resourcez:",
+    );
     repo.commit("broken");
 
     let run = preview(&repo, &["--base", "main", "--format", "json"]);
     let report = run.json();
     assert_eq!(run.code, 3, "{}", run.stdout);
-    assert_eq!(report["roots"].as_array().map(Vec::len), Some(0), "{}", run.stdout);
+    assert_eq!(
+        report["roots"].as_array().map(Vec::len),
+        Some(0),
+        "{}",
+        run.stdout
+    );
     assert_eq!(report["findings"][0]["id"], "root-unbuilt");
-    assert!(run.stderr.starts_with("error: `clusters/prod-a/pxc` could not be built: "), "{}", run.stderr);
+    assert!(
+        run.stderr
+            .starts_with("error: `clusters/prod-a/pxc` could not be built: "),
+        "{}",
+        run.stderr
+    );
 }
 
 #[test]
@@ -186,7 +266,11 @@ fn refuses_revisions_that_are_missing_or_the_same() {
         ),
     ] {
         let run = preview(&repo, args);
-        assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected), "{args:?}");
+        assert_eq!(
+            (run.code, run.stdout.as_str(), run.stderr.as_str()),
+            (3, "", expected),
+            "{args:?}"
+        );
     }
 }
 
@@ -197,7 +281,10 @@ fn a_checked_out_branch_needs_an_explicit_base_without_a_remote() {
 
     let run = preview(&repo, &[]);
     let expected = "error: `mine` is both the base and the head: without a remote, the base is the checked-out branch\nhint: --base main\n";
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected));
+    assert_eq!(
+        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (3, "", expected)
+    );
     assert_eq!(preview(&repo, &["--base", "main"]).code, 1);
 
     repo.git(&["checkout", "-q", BRANCH]);
@@ -209,16 +296,29 @@ fn moving_a_root_and_updating_its_flux_path_deletes_nothing() {
     let repo = repo_with_proposal();
     repo.git(&["checkout", "-q", "-b", "moved", "main"]);
     repo.git(&["mv", "clusters/prod-a/pxc", "clusters/prod-a/db"]);
-    repo.replace("flux/pxc-a.yaml", "./clusters/prod-a/pxc", "./clusters/prod-a/db");
+    repo.replace(
+        "flux/pxc-a.yaml",
+        "./clusters/prod-a/pxc",
+        "./clusters/prod-a/db",
+    );
     repo.commit("move");
 
     let run = preview(&repo, &["--base", "main", "--format", "json"]);
     let report = run.json();
     let roots = report["roots"].as_array().unwrap().iter();
-    let actions: Vec<_> =
-        roots.map(|root| (root["path"].as_str().unwrap(), root["objects"][0]["action"].as_str().unwrap())).collect();
+    let actions: Vec<_> = roots
+        .map(|root| {
+            (
+                root["path"].as_str().unwrap(),
+                root["objects"][0]["action"].as_str().unwrap(),
+            )
+        })
+        .collect();
     // The change is the drift, which any merge reverts.
-    let expected = vec![("clusters/prod-a/db", "change"), ("clusters/prod-a/pxc", "unchanged")];
+    let expected = vec![
+        ("clusters/prod-a/db", "change"),
+        ("clusters/prod-a/pxc", "unchanged"),
+    ];
     assert_eq!((run.code, actions), (1, expected), "{}", run.stdout);
     assert_eq!(report["findings"][0]["id"], "owner-moves", "{}", run.stdout);
     assert_eq!(report["summary"]["delete"], 0);
@@ -230,26 +330,44 @@ fn the_cluster_filter_includes_a_root_that_an_object_moves_from() {
     repo.git(&["checkout", "-q", "main"]);
     let claim = "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data, namespace: pxc-a}\n\
                  spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}\n";
-    let owner = repo.read("flux/pxc-a.yaml").replace("name: pxc-a", "name: apps");
-    repo.write("flux/apps.yaml", &owner.replace("./clusters/prod-a/pxc", "./apps"));
+    let owner = repo
+        .read("flux/pxc-a.yaml")
+        .replace("name: pxc-a", "name: apps");
+    repo.write(
+        "flux/apps.yaml",
+        &owner.replace("./clusters/prod-a/pxc", "./apps"),
+    );
     repo.write("apps/data.yaml", claim);
     repo.write("apps/rest.yaml", &claim.replace("name: data", "name: rest"));
-    repo.write("apps/kustomization.yaml", "resources: [data.yaml, rest.yaml]\n");
+    repo.write(
+        "apps/kustomization.yaml",
+        "resources: [data.yaml, rest.yaml]\n",
+    );
     repo.commit("apps");
 
     repo.git(&["checkout", "-q", "-b", "moved"]);
     repo.git(&["mv", "apps/data.yaml", "clusters/prod-a/pxc/data.yaml"]);
     repo.write("apps/kustomization.yaml", "resources: [rest.yaml]\n");
-    repo.replace("clusters/prod-a/pxc/kustomization.yaml", "resources:\n", "resources:\n  - data.yaml\n");
+    repo.replace(
+        "clusters/prod-a/pxc/kustomization.yaml",
+        "resources:\n",
+        "resources:\n  - data.yaml\n",
+    );
     repo.commit("move");
 
     let flags = ["--base", "main", "--format", "json"];
     let unfiltered = preview(&repo, &flags);
 
-    let filtered = preview(&repo, &[&flags[..], &["--cluster", "pxc-a/cluster1"]].concat());
+    let filtered = preview(
+        &repo,
+        &[&flags[..], &["--cluster", "pxc-a/cluster1"]].concat(),
+    );
 
     let mut expected = objects_and_findings(&unfiltered.json());
-    assert!(expected.iter().any(|line| line.starts_with("apps data ")), "{expected:?}");
+    assert!(
+        expected.iter().any(|line| line.starts_with("apps data ")),
+        "{expected:?}"
+    );
 
     expected.push("also previewed, because objects move between them: `apps`".to_owned());
     assert_eq!(objects_and_findings(&filtered.json()), expected);
@@ -261,16 +379,41 @@ fn a_root_is_previewed_for_each_object_that_applies_it() {
     repo.git(&["checkout", "-q", BRANCH]);
 
     // A second Flux Kustomization applies the same folder. Its name sorts first.
-    let second =
-        repo.read("flux/pxc-a.yaml").replace("name: pxc-a", "name: aaa").replace("namespace: pxc-a", "namespace: x");
+    let second = repo
+        .read("flux/pxc-a.yaml")
+        .replace("name: pxc-a", "name: aaa")
+        .replace("namespace: pxc-a", "namespace: x");
     repo.write("flux/aaa.yaml", &second);
     repo.commit("another cluster");
-    let run = preview(&repo, &["--base", "main", "--cluster", "pxc-a/cluster1", "--format", "json"]);
+    let run = preview(
+        &repo,
+        &[
+            "--base",
+            "main",
+            "--cluster",
+            "pxc-a/cluster1",
+            "--format",
+            "json",
+        ],
+    );
     let report = run.json();
     let roots = report["roots"].as_array().unwrap().iter();
     let owners: Vec<&str> = roots.map(|root| root["owner"].as_str().unwrap()).collect();
-    assert_eq!((run.code, owners), (1, vec!["Kustomization flux-system/aaa", "Kustomization flux-system/pxc-a"]));
-    assert_eq!(report["roots"][1]["objects"][0]["action"], "change", "{}", run.stdout);
+    assert_eq!(
+        (run.code, owners),
+        (
+            1,
+            vec![
+                "Kustomization flux-system/aaa",
+                "Kustomization flux-system/pxc-a"
+            ]
+        )
+    );
+    assert_eq!(
+        report["roots"][1]["objects"][0]["action"], "change",
+        "{}",
+        run.stdout
+    );
 }
 
 #[test]
@@ -278,13 +421,30 @@ fn a_merge_changes_nothing_if_flux_follows_a_tag() {
     let repo = repo_with_proposal();
     repo.replace("../live.yaml", "    branch: main\n", "    tag: v1.4.0\n");
 
-    let run = preview(&repo, &["--head", BRANCH, "--cluster", "pxc-a/cluster1", "--details"]);
-    let warning = "`Kustomization flux-system/pxc-a` follows the tag `v1.4.0`: merging into `main` changes";
+    let run = preview(
+        &repo,
+        &["--head", BRANCH, "--cluster", "pxc-a/cluster1", "--details"],
+    );
+    let warning =
+        "`Kustomization flux-system/pxc-a` follows the tag `v1.4.0`: merging into `main` changes";
     assert_eq!(run.code, 1, "{}", run.stdout);
-    assert!(collapse_whitespace(&run.stdout).contains(warning), "{}", run.stdout);
+    assert!(
+        collapse_whitespace(&run.stdout).contains(warning),
+        "{}",
+        run.stdout
+    );
 
-    let effective_changes: Vec<&str> = run.stdout.lines().filter(|line| line.starts_with("  effective")).collect();
-    assert_eq!(effective_changes, ["  effective nothing changes"], "{}", run.stdout);
+    let effective_changes: Vec<&str> = run
+        .stdout
+        .lines()
+        .filter(|line| line.starts_with("  effective"))
+        .collect();
+    assert_eq!(
+        effective_changes,
+        ["  effective nothing changes"],
+        "{}",
+        run.stdout
+    );
 }
 
 #[test]
@@ -295,14 +455,27 @@ fn refuses_live_files_that_hold_no_objects() {
     std::fs::create_dir(&empty).unwrap();
     for (name, text, reason) in [
         ("none.yaml", "", "it has no object"),
-        ("odd.yaml", "a: 1\n", "it has an entry without `kind` or `metadata.name`"),
-        ("broken.json", "{\"kind\":", "it is not JSON: EOF while parsing a value at line 1 column 8"),
+        (
+            "odd.yaml",
+            "a: 1\n",
+            "it has an entry without `kind` or `metadata.name`",
+        ),
+        (
+            "broken.json",
+            "{\"kind\":",
+            "it is not JSON: EOF while parsing a value at line 1 column 8",
+        ),
     ] {
         std::fs::write(repo.temp_dir().join(name), text).unwrap();
 
         let run = repo.leeward(&["preview", "--head", BRANCH, "--live", &format!("../{name}")]);
-        let expected = format!("error: failed to read live objects from `../{name}`\ncaused by: {reason}\n{hint}");
-        assert_eq!((run.code, run.stdout.as_str(), run.stderr), (3, "", expected));
+        let expected = format!(
+            "error: failed to read live objects from `../{name}`\ncaused by: {reason}\n{hint}"
+        );
+        assert_eq!(
+            (run.code, run.stdout.as_str(), run.stderr),
+            (3, "", expected)
+        );
     }
     let run = repo.leeward(&["preview", "--head", BRANCH, "--live", "../empty"]);
     let expected = format!(
@@ -318,18 +491,35 @@ fn refuses_live_files_that_hold_no_objects() {
 #[test]
 fn refuses_a_missing_kubeconfig() {
     let repo = repo_with_proposal();
-    let run = repo.leeward(&["preview", "--head", BRANCH, "--kubeconfig", "/nowhere/config"]);
-    let expected =
-        "error: failed to read kubeconfig `/nowhere/config`\ncaused by: no such file\nhint: --kubeconfig FILE\n";
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected));
+    let run = repo.leeward(&[
+        "preview",
+        "--head",
+        BRANCH,
+        "--kubeconfig",
+        "/nowhere/config",
+    ]);
+    let expected = "error: failed to read kubeconfig `/nowhere/config`\ncaused by: no such file\nhint: --kubeconfig FILE\n";
+    assert_eq!(
+        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (3, "", expected)
+    );
 }
 
 #[test]
 fn an_unreachable_cluster_is_an_error_not_an_empty_preview() {
     let repo = repo_with_proposal();
     repo.write("../config", &kubeconfig_for(closed_port(), "{}"));
-    let run =
-        repo.leeward(&["preview", "--head", BRANCH, "--kubeconfig", "../config", "--format", "json", "--timeout", "5"]);
+    let run = repo.leeward(&[
+        "preview",
+        "--head",
+        BRANCH,
+        "--kubeconfig",
+        "../config",
+        "--format",
+        "json",
+        "--timeout",
+        "5",
+    ]);
     let report = run.json();
     let reasons: Vec<&str> = report["roots"]
         .as_array()
@@ -338,7 +528,12 @@ fn an_unreachable_cluster_is_an_error_not_an_empty_preview() {
         .flat_map(|root| root["objects"].as_array().unwrap())
         .map(|object| object["trouble"]["reason"].as_str().unwrap_or("none"))
         .collect();
-    assert_eq!((run.code, reasons), (4, vec!["unreachable", "unreachable"]), "{}", run.stdout);
+    assert_eq!(
+        (run.code, reasons),
+        (4, vec!["unreachable", "unreachable"]),
+        "{}",
+        run.stdout
+    );
     assert_eq!(report["summary"]["cannot_tell"], 2);
 }
 
@@ -358,7 +553,15 @@ fn live_files_conflict_with_cluster_flags() {
     assert!(run.stderr.starts_with(expected), "{}", run.stderr);
 
     // A flag takes precedence over a conflicting environment variable.
-    let args = ["preview", "--live", "../live.yaml", "--head", BRANCH, "--cluster", "pxc-a/cluster1"];
+    let args = [
+        "preview",
+        "--live",
+        "../live.yaml",
+        "--head",
+        BRANCH,
+        "--cluster",
+        "pxc-a/cluster1",
+    ];
     let run = repo.leeward_with_env(&args, &[("LEEWARD_CONTEXT", "a")]);
     assert_eq!((run.code, run.stderr.as_str()), (1, ""));
 }

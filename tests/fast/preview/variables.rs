@@ -27,8 +27,7 @@ fn create_change(post_build: &Value, before: &Value, after: &Value) -> TestRepo 
     repo.git(&["switch", "-q", "main"]);
 
     let mut live = before.clone();
-    live["metadata"]["labels"] =
-        json!({"kustomize.toolkit.fluxcd.io/name": "shop", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
+    live["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "shop", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
     let list = json!({"apiVersion": "v1", "kind": "List", "items": [kustomization, live]});
     repo.write("../live.yaml", &list.to_string());
 
@@ -36,7 +35,15 @@ fn create_change(post_build: &Value, before: &Value, after: &Value) -> TestRepo 
 }
 
 fn preview(repo: &TestRepo, format: &str) -> Run {
-    let args = ["preview", "--head", "change", "--live", "../live.yaml", "--format", format];
+    let args = [
+        "preview",
+        "--head",
+        "change",
+        "--live",
+        "../live.yaml",
+        "--format",
+        format,
+    ];
     repo.leeward(&args)
 }
 
@@ -48,21 +55,36 @@ fn a_build_that_may_fail_is_reported_in_every_format() {
 
     for (post_build, data, finding) in [
         (&inline, json!({"tag": "v${UNSET}"}), "variable-unset"),
-        (&inline, json!({"tag": "v1", "${UNSET}": "x"}), "variable-unset"),
+        (
+            &inline,
+            json!({"tag": "v1", "${UNSET}": "x"}),
+            "variable-unset",
+        ),
         (&inline, json!({"tag": "v${N"}), "variable-unknown"),
         (&inline, json!({"tag": "v${UNSET/a/b}"}), "variable-unknown"),
         (&external, json!({"tag": "v${UNSET}"}), "variable-unknown"),
         (&misnamed, json!({"tag": "v${N}"}), "variable-invalid"),
     ] {
-        let repo = create_change(post_build, &config_map(&json!({"tag": "v1"})), &config_map(&data));
+        let repo = create_change(
+            post_build,
+            &config_map(&json!({"tag": "v1"})),
+            &config_map(&data),
+        );
 
         for format in ["text", "markdown", "json"] {
             let run = preview(&repo, format);
             assert_eq!(run.code, 1, "{data}: {run:?}");
-            assert!(run.stdout.contains(finding) && !run.stdout.contains("changes nothing"), "{data}: {run:?}");
+            assert!(
+                run.stdout.contains(finding) && !run.stdout.contains("changes nothing"),
+                "{data}: {run:?}"
+            );
 
             let expects_headline = format != "json" && finding != "variable-unknown";
-            assert_eq!(run.stdout.contains("Flux would refuse to build"), expects_headline, "{data}: {run:?}");
+            assert_eq!(
+                run.stdout.contains("Flux would refuse to build"),
+                expects_headline,
+                "{data}: {run:?}"
+            );
         }
     }
 }
@@ -72,9 +94,16 @@ fn a_variable_that_resolves_to_the_live_value_changes_nothing() {
     let before = config_map(&json!({"tag": "v1"}));
 
     for tag in ["v${N}", "v${UNSET:=1}"] {
-        let repo = create_change(&json!({"substitute": {"N": "1"}}), &before, &config_map(&json!({"tag": tag})));
+        let repo = create_change(
+            &json!({"substitute": {"N": "1"}}),
+            &before,
+            &config_map(&json!({"tag": tag})),
+        );
         let run = preview(&repo, "text");
-        assert!(run.code == 0 && run.stdout.starts_with("Merging changes nothing"), "{run:?}");
+        assert!(
+            run.code == 0 && run.stdout.starts_with("Merging changes nothing"),
+            "{run:?}"
+        );
     }
 }
 
@@ -84,8 +113,15 @@ fn an_unset_variable_in_a_secret_is_reported_without_its_name() {
         let metadata = json!({"name": "app", "namespace": "shop"});
         json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"login": password}})
     };
-    let repo = create_change(&json!({"substitute": {"N": "1"}}), &secret("first-one"), &secret("open${sesame}"));
+    let repo = create_change(
+        &json!({"substitute": {"N": "1"}}),
+        &secret("first-one"),
+        &secret("open${sesame}"),
+    );
 
     let run = preview(&repo, "json");
-    assert!(run.stdout.contains("variable-unset") && !run.stdout.contains("sesame"), "{run:?}");
+    assert!(
+        run.stdout.contains("variable-unset") && !run.stdout.contains("sesame"),
+        "{run:?}"
+    );
 }

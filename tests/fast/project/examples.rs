@@ -39,27 +39,69 @@ const EXAMPLES: [Example; 8] = [
         folder: "failover-resume",
         runs: &[
             &["--storage", "minio-a", "--to", "minio-b"],
-            &["--stage", "resume", "--confirmed-backup", "leeward-minio-a-1122-1"],
+            &[
+                "--stage",
+                "resume",
+                "--confirmed-backup",
+                "leeward-minio-a-1122-1",
+            ],
         ],
-        expected_lines: &["enabled: true", "storageName: minio-b-binlogs", "storageName: minio-b-daily"],
+        expected_lines: &[
+            "enabled: true",
+            "storageName: minio-b-binlogs",
+            "storageName: minio-b-daily",
+        ],
     },
     Example {
         folder: "buffer-protect",
         runs: &[&["--storage", "minio-a", "--to", "nas"]],
-        expected_lines: &["enabled: false", "storageName: nas", "type: filesystem", "storageClassName: nfs-backup"],
+        expected_lines: &[
+            "enabled: false",
+            "storageName: nas",
+            "type: filesystem",
+            "storageClassName: nfs-backup",
+        ],
     },
     Example {
         folder: "move-protect",
-        runs: &[&["--storage", "minio-a", "--to", "minio-b", "--action", "move"]],
-        expected_lines: &["enabled: true", "storageName: minio-a-binlogs", "storageName: minio-a", "bucket: pxc-dr/"],
+        runs: &[&[
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+            "--action",
+            "move",
+        ]],
+        expected_lines: &[
+            "enabled: true",
+            "storageName: minio-a-binlogs",
+            "storageName: minio-a",
+            "bucket: pxc-dr/",
+        ],
     },
     Example {
         folder: "move-resume",
         runs: &[
-            &["--storage", "minio-a", "--to", "minio-b", "--action", "move"],
-            &["--stage", "resume", "--confirmed-backup", "leeward-minio-a-1122-1"],
+            &[
+                "--storage",
+                "minio-a",
+                "--to",
+                "minio-b",
+                "--action",
+                "move",
+            ],
+            &[
+                "--stage",
+                "resume",
+                "--confirmed-backup",
+                "leeward-minio-a-1122-1",
+            ],
         ],
-        expected_lines: &["enabled: true", "storageName: minio-b-binlogs", "storageName: minio-b-daily"],
+        expected_lines: &[
+            "enabled: true",
+            "storageName: minio-b-binlogs",
+            "storageName: minio-b-daily",
+        ],
     },
     Example {
         folder: "rotate-same-secret",
@@ -72,14 +114,36 @@ const EXAMPLES: [Example; 8] = [
     },
     Example {
         folder: "rotate-new-secret-protect",
-        runs: &[&["--storage", "minio-a", "--action", "rotate", "--credentials-secret", "minio-a-credentials-r2"]],
-        expected_lines: &["credentialsSecret: minio-a-credentials-r2", "enabled: false"],
+        runs: &[&[
+            "--storage",
+            "minio-a",
+            "--action",
+            "rotate",
+            "--credentials-secret",
+            "minio-a-credentials-r2",
+        ]],
+        expected_lines: &[
+            "credentialsSecret: minio-a-credentials-r2",
+            "enabled: false",
+        ],
     },
     Example {
         folder: "rotate-new-secret-resume",
         runs: &[
-            &["--storage", "minio-a", "--action", "rotate", "--credentials-secret", "minio-a-credentials-r2"],
-            &["--stage", "resume", "--confirmed-backup", "leeward-minio-a-1122-1"],
+            &[
+                "--storage",
+                "minio-a",
+                "--action",
+                "rotate",
+                "--credentials-secret",
+                "minio-a-credentials-r2",
+            ],
+            &[
+                "--stage",
+                "resume",
+                "--confirmed-backup",
+                "leeward-minio-a-1122-1",
+            ],
         ],
         expected_lines: &["credentialsSecret: minio-a-credentials-r2", "enabled: true"],
     },
@@ -92,15 +156,34 @@ fn overlays() -> PathBuf {
 /// Runs the commands of an example in a new repository, and returns the files of its folder.
 fn render_example(example: &Example) -> BTreeMap<PathBuf, Vec<u8>> {
     let repo = TestRepo::empty();
-    copy_dir(&overlays().join("gitops/base"), &repo.path().join("gitops/base"));
-    std::fs::copy(overlays().join("gitops/leeward.yaml"), repo.path().join("leeward.yaml")).unwrap();
-    repo.write(&format!("{}/kustomization.yaml", example.folder), INITIAL_KUSTOMIZATION);
+    copy_dir(
+        &overlays().join("gitops/base"),
+        &repo.path().join("gitops/base"),
+    );
+    std::fs::copy(
+        overlays().join("gitops/leeward.yaml"),
+        repo.path().join("leeward.yaml"),
+    )
+    .unwrap();
+    repo.write(
+        &format!("{}/kustomization.yaml", example.folder),
+        INITIAL_KUSTOMIZATION,
+    );
     repo.commit("first");
     for args in example.runs {
         let run = repo.leeward(&[&["propose", "--operator-version", "1.19.1"], *args].concat());
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-        let stage = if args.contains(&"resume") { "resume" } else { "protect" };
-        repo.git(&["merge", "-q", "--ff-only", &format!("leeward/minio-a-1122/{stage}")]);
+        let stage = if args.contains(&"resume") {
+            "resume"
+        } else {
+            "protect"
+        };
+        repo.git(&[
+            "merge",
+            "-q",
+            "--ff-only",
+            &format!("leeward/minio-a-1122/{stage}"),
+        ]);
     }
     files_below(&repo.path().join(example.folder))
 }
@@ -118,15 +201,25 @@ fn the_examples_are_up_to_date() {
             }
         }
         let as_text = |files: BTreeMap<PathBuf, Vec<u8>>| -> BTreeMap<PathBuf, String> {
-            files.into_iter().map(|(path, bytes)| (path, String::from_utf8(bytes).unwrap())).collect()
+            files
+                .into_iter()
+                .map(|(path, bytes)| (path, String::from_utf8(bytes).unwrap()))
+                .collect()
         };
-        assert_eq!(as_text(files_below(&folder)), as_text(rendered), "{}", example.folder);
+        assert_eq!(
+            as_text(files_below(&folder)),
+            as_text(rendered),
+            "{}",
+            example.folder
+        );
     }
 }
 
 fn build_with_leeward(example: &Example) -> String {
     let folder = overlays().join(example.folder);
-    let run = TestRepo::empty().leeward(&["build", "--builder", "builtin", folder.to_str().unwrap()]).success();
+    let run = TestRepo::empty()
+        .leeward(&["build", "--builder", "builtin", folder.to_str().unwrap()])
+        .success();
     assert_eq!(run.stderr, "");
     run.stdout
 }
@@ -136,7 +229,11 @@ fn the_examples_build_with_the_expected_settings() {
     for example in &EXAMPLES {
         let output = build_with_leeward(example);
         for line in example.expected_lines {
-            assert!(output.contains(line), "`{line}` is not in {}:\n{output}", example.folder);
+            assert!(
+                output.contains(line),
+                "`{line}` is not in {}:\n{output}",
+                example.folder
+            );
         }
     }
 }

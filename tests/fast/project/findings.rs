@@ -27,8 +27,12 @@ fn leading_literal(text: &str) -> Option<&str> {
 }
 
 fn find_finding_ids(source: &str) -> Vec<String> {
-    let matches = ID_PREFIXES.iter().flat_map(|prefix| source.match_indices(prefix));
-    let is_id = |word: &&str| word.starts_with(|c: char| c.is_ascii_lowercase()) && !word.contains(['.', ' ', '`']);
+    let matches = ID_PREFIXES
+        .iter()
+        .flat_map(|prefix| source.match_indices(prefix));
+    let is_id = |word: &&str| {
+        word.starts_with(|c: char| c.is_ascii_lowercase()) && !word.contains(['.', ' ', '`'])
+    };
     matches
         .filter_map(|(offset, prefix)| leading_literal(&source[offset + prefix.len()..]))
         .filter(is_id)
@@ -38,15 +42,25 @@ fn find_finding_ids(source: &str) -> Vec<String> {
 
 /// Returns the first cell of each table row in a page of `docs/`, if that cell is code.
 fn table_keys(page: &str) -> Vec<String> {
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(page);
+    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("docs")
+        .join(page);
     let text = std::fs::read_to_string(path).unwrap();
-    let row = |line: &str| line.strip_prefix("| `")?.split('`').next().map(str::to_owned);
+    let row = |line: &str| {
+        line.strip_prefix("| `")?
+            .split('`')
+            .next()
+            .map(str::to_owned)
+    };
     text.lines().filter_map(row).collect()
 }
 
 #[test]
 fn the_page_of_findings_lists_each_one_once_and_in_order() {
-    let in_code: BTreeSet<String> = source_files().iter().flat_map(|file| find_finding_ids(&file.text)).collect();
+    let in_code: BTreeSet<String> = source_files()
+        .iter()
+        .flat_map(|file| find_finding_ids(&file.text))
+        .collect();
     let listed = table_keys("findings.md");
     let unique: BTreeSet<String> = listed.iter().cloned().collect();
 
@@ -66,9 +80,20 @@ fn the_page_of_findings_lists_each_one_once_and_in_order() {
 #[test]
 fn no_finding_id_is_hidden_from_the_text_search() {
     for SourceFile { path, text, .. } in source_files() {
-        for (offset, prefix) in ID_PREFIXES[..4].iter().flat_map(|prefix| text.match_indices(prefix)) {
-            let id = text[offset + prefix.len()..].split(',').next().unwrap().trim();
-            assert!(id.starts_with('"') || id == "id" || id.ends_with("_ID"), "{}: {prefix}{id}", path.display());
+        for (offset, prefix) in ID_PREFIXES[..4]
+            .iter()
+            .flat_map(|prefix| text.match_indices(prefix))
+        {
+            let id = text[offset + prefix.len()..]
+                .split(',')
+                .next()
+                .unwrap()
+                .trim();
+            assert!(
+                id.starts_with('"') || id == "id" || id.ends_with("_ID"),
+                "{}: {prefix}{id}",
+                path.display()
+            );
         }
     }
 }
@@ -76,6 +101,9 @@ fn no_finding_id_is_hidden_from_the_text_search() {
 #[test]
 fn the_page_of_diagnose_lists_each_cause() {
     let listed = table_keys("diagnose.md");
-    let missing: Vec<_> = Cause::ALL.iter().filter(|cause| !listed.iter().any(|row| row == cause.name())).collect();
+    let missing: Vec<_> = Cause::ALL
+        .iter()
+        .filter(|cause| !listed.iter().any(|row| row == cause.name()))
+        .collect();
     assert!(missing.is_empty(), "not in docs/diagnose.md: {missing:?}");
 }

@@ -16,10 +16,22 @@ exec env -i HOME=/tmp PATH=/usr/bin:/bin LEEWARD_NOW=2026-11-22T10:00:00Z "$chro
 
 fn run_in_image(root: &Path, command: &[&str]) -> Run {
     let mut unshare = Command::new("unshare");
-    unshare.args(["--mount", "sh", "-c", ENTER_IMAGE, "sh", root.to_str().unwrap()]).args(command);
+    unshare
+        .args([
+            "--mount",
+            "sh",
+            "-c",
+            ENTER_IMAGE,
+            "sh",
+            root.to_str().unwrap(),
+        ])
+        .args(command);
     let run = Run::from_command(&mut unshare);
     let is_refused = run.code == 125 || run.stderr.starts_with("unshare: ");
-    assert!(!is_refused, "this test needs root, with permission to create a mount namespace: {run:?}");
+    assert!(
+        !is_refused,
+        "this test needs root, with permission to create a mount namespace: {run:?}"
+    );
     run
 }
 
@@ -35,11 +47,20 @@ fn leeward_works_in_the_image_as_an_unprivileged_user() {
     assert_eq!(built.code, 0, "{built:?}");
 
     std::fs::create_dir(&root).unwrap();
-    let tar = Run::from_command(Command::new("tar").arg("-xpf").arg(folder.join("rootfs.tar")).arg("-C").arg(&root));
+    let tar = Run::from_command(
+        Command::new("tar")
+            .arg("-xpf")
+            .arg(folder.join("rootfs.tar"))
+            .arg("-C")
+            .arg(&root),
+    );
     assert_eq!(tar.code, 0, "{tar:?}");
 
     let version = run_in_image(&root, &["leeward", "--version"]);
-    assert!(version.code == 0 && version.stdout.starts_with("leeward "), "{version:?}");
+    assert!(
+        version.code == 0 && version.stdout.starts_with("leeward "),
+        "{version:?}"
+    );
 
     // The user is not root and cannot write to /etc, but can run the demo and push a proposal in /tmp.
     let script = "set -e; id -u; git --version >&2; if mkdir /etc/x 2>/dev/null; then exit 8; fi; cd /tmp\n\
@@ -50,7 +71,10 @@ fn leeward_works_in_the_image_as_an_unprivileged_user() {
     assert_eq!((run.code, run.stdout.as_str()), (0, "10001\n"), "{run:?}");
 
     let containerfile = std::fs::read_to_string(folder.join("Containerfile")).unwrap();
-    let steps: Vec<&str> = containerfile.lines().filter(|line| !line.starts_with('#')).collect();
+    let steps: Vec<&str> = containerfile
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .collect();
     let expected = [
         "FROM scratch",
         "ADD rootfs.tar /",

@@ -22,11 +22,26 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "plan" | "preview" | "publish" => &["discovery"],
         "render" => &["kustomize", "plan"],
         "fleet" => &["discovery", "preview"],
-        "report" => &["backups", "diagnose", "kustomize", "plan", "preview", "publish", "verify"],
+        "report" => &[
+            "backups",
+            "diagnose",
+            "kustomize",
+            "plan",
+            "preview",
+            "publish",
+            "verify",
+        ],
         "git" => &["kustomize", "process"],
         "kubernetes" | "forge" | "s3" => &["http_client"],
         "builder" => &["discovery", "kustomize", "process"],
-        "cli" => &["builder", "forge", "kubernetes", "kustomize", "preview", "workflow"],
+        "cli" => &[
+            "builder",
+            "forge",
+            "kubernetes",
+            "kustomize",
+            "preview",
+            "workflow",
+        ],
         "console" => &["cli", "report"],
         other => panic!("add the module `{other}` to `may_import`"),
     };
@@ -41,7 +56,10 @@ fn assert_absent(pattern: &str, is_selected: impl Fn(&SourceFile) -> bool) {
 
     let mut violations = Vec::new();
     for file in source_files().into_iter().filter(is_selected) {
-        for line in searchable_lines(&file.text).iter().filter(|line| pattern.is_match(line)) {
+        for line in searchable_lines(&file.text)
+            .iter()
+            .filter(|line| pattern.is_match(line))
+        {
             violations.push(format!("{}: {}", file.path.display(), line.trim()));
         }
     }
@@ -85,14 +103,19 @@ fn workflows_do_not_use_clap() {
 
 #[test]
 fn the_library_crates_do_no_io() {
-    assert_absent(r"std::(env|fs|io|net|process)\b|Timestamp::now", |file| file.path.starts_with("crates"));
+    assert_absent(r"std::(env|fs|io|net|process)\b|Timestamp::now", |file| {
+        file.path.starts_with("crates")
+    });
 }
 
 #[test]
 fn only_adapters_use_network_libraries() {
     assert_absent(r"\bkube::", outside_of(&["kubernetes"]));
     assert_absent("reqwest", outside_of(&["forge", "http_client", "s3"]));
-    assert_absent("tokio|async |block_on", outside_of(&["forge", "kubernetes", "s3"]));
+    assert_absent(
+        "tokio|async |block_on",
+        outside_of(&["forge", "kubernetes", "s3"]),
+    );
 }
 
 #[test]

@@ -2,7 +2,11 @@
 
 // Cargo does not run the unit tests of a build script, so it is included here as a module.
 #[path = "../../../build.rs"]
-#[expect(dead_code, clippy::print_stdout, reason = "only Cargo calls its `main`, and reads its output")]
+#[expect(
+    dead_code,
+    clippy::print_stdout,
+    reason = "only Cargo calls its `main`, and reads its output"
+)]
 mod build_script;
 mod examples;
 mod findings;

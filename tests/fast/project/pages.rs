@@ -31,8 +31,16 @@ fn project_root() -> PathBuf {
 
 /// Runs leeward and returns stdout.
 fn leeward(args: &[&str]) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_leeward")).args(args).env("COLUMNS", "100").output().unwrap();
-    assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
+    let output = Command::new(env!("CARGO_BIN_EXE_leeward"))
+        .args(args)
+        .env("COLUMNS", "100")
+        .output()
+        .unwrap();
+    assert!(
+        output.status.success(),
+        "{args:?}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     String::from_utf8(output.stdout).unwrap()
 }
 
@@ -43,7 +51,12 @@ fn assert_snapshot(path: &Path, text: &str) {
         std::fs::write(path, text).unwrap();
     }
     let snapshot = std::fs::read_to_string(path).unwrap_or_default();
-    assert_eq!(snapshot, text, "{}: run with LEEWARD_UPDATE=1", path.display());
+    assert_eq!(
+        snapshot,
+        text,
+        "{}: run with LEEWARD_UPDATE=1",
+        path.display()
+    );
 }
 
 #[test]
@@ -51,7 +64,10 @@ fn help_pages_match_their_snapshots() {
     for command in COMMANDS {
         let name = command.first().unwrap_or(&"leeward");
         let text = leeward(&[command, &["--help"]].concat());
-        assert_snapshot(&project_root().join(format!("tests/fixtures/help/{name}.txt")), &text);
+        assert_snapshot(
+            &project_root().join(format!("tests/fixtures/help/{name}.txt")),
+            &text,
+        );
     }
 }
 
@@ -60,20 +76,35 @@ fn the_short_help_of_each_command_fits_a_screen() {
     for command in COMMANDS {
         let text = leeward(&[command, &["-h"]].concat());
         assert!(text.lines().count() <= 30, "{text}");
-        assert!(command.is_empty() || text.contains("\nExamples:\n  leeward "), "{text}");
+        assert!(
+            command.is_empty() || text.contains("\nExamples:\n  leeward "),
+            "{text}"
+        );
     }
 }
 
 #[test]
 fn schemas_match_their_snapshots_and_describe_every_field() {
     let schema = leeward(&["schema"]);
-    assert_snapshot(&project_root().join("tests/fixtures/leeward.schema.json"), &schema);
+    assert_snapshot(
+        &project_root().join("tests/fixtures/leeward.schema.json"),
+        &schema,
+    );
     let diagnosis = leeward(&["schema", "diagnosis"]);
-    assert_snapshot(&project_root().join("tests/fixtures/diagnosis.schema.json"), &diagnosis);
+    assert_snapshot(
+        &project_root().join("tests/fixtures/diagnosis.schema.json"),
+        &diagnosis,
+    );
     let verdict = leeward(&["schema", "verdict"]);
-    assert_snapshot(&project_root().join("tests/fixtures/verdict.schema.json"), &verdict);
+    assert_snapshot(
+        &project_root().join("tests/fixtures/verdict.schema.json"),
+        &verdict,
+    );
     let status = leeward(&["schema", "status"]);
-    assert_snapshot(&project_root().join("tests/fixtures/status.schema.json"), &status);
+    assert_snapshot(
+        &project_root().join("tests/fixtures/status.schema.json"),
+        &status,
+    );
     for schema in [schema, diagnosis, verdict, status] {
         assert_documented(&serde_json::from_str(&schema).unwrap());
     }
@@ -82,36 +113,70 @@ fn schemas_match_their_snapshots_and_describe_every_field() {
 /// Asserts that every field of a JSON schema has a description.
 fn assert_documented(schema: &serde_json::Value) {
     let definitions = schema["$defs"].as_object().unwrap().values();
-    for (name, field) in definitions.chain([schema]).filter_map(|def| def["properties"].as_object()).flatten() {
-        assert!(field["description"].is_string(), "field `{name}` has no description");
+    for (name, field) in definitions
+        .chain([schema])
+        .filter_map(|def| def["properties"].as_object())
+        .flatten()
+    {
+        assert!(
+            field["description"].is_string(),
+            "field `{name}` has no description"
+        );
     }
 }
 
 #[test]
 fn the_documented_configuration_is_valid_and_shows_every_field() {
     let page = std::fs::read_to_string(project_root().join("docs/configuration.md")).unwrap();
-    let example = page.split("```yaml\n# leeward.yaml\n").nth(1).and_then(|rest| rest.split("```").next());
+    let example = page
+        .split("```yaml\n# leeward.yaml\n")
+        .nth(1)
+        .and_then(|rest| rest.split("```").next());
     let config = Config::parse(example.expect("the page shows a leeward.yaml")).unwrap();
     let serialized = serde_json::to_value(&config).unwrap();
 
     let schema: serde_json::Value = serde_json::from_str(&leeward(&["schema"])).unwrap();
-    let fields =
-        |name: &str| schema["$defs"][name]["properties"].as_object().unwrap().keys().cloned().collect::<Vec<_>>();
+    let fields = |name: &str| {
+        schema["$defs"][name]["properties"]
+            .as_object()
+            .unwrap()
+            .keys()
+            .cloned()
+            .collect::<Vec<_>>()
+    };
     let example_json: String = serialized.to_string();
-    for field in fields("TargetEntry").into_iter().chain(fields("ClusterEntry")) {
-        assert!(example_json.contains(&format!("\"{field}\":")), "the example does not show `{field}`");
+    for field in fields("TargetEntry")
+        .into_iter()
+        .chain(fields("ClusterEntry"))
+    {
+        assert!(
+            example_json.contains(&format!("\"{field}\":")),
+            "the example does not show `{field}`"
+        );
     }
 }
 
 #[test]
 fn each_shell_has_completions_and_the_man_page_lists_the_commands() {
     for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
-        assert!(leeward(&["completions", shell]).contains("LEEWARD_COMPLETE"), "{shell}");
+        assert!(
+            leeward(&["completions", shell]).contains("LEEWARD_COMPLETE"),
+            "{shell}"
+        );
     }
     let page = leeward(&["man"]);
-    for command in
-        ["demo", "build", "diagnose", "plan", "propose", "preview", "verify", "status", "schema", "completions"]
-    {
+    for command in [
+        "demo",
+        "build",
+        "diagnose",
+        "plan",
+        "propose",
+        "preview",
+        "verify",
+        "status",
+        "schema",
+        "completions",
+    ] {
         assert!(page.contains(command), "{command}");
     }
 }

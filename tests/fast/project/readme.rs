@@ -16,8 +16,14 @@ fn project_path(path: &str) -> PathBuf {
 
 /// Returns the paths of all documentation pages.
 fn pages() -> Vec<PathBuf> {
-    let in_docs = files_below(&project_path("docs")).into_keys().map(|page| project_path("docs").join(page));
-    ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"].into_iter().map(project_path).chain(in_docs).collect()
+    let in_docs = files_below(&project_path("docs"))
+        .into_keys()
+        .map(|page| project_path("docs").join(page));
+    ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"]
+        .into_iter()
+        .map(project_path)
+        .chain(in_docs)
+        .collect()
 }
 
 fn read(page: &Path) -> String {
@@ -36,7 +42,10 @@ fn replay_sessions(page: &str) -> String {
     // The commands read two files next to the repository: a dump of the live objects and a backup log.
     for (from, to) in [
         ("overlays/live/prod-a.yaml", "live-prod-a.yaml"),
-        ("tests/fixtures/logs/seen/EndpointUnreachable/aws-refused-1.19.txt", "backup.log"),
+        (
+            "tests/fixtures/logs/seen/EndpointUnreachable/aws-refused-1.19.txt",
+            "backup.log",
+        ),
     ] {
         std::fs::copy(project_path(from), repo.temp_dir().join(to)).unwrap();
     }
@@ -55,7 +64,10 @@ fn replay_sessions(page: &str) -> String {
 
 #[test]
 fn console_blocks_show_the_real_output() {
-    let with_sessions: Vec<_> = pages().into_iter().filter(|page| read(page).contains("```console\n")).collect();
+    let with_sessions: Vec<_> = pages()
+        .into_iter()
+        .filter(|page| read(page).contains("```console\n"))
+        .collect();
     assert!(with_sessions.len() > 1, "{with_sessions:?}");
     for page in with_sessions {
         let replayed = replay_sessions(&read(&page));
@@ -65,9 +77,14 @@ fn console_blocks_show_the_real_output() {
         }
         let documented = read(&page);
         let path = page.display();
-        let first_difference =
-            documented.lines().zip(replayed.lines()).find(|(documented, actual)| documented != actual);
-        assert_eq!(first_difference, None, "{path} (documented, actual): update it with LEEWARD_UPDATE=1");
+        let first_difference = documented
+            .lines()
+            .zip(replayed.lines())
+            .find(|(documented, actual)| documented != actual);
+        assert_eq!(
+            first_difference, None,
+            "{path} (documented, actual): update it with LEEWARD_UPDATE=1"
+        );
         assert_eq!(
             documented.lines().count(),
             replayed.lines().count(),
@@ -92,7 +109,9 @@ fn headings(page: &str) -> Vec<String> {
 /// Returns the anchor that GitHub generates for a heading.
 fn anchor(heading: &str) -> String {
     let slug = heading.to_lowercase().replace(' ', "-");
-    slug.chars().filter(|c| c.is_alphanumeric() || "-_".contains(*c)).collect()
+    slug.chars()
+        .filter(|c| c.is_alphanumeric() || "-_".contains(*c))
+        .collect()
 }
 
 #[test]
@@ -104,10 +123,17 @@ fn every_link_has_a_target() {
         for captures in link.captures_iter(&text) {
             links += 1;
             let path = &captures[1];
-            let target = if path.is_empty() { page.clone() } else { page.with_file_name(path) };
+            let target = if path.is_empty() {
+                page.clone()
+            } else {
+                page.with_file_name(path)
+            };
             assert!(target.exists(), "{}: `{path}` is not there", page.display());
             if let Some(fragment) = captures.get(2) {
-                let anchors: Vec<_> = headings(&read(&target)).iter().map(|heading| anchor(heading)).collect();
+                let anchors: Vec<_> = headings(&read(&target))
+                    .iter()
+                    .map(|heading| anchor(heading))
+                    .collect();
                 assert!(
                     anchors.iter().any(|anchor| anchor == fragment.as_str()),
                     "{}: {}",
@@ -124,7 +150,11 @@ fn every_link_has_a_target() {
 fn the_readme_lists_every_page() {
     let readme = read(&project_path("README.md"));
     for page in files_below(&project_path("docs")).into_keys() {
-        assert!(readme.contains(&format!("(docs/{})", page.display())), "{}", page.display());
+        assert!(
+            readme.contains(&format!("(docs/{})", page.display())),
+            "{}",
+            page.display()
+        );
     }
     assert!(readme.lines().count() <= 150);
 }
@@ -132,8 +162,10 @@ fn the_readme_lists_every_page() {
 #[test]
 fn every_section_that_the_code_cites_exists() {
     // Matches `docs/operator.md 7` and `docs/operator.md 9, 12.10`.
-    let citation =
-        Regex::new(r"(docs/)?([a-z-]+\.md) (?:section )?(\d[\d.]*\d|\d)((?:(?:, | and )\d[\d.]*)*)").unwrap();
+    let citation = Regex::new(
+        r"(docs/)?([a-z-]+\.md) (?:section )?(\d[\d.]*\d|\d)((?:(?:, | and )\d[\d.]*)*)",
+    )
+    .unwrap();
     let number = Regex::new(r"\d+(?:\.\d+)*").unwrap();
     let mut cited = 0;
     for folder in ["src", "crates/core/src", "tests"] {
@@ -150,9 +182,15 @@ fn every_section_that_the_code_cites_exists() {
                 let headings = headings(&read(&page));
                 for section in number.find_iter(&format!("{}{}", &captures[3], &captures[4])) {
                     cited += 1;
-                    let is_section =
-                        |heading: &String| heading.split(' ').next().unwrap().trim_end_matches('.') == section.as_str();
-                    assert!(headings.iter().any(is_section), "{folder}/{}: `{}`", file.display(), &captures[0]);
+                    let is_section = |heading: &String| {
+                        heading.split(' ').next().unwrap().trim_end_matches('.') == section.as_str()
+                    };
+                    assert!(
+                        headings.iter().any(is_section),
+                        "{folder}/{}: `{}`",
+                        file.display(),
+                        &captures[0]
+                    );
                 }
             }
         }

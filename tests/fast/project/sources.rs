@@ -21,13 +21,22 @@ pub(super) fn source_files() -> Vec<SourceFile> {
     for folder in ["src", "crates/core/src", "crates/kustomize/src"] {
         for (path, bytes) in files_below(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)) {
             let module_path = path.with_extension("");
-            let modules: Vec<&str> = module_path.iter().map(|part| part.to_str().unwrap()).collect();
-            let is_test = modules.iter().any(|name| name.ends_with("tests") || *name == "properties");
+            let modules: Vec<&str> = module_path
+                .iter()
+                .map(|part| part.to_str().unwrap())
+                .collect();
+            let is_test = modules
+                .iter()
+                .any(|name| name.ends_with("tests") || *name == "properties");
             if is_test || path.extension().is_none_or(|extension| extension != "rs") {
                 continue;
             }
 
-            let module = if folder == "crates/kustomize/src" { "kustomize" } else { modules[0] };
+            let module = if folder == "crates/kustomize/src" {
+                "kustomize"
+            } else {
+                modules[0]
+            };
             sources.push(SourceFile {
                 path: Path::new(folder).join(&path),
                 module: module.to_owned(),
@@ -36,7 +45,11 @@ pub(super) fn source_files() -> Vec<SourceFile> {
         }
     }
 
-    assert!(sources.len() > 200, "found only {} source files", sources.len());
+    assert!(
+        sources.len() > 200,
+        "found only {} source files",
+        sources.len()
+    );
     sources
 }
 
@@ -45,16 +58,21 @@ fn remove_test_modules(text: &str) -> String {
     TEST_MODULE.replace_all(text, "").into_owned()
 }
 
-static TEST_MODULE: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"(?m)^#\[cfg\(test\)\]\n(#\[.*\n)*(pub\S* )?mod \w+ \{\n(?s:.*?)^\}$").unwrap());
-static USE_DECLARATION: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"(?m)^ *(?:pub\S* )?use ([^;]+);").unwrap());
+static TEST_MODULE: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(?m)^#\[cfg\(test\)\]\n(#\[.*\n)*(pub\S* )?mod \w+ \{\n(?s:.*?)^\}$").unwrap()
+});
+static USE_DECLARATION: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"(?m)^ *(?:pub\S* )?use ([^;]+);").unwrap());
 
 /// Returns the lines that are not comments, followed by the full path of each import.
 ///
 /// A search for `std::fs` in the result also finds `use std::{fmt, fs}`.
 pub(super) fn searchable_lines(text: &str) -> Vec<String> {
-    let mut lines: Vec<String> =
-        text.lines().filter(|line| !line.trim_start().starts_with("//")).map(str::to_owned).collect();
+    let mut lines: Vec<String> = text
+        .lines()
+        .filter(|line| !line.trim_start().starts_with("//"))
+        .map(str::to_owned)
+        .collect();
     for declaration in USE_DECLARATION.captures_iter(text) {
         expand_use_tree("", &declaration[1], &mut lines);
     }
@@ -70,18 +88,26 @@ fn expand_use_tree(prefix: &str, tree: &str, paths: &mut Vec<String>) {
         c == ',' && depth == 0
     };
 
-    for item in tree.split(is_top_level_comma).map(str::trim).filter(|item| !item.is_empty()) {
+    for item in tree
+        .split(is_top_level_comma)
+        .map(str::trim)
+        .filter(|item| !item.is_empty())
+    {
         match item.split_once('{') {
-            Some((parent, group)) => {
-                expand_use_tree(&format!("{prefix}{parent}"), group.strip_suffix('}').unwrap(), paths)
-            }
+            Some((parent, group)) => expand_use_tree(
+                &format!("{prefix}{parent}"),
+                group.strip_suffix('}').unwrap(),
+                paths,
+            ),
             None => paths.push(format!("{prefix}{item}")),
         }
     }
 }
 
 fn uses_filesystem(text: &str) -> bool {
-    searchable_lines(&remove_test_modules(text)).iter().any(|line| line.contains("std::fs"))
+    searchable_lines(&remove_test_modules(text))
+        .iter()
+        .any(|line| line.contains("std::fs"))
 }
 
 #[test]
@@ -94,8 +120,15 @@ fn finds_a_path_in_every_form_of_import() {
         "fn f() { std::fs::read() }",
         "#[cfg(test)]\nuse std::fs;",
     ] {
-        for tests in ["", "#[cfg(test)]\nmod tests;\n", "#[cfg(test)]\nmod tests {\n    fn f() {\n    }\n}\n"] {
-            assert!(uses_filesystem(&format!("{tests}{code}\n")), "{tests}{code}");
+        for tests in [
+            "",
+            "#[cfg(test)]\nmod tests;\n",
+            "#[cfg(test)]\nmod tests {\n    fn f() {\n    }\n}\n",
+        ] {
+            assert!(
+                uses_filesystem(&format!("{tests}{code}\n")),
+                "{tests}{code}"
+            );
         }
     }
 }
@@ -103,5 +136,7 @@ fn finds_a_path_in_every_form_of_import() {
 #[test]
 fn ignores_comments_and_test_modules() {
     assert!(!uses_filesystem("// use std::fs;\n"));
-    assert!(!uses_filesystem("#[cfg(test)]\n#[expect(dead_code)]\nmod tests {\n    use std::{env, fs};\n}\n"));
+    assert!(!uses_filesystem(
+        "#[cfg(test)]\n#[expect(dead_code)]\nmod tests {\n    use std::{env, fs};\n}\n"
+    ));
 }

@@ -8,7 +8,11 @@ use crate::support::repo::{Run, TestRepo};
 
 /// Runs a shell line that must succeed.
 fn sh(repo: &TestRepo, line: &str) {
-    let run = Run::from_command(Command::new("sh").current_dir(repo.path()).args(["-ec", line]));
+    let run = Run::from_command(
+        Command::new("sh")
+            .current_dir(repo.path())
+            .args(["-ec", line]),
+    );
     assert_eq!(run.code, 0, "{line}: {run:?}");
 }
 
@@ -44,7 +48,12 @@ fn reports_a_read_only_repository() {
     if std::fs::metadata(repo.temp_dir()).unwrap().uid() == 0 {
         // Root ignores permission bits, so run as `nobody`.
         sh(&repo, "chmod 755 .. && chown -R 65534:65534 .");
-        wrapper = vec!["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
+        wrapper = vec![
+            "setpriv",
+            "--reuid=65534",
+            "--regid=65534",
+            "--clear-groups",
+        ];
     }
     sh(&repo, "find .git -type d -exec chmod a-w {} +");
     repo.assert_refuses_through(
@@ -79,8 +88,15 @@ fn reports_a_full_disk_and_leaves_the_repository_intact() {
     let before = repo.git(&["for-each-ref"]);
     let small = repo.temp_dir().join("small");
     std::fs::create_dir(&small).unwrap();
-    let mount = Run::from_command(Command::new("unshare").args(["-m", "mount", "-t", "tmpfs", "tmpfs"]).arg(&small));
-    assert_eq!(mount.code, 0, "this test needs root, to mount a tmpfs: {mount:?}");
+    let mount = Run::from_command(
+        Command::new("unshare")
+            .args(["-m", "mount", "-t", "tmpfs", "tmpfs"])
+            .arg(&small),
+    );
+    assert_eq!(
+        mount.code, 0,
+        "this test needs root, to mount a tmpfs: {mount:?}"
+    );
 
     // Copy the repository to a small tmpfs, fill that, run leeward, and copy the result to `after`.
     let line = "mount -t tmpfs -o size=2m tmpfs ../small && cp -a . ../small/repo && cd ../small/repo \

@@ -27,7 +27,11 @@ fn repo_after_move(change: impl Fn(&TestRepo)) -> TestRepo {
 /// Gives `pxc-a/cluster1` a manifest that no other root includes, so that cleanup can edit it.
 fn unshare_base(repo: &TestRepo) {
     repo.write(UNSHARED_MANIFEST, &repo.read("base/pxc/cluster.yaml"));
-    repo.replace("clusters/prod-a/pxc/kustomization.yaml", "../../../base/pxc", "cluster.yaml");
+    repo.replace(
+        "clusters/prod-a/pxc/kustomization.yaml",
+        "../../../base/pxc",
+        "cluster.yaml",
+    );
 }
 
 fn clean_up(repo: &TestRepo, live_backups: Option<&[Value]>, flags: &[&str]) -> Run {
@@ -36,12 +40,23 @@ fn clean_up(repo: &TestRepo, live_backups: Option<&[Value]>, flags: &[&str]) -> 
 
 /// Proposes a stage with detailed output and merges it on success.
 /// With `live_backups`, leeward reads an API server that has these Backups. Without, it reads no cluster.
-fn merge_stage(repo: &TestRepo, stage: &str, live_backups: Option<&[Value]>, flags: &[&str]) -> Run {
+fn merge_stage(
+    repo: &TestRepo,
+    stage: &str,
+    live_backups: Option<&[Value]>,
+    flags: &[&str],
+) -> Run {
     let mut args = [&["propose", "--stage", stage], flags].concat();
     if let Some(live_backups) = live_backups {
         let responses = [
-            (pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), backup_list(live_backups)),
-            (pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"), build_cluster(repo)),
+            (
+                pxc_path("pxc-a", "perconaxtradbclusterbackups", ""),
+                backup_list(live_backups),
+            ),
+            (
+                pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"),
+                build_cluster(repo),
+            ),
         ];
         serve_json(repo, responses);
         args.extend(["--context", "prod-a", "--kubeconfig", "../kubeconfig"]);
@@ -49,7 +64,11 @@ fn merge_stage(repo: &TestRepo, stage: &str, live_backups: Option<&[Value]>, fla
 
     let run = repo.leeward_details(&args);
     if run.code == 0 {
-        let branch = repo.git(&["for-each-ref", "--format=%(refname:short)", &format!("refs/heads/leeward/*/{stage}")]);
+        let branch = repo.git(&[
+            "for-each-ref",
+            "--format=%(refname:short)",
+            &format!("refs/heads/leeward/*/{stage}"),
+        ]);
         repo.fast_forward(&branch);
         repo.git(&["branch", "-q", "-d", &branch]);
     }
@@ -58,7 +77,11 @@ fn merge_stage(repo: &TestRepo, stage: &str, live_backups: Option<&[Value]>, fla
 
 /// Returns a successful Backup that was created after the incident was merged.
 fn backup(storage: &str) -> Value {
-    let bucket = if storage == "minio-a" { "pxc-a/cluster1" } else { "other" };
+    let bucket = if storage == "minio-a" {
+        "pxc-a/cluster1"
+    } else {
+        "other"
+    };
     let s3 = json!({"bucket": bucket, "endpointUrl": "https://minio.a.example:9000"});
     json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup", "metadata": {"name": "cron-1", "namespace": "pxc-a", "creationTimestamp": "2026-11-22T11:00:00Z"},
@@ -74,16 +97,28 @@ fn cleanup_writes_the_overlay_into_an_unshared_manifest() {
 
     let run = clean_up(&repo, None, &[]);
     run.assert_clean_exit();
-    assert!(run.stdout.contains("backups-not-read: storages stay"), "{run:?}");
+    assert!(
+        run.stdout.contains("backups-not-read: storages stay"),
+        "{run:?}"
+    );
     assert_eq!(build_backup_spec(&repo), before);
 
     let changed = repo.git(&["diff", "--stat=200", "HEAD~1", "--", UNSHARED_MANIFEST]);
-    assert!(changed.ends_with("31 insertions(+), 3 deletions(-)"), "{changed}");
-    assert!(repo.read(UNSHARED_MANIFEST).starts_with("# What every cluster of ours has in common.\n"));
+    assert!(
+        changed.ends_with("31 insertions(+), 3 deletions(-)"),
+        "{changed}"
+    );
+    assert!(
+        repo.read(UNSHARED_MANIFEST)
+            .starts_with("# What every cluster of ours has in common.\n")
+    );
 
     assert!(!repo.path().join("clusters/prod-a/pxc/recovery").exists());
     let kustomization = "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nnamespace: pxc-a\nresources:\n  - cluster.yaml\n";
-    assert_eq!(repo.read("clusters/prod-a/pxc/kustomization.yaml"), kustomization);
+    assert_eq!(
+        repo.read("clusters/prod-a/pxc/kustomization.yaml"),
+        kustomization
+    );
 }
 
 #[test]
@@ -94,9 +129,15 @@ fn cleanup_adds_a_patch_instead_of_editing_a_shared_manifest() {
 
     let run = clean_up(&repo, None, &[]);
     run.assert_clean_exit();
-    assert_eq!((build_backup_spec(&repo), repo.read("base/pxc/cluster.yaml")), (before, base));
+    assert_eq!(
+        (build_backup_spec(&repo), repo.read("base/pxc/cluster.yaml")),
+        (before, base)
+    );
     let patch = repo.read("clusters/prod-a/pxc/backup-minio-b.yaml");
-    assert!(patch.starts_with("# Where the backups of pxc-a/cluster1 go,"), "{patch}");
+    assert!(
+        patch.starts_with("# Where the backups of pxc-a/cluster1 go,"),
+        "{patch}"
+    );
     assert!(!repo.path().join("clusters/prod-a/pxc/recovery").exists());
 }
 
@@ -105,20 +146,47 @@ fn a_later_cleanup_removes_old_storages_once_no_backup_needs_them() {
     let repo = repo_after_move(unshare_base);
     let run = clean_up(&repo, Some(&[backup("minio-a")]), &[]);
     assert_eq!(run.code, 0, "{run:?}");
-    assert!(run.stdout.contains("storages stay while Backups need them, 1 now: `minio-a`"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("storages stay while Backups need them, 1 now: `minio-a`"),
+        "{run:?}"
+    );
     assert!(build_backup_spec(&repo)["storages"]["minio-a"].is_object());
 
     let remove_storage = ["--storage", "minio-a", "--cluster", "pxc-a/cluster1"];
-    for (live_backups, id) in [(Some(&[backup("minio-a")][..]), "backups-held"), (None, "backups-not-read")] {
+    for (live_backups, id) in [
+        (Some(&[backup("minio-a")][..]), "backups-held"),
+        (None, "backups-not-read"),
+    ] {
         let run = clean_up(&repo, live_backups, &remove_storage);
         assert!(run.code == 3 && run.stderr.contains(id), "{run:?}");
     }
     let run = clean_up(&repo, Some(&[backup("minio-b-daily")]), &remove_storage);
     run.assert_clean_exit();
-    assert!(run.stdout.contains("storage   - minio-a\n") && !run.stdout.contains("storage   + "), "{run:?}");
-    let storages: Vec<String> = build_backup_spec(&repo)["storages"].as_object().unwrap().keys().cloned().collect();
-    assert_eq!(storages, ["archive", "minio-b-binlogs", "minio-b-daily", "minio-b-weekly"]);
-    assert!(!repo.read(UNSHARED_MANIFEST).contains("minio-a"), "{}", repo.read(UNSHARED_MANIFEST));
+    assert!(
+        run.stdout.contains("storage   - minio-a\n") && !run.stdout.contains("storage   + "),
+        "{run:?}"
+    );
+    let storages: Vec<String> = build_backup_spec(&repo)["storages"]
+        .as_object()
+        .unwrap()
+        .keys()
+        .cloned()
+        .collect();
+    assert_eq!(
+        storages,
+        [
+            "archive",
+            "minio-b-binlogs",
+            "minio-b-daily",
+            "minio-b-weekly"
+        ]
+    );
+    assert!(
+        !repo.read(UNSHARED_MANIFEST).contains("minio-a"),
+        "{}",
+        repo.read(UNSHARED_MANIFEST)
+    );
 }
 
 #[test]
@@ -127,27 +195,52 @@ fn failback_and_cleanup_restore_every_file() {
     let before = build_backup_spec(&repo);
     let original_tree = repo.rev_parse("HEAD^{tree}");
     assert_eq!(
-        repo.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b", "--cluster", "pxc-a/cluster1"]).code,
+        repo.leeward(&[
+            "propose",
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+            "--cluster",
+            "pxc-a/cluster1"
+        ])
+        .code,
         0
     );
     repo.fast_forward("leeward/minio-a-1122/protect");
 
     let refused = merge_stage(&repo, "failback", Some(&[backup("minio-b-daily")]), &[]);
-    assert!(refused.code == 3 && refused.stderr.contains("--test-backup --storage minio-a"), "{refused:?}");
+    assert!(
+        refused.code == 3 && refused.stderr.contains("--test-backup --storage minio-a"),
+        "{refused:?}"
+    );
 
     let run = merge_stage(&repo, "failback", Some(&[backup("minio-a")]), &[]);
     run.assert_clean_exit();
     let after = build_backup_spec(&repo);
-    assert_eq!((&after["schedule"], &after["pitr"]), (&before["schedule"], &before["pitr"]));
+    assert_eq!(
+        (&after["schedule"], &after["pitr"]),
+        (&before["schedule"], &before["pitr"])
+    );
     let status = repo.leeward_details(&["status"]).stdout;
-    assert!(status.contains("failback") && !status.contains("without effect"), "{status}");
+    assert!(
+        status.contains("failback") && !status.contains("without effect"),
+        "{status}"
+    );
 
     let refused = clean_up(&repo, Some(&[backup("minio-b-daily")]), &[]);
-    assert!(refused.code == 3 && refused.stderr.contains("backups-held"), "{refused:?}");
+    assert!(
+        refused.code == 3 && refused.stderr.contains("backups-held"),
+        "{refused:?}"
+    );
     let run = clean_up(&repo, Some(&[backup("minio-a")]), &[]);
     run.assert_clean_exit();
     assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
-    assert!(repo.leeward(&["status"]).stdout.starts_with("No open incident"));
+    assert!(
+        repo.leeward(&["status"])
+            .stdout
+            .starts_with("No open incident")
+    );
 }
 
 #[test]
@@ -159,11 +252,25 @@ fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
     repo.fast_forward("leeward/minio-a-1122/protect");
     repo.git(&["branch", "-q", "-d", "leeward/minio-a-1122/protect"]);
 
-    let failover = ["--action", "failover", "--storage", "minio-a", "--to", "minio-b", "--incident", "outage"];
+    let failover = [
+        "--action",
+        "failover",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--incident",
+        "outage",
+    ];
     let cluster = ["--cluster", "pxc-a/cluster1"];
     let run = merge_stage(&repo, "protect", None, &[&failover[..], &cluster].concat());
     run.assert_clean_exit();
-    let run = merge_stage(&repo, "resume", None, &["--incident", "outage", "--confirmed-backup", "full-1"]);
+    let run = merge_stage(
+        &repo,
+        "resume",
+        None,
+        &["--incident", "outage", "--confirmed-backup", "full-1"],
+    );
     run.assert_clean_exit();
 
     let before = build_backup_spec(&repo);
@@ -179,7 +286,10 @@ fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
 fn one_failback_undoes_two_consecutive_failovers() {
     let repo = TestRepo::gitops();
     let third = "\n  minio-c:\n    type: s3\n    endpoint: https://minio.c.example:9000\n    bucket: third\n    region: us-east-1\n    credentialsSecret: minio-c-keys\n";
-    repo.write("leeward.yaml", &(repo.read("leeward.yaml").trim_end().to_owned() + third));
+    repo.write(
+        "leeward.yaml",
+        &(repo.read("leeward.yaml").trim_end().to_owned() + third),
+    );
     repo.commit("before");
 
     let before = build_backup_spec(&repo);
@@ -194,12 +304,21 @@ fn one_failback_undoes_two_consecutive_failovers() {
         repo.git(&["branch", "-q", "-d", &format!("leeward/{to}/protect")]);
     }
     let first_incident = ["--incident", "minio-b"];
-    let run = merge_stage(&repo, "failback", Some(&[backup("minio-a")]), &first_incident);
+    let run = merge_stage(
+        &repo,
+        "failback",
+        Some(&[backup("minio-a")]),
+        &first_incident,
+    );
     run.assert_clean_exit();
     let after = build_backup_spec(&repo);
-    assert_eq!((&after["schedule"], &after["pitr"]), (&before["schedule"], &before["pitr"]));
+    assert_eq!(
+        (&after["schedule"], &after["pitr"]),
+        (&before["schedule"], &before["pitr"])
+    );
     assert!(
-        after["storages"]["minio-b-daily"].is_object() && after["storages"]["minio-c-daily"].is_object(),
+        after["storages"]["minio-b-daily"].is_object()
+            && after["storages"]["minio-c-daily"].is_object(),
         "{after:#}"
     );
 
@@ -210,7 +329,12 @@ fn one_failback_undoes_two_consecutive_failovers() {
 
 /// Returns the retention of each schedule.
 fn retentions(spec: &Value) -> Vec<&Value> {
-    spec["schedule"].as_array().unwrap().iter().map(|schedule| &schedule["retention"]).collect()
+    spec["schedule"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|schedule| &schedule["retention"])
+        .collect()
 }
 
 #[test]
@@ -223,26 +347,67 @@ fn one_failback_undoes_a_buffer_and_a_failover() {
         let args = [&["propose", "--cluster", "pxc-a/cluster1"], args].concat();
         let run = repo.leeward_with_env(&args, &[("LEEWARD_NOW", &now)]);
         run.assert_clean_exit();
-        let branch = repo.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads/leeward"]);
+        let branch = repo.git(&[
+            "for-each-ref",
+            "--format=%(refname:short)",
+            "refs/heads/leeward",
+        ]);
         repo.fast_forward(&branch);
         repo.git(&["branch", "-q", "-d", &branch]);
     };
-    merge_at_hour(1, &["--storage", "minio-a", "--to", "nas", "--incident", "buffer"]);
+    merge_at_hour(
+        1,
+        &[
+            "--storage",
+            "minio-a",
+            "--to",
+            "nas",
+            "--incident",
+            "buffer",
+        ],
+    );
     assert_eq!(build_backup_spec(&repo)["pitr"]["enabled"], false);
 
-    merge_at_hour(2, &["--storage", "nas", "--to", "minio-b", "--incident", "next"]);
-    assert_eq!(retentions(&build_backup_spec(&repo)), retentions(&before), "only the buffer keeps fewer backups");
+    merge_at_hour(
+        2,
+        &["--storage", "nas", "--to", "minio-b", "--incident", "next"],
+    );
+    assert_eq!(
+        retentions(&build_backup_spec(&repo)),
+        retentions(&before),
+        "only the buffer keeps fewer backups"
+    );
 
-    merge_at_hour(3, &["--incident", "next", "--stage", "resume", "--confirmed-backup", "full-1"]);
-    assert_eq!(build_backup_spec(&repo)["pitr"]["storageName"], "minio-b-binlogs");
+    merge_at_hour(
+        3,
+        &[
+            "--incident",
+            "next",
+            "--stage",
+            "resume",
+            "--confirmed-backup",
+            "full-1",
+        ],
+    );
+    assert_eq!(
+        build_backup_spec(&repo)["pitr"]["storageName"],
+        "minio-b-binlogs"
+    );
 
     let first_incident = ["--incident", "buffer"];
     let refused = merge_stage(&repo, "failback", Some(&[]), &first_incident);
-    let hint =
-        "leeward verify --incident next --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup --storage minio-a";
-    assert!(refused.code == 3 && refused.stderr.contains(hint), "{refused:?}");
+    let hint = "leeward verify --incident next --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup --storage minio-a";
+    assert!(
+        refused.code == 3 && refused.stderr.contains(hint),
+        "{refused:?}"
+    );
 
-    let run = merge_stage(&repo, "failback", Some(&[backup("minio-a")]), &first_incident);
+    let run = merge_stage(
+        &repo,
+        "failback",
+        Some(&[backup("minio-a")]),
+        &first_incident,
+    );
     run.assert_clean_exit();
     let after = build_backup_spec(&repo);
     assert_eq!(
@@ -251,7 +416,10 @@ fn one_failback_undoes_a_buffer_and_a_failover() {
         "binlogs are on S3 already"
     );
     let status = repo.leeward_details(&["status"]);
-    assert!(!status.stdout.contains("nas → minio-b") && !status.stdout.contains("reverted"), "{status:?}");
+    assert!(
+        !status.stdout.contains("nas → minio-b") && !status.stdout.contains("reverted"),
+        "{status:?}"
+    );
 
     let run = clean_up(&repo, Some(&[]), &first_incident);
     run.assert_clean_exit();
@@ -272,13 +440,23 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
             merge_stage(&repo, "protect", None, &args).success();
         }
         let second_incident = ["--incident", "minio-b-daily-1122"];
-        let run =
-            merge_stage(&repo, "resume", None, &[&second_incident[..], &["--confirmed-backup", "full-1"]].concat());
+        let run = merge_stage(
+            &repo,
+            "resume",
+            None,
+            &[&second_incident[..], &["--confirmed-backup", "full-1"]].concat(),
+        );
         run.assert_clean_exit();
 
         let before = build_backup_spec(&repo);
         let refused = clean_up(&repo, None, &["--incident", "minio-a-1122"]);
-        assert!(refused.code == 3 && refused.stderr.ends_with("hint: --incident minio-b-daily-1122\n"), "{refused:?}");
+        assert!(
+            refused.code == 3
+                && refused
+                    .stderr
+                    .ends_with("hint: --incident minio-b-daily-1122\n"),
+            "{refused:?}"
+        );
 
         let run = clean_up(&repo, live_backups, &second_incident);
         run.assert_clean_exit();
@@ -286,12 +464,24 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
         let mut after = build_backup_spec(&repo);
         if live_backups.is_some() {
             let storages: Vec<&String> = after["storages"].as_object().unwrap().keys().collect();
-            assert_eq!(storages, ["archive", "archive-binlogs", "archive-daily", "archive-weekly"]);
+            assert_eq!(
+                storages,
+                [
+                    "archive",
+                    "archive-binlogs",
+                    "archive-daily",
+                    "archive-weekly"
+                ]
+            );
             after["storages"] = before["storages"].clone();
         }
         assert_eq!(after, before);
         assert!(!repo.path().join("clusters/prod-a/pxc/recovery").exists());
-        assert!(repo.leeward(&["status"]).stdout.starts_with("No open incident"));
+        assert!(
+            repo.leeward(&["status"])
+                .stdout
+                .starts_with("No open incident")
+        );
     }
 }
 
@@ -299,11 +489,24 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
 fn a_second_cleanup_extends_the_patch_of_the_first() {
     let repo = TestRepo::gitops();
     for from in ["minio-a", "archive"] {
-        let args = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", "minio-b"];
+        let args = [
+            "--cluster",
+            "pxc-a/cluster1",
+            "--storage",
+            from,
+            "--to",
+            "minio-b",
+        ];
         merge_stage(&repo, "protect", None, &args).success();
     }
     let first = ["--incident", "minio-a-1122"];
-    merge_stage(&repo, "resume", None, &[&first[..], &["--confirmed-backup", "full-1"]].concat()).success();
+    merge_stage(
+        &repo,
+        "resume",
+        None,
+        &[&first[..], &["--confirmed-backup", "full-1"]].concat(),
+    )
+    .success();
     let before = build_backup_spec(&repo);
     for incident in ["minio-a-1122", "archive-1122"] {
         let run = clean_up(&repo, None, &["--incident", incident]);
@@ -318,22 +521,42 @@ fn a_second_cleanup_extends_the_patch_of_the_first() {
 fn clusters_of_one_name_in_two_namespaces_are_cleaned_up_together() {
     for is_unshared in [true, false] {
         let repo = TestRepo::gitops();
-        repo.write("clusters/all/kustomization.yaml", "resources:\n  - ../prod-a/pxc\n  - ../prod-b/pxc\n");
+        repo.write(
+            "clusters/all/kustomization.yaml",
+            "resources:\n  - ../prod-a/pxc\n  - ../prod-b/pxc\n",
+        );
         repo.replace("flux/pxc-a.yaml", "clusters/prod-a/pxc", "clusters/all");
         std::fs::remove_file(repo.path().join("flux/pxc-b.yaml")).unwrap();
         if is_unshared {
             for folder in ["clusters/prod-a/pxc", "clusters/prod-b/pxc"] {
-                repo.write(&format!("{folder}/cluster.yaml"), &repo.read("base/pxc/cluster.yaml"));
-                repo.replace(&format!("{folder}/kustomization.yaml"), "../../../base/pxc", "cluster.yaml");
+                repo.write(
+                    &format!("{folder}/cluster.yaml"),
+                    &repo.read("base/pxc/cluster.yaml"),
+                );
+                repo.replace(
+                    &format!("{folder}/kustomization.yaml"),
+                    "../../../base/pxc",
+                    "cluster.yaml",
+                );
             }
         }
         repo.commit("one root");
 
-        merge_stage(&repo, "protect", None, &["--storage", "archive", "--to", "minio-b"]).success();
+        merge_stage(
+            &repo,
+            "protect",
+            None,
+            &["--storage", "archive", "--to", "minio-b"],
+        )
+        .success();
         let run = clean_up(&repo, None, &[]);
         run.assert_clean_exit();
         let patches = repo.git(&["ls-files", "clusters/all/backup-*"]);
-        assert_eq!(patches.lines().count(), if is_unshared { 0 } else { 2 }, "{patches}");
+        assert_eq!(
+            patches.lines().count(),
+            if is_unshared { 0 } else { 2 },
+            "{patches}"
+        );
     }
 }
 
@@ -344,10 +567,21 @@ fn backups_return_to_the_storages_that_schedules_wrote_to() {
         let args = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", to];
         merge_stage(&repo, "protect", None, &args).success();
     }
-    let failback = ["plan", "--stage", "failback", "--incident", "minio-b-daily-1122", "--confirmed-backup", "full-1"];
+    let failback = [
+        "plan",
+        "--stage",
+        "failback",
+        "--incident",
+        "minio-b-daily-1122",
+        "--confirmed-backup",
+        "full-1",
+    ];
     let run = repo.leeward(&failback);
     let headline = "Bring the backups of pxc-a/cluster1 back to minio-b-daily, minio-b-weekly\n";
-    assert!(run.stdout.starts_with(headline) && !run.stdout.contains("binlogs"), "{run:?}");
+    assert!(
+        run.stdout.starts_with(headline) && !run.stdout.contains("binlogs"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -357,10 +591,18 @@ fn refuses_to_end_an_unmerged_incident_or_to_clean_up_directly() {
     for stage in ["failback", "cleanup"] {
         repo.assert_refuses(&["propose", "--stage", stage], 2, error);
     }
-    repo.assert_refuses(&["propose", "--stage", "failback", "--storage", "minio-a"], 2, error);
+    repo.assert_refuses(
+        &["propose", "--stage", "failback", "--storage", "minio-a"],
+        2,
+        error,
+    );
 
     let direct = "error: stage cleanup changes files, not the cluster\nhint: leave out --direct\n";
-    repo_after_move(unshare_base).assert_refuses(&["plan", "--stage", "cleanup", "--direct"], 3, direct);
+    repo_after_move(unshare_base).assert_refuses(
+        &["plan", "--stage", "cleanup", "--direct"],
+        3,
+        direct,
+    );
 }
 
 #[test]
@@ -368,25 +610,45 @@ fn failback_and_cleanup_of_a_rotation_restore_every_file() {
     let repo = TestRepo::gitops();
     let before = build_backup_spec(&repo);
     let original_tree = repo.rev_parse("HEAD^{tree}");
-    let rotate = ["--action", "rotate", "--storage", "minio-a", "--cluster", "pxc-a/cluster1"];
+    let rotate = [
+        "--action",
+        "rotate",
+        "--storage",
+        "minio-a",
+        "--cluster",
+        "pxc-a/cluster1",
+    ];
     for is_renamed in [true, false] {
-        let secret: &[&str] = if is_renamed { &["--credentials-secret", "new-keys"] } else { &[] };
+        let secret: &[&str] = if is_renamed {
+            &["--credentials-secret", "new-keys"]
+        } else {
+            &[]
+        };
         merge_stage(&repo, "protect", None, &[&rotate, secret].concat()).success();
         if is_renamed {
             // No backup can use the old Secret before this is merged.
             let run = merge_stage(&repo, "failback", None, &[]);
             run.assert_clean_exit();
             let after = build_backup_spec(&repo);
-            assert_eq!((&after["storages"], &after["pitr"]["enabled"]), (&before["storages"], &json!(false)));
+            assert_eq!(
+                (&after["storages"], &after["pitr"]["enabled"]),
+                (&before["storages"], &json!(false))
+            );
         }
         let refused = merge_stage(&repo, "failback", None, &[]);
-        assert!(refused.code == 3 && refused.stderr.contains("unconfirmed"), "{refused:?}");
+        assert!(
+            refused.code == 3 && refused.stderr.contains("unconfirmed"),
+            "{refused:?}"
+        );
 
         let run = merge_stage(&repo, "failback", None, &["--confirmed-backup", "full-1"]);
         run.assert_clean_exit();
         assert_eq!(build_backup_spec(&repo), before);
         let status = repo.leeward_details(&["status"]).stdout;
-        assert!(status.contains("failback") && !status.contains("without effect"), "{status}");
+        assert!(
+            status.contains("failback") && !status.contains("without effect"),
+            "{status}"
+        );
 
         clean_up(&repo, None, &[]).success();
         assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);

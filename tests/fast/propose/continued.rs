@@ -16,14 +16,24 @@ fn repo_with_proposal() -> TestRepo {
 
 /// Runs leeward two days later, when a new incident would get another id. The details name the continued incident.
 fn run_later(repo: &TestRepo, args: &[&str]) -> Run {
-    repo.leeward_with_env(args, &[("LEEWARD_NOW", "2026-11-24T10:00:00Z"), ("LEEWARD_DETAILS", "1")])
+    repo.leeward_with_env(
+        args,
+        &[
+            ("LEEWARD_NOW", "2026-11-24T10:00:00Z"),
+            ("LEEWARD_DETAILS", "1"),
+        ],
+    )
 }
 
 /// Asserts that a run continued the existing incident instead of opening a new one.
 #[track_caller]
 fn assert_continued(run: &Run) {
     run.assert_clean_exit();
-    assert!(run.stdout.contains("incident-continued: incident `minio-a-1122`, opened 2026-11-22T10:00:00Z"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("incident-continued: incident `minio-a-1122`, opened 2026-11-22T10:00:00Z"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -33,10 +43,18 @@ fn repeating_a_proposal_adds_no_commit() {
     let first = repo.leeward(&FAILOVER);
     first.assert_clean_exit();
     let tip = repo.rev_parse(BRANCH);
-    assert!(first.stdout.contains(&format!("committed {} on {BRANCH}\n", &tip[..7])));
+    assert!(
+        first
+            .stdout
+            .contains(&format!("committed {} on {BRANCH}\n", &tip[..7]))
+    );
 
     let second = run_later(&repo, &FAILOVER);
-    assert!(second.stdout.contains(&format!("already proposed: {} on {BRANCH}\n", &tip[..7])));
+    assert!(
+        second
+            .stdout
+            .contains(&format!("already proposed: {} on {BRANCH}\n", &tip[..7]))
+    );
     assert_eq!(repo.rev_parse(BRANCH), tip);
 }
 
@@ -50,16 +68,31 @@ fn continues_a_merged_incident() {
     assert_continued(&run);
     assert!(run.stdout.contains("in the base already: "), "{run:?}");
 
-    let resume = ["propose", "--cluster", "pxc-a/cluster1", "--stage", "resume", "--confirmed-backup", "manual-1"];
+    let resume = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "manual-1",
+    ];
     let run = run_later(&repo, &resume);
     assert_continued(&run);
     let branch = "leeward/minio-a-1122/resume";
-    let incident = repo.show(branch, "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml");
+    let incident = repo.show(
+        branch,
+        "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
+    );
     assert!(
-        incident.contains("stage: \"resume\"") && incident.contains("confirmed_backup: \"manual-1\""),
+        incident.contains("stage: \"resume\"")
+            && incident.contains("confirmed_backup: \"manual-1\""),
         "{incident}"
     );
-    assert!(incident.contains("opened_at: \"2026-11-22T10:00:00Z\""), "{incident}");
+    assert!(
+        incident.contains("opened_at: \"2026-11-22T10:00:00Z\""),
+        "{incident}"
+    );
 }
 
 #[test]
@@ -73,7 +106,13 @@ fn continues_an_incident_of_a_remote_branch() {
     let run = run_later(&other, &FAILOVER);
     assert_continued(&run);
     let tip = repo.rev_parse(BRANCH);
-    assert!(run.stdout.starts_with(&format!("already proposed: {} on origin/{BRANCH}\n", &tip[..7])), "{run:?}");
+    assert!(
+        run.stdout.starts_with(&format!(
+            "already proposed: {} on origin/{BRANCH}\n",
+            &tip[..7]
+        )),
+        "{run:?}"
+    );
 
     let run = run_later(&other, &failover_with(&["--retention", "3"]));
     assert_continued(&run);
@@ -83,36 +122,80 @@ fn continues_an_incident_of_a_remote_branch() {
 #[test]
 fn numbers_an_incident_whose_id_is_taken() {
     let repo = repo_with_proposal();
-    let run = repo.leeward(&["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "nas"]);
+    let run = repo.leeward(&[
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+        "--to",
+        "nas",
+    ]);
     run.assert_clean_exit();
-    assert!(run.stdout.contains("warning   incident-open: incident `minio-a-1122` (failover) is open"), "{run:?}");
-    assert!(run.stdout.contains(" on leeward/minio-a-1122-2/protect\n"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("warning   incident-open: incident `minio-a-1122` (failover) is open"),
+        "{run:?}"
+    );
+    assert!(
+        run.stdout.contains(" on leeward/minio-a-1122-2/protect\n"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn a_second_failure_after_failback_opens_a_new_incident() {
     let repo = repo_with_proposal();
     repo.fast_forward(BRANCH);
-    let failback = ["propose", "--incident", "minio-a-1122", "--stage", "failback", "--confirmed-backup", "manual-1"];
+    let failback = [
+        "propose",
+        "--incident",
+        "minio-a-1122",
+        "--stage",
+        "failback",
+        "--confirmed-backup",
+        "manual-1",
+    ];
     repo.leeward(&failback).success();
     repo.fast_forward("leeward/minio-a-1122/failback");
 
     let run = run_later(&repo, &FAILOVER);
     run.assert_clean_exit();
-    assert!(run.stdout.contains(" on leeward/minio-a-1124/protect\n"), "{run:?}");
+    assert!(
+        run.stdout.contains(" on leeward/minio-a-1124/protect\n"),
+        "{run:?}"
+    );
 
     repo.fast_forward("leeward/minio-a-1124/protect");
     let status = run_later(&repo, &["status"]).stdout;
-    assert!(status.contains("failback, superseded") && !status.contains("--stage failback"), "{status}");
+    assert!(
+        status.contains("failback, superseded") && !status.contains("--stage failback"),
+        "{status}"
+    );
 }
 
 #[test]
 fn the_storage_flag_accepts_the_name_of_a_target() {
     let repo = repo_with_proposal();
     repo.fast_forward(BRANCH);
-    let run = run_later(&repo, &["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-b", "--to", "nas"]);
+    let run = run_later(
+        &repo,
+        &[
+            "plan",
+            "--cluster",
+            "pxc-a/cluster1",
+            "--storage",
+            "minio-b",
+            "--to",
+            "nas",
+        ],
+    );
     run.assert_clean_exit();
-    assert!(run.stdout.starts_with("Move the backups of pxc-a/cluster1 from minio-b-daily to nas\n"), "{run:?}");
+    assert!(
+        run.stdout
+            .starts_with("Move the backups of pxc-a/cluster1 from minio-b-daily to nas\n"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -121,13 +204,23 @@ fn a_second_cluster_can_resume_only_after_the_first_is_merged() {
     repo.leeward(&["propose", "--storage", "minio-a"]).success();
     repo.fast_forward(BRANCH);
     let resume = |cluster: &str| {
-        let proof = ["--incident", "minio-a-1122", "--stage", "resume", "--confirmed-backup", "manual-1"];
+        let proof = [
+            "--incident",
+            "minio-a-1122",
+            "--stage",
+            "resume",
+            "--confirmed-backup",
+            "manual-1",
+        ];
         repo.leeward(&[&["propose", "--cluster", cluster], &proof[..]].concat())
     };
     resume("pxc-a/cluster1").success();
     let refused = resume("pxc-b/cluster1");
     assert!(
-        refused.code == 3 && refused.stderr.ends_with("hint: leeward status --incident minio-a-1122\n"),
+        refused.code == 3
+            && refused
+                .stderr
+                .ends_with("hint: leeward status --incident minio-a-1122\n"),
         "{refused:?}"
     );
 
@@ -139,24 +232,41 @@ fn a_second_cluster_can_resume_only_after_the_first_is_merged() {
 fn an_overlay_that_no_longer_fits_the_manifests_is_rendered_again() {
     let repo = repo_with_proposal();
     repo.fast_forward(BRANCH);
-    let hourly = "    schedule:\n    - {name: hourly, schedule: \"0 * * * *\", storageName: archive}\n";
+    let hourly =
+        "    schedule:\n    - {name: hourly, schedule: \"0 * * * *\", storageName: archive}\n";
     repo.replace("base/pxc/cluster.yaml", "    schedule:\n", hourly);
     repo.commit("another schedule");
     assert_eq!(repo.leeward(&["build", "clusters/prod-a/pxc"]).code, 3);
 
     let run = repo.leeward(&FAILOVER);
     run.assert_clean_exit();
-    assert!(run.stdout.contains("root-unbuildable: `clusters/prod-a/pxc` does not build since"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("root-unbuildable: `clusters/prod-a/pxc` does not build since"),
+        "{run:?}"
+    );
 
     repo.fast_forward(BRANCH);
     let built = repo.leeward(&["build", "clusters/prod-a/pxc"]).stdout;
-    assert!(built.contains("- name: hourly\n") && built.contains("- name: daily-minio-a-1122\n"), "{built}");
+    assert!(
+        built.contains("- name: hourly\n") && built.contains("- name: daily-minio-a-1122\n"),
+        "{built}"
+    );
 }
 
 #[test]
 fn refuses_an_id_of_another_action() {
-    let args =
-        ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "nas", "--incident", "minio-a-1122"];
+    let args = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+        "--to",
+        "nas",
+        "--incident",
+        "minio-a-1122",
+    ];
     repo_with_proposal().assert_refuses(
         &[&args[..], &["--action", "buffer"]].concat(),
         3,
@@ -188,7 +298,11 @@ fn keeps_user_commits_on_the_branch_unless_they_edit_the_overlay() {
     repo.git(&["switch", "-q", "main"]);
 
     let run = run_later(&repo, &FAILOVER);
-    assert_eq!((run.code, repo.rev_parse(BRANCH)), (3, manual_commit.clone()), "{run:?}");
+    assert_eq!(
+        (run.code, repo.rev_parse(BRANCH)),
+        (3, manual_commit.clone()),
+        "{run:?}"
+    );
     assert!(run.stderr.contains(&manual_commit[..7]), "{run:?}");
 }
 
@@ -199,23 +313,49 @@ fn an_edited_branch_counts_as_proposed_only_if_it_still_matches_the_plan() {
     // Users may add objects that the recovery needs.
     let config_map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: who-to-call}\n";
     repo.write("base/pxc/more.yaml", config_map);
-    repo.replace("base/pxc/kustomization.yaml", "resources:\n", "resources:\n- more.yaml\n");
+    repo.replace(
+        "base/pxc/kustomization.yaml",
+        "resources:\n",
+        "resources:\n- more.yaml\n",
+    );
     let harmless_commit = repo.commit("more");
     repo.git(&["switch", "-q", "main"]);
 
     let run = repo.leeward(&FAILOVER);
-    assert!(run.stdout.starts_with(&format!("already proposed: {} on {BRANCH}\n", &harmless_commit[..7])), "{run:?}");
+    assert!(
+        run.stdout.starts_with(&format!(
+            "already proposed: {} on {BRANCH}\n",
+            &harmless_commit[..7]
+        )),
+        "{run:?}"
+    );
 
     repo.git(&["switch", "-q", BRANCH]);
-    repo.replace("base/pxc/cluster.yaml", "schedule: 0 0 * * *\n", "schedule: 0 1 * * *\n");
+    repo.replace(
+        "base/pxc/cluster.yaml",
+        "schedule: 0 0 * * *\n",
+        "schedule: 0 1 * * *\n",
+    );
     let tip = repo.commit("another hour");
     repo.git(&["switch", "-q", "main"]);
 
     let run = repo.leeward(&FAILOVER);
-    assert_eq!((run.code, run.stdout.as_str(), repo.rev_parse(BRANCH)), (3, "", tip.clone()), "{run:?}");
+    assert_eq!(
+        (run.code, run.stdout.as_str(), repo.rev_parse(BRANCH)),
+        (3, "", tip.clone()),
+        "{run:?}"
+    );
     let base = repo.rev_parse("main");
-    assert!(run.stderr.contains("differs from the plan at `/spec/backup/schedule/"), "{run:?}");
-    assert!(run.stderr.ends_with(&format!("\nhint: git log {}..{}\n", &base[..7], &tip[..7])), "{run:?}");
+    assert!(
+        run.stderr
+            .contains("differs from the plan at `/spec/backup/schedule/"),
+        "{run:?}"
+    );
+    assert!(
+        run.stderr
+            .ends_with(&format!("\nhint: git log {}..{}\n", &base[..7], &tip[..7])),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -230,27 +370,48 @@ fn merges_the_base_only_if_it_changed_a_proposed_file() {
     assert_eq!(repo.rev_parse(BRANCH), first);
 
     let file = "clusters/prod-a/pxc/kustomization.yaml";
-    repo.write(file, &repo.read(file).replace("kind: Kustomization\n", "kind: Kustomization\n# ours\n"));
+    repo.write(
+        file,
+        &repo
+            .read(file)
+            .replace("kind: Kustomization\n", "kind: Kustomization\n# ours\n"),
+    );
     let base = repo.commit("related");
 
     let run = repo.leeward(&FAILOVER);
     run.assert_clean_exit();
-    assert_eq!(repo.git(&["log", "-1", "--format=%P", BRANCH]), format!("{first} {base}"));
+    assert_eq!(
+        repo.git(&["log", "-1", "--format=%P", BRANCH]),
+        format!("{first} {base}")
+    );
     let merged = repo.show(BRANCH, file);
-    assert!(merged.contains("# ours") && merged.contains("recovery/minio-a-1122"), "{merged}");
+    assert!(
+        merged.contains("# ours") && merged.contains("recovery/minio-a-1122"),
+        "{merged}"
+    );
 }
 
 #[test]
 fn signs_according_to_the_git_config_unless_a_flag_overrides_it() {
     let repo = TestRepo::gitops();
     let key = repo.temp_dir().join("key");
-    let keygen = Run::from_command(repo.command("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(&key));
+    let keygen = Run::from_command(
+        repo.command("ssh-keygen")
+            .args(["-q", "-t", "ed25519", "-N", "", "-f"])
+            .arg(&key),
+    );
     assert_eq!(keygen.code, 0, "{keygen:?}");
-    for (name, value) in [("gpg.format", "ssh"), ("user.signingkey", key.to_str().unwrap()), ("commit.gpgsign", "true")]
-    {
+    for (name, value) in [
+        ("gpg.format", "ssh"),
+        ("user.signingkey", key.to_str().unwrap()),
+        ("commit.gpgsign", "true"),
+    ] {
         repo.git(&["config", name, value]);
     }
-    let is_signed = |branch: &str| repo.git(&["cat-file", "commit", branch]).contains("-----BEGIN SSH SIGNATURE-----");
+    let is_signed = |branch: &str| {
+        repo.git(&["cat-file", "commit", branch])
+            .contains("-----BEGIN SSH SIGNATURE-----")
+    };
     for (incident, flags, signed) in [("as-set", &[][..], true), ("never", &["--no-sign"], false)] {
         let run = repo.leeward(&[&failover_with(&["--incident", incident])[..], flags].concat());
         run.assert_clean_exit();
@@ -258,7 +419,8 @@ fn signs_according_to_the_git_config_unless_a_flag_overrides_it() {
     }
     repo.git(&["config", "commit.gpgsign", "false"]);
     for (incident, flags, signed) in [("unset", &[][..], false), ("always", &["--sign"], true)] {
-        repo.leeward(&[&failover_with(&["--incident", incident])[..], flags].concat()).success();
+        repo.leeward(&[&failover_with(&["--incident", incident])[..], flags].concat())
+            .success();
         assert_eq!(is_signed(&format!("leeward/{incident}/protect")), signed);
     }
 }

@@ -21,14 +21,23 @@ fn create_sites() -> TwoSites {
     let sites = TwoSites::new("clusters: {'eu:shop/db': {context: prod-a}}\n");
     sites.move_namespace_to_sites();
     sites.repo.replace(MANIFEST, "1.20.0", "1.19.0");
-    sites.repo.replace(MANIFEST, "    pitr:\n", &format!("{TAPE_STORAGE}    pitr:\n"));
-    sites.repo.append(MANIFEST, "    - name: monthly\n      schedule: 0 4 1 * *\n      storageName: tape\n");
+    sites.repo.replace(
+        MANIFEST,
+        "    pitr:\n",
+        &format!("{TAPE_STORAGE}    pitr:\n"),
+    );
+    sites.repo.append(
+        MANIFEST,
+        "    - name: monthly\n      schedule: 0 4 1 * *\n      storageName: tape\n",
+    );
 
     // The controller of `us` is configured in another repository.
     let mut flux = flux_kustomization("eu", "./eu");
     flux["spec"]["postBuild"]["substitute"] =
         json!({"KEEP": "5", "PITR": "true", "LOGS": "old-binlogs", "POOL": "backup"});
-    sites.repo.write("flux/eu.yaml", &serde_yaml::to_string(&flux).unwrap());
+    sites
+        .repo
+        .write("flux/eu.yaml", &serde_yaml::to_string(&flux).unwrap());
 
     sites.add_targets(&["second-site", "third-site"]);
     sites
@@ -45,7 +54,10 @@ fn insert_first_schedule(sites: &TwoSites) {
 /// Rewrites every file of `eu`, including leeward's, each in a separate commit.
 fn reformat(sites: &TwoSites, format: fn(&Value) -> String) {
     for file in sites.repo.git(&["ls-files", "eu"]).lines() {
-        sites.repo.write(file, &format(&serde_yaml::from_str(&sites.repo.read(file)).unwrap()));
+        sites.repo.write(
+            file,
+            &format(&serde_yaml::from_str(&sites.repo.read(file)).unwrap()),
+        );
         sites.repo.commit("format");
     }
 }
@@ -53,16 +65,26 @@ fn reformat(sites: &TwoSites, format: fn(&Value) -> String) {
 /// Starts an API server without Backups and returns the flags of a cleanup that reads it.
 fn cleanup_flags(sites: &TwoSites) -> String {
     // Flux substitutes the variable before the API server, which accepts only a boolean there, sees it.
-    let manifest = sites.repo.leeward(&["build", "eu"]).stdout.replace("${PITR}", "true");
+    let manifest = sites
+        .repo
+        .leeward(&["build", "eu"])
+        .stdout
+        .replace("${PITR}", "true");
     let built: Value = serde_yaml::from_str(&manifest).unwrap_or_default();
     let mut cluster: Value = serde_yaml::from_str(CLUSTER).unwrap();
     cluster["spec"] = built["spec"].clone();
 
     let responses = [
-        (pxc_path("shop", "perconaxtradbclusterbackups", ""), backup_list(&[])),
+        (
+            pxc_path("shop", "perconaxtradbclusterbackups", ""),
+            backup_list(&[]),
+        ),
         (pxc_path("shop", "perconaxtradbclusters", "db"), cluster),
     ];
-    format!("--stage cleanup --context prod-a --kubeconfig {}", serve_json(&sites.repo, responses).display())
+    format!(
+        "--stage cleanup --context prod-a --kubeconfig {}",
+        serve_json(&sites.repo, responses).display()
+    )
 }
 
 /// Merges the cleanup stage, asserts that the overlay is gone, and returns leeward's output.
@@ -76,8 +98,10 @@ fn clean_up(sites: &TwoSites) -> String {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn an_incident_continues_after_a_formatter() {
-    let formats: [fn(&Value) -> String; 2] =
-        [|value| serde_yaml::to_string(value).unwrap(), |value| format!("{value:#}\n")];
+    let formats: [fn(&Value) -> String; 2] = [
+        |value| serde_yaml::to_string(value).unwrap(),
+        |value| format!("{value:#}\n"),
+    ];
     for format in formats {
         for activation in ["component", "append"] {
             let sites = create_sites();
@@ -92,13 +116,20 @@ fn an_incident_continues_after_a_formatter() {
             assert_eq!(sites.repo.rev_parse("HEAD"), head);
 
             sites.propose_and_merge(RESUME);
-            assert_eq!(sites.build_spec("eu")["pitr"], json!({"enabled": true, "storageName": "second-site-binlogs"}));
+            assert_eq!(
+                sites.build_spec("eu")["pitr"],
+                json!({"enabled": true, "storageName": "second-site-binlogs"})
+            );
 
             sites.propose_and_merge(FAILBACK);
             reformat(&sites, format);
             clean_up(&sites);
-            let kustomization: Value = serde_yaml::from_str(&sites.repo.read(KUSTOMIZATION)).unwrap();
-            assert_eq!(kustomization, json!({"namespace": "shop", "resources": ["../base"]}));
+            let kustomization: Value =
+                serde_yaml::from_str(&sites.repo.read(KUSTOMIZATION)).unwrap();
+            assert_eq!(
+                kustomization,
+                json!({"namespace": "shop", "resources": ["../base"]})
+            );
             assert_eq!(sites.build_spec("eu"), before);
         }
     }
@@ -149,7 +180,11 @@ fn a_changed_namespace_has_to_be_confirmed_in_the_incident() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn later_stages_fit_the_overlay_to_edited_schedules() {
-    for (stage, storage) in [(RESUME, "second-site"), ("--stage cleanup", "second-site"), (FAILBACK, "old")] {
+    for (stage, storage) in [
+        (RESUME, "second-site"),
+        ("--stage cleanup", "second-site"),
+        (FAILBACK, "old"),
+    ] {
         let sites = create_sites();
         sites.propose_and_merge(FAILOVER);
         sites.propose_and_merge(RESUME);
@@ -173,12 +208,18 @@ fn cleanup_never_returns_a_renamed_schedule_to_the_failed_storage() {
     sites.propose_and_merge(RESUME);
     sites.edit(MANIFEST, "daily", "nightly");
 
-    sites.repo.write("flux/us.yaml", &sites.repo.read("flux/eu.yaml").replace("eu", "us"));
+    sites.repo.write(
+        "flux/us.yaml",
+        &sites.repo.read("flux/eu.yaml").replace("eu", "us"),
+    );
     sites.repo.commit("deploy the other site");
 
     for stage in ["resume", "failback", "cleanup"] {
         let run = sites.repo.leeward(&["plan", "--stage", stage]);
-        assert!(run.code == 3 && run.stderr.contains("/spec/backup/schedule/0/name"), "{run:?}");
+        assert!(
+            run.code == 3 && run.stderr.contains("/spec/backup/schedule/0/name"),
+            "{run:?}"
+        );
     }
 }
 
@@ -194,19 +235,30 @@ fn the_permanent_patch_survives_edits_of_the_base() {
         sites.propose_and_merge(RESUME);
 
         let output = clean_up(&sites);
-        assert!(output.contains("schedules-overridden: `eu/backup-second-site.yaml`"), "{output}");
+        assert!(
+            output.contains("schedules-overridden: `eu/backup-second-site.yaml`"),
+            "{output}"
+        );
         assert_eq!(sites.build_spec("us"), other_site);
         let mut expected = sites.build_spec("eu");
         assert_eq!(expected["storages"].get("old"), None);
 
         insert_first_schedule(&sites);
         sites.edit(MANIFEST, "daily", "nightly");
-        sites.edit(MANIFEST, "credentialsSecret: keys", "credentialsSecret: rotated");
+        sites.edit(
+            MANIFEST,
+            "credentialsSecret: keys",
+            "credentialsSecret: rotated",
+        );
         expected["storages"]["tape"]["s3"]["credentialsSecret"] = json!("rotated");
         assert_eq!(sites.build_spec("eu"), expected);
 
         let text = sites.repo.read(MANIFEST);
-        sites.edit(MANIFEST, &text[text.find("      old:").unwrap()..text.find("      tape:").unwrap()], "");
+        sites.edit(
+            MANIFEST,
+            &text[text.find("      old:").unwrap()..text.find("      tape:").unwrap()],
+            "",
+        );
         assert_eq!(sites.build_spec("eu"), expected);
     }
 }
@@ -233,7 +285,10 @@ fn another_open_incident_can_fail_back_after_a_cleanup() {
 #[test]
 fn flux_variables_are_kept_or_reported_as_replaced() {
     for is_shared in [true, false] {
-        for retention in ["keep: ${KEEP}", "retention: {type: count, count: '${KEEP}'}"] {
+        for retention in [
+            "keep: ${KEEP}",
+            "retention: {type: count, count: '${KEEP}'}",
+        ] {
             let sites = create_sites();
             if !is_shared {
                 // Cleanup can edit the base only if no other site includes it.
@@ -242,7 +297,11 @@ fn flux_variables_are_kept_or_reported_as_replaced() {
             sites.edit(MANIFEST, "keep: 3", retention);
             sites.edit(MANIFEST, "enabled: true", "enabled: ${PITR}");
             sites.edit(MANIFEST, "storageName: old-binlogs", "storageName: ${LOGS}");
-            sites.edit(MANIFEST, "      old:\n", "      old:\n        nodeSelector: {pool: '${POOL}'}\n");
+            sites.edit(
+                MANIFEST,
+                "      old:\n",
+                "      old:\n        nodeSelector: {pool: '${POOL}'}\n",
+            );
 
             sites.propose_and_merge(FAILOVER);
             sites.edit("flux/eu.yaml", "'5'", "'30'");
@@ -252,9 +311,22 @@ fn flux_variables_are_kept_or_reported_as_replaced() {
             let spec = sites.build_spec("eu");
             assert_eq!(spec["schedule"][0]["retention"]["count"], "${KEEP}");
             assert_eq!(spec["pitr"]["enabled"], "${PITR}");
-            assert_eq!(spec["storages"]["second-site"]["nodeSelector"]["pool"], "${POOL}");
-            assert!(output.matches("variable-replaced").count() == 1 && output.contains("`LOGS`"), "{output}");
-            assert_eq!(sites.repo.path().join("eu/backup-second-site.yaml").exists(), is_shared);
+            assert_eq!(
+                spec["storages"]["second-site"]["nodeSelector"]["pool"],
+                "${POOL}"
+            );
+            assert!(
+                output.matches("variable-replaced").count() == 1 && output.contains("`LOGS`"),
+                "{output}"
+            );
+            assert_eq!(
+                sites
+                    .repo
+                    .path()
+                    .join("eu/backup-second-site.yaml")
+                    .exists(),
+                is_shared
+            );
         }
     }
 }
@@ -273,7 +345,10 @@ fn a_storage_stays_while_a_late_build_step_names_it() {
     let before = sites.build_spec("eu");
 
     let output = clean_up(&sites);
-    assert!(output.contains("storage-referenced") && output.contains("`eu/bucket.yaml`"), "{output}");
+    assert!(
+        output.contains("storage-referenced") && output.contains("`eu/bucket.yaml`"),
+        "{output}"
+    );
     assert!(!output.contains("secret-unused"), "{output}");
     assert_eq!(sites.build_spec("eu"), before);
 
@@ -297,12 +372,18 @@ fn repeated_outages_get_new_names_and_share_one_patch() {
         let schedule = &sites.build_spec("eu")["schedule"][0];
         let name = schedule["name"].as_str().unwrap().to_owned();
         assert_eq!(schedule["storageName"], target);
-        assert!(name.len() <= 57 && !names.contains(&name), "{name} after {names:?}");
+        assert!(
+            name.len() <= 57 && !names.contains(&name),
+            "{name} after {names:?}"
+        );
         names.push(name);
         storage = target;
     }
 
-    assert_eq!(sites.repo.git(&["ls-files", "eu/backup-*"]), "eu/backup-second-site.yaml");
+    assert_eq!(
+        sites.repo.git(&["ls-files", "eu/backup-*"]),
+        "eu/backup-second-site.yaml"
+    );
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -317,9 +398,15 @@ fn a_rotation_resumes_binlogs_in_their_own_bucket() {
     assert!(!clean_up(&sites).contains("schedules-overridden"));
 
     let spec = sites.build_spec("eu");
-    assert_eq!(spec["pitr"], json!({"enabled": true, "storageName": "old-binlogs"}));
+    assert_eq!(
+        spec["pitr"],
+        json!({"enabled": true, "storageName": "old-binlogs"})
+    );
     assert_eq!(spec["storages"]["old-binlogs"]["s3"]["bucket"], "logs");
-    assert_eq!(spec["storages"]["old-binlogs"]["s3"]["credentialsSecret"], "fresh");
+    assert_eq!(
+        spec["storages"]["old-binlogs"]["s3"]["credentialsSecret"],
+        "fresh"
+    );
 }
 
 #[test]
@@ -330,6 +417,9 @@ fn only_a_running_collector_gets_a_timeout_warning() {
         sites.edit(MANIFEST, "enabled: true", &format!("enabled: {is_enabled}"));
         sites.propose_and_merge(&format!("{FAILOVER} --action move"));
 
-        assert_eq!(sites.propose_and_merge(RESUME).contains("pitr-timeout"), is_enabled);
+        assert_eq!(
+            sites.propose_and_merge(RESUME).contains("pitr-timeout"),
+            is_enabled
+        );
     }
 }

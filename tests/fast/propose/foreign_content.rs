@@ -4,7 +4,14 @@
 use crate::support::repo::TestRepo;
 
 /// A failover of every cluster.
-const ALL: [&str; 6] = ["propose", "--all", "--storage", "minio-a", "--to", "minio-b"];
+const ALL: [&str; 6] = [
+    "propose",
+    "--all",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+];
 
 /// Returns the content of an `incident.yaml`.
 fn incident(id: &str, root: &str) -> String {
@@ -24,8 +31,17 @@ fn changed_paths(repo: &TestRepo, branch: &str) -> String {
 #[test]
 fn a_proposal_for_one_cluster_does_not_drop_another_from_the_branch() {
     let repo = TestRepo::gitops();
-    let propose_for =
-        |cluster: &str| repo.leeward(&["propose", "--cluster", cluster, "--storage", "minio-a", "--to", "minio-b"]);
+    let propose_for = |cluster: &str| {
+        repo.leeward(&[
+            "propose",
+            "--cluster",
+            cluster,
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+        ])
+    };
     propose_for("pxc-a/cluster1").success();
     let before = repo.rev_parse("leeward/minio-a-1122/protect");
 
@@ -40,7 +56,8 @@ fn a_proposal_for_one_cluster_does_not_drop_another_from_the_branch() {
     repo.leeward(&ALL).success();
     let changed_paths = changed_paths(&repo, "leeward/minio-a-1122/protect");
     assert!(
-        changed_paths.contains("prod-a/pxc/recovery") && changed_paths.contains("prod-b/pxc/recovery"),
+        changed_paths.contains("prod-a/pxc/recovery")
+            && changed_paths.contains("prod-b/pxc/recovery"),
         "{changed_paths}"
     );
 }
@@ -48,41 +65,71 @@ fn a_proposal_for_one_cluster_does_not_drop_another_from_the_branch() {
 #[test]
 fn an_incident_file_in_the_wrong_folder_is_reported_and_ignored() {
     let repo = TestRepo::gitops();
-    repo.write("other/recovery/prod/incident.yaml", &incident("evil", "clusters/prod-a/pxc"));
+    repo.write(
+        "other/recovery/prod/incident.yaml",
+        &incident("evil", "clusters/prod-a/pxc"),
+    );
     repo.write("other/recovery/prod/important.yaml", "kept: true\n");
     repo.write("docs/recovery/x/incident.yaml", "leeward/v1: [\n");
     repo.commit("planted");
 
     let run = repo.leeward(&ALL);
     assert_eq!(run.code, 0, "{run:?}");
-    assert!(run.stdout.contains("incident-strange: `other/recovery/prod/incident.yaml`"), "{}", run.stdout);
+    assert!(
+        run.stdout
+            .contains("incident-strange: `other/recovery/prod/incident.yaml`"),
+        "{}",
+        run.stdout
+    );
     let changed_paths = changed_paths(&repo, "leeward/minio-a-1122/protect");
-    assert!(!changed_paths.contains("other/") && !changed_paths.contains("docs/"), "{changed_paths}");
+    assert!(
+        !changed_paths.contains("other/") && !changed_paths.contains("docs/"),
+        "{changed_paths}"
+    );
 }
 
 #[test]
 fn user_files_in_the_overlay_folder_are_not_overwritten() {
     let repo = TestRepo::gitops();
-    repo.write("clusters/prod-a/pxc/recovery/minio-a-1122/kustomization.yaml", "resources: []\n");
+    repo.write(
+        "clusters/prod-a/pxc/recovery/minio-a-1122/kustomization.yaml",
+        "resources: []\n",
+    );
     repo.commit("occupied");
 
     let run = repo.leeward(&ALL);
     assert_eq!((run.code, run.stdout.as_str()), (3, ""));
     assert!(
-        run.stderr.contains("`clusters/prod-a/pxc/recovery/minio-a-1122/kustomization.yaml` already exists"),
+        run.stderr.contains(
+            "`clusters/prod-a/pxc/recovery/minio-a-1122/kustomization.yaml` already exists"
+        ),
         "{}",
         run.stderr
     );
     let repo = TestRepo::gitops();
     repo.leeward(&ALL).success();
     repo.git(&["merge", "-q", "leeward/minio-a-1122/protect"]);
-    repo.write("clusters/prod-a/pxc/recovery/minio-a-1122/NOTES.md", "mine\n");
+    repo.write(
+        "clusters/prod-a/pxc/recovery/minio-a-1122/NOTES.md",
+        "mine\n",
+    );
     repo.commit("notes");
 
-    let resume = ["propose", "--cluster", "pxc-a/cluster1", "--stage", "resume", "--confirmed-backup", "b1"];
+    let resume = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "b1",
+    ];
     repo.leeward(&resume).success();
     assert_eq!(
-        repo.show("leeward/minio-a-1122/resume", "clusters/prod-a/pxc/recovery/minio-a-1122/NOTES.md"),
+        repo.show(
+            "leeward/minio-a-1122/resume",
+            "clusters/prod-a/pxc/recovery/minio-a-1122/NOTES.md"
+        ),
         "mine\n"
     );
 }
@@ -90,13 +137,22 @@ fn user_files_in_the_overlay_folder_are_not_overwritten() {
 #[test]
 fn a_cluster_with_a_path_for_a_name_is_refused() {
     let repo = TestRepo::gitops();
-    repo.replace("base/pxc/cluster.yaml", "name: cluster1\n", "name: ../../sub\n");
+    repo.replace(
+        "base/pxc/cluster.yaml",
+        "name: cluster1\n",
+        "name: ../../sub\n",
+    );
     repo.commit("hostile");
 
     let before = repo.snapshot();
     let run = repo.leeward(&ALL);
     assert_eq!((run.code, run.stdout.as_str()), (3, ""));
-    assert!(run.stderr.contains("`../../sub` is not a name Kubernetes accepts"), "{}", run.stderr);
+    assert!(
+        run.stderr
+            .contains("`../../sub` is not a name Kubernetes accepts"),
+        "{}",
+        run.stderr
+    );
     assert_eq!(repo.snapshot(), before);
 }
 
@@ -104,12 +160,23 @@ fn a_cluster_with_a_path_for_a_name_is_refused() {
 fn the_id_of_a_reverted_incident_is_not_reused() {
     let repo = TestRepo::gitops();
     repo.leeward(&ALL).success();
-    repo.git(&["merge", "-q", "--no-ff", "-m", "merge", "leeward/minio-a-1122/protect"]);
+    repo.git(&[
+        "merge",
+        "-q",
+        "--no-ff",
+        "-m",
+        "merge",
+        "leeward/minio-a-1122/protect",
+    ]);
     repo.git(&["revert", "-m", "1", "--no-edit", "HEAD"]);
 
     let run = repo.leeward_with_env(&ALL, &[("LEEWARD_NOW", "2026-11-22T20:00:00Z")]);
     assert_eq!(run.code, 0, "{run:?}");
-    assert!(run.stdout.contains("on leeward/minio-a-1122-2/protect\n"), "{}", run.stdout);
+    assert!(
+        run.stdout.contains("on leeward/minio-a-1122-2/protect\n"),
+        "{}",
+        run.stdout
+    );
 }
 
 #[test]
@@ -122,7 +189,12 @@ fn an_unreadable_branch_does_not_block_a_proposal() {
 
     let run = repo.leeward(&ALL);
     assert_eq!(run.code, 0, "{run:?}");
-    assert!(run.stdout.contains("branch-unreadable: branch `leeward/junk/x` cannot be read"), "{}", run.stdout);
+    assert!(
+        run.stdout
+            .contains("branch-unreadable: branch `leeward/junk/x` cannot be read"),
+        "{}",
+        run.stdout
+    );
 }
 
 #[test]
@@ -137,11 +209,29 @@ fn a_rotation_changes_only_storages_with_the_same_secret() {
     );
     repo.commit("binlogs have keys of their own");
 
-    let rotate = ["plan", "--all", "--storage", "minio-a-binlogs", "--action", "rotate", "--credentials-secret", "r2"];
+    let rotate = [
+        "plan",
+        "--all",
+        "--storage",
+        "minio-a-binlogs",
+        "--action",
+        "rotate",
+        "--credentials-secret",
+        "r2",
+    ];
     let run = repo.leeward_details(&rotate);
     assert_eq!(run.code, 0, "{run:?}");
-    assert!(run.stdout.contains("minio-a-binlogs: s3.credentialsSecret binlog-credentials → r2"), "{}", run.stdout);
-    assert!(!run.stdout.contains("minio-a: s3.credentialsSecret"), "{}", run.stdout);
+    assert!(
+        run.stdout
+            .contains("minio-a-binlogs: s3.credentialsSecret binlog-credentials → r2"),
+        "{}",
+        run.stdout
+    );
+    assert!(
+        !run.stdout.contains("minio-a: s3.credentialsSecret"),
+        "{}",
+        run.stdout
+    );
 }
 
 #[test]
@@ -152,7 +242,12 @@ fn a_root_without_a_controller_is_reported_and_left_out() {
 
     let run = repo.leeward(&ALL);
     assert_eq!(run.code, 0, "{run:?}");
-    assert!(run.stdout.contains("root-left-out: `clusters/prod-b/pxc` has a cluster"), "{}", run.stdout);
+    assert!(
+        run.stdout
+            .contains("root-left-out: `clusters/prod-b/pxc` has a cluster"),
+        "{}",
+        run.stdout
+    );
     assert!(!changed_paths(&repo, "leeward/minio-a-1122/protect").contains("prod-b"));
     let selected = repo.leeward(&[
         "plan",

@@ -39,11 +39,21 @@ fn schedules_and_binlogs_move_together_after_a_backup_and_keep_their_names() {
 
     repo.fast_forward("leeward/minio-a-1122/protect");
     let added = build_backup_spec(&repo);
-    assert_eq!((destinations(&added), &added["pitr"]), (destinations(&before), &before["pitr"]), "nothing moves yet");
-    assert_eq!(added["storages"]["minio-b-binlogs"]["s3"]["region"], "us-east-1");
+    assert_eq!(
+        (destinations(&added), &added["pitr"]),
+        (destinations(&before), &before["pitr"]),
+        "nothing moves yet"
+    );
+    assert_eq!(
+        added["storages"]["minio-b-binlogs"]["s3"]["region"],
+        "us-east-1"
+    );
 
     let status = repo.leeward_details(&["status"]).stdout;
-    assert!(status.contains("leeward verify --incident minio-a-1122 --test-backup"), "{status}");
+    assert!(
+        status.contains("leeward verify --incident minio-a-1122 --test-backup"),
+        "{status}"
+    );
     assert!(!status.contains("failed"), "{status}");
 
     let unproven = repo.leeward(&["propose", "--incident", "minio-a-1122", "--stage", "resume"]);
@@ -52,24 +62,32 @@ fn schedules_and_binlogs_move_together_after_a_backup_and_keep_their_names() {
     let old_backup = json!({"action": "move", "backup": {"completed": "2026-11-06T10:00:00Z"}});
     let refused = resume_with_verdict(&repo, &old_backup);
     let message = "is 16 d old, and the nodes purge binlogs after 30 d";
-    assert!(refused.code == 3 && refused.stderr.replace('\n', " ").contains(message), "{refused:?}");
+    assert!(
+        refused.code == 3 && refused.stderr.replace('\n', " ").contains(message),
+        "{refused:?}"
+    );
 
     let run = resume_with_verdict(&repo, &json!({"action": "move"}));
     run.assert_clean_exit();
     assert!(
-        run.stdout.contains("weekly: minio-a → minio-b-weekly\n") && !run.stdout.contains("daily unchanged"),
+        run.stdout.contains("weekly: minio-a → minio-b-weekly\n")
+            && !run.stdout.contains("daily unchanged"),
         "{run:?}"
     );
     repo.fast_forward("leeward/minio-a-1122/resume");
     let moved = build_backup_spec(&repo);
     let expected = "daily→minio-b-daily, weekly→minio-b-weekly, monthly→";
     assert!(
-        destinations(&moved).starts_with(expected) && destinations(&moved).ends_with("binlogs→minio-b-binlogs"),
+        destinations(&moved).starts_with(expected)
+            && destinations(&moved).ends_with("binlogs→minio-b-binlogs"),
         "{moved:#}"
     );
     assert_eq!(
         (&moved["pitr"]["enabled"], &moved["storages"]["minio-a"]),
         (&json!(true), &before["storages"]["minio-a"])
     );
-    assert_eq!(moved["schedule"][0]["retention"], before["schedule"][0]["retention"]);
+    assert_eq!(
+        moved["schedule"][0]["retention"],
+        before["schedule"][0]["retention"]
+    );
 }

@@ -3,7 +3,15 @@
 use crate::support::action::{action_command, action_output};
 use crate::support::repo::{Run, TestRepo, search_path_with_leeward};
 
-const FAILOVER: [&str; 7] = ["propose", "--all", "--storage", "minio-a", "--to", "minio-b", "--no-sign"];
+const FAILOVER: [&str; 7] = [
+    "propose",
+    "--all",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+    "--no-sign",
+];
 /// The branch that [`FAILOVER`] creates.
 pub(crate) const BRANCH: &str = "leeward/minio-a-1122/protect";
 
@@ -34,13 +42,26 @@ fn pushes_the_branch_and_writes_nothing_the_second_time() {
     let first = propose(&repo, &["--push"]);
     first.assert_clean_exit();
     let commit = remote_tip(&repo, BRANCH);
-    assert!(first.stdout.ends_with(&format!("\nNext: leeward preview --head {BRANCH}\n")), "{first:?}");
-    assert!(first.stdout.starts_with(&format!("committed {} on {BRANCH}\npushed    origin {BRANCH}\n", &commit[..7])));
+    assert!(
+        first
+            .stdout
+            .ends_with(&format!("\nNext: leeward preview --head {BRANCH}\n")),
+        "{first:?}"
+    );
+    assert!(first.stdout.starts_with(&format!(
+        "committed {} on {BRANCH}\npushed    origin {BRANCH}\n",
+        &commit[..7]
+    )));
 
-    let again =
-        repo.leeward_with_env(&[&FAILOVER[..], &["--push"]].concat(), &[("LEEWARD_NOW", "2026-11-24T10:00:00Z")]);
+    let again = repo.leeward_with_env(
+        &[&FAILOVER[..], &["--push"]].concat(),
+        &[("LEEWARD_NOW", "2026-11-24T10:00:00Z")],
+    );
     assert_eq!(again.code, 0, "{again:?}");
-    assert!(again.stdout.contains(&format!("already proposed: {} on {BRANCH}\npushed ", &commit[..7])));
+    assert!(again.stdout.contains(&format!(
+        "already proposed: {} on {BRANCH}\npushed ",
+        &commit[..7]
+    )));
     assert_eq!(remote_tip(&repo, BRANCH), commit);
 }
 
@@ -60,13 +81,19 @@ fn a_shallow_clone_must_be_deepened_to_continue_a_branch() {
     let flags = ["--push", "--repo", clone];
     let refused = propose(&repo, &flags);
     assert_eq!(refused.code, 3, "{refused:?}");
-    assert!(refused.stderr.ends_with("git fetch --unshallow\n"), "{refused:?}");
+    assert!(
+        refused.stderr.ends_with("git fetch --unshallow\n"),
+        "{refused:?}"
+    );
 
     repo.git(&["-C", clone, "fetch", "-q", "--unshallow"]);
     let run = propose(&repo, &flags);
     run.assert_clean_exit();
     // The clone has no local branch, so the next command names the remote-tracking one.
-    assert!(run.stdout.ends_with(&format!(" --head origin/{BRANCH}\n")), "{run:?}");
+    assert!(
+        run.stdout.ends_with(&format!(" --head origin/{BRANCH}\n")),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -75,11 +102,20 @@ fn push_to_commits_directly_to_the_base_branch() {
     let first = propose(&repo, &["--push-to", "main"]);
     assert_eq!(first.code, 0, "{first:?}");
     let commit = remote_tip(&repo, "main");
-    assert!(first.stdout.contains(&format!("committed {} on main\npushed    origin main\n", &commit[..7])));
+    assert!(first.stdout.contains(&format!(
+        "committed {} on main\npushed    origin main\n",
+        &commit[..7]
+    )));
     assert_eq!(remote_tip(&repo, BRANCH), "");
 
     let again = propose(&repo, &["--push-to", "main"]);
-    assert!(again.stdout.contains(&format!("in the base already: {} on origin/main\n", &commit[..7])), "{again:?}");
+    assert!(
+        again.stdout.contains(&format!(
+            "in the base already: {} on origin/main\n",
+            &commit[..7]
+        )),
+        "{again:?}"
+    );
     assert_eq!(remote_tip(&repo, "main"), commit);
 }
 
@@ -105,9 +141,19 @@ fn the_local_commit_stays_if_the_remote_is_unreachable() {
     let run = propose(&repo, &["--push"]);
     assert_eq!(run.code, 4, "{run:?}");
     let commit = repo.rev_parse(BRANCH);
-    assert!(run.stderr.contains(&format!("push origin {commit}:refs/heads/{BRANCH}\n")), "{run:?}");
+    assert!(
+        run.stderr
+            .contains(&format!("push origin {commit}:refs/heads/{BRANCH}\n")),
+        "{run:?}"
+    );
     let json = propose(&repo, &["--push", "--format", "json"]).json();
-    assert!(json["refusal"]["error"].as_str().unwrap().starts_with("cannot reach `origin`"), "{json}");
+    assert!(
+        json["refusal"]["error"]
+            .as_str()
+            .unwrap()
+            .starts_with("cannot reach `origin`"),
+        "{json}"
+    );
 }
 
 #[test]
@@ -124,7 +170,13 @@ fn writes_github_outputs_and_a_step_summary() {
     assert_eq!(run.code, 0, "{run:?}");
 
     let outputs = std::fs::read_to_string(&output_file).unwrap();
-    let delimiter = outputs.lines().next().unwrap().strip_prefix("branch<<").unwrap().to_owned();
+    let delimiter = outputs
+        .lines()
+        .next()
+        .unwrap()
+        .strip_prefix("branch<<")
+        .unwrap()
+        .to_owned();
     let commit = remote_tip(&repo, BRANCH);
     assert_eq!(
         outputs.replace(&delimiter, "X"),
@@ -133,11 +185,22 @@ fn writes_github_outputs_and_a_step_summary() {
              operation<<X\nnone\nX\nexit-meaning<<X\ndone\nX\n"
         )
     );
-    assert!(std::fs::read_to_string(&summary).unwrap().starts_with("## Failover: incident minio-a-1122"));
+    assert!(
+        std::fs::read_to_string(&summary)
+            .unwrap()
+            .starts_with("## Failover: incident minio-a-1122")
+    );
 
-    let refused = repo.leeward_with_env(&["propose", "--all", "--storage", "none", "--to", "minio-b"], &variables);
+    let refused = repo.leeward_with_env(
+        &["propose", "--all", "--storage", "none", "--to", "minio-b"],
+        &variables,
+    );
     assert_eq!(refused.code, 3, "{refused:?}");
-    assert!(std::fs::read_to_string(&output_file).unwrap().contains("exit-meaning<<"));
+    assert!(
+        std::fs::read_to_string(&output_file)
+            .unwrap()
+            .contains("exit-meaning<<")
+    );
 }
 
 #[test]
@@ -148,12 +211,26 @@ fn refuses_to_publish_unpushed_commits_of_the_base() {
 
     let refused = propose(&repo, &["--push", "--base", "HEAD"]);
     let stderr = "error: `HEAD` is not on `origin`; pushing would publish it too\nhint: --base origin/main\n";
-    assert_eq!((refused.code, refused.stdout.as_str(), refused.stderr.as_str()), (3, "", stderr));
+    assert_eq!(
+        (
+            refused.code,
+            refused.stdout.as_str(),
+            refused.stderr.as_str()
+        ),
+        (3, "", stderr)
+    );
     assert_eq!(remote_tip(&repo, BRANCH), "");
 
     let run = propose(&repo, &["--push", "--base", "main"]);
     run.assert_clean_exit();
-    assert_eq!(repo.git(&["rev-list", "--count", &format!("origin/main..origin/{BRANCH}")]), "1");
+    assert_eq!(
+        repo.git(&[
+            "rev-list",
+            "--count",
+            &format!("origin/main..origin/{BRANCH}")
+        ]),
+        "1"
+    );
 }
 
 #[test]
@@ -166,7 +243,14 @@ fn another_remote_gets_a_branch_that_starts_from_its_own_default() {
 
     let run = propose(&repo, &["--push", "--remote", "second"]);
     run.assert_clean_exit();
-    assert_eq!(repo.git(&["rev-list", "--count", &format!("second/main..second/{BRANCH}")]), "1");
+    assert_eq!(
+        repo.git(&[
+            "rev-list",
+            "--count",
+            &format!("second/main..second/{BRANCH}")
+        ]),
+        "1"
+    );
     assert_eq!(remote_tip(&repo, BRANCH), "");
 }
 
@@ -175,14 +259,36 @@ fn another_remote_gets_a_branch_that_starts_from_its_own_default() {
 fn starts_from_the_default_branch_of_the_remote() {
     let repo = TestRepo::gitops();
     let bare = repo.temp_dir().join("remote.git");
-    repo.git(&["init", "-q", "--bare", "-b", "trunk", bare.to_str().unwrap()]);
+    repo.git(&[
+        "init",
+        "-q",
+        "--bare",
+        "-b",
+        "trunk",
+        bare.to_str().unwrap(),
+    ]);
     repo.git(&["remote", "add", "origin", bare.to_str().unwrap()]);
     repo.write("trunk.md", "what is deployed\n");
     repo.commit("trunk");
-    repo.git(&["push", "-q", "origin", "main~1:refs/heads/main", "main:refs/heads/trunk"]);
+    repo.git(&[
+        "push",
+        "-q",
+        "origin",
+        "main~1:refs/heads/main",
+        "main:refs/heads/trunk",
+    ]);
     let trunk = repo.rev_parse("main");
 
-    let planned = repo.leeward(&["plan", "--all", "--storage", "minio-a", "--to", "minio-b", "--base", "trunk"]);
+    let planned = repo.leeward(&[
+        "plan",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--base",
+        "trunk",
+    ]);
     planned.assert_clean_exit();
 
     let run = propose(&repo, &["--push"]);
@@ -194,17 +300,30 @@ fn starts_from_the_default_branch_of_the_remote() {
 fn refuses_flags_that_do_not_go_together() {
     let repo = repo_with_remote();
     for (flags, message) in [
-        (&["--pr", "--push-to", "main"][..], "the argument '--push-to' cannot be used with '--pr'"),
-        (&["--push", "--draft"], "the argument '--draft' needs '--pr'"),
+        (
+            &["--pr", "--push-to", "main"][..],
+            "the argument '--push-to' cannot be used with '--pr'",
+        ),
+        (
+            &["--push", "--draft"],
+            "the argument '--draft' needs '--pr'",
+        ),
         (&["--label", "x"], "the argument '--label' needs '--pr'"),
-        (&["--remote", "origin"], "the argument '--remote' needs '--push'"),
+        (
+            &["--remote", "origin"],
+            "the argument '--remote' needs '--push'",
+        ),
     ] {
         let run = propose(&repo, flags);
         assert_eq!(run.code, 2, "{run:?}");
         assert!(run.stderr.contains(message), "{run:?}");
     }
     let unknown = propose(&repo, &["--push", "--remote", "fork"]);
-    assert_eq!((unknown.code, unknown.stdout.as_str()), (3, ""), "{unknown:?}");
+    assert_eq!(
+        (unknown.code, unknown.stdout.as_str()),
+        (3, ""),
+        "{unknown:?}"
+    );
     assert!(unknown.stderr.contains("there is no remote `fork`"));
     assert_eq!(remote_tip(&repo, BRANCH), "");
 }
@@ -213,7 +332,14 @@ fn refuses_flags_that_do_not_go_together() {
 fn plan_suggests_a_pull_request_only_for_a_remote_on_a_forge() {
     let repo = TestRepo::gitops();
     let plan = ["plan", "--all", "--storage", "minio-a", "--to", "minio-b"];
-    let next = |repo: &TestRepo| repo.leeward(&plan).stdout.lines().last().unwrap().to_owned();
+    let next = |repo: &TestRepo| {
+        repo.leeward(&plan)
+            .stdout
+            .lines()
+            .last()
+            .unwrap()
+            .to_owned()
+    };
     let command = "Next: leeward propose --storage minio-a --to minio-b";
     assert_eq!(next(&repo), command);
 
@@ -223,10 +349,21 @@ fn plan_suggests_a_pull_request_only_for_a_remote_on_a_forge() {
     repo.git(&["update-ref", "refs/remotes/origin/main", "HEAD"]);
     assert_eq!(next(&repo), format!("{command} --pr"));
 
-    repo.git(&["remote", "set-url", "origin", "ssh://git@host.invalid/shop/gitops.git"]);
+    repo.git(&[
+        "remote",
+        "set-url",
+        "origin",
+        "ssh://git@host.invalid/shop/gitops.git",
+    ]);
     assert_eq!(next(&repo), command);
 
-    repo.git(&["remote", "set-url", "--push", "origin", "git@gitlab.com:shop/team/gitops.git"]);
+    repo.git(&[
+        "remote",
+        "set-url",
+        "--push",
+        "origin",
+        "git@gitlab.com:shop/team/gitops.git",
+    ]);
     assert_eq!(next(&repo), format!("{command} --pr"));
 }
 
@@ -234,29 +371,62 @@ fn plan_suggests_a_pull_request_only_for_a_remote_on_a_forge() {
 fn the_github_action_proposes_and_sets_its_outputs() {
     let repo = repo_with_remote();
     let mut bash = repo.command_in_repo("bash");
-    bash.env("PATH", search_path_with_leeward()).env("GITHUB_OUTPUT", repo.temp_dir().join("outputs"));
-    let inputs = [("storage", "minio-a"), ("to", "minio-b"), ("token", "canary-token")];
+    bash.env("PATH", search_path_with_leeward())
+        .env("GITHUB_OUTPUT", repo.temp_dir().join("outputs"));
+    let inputs = [
+        ("storage", "minio-a"),
+        ("to", "minio-b"),
+        ("token", "canary-token"),
+    ];
     let run = Run::from_command(&mut action_command("propose", &inputs, bash));
 
     // The remote has no forge, so the push succeeds and the pull request fails.
-    assert_eq!((run.code, remote_tip(&repo, BRANCH).is_empty()), (4, false), "{run:?}");
+    assert_eq!(
+        (run.code, remote_tip(&repo, BRANCH).is_empty()),
+        (4, false),
+        "{run:?}"
+    );
     assert!(!format!("{run:?}").contains("canary"), "{run:?}");
 
     // Workflow commands are disabled while leeward prints. The action's own annotations follow.
     let lines: Vec<&str> = run.stdout.lines().collect();
     let stop_token = lines[0].strip_prefix("::stop-commands::").unwrap();
-    let resumed = lines.iter().position(|line| *line == format!("::{stop_token}::")).unwrap();
-    assert!(lines[1..resumed].iter().any(|line| line.starts_with("committed ")), "{run:?}");
+    let resumed = lines
+        .iter()
+        .position(|line| *line == format!("::{stop_token}::"))
+        .unwrap();
+    assert!(
+        lines[1..resumed]
+            .iter()
+            .any(|line| line.starts_with("committed ")),
+        "{run:?}"
+    );
 
     let message = "the remote is a local folder or not an address, so it has no forge";
     let hint = "git remote set-url origin https://HOST/OWNER/NAME.git";
-    assert_eq!(lines[resumed + 1], format!("::error title=leeward::{message}%0Ahint: {hint}"));
+    assert_eq!(
+        lines[resumed + 1],
+        format!("::error title=leeward::{message}%0Ahint: {hint}")
+    );
     let command_name = |line: &&str| line.split("::").nth(1).unwrap_or_default().to_owned();
     let rest: Vec<String> = lines[resumed + 2..].iter().map(command_name).collect();
-    assert_eq!(rest, ["warning title=retention-frozen", "notice title=leeward"], "{run:?}");
+    assert_eq!(
+        rest,
+        ["warning title=retention-frozen", "notice title=leeward"],
+        "{run:?}"
+    );
 
     let outputs = std::fs::read_to_string(repo.temp_dir().join("outputs")).unwrap();
-    let names = ["branch", "commit", "pull-request-url", "operation", "exit-meaning"];
+    let names = [
+        "branch",
+        "commit",
+        "pull-request-url",
+        "operation",
+        "exit-meaning",
+    ];
     let values = names.map(|name| action_output(&outputs, name).unwrap());
-    assert_eq!(values, [BRANCH, &remote_tip(&repo, BRANCH), "", "none", "outside"]);
+    assert_eq!(
+        values,
+        [BRANCH, &remote_tip(&repo, BRANCH), "", "none", "outside"]
+    );
 }

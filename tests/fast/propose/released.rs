@@ -13,7 +13,12 @@ fn repo_from_release() -> TestRepo {
     for file in ["diagnosis.json", "verdict.json"] {
         std::fs::copy(fixtures.join(file), repo.temp_dir().join(file)).unwrap();
     }
-    repo.git(&["pull", "-q", fixtures.join("repository.bundle").to_str().unwrap(), "main"]);
+    repo.git(&[
+        "pull",
+        "-q",
+        fixtures.join("repository.bundle").to_str().unwrap(),
+        "main",
+    ]);
     repo
 }
 
@@ -22,18 +27,41 @@ fn an_old_incident_resumes_with_an_old_verdict() {
     let repo = repo_from_release();
     let status = repo.leeward(&["status", "--format", "json"]).json();
     let incident = &status["incidents"][0];
-    assert_eq!((&incident["incident"], &incident["stage"]), (&"minio-a-1122".into(), &"protect".into()), "{status}");
+    assert_eq!(
+        (&incident["incident"], &incident["stage"]),
+        (&"minio-a-1122".into(), &"protect".into()),
+        "{status}"
+    );
 
-    let args = ["propose", "--incident", "minio-a-1122", "--stage", "resume", "--verdict", "../verdict.json"];
+    let args = [
+        "propose",
+        "--incident",
+        "minio-a-1122",
+        "--stage",
+        "resume",
+        "--verdict",
+        "../verdict.json",
+    ];
     let run = repo.leeward(&args);
     run.assert_clean_exit();
-    assert!(repo.git(&["log", "-1", "--format=%(trailers)", RESUME_BRANCH]).contains("Leeward-Incident: minio-a-1122"));
+    assert!(
+        repo.git(&["log", "-1", "--format=%(trailers)", RESUME_BRANCH])
+            .contains("Leeward-Incident: minio-a-1122")
+    );
 }
 
 #[test]
 fn repeating_an_old_proposal_changes_nothing() {
     let repo = repo_from_release();
-    let args = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
+    let args = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ];
     let run = repo.leeward(&args);
     run.assert_clean_exit();
     assert!(run.stdout.contains("in the base already: "), "{run:?}");
@@ -43,7 +71,15 @@ fn repeating_an_old_proposal_changes_nothing() {
 #[test]
 fn plan_accepts_an_old_diagnosis() {
     let repo = repo_from_release();
-    let args = ["plan", "--cluster", "pxc-b/cluster1", "--storage", "minio-a", "--to", "minio-b"];
+    let args = [
+        "plan",
+        "--cluster",
+        "pxc-b/cluster1",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ];
     let run = repo.leeward_details(&[&args[..], &["--diagnosis", "../diagnosis.json"]].concat());
     run.assert_clean_exit();
     assert!(run.stdout.contains("EndpointUnreachable"), "{run:?}");

@@ -11,8 +11,7 @@ use crate::support::repo::{Run, TestRepo};
 const RESUME_BRANCH: &str = "leeward/minio-a-1122/resume";
 const PROPOSE_RESUME: [&str; 5] = ["propose", "--incident", "minio-a-1122", "--stage", "resume"];
 /// The hint of every refusal for lack of proof.
-const VERIFY_HINT: &str =
-    "hint: leeward verify --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup\n";
+const VERIFY_HINT: &str = "hint: leeward verify --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup\n";
 
 /// Returns the example repository with [`FAILOVER`] merged.
 fn repo_after_failover() -> TestRepo {
@@ -23,17 +22,31 @@ fn repo_after_failover() -> TestRepo {
     repo
 }
 
-const CHECK_NAMES: [&str; 9] =
-    ["merged", "applied", "intended", "observed", "secret", "collector", "backup", "place", "objects"];
+const CHECK_NAMES: [&str; 9] = [
+    "merged",
+    "applied",
+    "intended",
+    "observed",
+    "secret",
+    "collector",
+    "backup",
+    "place",
+    "objects",
+];
 
 fn passed_checks() -> Vec<Value> {
-    CHECK_NAMES.map(|name| json!({"name": name, "outcome": "passed", "fact": "ok", "hint": null})).to_vec()
+    CHECK_NAMES
+        .map(|name| json!({"name": name, "outcome": "passed", "fact": "ok", "hint": null}))
+        .to_vec()
 }
 
 /// Returns a patch for a verdict in which one check has another outcome, and a message with control characters.
 fn with_outcome(name: &str, outcome: &str) -> Value {
     let mut checks = passed_checks();
-    let check = checks.iter_mut().find(|check| check["name"] == name).unwrap();
+    let check = checks
+        .iter_mut()
+        .find(|check| check["name"] == name)
+        .unwrap();
     check["outcome"] = json!(outcome);
     check["fact"] = json!("why\n\u{1b}[2J");
     json!({"verdict": outcome, "checks": checks})
@@ -59,7 +72,13 @@ fn verdict(repo: &TestRepo, patch: &Value) -> String {
 pub(crate) fn resume_with_verdict(repo: &TestRepo, patch: &Value) -> Run {
     std::fs::write(repo.temp_dir().join("verdict.json"), verdict(repo, patch)).unwrap();
     let args = [&PROPOSE_RESUME[..], &["--verdict", "../verdict.json"]].concat();
-    repo.leeward_with_env(&args, &[("LEEWARD_NOW", "2026-11-22T10:30:00Z"), ("LEEWARD_DETAILS", "1")])
+    repo.leeward_with_env(
+        &args,
+        &[
+            ("LEEWARD_NOW", "2026-11-22T10:30:00Z"),
+            ("LEEWARD_DETAILS", "1"),
+        ],
+    )
 }
 
 #[test]
@@ -69,8 +88,14 @@ fn the_backup_of_a_verdict_is_recorded_in_the_incident() {
     run.assert_clean_exit();
     let expected = "backup-verified: Backup `leeward-minio-a-1122-1` succeeded on `minio-b-daily`, according\n";
     assert!(run.stdout.contains(expected), "{run:?}");
-    let file = repo.show(RESUME_BRANCH, "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml");
-    assert!(file.contains("confirmed_backup: \"leeward-minio-a-1122-1\""), "{file}");
+    let file = repo.show(
+        RESUME_BRANCH,
+        "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
+    );
+    assert!(
+        file.contains("confirmed_backup: \"leeward-minio-a-1122-1\""),
+        "{file}"
+    );
 }
 
 /// Asserts that a run was refused for lack of proof and returns the reason.
@@ -78,7 +103,10 @@ fn the_backup_of_a_verdict_is_recorded_in_the_incident() {
 fn rejection_reason(run: &Run) -> String {
     assert_eq!(run.code, 3, "{run:?}");
     let prefix = "error: the recovery of `pxc-a/cluster1` is refused: unconfirmed: ";
-    let reason = run.stderr.strip_prefix(prefix).and_then(|rest| rest.strip_suffix(&format!("\n{VERIFY_HINT}")));
+    let reason = run
+        .stderr
+        .strip_prefix(prefix)
+        .and_then(|rest| rest.strip_suffix(&format!("\n{VERIFY_HINT}")));
     reason.unwrap_or_else(|| panic!("{run:?}")).to_owned()
 }
 
@@ -95,42 +123,88 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
     let prefix = "verdict `../verdict.json` ";
 
     let no_proof = "no verdict is for `clusters/prod-a/pxc:pxc-a/cluster1`";
-    assert_eq!(rejection(&json!({"cluster": {"name": "cluster2"}})), no_proof);
+    assert_eq!(
+        rejection(&json!({"cluster": {"name": "cluster2"}})),
+        no_proof
+    );
 
     let suffix = "not for `minio-a-1122` (2026-11-22T10:00:00Z)";
     let other = format!("{prefix}is for incident `minio-a-1121` (2026-11-22T10:00:00Z), {suffix}");
     assert_eq!(rejection(&json!({"incident": "minio-a-1121"})), other);
     let older = format!("{prefix}is for incident `minio-a-1122` (2025-11-22T10:00:00Z), {suffix}");
-    assert_eq!(rejection(&json!({"opened_at": "2025-11-22T10:00:00Z"})), older);
-    assert_eq!(rejection(&json!({"stage": "resume"})), format!("{prefix}is for stage resume, not for protect"));
+    assert_eq!(
+        rejection(&json!({"opened_at": "2025-11-22T10:00:00Z"})),
+        older
+    );
+    assert_eq!(
+        rejection(&json!({"stage": "resume"})),
+        format!("{prefix}is for stage resume, not for protect")
+    );
 
     let future = format!("{prefix}is dated 2099-01-01T00:00:00Z, which is in the future");
     assert_eq!(rejection(&json!({"at": "2099-01-01T00:00:00Z"})), future);
-    let past = format!("{prefix}is dated 1999-01-01T00:00:00Z, before the incident was opened (2026-11-22T10:00:00Z)");
+    let past = format!(
+        "{prefix}is dated 1999-01-01T00:00:00Z, before the incident was opened (2026-11-22T10:00:00Z)"
+    );
     assert_eq!(rejection(&json!({"at": "1999-01-01T00:00:00Z"})), past);
 
-    assert_eq!(rejection(&json!({"backup": null})), format!("{prefix}names no successful Backup"));
-    assert_eq!(rejection(&json!({"backup": {"state": "Failed"}})), format!("{prefix}names no successful Backup"));
+    assert_eq!(
+        rejection(&json!({"backup": null})),
+        format!("{prefix}names no successful Backup")
+    );
+    assert_eq!(
+        rejection(&json!({"backup": {"state": "Failed"}})),
+        format!("{prefix}names no successful Backup")
+    );
 
     let backup = "leeward-minio-a-1122-1";
-    let elsewhere =
-        format!("{prefix}is for Backup `{backup}`, which is on `archive`, not on `minio-b-daily`, `minio-b-weekly`");
-    assert_eq!(rejection(&json!({"backup": {"storage": "archive"}})), elsewhere);
+    let elsewhere = format!(
+        "{prefix}is for Backup `{backup}`, which is on `archive`, not on `minio-b-daily`, `minio-b-weekly`"
+    );
+    assert_eq!(
+        rejection(&json!({"backup": {"storage": "archive"}})),
+        elsewhere
+    );
     let volume = format!(
         "{prefix}is for Backup `{backup}`, which is at `pvc/x`: only a backup on S3 proves a storage for binlogs"
     );
-    assert_eq!(rejection(&json!({"backup": {"destination": "pvc/x"}})), volume);
+    assert_eq!(
+        rejection(&json!({"backup": {"destination": "pvc/x"}})),
+        volume
+    );
     let misplaced = format!(
         "{prefix}is for Backup `{backup}`, which gives `s3://pxc-a/x` as its location, which is not below \
          `s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/` of `minio-b-daily`"
     );
-    assert_eq!(rejection(&json!({"backup": {"destination": "s3://pxc-a/x"}})), misplaced);
+    assert_eq!(
+        rejection(&json!({"backup": {"destination": "s3://pxc-a/x"}})),
+        misplaced
+    );
 
-    let with_other_backup =
-        [&PROPOSE_RESUME[..], &["--verdict", "../verdict.json", "--confirmed-backup", "other"]].concat();
-    std::fs::write(repo.temp_dir().join("verdict.json"), verdict(&repo, &json!({}))).unwrap();
-    let run = repo.leeward_with_env(&with_other_backup, &[("LEEWARD_NOW", "2026-11-22T10:30:00Z")]);
-    assert!(run.stderr.contains("is for Backup `leeward-minio-a-1122-1`, not for `other`\n"), "{run:?}");
+    let with_other_backup = [
+        &PROPOSE_RESUME[..],
+        &[
+            "--verdict",
+            "../verdict.json",
+            "--confirmed-backup",
+            "other",
+        ],
+    ]
+    .concat();
+    std::fs::write(
+        repo.temp_dir().join("verdict.json"),
+        verdict(&repo, &json!({})),
+    )
+    .unwrap();
+    let run = repo.leeward_with_env(
+        &with_other_backup,
+        &[("LEEWARD_NOW", "2026-11-22T10:30:00Z")],
+    );
+    assert!(
+        run.stderr
+            .contains("is for Backup `leeward-minio-a-1122-1`, not for `other`\n"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -139,13 +213,23 @@ fn rejects_a_verdict_unless_the_required_checks_passed() {
     let prefix = "verdict `../verdict.json` ";
     for name in CHECK_NAMES {
         let failed = format!("{prefix}says that check `{name}` failed: why [2J");
-        assert_eq!(verdict_rejection(&repo, &with_outcome(name, "failed")), failed);
+        assert_eq!(
+            verdict_rejection(&repo, &with_outcome(name, "failed")),
+            failed
+        );
         let waits = format!("{prefix}says that check `{name}` was still waiting: why [2J");
-        assert_eq!(verdict_rejection(&repo, &with_outcome(name, "waiting")), waits);
+        assert_eq!(
+            verdict_rejection(&repo, &with_outcome(name, "waiting")),
+            waits
+        );
 
         // These checks may be inconclusive.
         if ["secret", "collector", "objects"].contains(&name) {
-            assert_eq!(resume_with_verdict(&repo, &with_outcome(name, "cannot-tell")).code, 0, "{name}");
+            assert_eq!(
+                resume_with_verdict(&repo, &with_outcome(name, "cannot-tell")).code,
+                0,
+                "{name}"
+            );
             continue;
         }
         let mut checks = passed_checks();
@@ -163,48 +247,85 @@ fn rejects_a_verdict_unless_the_required_checks_passed() {
             continue;
         }
         let unknown = format!("{prefix}could not tell check `{name}`: why [2J");
-        assert_eq!(verdict_rejection(&repo, &with_outcome(name, "cannot-tell")), unknown);
+        assert_eq!(
+            verdict_rejection(&repo, &with_outcome(name, "cannot-tell")),
+            unknown
+        );
     }
     let inconsistent = format!("{prefix}says `failed`, but its checks say `passed`");
-    assert_eq!(verdict_rejection(&repo, &json!({"verdict": "failed"})), inconsistent);
+    assert_eq!(
+        verdict_rejection(&repo, &json!({"verdict": "failed"})),
+        inconsistent
+    );
 }
 
 #[test]
 fn a_verdict_must_match_the_merged_overlay() {
     let repo = repo_after_failover();
     let prefix = "verdict `../verdict.json` ";
-    let unknown = format!("{prefix}is for commit `{}`, which this repository does not have", "f".repeat(40));
-    assert_eq!(verdict_rejection(&repo, &json!({"commit": "f".repeat(40)})), unknown);
+    let unknown = format!(
+        "{prefix}is for commit `{}`, which this repository does not have",
+        "f".repeat(40)
+    );
+    assert_eq!(
+        verdict_rejection(&repo, &json!({"commit": "f".repeat(40)})),
+        unknown
+    );
 
     let before = repo.rev_parse("main");
     repo.replace("leeward.yaml", "minio-b-credentials", "minio-b-keys-2");
     repo.commit("Another Secret");
-    assert_eq!(resume_with_verdict(&repo, &json!({"commit": before})).code, 0, "the overlay is as it was");
+    assert_eq!(
+        resume_with_verdict(&repo, &json!({"commit": before})).code,
+        0,
+        "the overlay is as it was"
+    );
 
     repo.git(&["branch", "-q", "-D", RESUME_BRANCH]);
     let run = repo.leeward(&[&FAILOVER[..], &["--incident", "minio-a-1122"]].concat());
     assert_eq!(run.code, 0, "{run:?}");
-    repo.git(&["merge", "-q", "--no-ff", "-m", "Another Secret", "leeward/minio-a-1122/protect"]);
+    repo.git(&[
+        "merge",
+        "-q",
+        "--no-ff",
+        "-m",
+        "Another Secret",
+        "leeward/minio-a-1122/protect",
+    ]);
 
-    let outdated =
-        |short: &str| format!("{prefix}is for commit `{short}`: the storages or their keys changed since then");
-    assert_eq!(verdict_rejection(&repo, &json!({"commit": before})), outdated(&before[..7]));
+    let outdated = |short: &str| {
+        format!("{prefix}is for commit `{short}`: the storages or their keys changed since then")
+    };
+    assert_eq!(
+        verdict_rejection(&repo, &json!({"commit": before})),
+        outdated(&before[..7])
+    );
     let with_change_id = json!({"commit": before, "change": "0a1b2c3d4e5f6071"});
-    assert_eq!(verdict_rejection(&repo, &with_change_id), outdated(&before[..7]));
+    assert_eq!(
+        verdict_rejection(&repo, &with_change_id),
+        outdated(&before[..7])
+    );
     resume_with_verdict(&repo, &json!({})).success();
 
     repo.git(&["checkout", "-q", "--detach", &before]);
     let unmerged_commit = repo.commit("aside");
     repo.git(&["checkout", "-q", "main"]);
-    let expected = format!("{prefix}is for commit `{}`, which is not in `main`", &unmerged_commit[..7]);
-    assert_eq!(verdict_rejection(&repo, &json!({"commit": unmerged_commit})), expected);
+    let expected = format!(
+        "{prefix}is for commit `{}`, which is not in `main`",
+        &unmerged_commit[..7]
+    );
+    assert_eq!(
+        verdict_rejection(&repo, &json!({"commit": unmerged_commit})),
+        expected
+    );
 }
 
 #[test]
 fn refuses_invalid_verdict_files() {
     let repo = repo_after_failover();
     let create_hint = "hint: leeward verify --incident ID --test-backup --verdict-out FILE\n";
-    let args_with_verdict = |file: &'static str| [&PROPOSE_RESUME[..], &["--verdict", file]].concat();
+    let args_with_verdict =
+        |file: &'static str| [&PROPOSE_RESUME[..], &["--verdict", file]].concat();
     let context = "error: failed to read verdict";
     repo.assert_refuses(
         &args_with_verdict("nope"),
@@ -219,14 +340,30 @@ fn refuses_invalid_verdict_files() {
         &format!("{context} `latin`\ncaused by: it is not UTF-8 text\n{create_hint}"),
     );
 
-    std::fs::write(repo.path().join("other"), verdict(&repo, &json!({"kind": "Plan"}))).unwrap();
+    std::fs::write(
+        repo.path().join("other"),
+        verdict(&repo, &json!({"kind": "Plan"})),
+    )
+    .unwrap();
     let hint = "hint: leeward verify --verdict-out FILE\n";
     let message = "it is `Plan` of version `1`, not `Verdict` of version `1`";
-    repo.assert_refuses(&args_with_verdict("other"), 3, &format!("{context} `other`\ncaused by: {message}\n{hint}"));
+    repo.assert_refuses(
+        &args_with_verdict("other"),
+        3,
+        &format!("{context} `other`\ncaused by: {message}\n{hint}"),
+    );
 
-    std::fs::write(repo.path().join("name"), verdict(&repo, &json!({"backup": {"name": "Not A Name"}}))).unwrap();
+    std::fs::write(
+        repo.path().join("name"),
+        verdict(&repo, &json!({"backup": {"name": "Not A Name"}})),
+    )
+    .unwrap();
     let message = "`backup/name` `Not A Name` is not a name Kubernetes accepts";
-    repo.assert_refuses(&args_with_verdict("name"), 3, &format!("{context} `name`\ncaused by: {message}\n{hint}"));
+    repo.assert_refuses(
+        &args_with_verdict("name"),
+        3,
+        &format!("{context} `name`\ncaused by: {message}\n{hint}"),
+    );
 
     std::fs::write(repo.path().join("large"), vec![b' '; (4 << 20) + 1]).unwrap();
     repo.assert_refuses(
@@ -240,28 +377,50 @@ fn refuses_invalid_verdict_files() {
 fn resume_without_proof_suggests_verify() {
     let run = repo_after_failover().leeward(&PROPOSE_RESUME);
     let message = "no successful full backup is known on `minio-b-daily`, `minio-b-weekly`";
-    let error = format!("error: the recovery of `pxc-a/cluster1` is refused: unconfirmed: {message}\n{VERIFY_HINT}");
+    let error = format!(
+        "error: the recovery of `pxc-a/cluster1` is refused: unconfirmed: {message}\n{VERIFY_HINT}"
+    );
     assert_eq!((run.code, run.stderr), (3, error));
 }
 
 #[test]
 fn one_confirmed_backup_cannot_resume_several_clusters() {
     let repo = TestRepo::gitops();
-    repo.leeward(&["propose", "--all", "--storage", "minio-a", "--to", "minio-b"]).success();
+    repo.leeward(&[
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ])
+    .success();
     repo.fast_forward("leeward/minio-a-1122/protect");
 
     let message = "Backup `full1` belongs to one cluster, but 2 clusters resume: name one with `--cluster`, or give a verdict for each";
     let clusters = "`pxc-a/cluster1`, `pxc-b/cluster1`";
-    let error = format!("error: the recovery of {clusters} is refused: unconfirmed: {message}\n{VERIFY_HINT}");
+    let error = format!(
+        "error: the recovery of {clusters} is refused: unconfirmed: {message}\n{VERIFY_HINT}"
+    );
     for flags in [&[][..], &["--all"]] {
-        let run = repo.leeward(&[&PROPOSE_RESUME[..], &["--confirmed-backup", "full1"], flags].concat());
+        let run =
+            repo.leeward(&[&PROPOSE_RESUME[..], &["--confirmed-backup", "full1"], flags].concat());
         assert_eq!((run.code, &run.stderr), (3, &error), "{run:?}");
     }
-    let run =
-        repo.leeward(&[&PROPOSE_RESUME[..], &["--confirmed-backup", "full1", "--cluster", "pxc-a/cluster1"]].concat());
+    let run = repo.leeward(
+        &[
+            &PROPOSE_RESUME[..],
+            &["--confirmed-backup", "full1", "--cluster", "pxc-a/cluster1"],
+        ]
+        .concat(),
+    );
     run.assert_clean_exit();
     let other = "clusters/prod-b/pxc/recovery/minio-a-1122/incident.yaml";
-    assert!(repo.show(RESUME_BRANCH, other).contains("confirmed_backup: null"), "{run:?}");
+    assert!(
+        repo.show(RESUME_BRANCH, other)
+            .contains("confirmed_backup: null"),
+        "{run:?}"
+    );
 }
 
 /// Returns a Backup of the cluster, changed by a patch.
@@ -280,10 +439,23 @@ fn backup(name: &str, patch: &Value) -> Value {
 
 /// Proposes the resume stage against an API server that has these Backups.
 fn resume_with_backups(repo: &TestRepo, backups: &[Value], flags: &[&str]) -> Run {
-    let list = (pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), backup_list(backups));
+    let list = (
+        pxc_path("pxc-a", "perconaxtradbclusterbackups", ""),
+        backup_list(backups),
+    );
     let kubeconfig = serve_json(repo, [list]);
     repo.leeward(
-        &[&PROPOSE_RESUME[..], &["--context", "prod-a", "--kubeconfig", kubeconfig.to_str().unwrap()], flags].concat(),
+        &[
+            &PROPOSE_RESUME[..],
+            &[
+                "--context",
+                "prod-a",
+                "--kubeconfig",
+                kubeconfig.to_str().unwrap(),
+            ],
+            flags,
+        ]
+        .concat(),
     )
 }
 
@@ -292,7 +464,10 @@ fn the_newest_successful_live_backup_is_the_proof() {
     let repo = repo_after_failover();
     let backups = [
         backup("first", &json!({})),
-        backup("newest", &json!({"metadata": {"creationTimestamp": "2026-11-22T11:00:00Z"}})),
+        backup(
+            "newest",
+            &json!({"metadata": {"creationTimestamp": "2026-11-22T11:00:00Z"}}),
+        ),
         backup(
             "running",
             &json!({"metadata": {"creationTimestamp": "2026-11-22T12:00:00Z"}, "status": {"state": "Running"}}),
@@ -300,18 +475,23 @@ fn the_newest_successful_live_backup_is_the_proof() {
     ];
     let run = resume_with_backups(&repo, &backups, &["--details"]);
     run.assert_clean_exit();
-    let file = repo.show(RESUME_BRANCH, "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml");
+    let file = repo.show(
+        RESUME_BRANCH,
+        "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
+    );
     assert!(file.contains("confirmed_backup: \"newest\""), "{file}");
-    let expected = "backup-verified: Backup `newest` succeeded on `minio-b-daily`, according to the cluster\n";
+    let expected =
+        "backup-verified: Backup `newest` succeeded on `minio-b-daily`, according to the cluster\n";
     assert!(run.stdout.contains(expected), "{run:?}");
 }
 
 #[test]
 fn rejects_live_backups_that_failed_or_do_not_match() {
     let repo = repo_after_failover();
-    let rejection = |backups: &[Value], flags: &[&str]| rejection_reason(&resume_with_backups(&repo, backups, flags));
-    let no_proof =
-        "no Backup succeeded on `minio-b-daily`, `minio-b-weekly` since the change was merged at 2026-11-22T10:00:00Z";
+    let rejection = |backups: &[Value], flags: &[&str]| {
+        rejection_reason(&resume_with_backups(&repo, backups, flags))
+    };
+    let no_proof = "no Backup succeeded on `minio-b-daily`, `minio-b-weekly` since the change was merged at 2026-11-22T10:00:00Z";
     assert_eq!(rejection(&[], &[]), no_proof);
     let invalid = [
         json!({"status": {"state": "Failed"}}),
@@ -325,8 +505,12 @@ fn rejects_live_backups_that_failed_or_do_not_match() {
     let all: Vec<Value> = invalid.iter().map(|patch| backup("x", patch)).collect();
     assert_eq!(rejection(&all, &[]), no_proof);
 
-    let rejection_by_name = |patch: &Value| rejection(&[backup("mine", patch)], &["--confirmed-backup", "mine"]);
-    assert_eq!(rejection_by_name(&invalid[0]), "Backup `mine` does not count: it is Failed");
+    let rejection_by_name =
+        |patch: &Value| rejection(&[backup("mine", patch)], &["--confirmed-backup", "mine"]);
+    assert_eq!(
+        rejection_by_name(&invalid[0]),
+        "Backup `mine` does not count: it is Failed"
+    );
     assert_eq!(
         rejection_by_name(&invalid[1]),
         "Backup `mine` does not count: it was made at 2026-11-22T09:59:59Z by the API server's clock, before the change \
@@ -336,7 +520,10 @@ fn rejects_live_backups_that_failed_or_do_not_match() {
         rejection_by_name(&invalid[2]),
         "Backup `mine` does not count: it is being deleted since 2026-11-22T11:00:00Z"
     );
-    assert_eq!(rejection_by_name(&invalid[4]), "the cluster has no Backup `mine` for `cluster1`");
+    assert_eq!(
+        rejection_by_name(&invalid[4]),
+        "the cluster has no Backup `mine` for `cluster1`"
+    );
     assert!(
         rejection_by_name(&invalid[6])
             .starts_with("Backup `mine` does not count: it gives `s3://pxc-a/cluster1-x-full`")
@@ -347,11 +534,21 @@ fn rejects_live_backups_that_failed_or_do_not_match() {
 fn a_forbidden_backup_list_is_an_error_and_not_an_empty_list() {
     let repo = repo_after_failover();
     let denied = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "no"});
-    let kubeconfig = serve_json(&repo, [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), denied)]);
-    let run = repo.leeward(&[&PROPOSE_RESUME[..], &["--kubeconfig", kubeconfig.to_str().unwrap()]].concat());
+    let kubeconfig = serve_json(
+        &repo,
+        [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), denied)],
+    );
+    let run = repo.leeward(
+        &[
+            &PROPOSE_RESUME[..],
+            &["--kubeconfig", kubeconfig.to_str().unwrap()],
+        ]
+        .concat(),
+    );
 
     let permission = "`list` of `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
-    let grant = "grant verb `list` on `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
+    let grant =
+        "grant verb `list` on `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
     let error = format!(
         "error: failed to look for a backup of `pxc-a/cluster1`\ncaused by: {permission} is forbidden: no\nhint: {grant}\n"
     );
@@ -361,12 +558,19 @@ fn a_forbidden_backup_list_is_an_error_and_not_an_empty_list() {
 #[test]
 fn a_buffer_on_volumes_cannot_resume() {
     let repo = TestRepo::gitops();
-    let buffer = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "nas"];
+    let buffer = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+        "--to",
+        "nas",
+    ];
     repo.leeward(&buffer).success();
     repo.fast_forward("leeward/minio-a-1122/protect");
 
     let run = repo.leeward(&[&PROPOSE_RESUME[..], &["--confirmed-backup", "x"]].concat());
-    let message =
-        "buffer-resume: volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again";
+    let message = "buffer-resume: volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again";
     assert!(run.code == 3 && run.stderr.contains(message), "{run:?}");
 }

@@ -21,8 +21,11 @@ impl DeployedSites {
 
         let eu = FakeKubeApi::start(Vec::new());
         let us = FakeKubeApi::start(Vec::new());
-        std::fs::write(repo.temp_dir().join("kubeconfig"), merge_kubeconfigs([eu.kubeconfig(), us.kubeconfig()]))
-            .unwrap();
+        std::fs::write(
+            repo.temp_dir().join("kubeconfig"),
+            merge_kubeconfigs([eu.kubeconfig(), us.kubeconfig()]),
+        )
+        .unwrap();
 
         let sites = Self { repo, eu, us };
         sites.deploy();
@@ -38,7 +41,10 @@ impl DeployedSites {
     fn after_resume(contexts: &str) -> Self {
         let sites = Self::after_failover(contexts);
         for site in SITES {
-            sites.merge("resume", &format!("--cluster {site}:shop/db --confirmed-backup new"));
+            sites.merge(
+                "resume",
+                &format!("--cluster {site}:shop/db --confirmed-backup new"),
+            );
         }
         sites
     }
@@ -47,7 +53,9 @@ impl DeployedSites {
     #[track_caller]
     fn run(&self, code: i32, line: &str) -> Run {
         let args: Vec<&str> = line.split_whitespace().collect();
-        let run = self.repo.leeward_with_env(&args, &[("KUBECONFIG", "../kubeconfig")]);
+        let run = self
+            .repo
+            .leeward_with_env(&args, &[("KUBECONFIG", "../kubeconfig")]);
         assert_eq!(run.code, code, "{line}: {run:?}");
         run
     }
@@ -60,7 +68,10 @@ impl DeployedSites {
     /// Proposes, merges and deploys a stage.
     #[track_caller]
     fn merge(&self, stage: &str, flags: &str) -> Run {
-        let run = self.run(0, &format!("propose --incident outage --stage {stage} {flags}"));
+        let run = self.run(
+            0,
+            &format!("propose --incident outage --stage {stage} {flags}"),
+        );
         let branch = format!("leeward/outage/{stage}");
         self.repo.fast_forward(&branch);
         self.repo.git(&["branch", "-qd", &branch]);
@@ -84,7 +95,10 @@ impl DeployedSites {
     }
 
     fn sites_with_old_storage(&self) -> Vec<&str> {
-        SITES.into_iter().filter(|site| self.cluster(site)["spec"]["backup"]["storages"]["old"].is_object()).collect()
+        SITES
+            .into_iter()
+            .filter(|site| self.cluster(site)["spec"]["backup"]["storages"]["old"].is_object())
+            .collect()
     }
 }
 
@@ -93,7 +107,10 @@ fn cleanup_keeps_the_storage_of_a_site_that_was_not_read() {
     let sites = DeployedSites::after_resume("");
 
     let plan = sites.json(0, "plan --stage cleanup --context eu");
-    assert!(plan["next"].as_str().unwrap().contains("--context eu"), "{plan}");
+    assert!(
+        plan["next"].as_str().unwrap().contains("--context eu"),
+        "{plan}"
+    );
 
     let run = sites.merge("cleanup", "--context eu --details");
     assert!(run.stdout.contains("backups-not-read"), "{run:?}");
@@ -173,7 +190,10 @@ fn status_shows_backups_only_for_their_own_site() {
         assert_eq!(eu["live"]["backups"][0]["name"], "old");
         assert_eq!(us["live"]["backups"], json!([]));
         assert_eq!(us["live"]["state"].is_null(), contexts.is_empty());
-        assert!(!us["next"].as_str().unwrap().contains("--context eu"), "{us}");
+        assert!(
+            !us["next"].as_str().unwrap().contains("--context eu"),
+            "{us}"
+        );
     }
 }
 
@@ -182,7 +202,11 @@ fn commands_for_one_cluster_refuse_the_context_of_another() {
     for contexts in ["", CONTEXTS] {
         let sites = DeployedSites::after_failover(contexts);
 
-        for command in ["verify --test-backup --timeout 0", "backups", "diagnose --no-probe"] {
+        for command in [
+            "verify --test-backup --timeout 0",
+            "backups",
+            "diagnose --no-probe",
+        ] {
             let run = sites.run(3, &format!("{command} --cluster us:shop/db --context eu"));
             assert!(run.stderr.contains("`us:shop/db`"), "{run:?}");
         }
@@ -201,10 +225,18 @@ fn a_configured_context_replaces_the_current_one() {
         (1, "verify --timeout 0 --context us"),
     ] {
         let report = sites.json(code, command);
-        assert!(report["live"].as_str().unwrap().starts_with("context `us`"), "{report}");
+        assert!(
+            report["live"].as_str().unwrap().starts_with("context `us`"),
+            "{report}"
+        );
     }
 
-    assert!(sites.run(0, "backups --cluster us:shop/db --copy-to new").stdout.contains("--context=us"));
+    assert!(
+        sites
+            .run(0, "backups --cluster us:shop/db --copy-to new")
+            .stdout
+            .contains("--context=us")
+    );
     sites.run(3, "backups --cluster usa:shop/db");
     assert_eq!(sites.eu.request_lines(), Vec::<String>::new());
 }
@@ -216,7 +248,10 @@ fn preview_compares_each_root_with_its_own_site() {
 
     let one = sites.json(1, "preview --head leeward/outage/protect --context eu");
     assert_eq!(one["roots"].as_array().unwrap().len(), 1);
-    assert!(one["findings"].to_string().contains("root-elsewhere"), "{one}");
+    assert!(
+        one["findings"].to_string().contains("root-elsewhere"),
+        "{one}"
+    );
 
     let both = sites.json(1, "preview --head leeward/outage/protect");
     assert_eq!(both["roots"].as_array().unwrap().len(), 2);
@@ -230,19 +265,26 @@ fn read_only_commands_warn_if_the_site_is_ambiguous() {
 
     let preview = sites.json(1, "preview --head leeward/outage/protect --context eu");
 
-    assert!(preview["findings"].to_string().contains("site-ambiguous"), "{preview}");
+    assert!(
+        preview["findings"].to_string().contains("site-ambiguous"),
+        "{preview}"
+    );
 
     let backups = sites.run(0, "backups --cluster us:shop/db --context eu");
-    assert!(backups.stderr.contains("cannot tell whether"), "{backups:?}");
+    assert!(
+        backups.stderr.contains("cannot tell whether"),
+        "{backups:?}"
+    );
 }
 
 #[test]
 fn the_flux_kustomization_identifies_clusters_with_identical_storages() {
     let sites = DeployedSites::new("");
     for site in SITES {
-        sites
-            .repo
-            .write(&format!("flux/{site}.yaml"), &serde_yaml::to_string(&flux_kustomization("apps", site)).unwrap());
+        sites.repo.write(
+            &format!("flux/{site}.yaml"),
+            &serde_yaml::to_string(&flux_kustomization("apps", site)).unwrap(),
+        );
     }
     sites.repo.commit("Deploy with Flux");
     sites.eu.put(flux_kustomization("apps", "eu"));
@@ -273,9 +315,19 @@ fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
 #[test]
 fn a_context_in_the_environment_does_not_make_plan_read_a_cluster() {
     let sites = DeployedSites::after_failover("");
-    let plan = ["plan", "--stage", "resume", "--cluster", "eu:shop/db", "--confirmed-backup", "new"];
+    let plan = [
+        "plan",
+        "--stage",
+        "resume",
+        "--cluster",
+        "eu:shop/db",
+        "--confirmed-backup",
+        "new",
+    ];
 
-    let run = sites.repo.leeward_with_env(&plan, &[("LEEWARD_CONTEXT", "missing")]);
+    let run = sites
+        .repo
+        .leeward_with_env(&plan, &[("LEEWARD_CONTEXT", "missing")]);
 
     assert_eq!(run.code, 0, "{run:?}");
 }
@@ -286,7 +338,12 @@ fn status_works_with_an_invalid_config() {
     sites.repo.replace("leeward.yaml", "targets:", "tragets:");
     sites.repo.commit("Mistype a field");
 
-    assert!(sites.run(0, "status --context eu").stdout.contains("context-ignored"));
+    assert!(
+        sites
+            .run(0, "status --context eu")
+            .stdout
+            .contains("context-ignored")
+    );
 }
 
 #[test]
@@ -294,7 +351,12 @@ fn an_unreachable_site_fails_a_cleanup_only_if_the_context_flag_names_it() {
     let sites = DeployedSites::after_resume(CONTEXTS);
     sites.us.set_down(true);
 
-    assert!(sites.run(4, "plan --stage cleanup --context us").stderr.contains("`us:shop/db`"));
+    assert!(
+        sites
+            .run(4, "plan --stage cleanup --context us")
+            .stderr
+            .contains("`us:shop/db`")
+    );
     sites.merge("cleanup", "--kubeconfig ../kubeconfig");
 
     assert_eq!(sites.sites_with_old_storage(), ["us"]);
@@ -302,9 +364,16 @@ fn an_unreachable_site_fails_a_cleanup_only_if_the_context_flag_names_it() {
 
 #[test]
 fn plan_warns_about_a_context_for_a_mistyped_cluster() {
-    for (contexts, warnings) in [(CONTEXTS.to_owned(), 0), (CONTEXTS.replace("'us:", "'usa:"), 1)] {
+    for (contexts, warnings) in [
+        (CONTEXTS.to_owned(), 0),
+        (CONTEXTS.replace("'us:", "'usa:"), 1),
+    ] {
         let run = DeployedSites::new(&contexts).run(0, "plan --storage old");
 
-        assert_eq!(run.stdout.matches("context-ignored").count(), warnings, "{run:?}");
+        assert_eq!(
+            run.stdout.matches("context-ignored").count(),
+            warnings,
+            "{run:?}"
+        );
     }
 }

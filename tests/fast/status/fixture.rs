@@ -22,12 +22,20 @@ pub(super) struct StatusRow {
 
 impl StatusRow {
     pub(super) fn new(state: &str, message: &str, next: &str) -> Self {
-        Self { state: state.to_owned(), message: message.to_owned(), next: next.to_owned() }
+        Self {
+            state: state.to_owned(),
+            message: message.to_owned(),
+            next: next.to_owned(),
+        }
     }
 
     fn from_json(incident: &Value) -> Self {
         let field = |name: &str| incident[name].as_str().unwrap_or("-");
-        Self::new(field("standing"), &mask_commit_ids(field("fact")), field("next"))
+        Self::new(
+            field("standing"),
+            &mask_commit_ids(field("fact")),
+            field("next"),
+        )
     }
 }
 
@@ -90,10 +98,16 @@ pub(super) fn first_row(repo: &TestRepo) -> StatusRow {
 /// Asserts that `status` succeeds and reports exactly this row.
 #[track_caller]
 pub(super) fn assert_status(repo: &TestRepo, state: &str, message: &str, next: &str) {
-    assert_eq!(status_rows(repo, &[], 0), [StatusRow::new(state, message, next)]);
+    assert_eq!(
+        status_rows(repo, &[], 0),
+        [StatusRow::new(state, message, next)]
+    );
 }
 
 /// Replaces each abbreviated commit id with `ID`.
 pub(super) fn mask_commit_ids(text: &str) -> String {
-    regex::Regex::new(r"\b[0-9a-f]{7}\b").unwrap().replace_all(text, "ID").into_owned()
+    regex::Regex::new(r"\b[0-9a-f]{7}\b")
+        .unwrap()
+        .replace_all(text, "ID")
+        .into_owned()
 }

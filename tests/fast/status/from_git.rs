@@ -1,8 +1,9 @@
 //! Tests the state and the suggested command that `leeward status` derives from Git alone.
 
 use crate::status::fixture::{
-    OVERLAY, PROTECT_BRANCH, StatusRow, assert_quiet_success, assert_status, first_row, incidents, mask_commit_ids,
-    propose_and_squash, repo_with_merged_proposal, repo_with_proposal, squash_merge, status_rows,
+    OVERLAY, PROTECT_BRANCH, StatusRow, assert_quiet_success, assert_status, first_row, incidents,
+    mask_commit_ids, propose_and_squash, repo_with_merged_proposal, repo_with_proposal,
+    squash_merge, status_rows,
 };
 use crate::support::gitops::FAILOVER;
 use crate::support::repo::TestRepo;
@@ -14,7 +15,10 @@ fn reports_that_no_incident_is_open() {
 
     let run = repo.leeward(&["status"]);
     assert_quiet_success(&run);
-    assert_eq!(run.stdout, format!("No open incident in main {head} or on a branch of leeward.\n"));
+    assert_eq!(
+        run.stdout,
+        format!("No open incident in main {head} or on a branch of leeward.\n")
+    );
 }
 
 #[test]
@@ -56,7 +60,15 @@ fn follows_an_incident_from_protect_to_resume() {
     let verify = "leeward verify --incident minio-a-1122 --test-backup";
     assert_status(&repo, "in-base", "in main since ID", verify);
 
-    let resume = ["propose", "--incident", "minio-a-1122", "--stage", "resume", "--confirmed-backup", "manual-1"];
+    let resume = [
+        "propose",
+        "--incident",
+        "minio-a-1122",
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "manual-1",
+    ];
     assert_quiet_success(&repo.leeward(&resume));
 
     let preview = "leeward preview --head leeward/minio-a-1122/resume";
@@ -64,10 +76,25 @@ fn follows_an_incident_from_protect_to_resume() {
 
     let run = repo.leeward(&["status", "--format", "json"]);
     let incident = &incidents(&run)[0];
-    assert_eq!((&incident["stage"], &incident["proposed"]["stage"]), (&"protect".into(), &"resume".into()));
-    assert!(repo.leeward(&["status"]).stdout.contains("  protect, resume proposed  "), "{run:?}");
+    assert_eq!(
+        (&incident["stage"], &incident["proposed"]["stage"]),
+        (&"protect".into(), &"resume".into())
+    );
+    assert!(
+        repo.leeward(&["status"])
+            .stdout
+            .contains("  protect, resume proposed  "),
+        "{run:?}"
+    );
 
-    repo.git(&["merge", "-q", "--no-ff", "-m", "merge", "leeward/minio-a-1122/resume"]);
+    repo.git(&[
+        "merge",
+        "-q",
+        "--no-ff",
+        "-m",
+        "merge",
+        "leeward/minio-a-1122/resume",
+    ]);
     let verify = "leeward verify --incident minio-a-1122";
     assert_status(&repo, "in-base", "in main since ID, merged by ID", verify);
 }
@@ -78,7 +105,12 @@ fn a_squashed_merge_does_not_count_as_a_manual_edit() {
     repo.git(&["merge", "-q", "--squash", PROTECT_BRANCH]);
     repo.commit("squashed");
     repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
-    assert_status(&repo, "in-base", "in main since ID", "leeward verify --incident minio-a-1122 --test-backup");
+    assert_status(
+        &repo,
+        "in-base",
+        "in main since ID",
+        "leeward verify --incident minio-a-1122 --test-backup",
+    );
 }
 
 #[test]
@@ -87,15 +119,28 @@ fn leftover_branches_of_squashed_merges_are_not_proposals() {
         let repo = repo_with_proposal();
         squash_merge(&repo, PROTECT_BRANCH);
         propose_and_squash(&repo, "resume");
-        assert_status(&repo, "in-base", "in main since ID", "leeward verify --incident minio-a-1122");
+        assert_status(
+            &repo,
+            "in-base",
+            "in main since ID",
+            "leeward verify --incident minio-a-1122",
+        );
 
         propose_and_squash(&repo, last);
         let output = repo.leeward(&["status"]).stdout;
-        assert_eq!(output.contains("No open incident"), last == "cleanup", "{output}");
+        assert_eq!(
+            output.contains("No open incident"),
+            last == "cleanup",
+            "{output}"
+        );
         assert!(!output.contains("proposed"), "{output}");
 
         // The next outage gets a new incident id.
-        let cluster = if last == "cleanup" { "pxc-b/cluster1" } else { "pxc-a/cluster1" };
+        let cluster = if last == "cleanup" {
+            "pxc-b/cluster1"
+        } else {
+            "pxc-a/cluster1"
+        };
         assert_quiet_success(&repo.leeward(&[
             "propose",
             "--cluster",
@@ -105,14 +150,21 @@ fn leftover_branches_of_squashed_merges_are_not_proposals() {
             "--to",
             "minio-b",
         ]));
-        assert!(repo.git(&["branch"]).contains("leeward/minio-a-1122-2/protect"));
+        assert!(
+            repo.git(&["branch"])
+                .contains("leeward/minio-a-1122-2/protect")
+        );
     }
 }
 
 #[test]
 fn an_edited_overlay_suggests_proposing_again() {
     let repo = repo_with_merged_proposal();
-    repo.replace(&format!("{OVERLAY}/backup-patch.yaml"), "us-east-1", "eu-north-1");
+    repo.replace(
+        &format!("{OVERLAY}/backup-patch.yaml"),
+        "us-east-1",
+        "eu-north-1",
+    );
     repo.commit("tweak");
     assert_status(
         &repo,
@@ -122,14 +174,28 @@ fn an_edited_overlay_suggests_proposing_again() {
     );
 
     let run = repo.leeward(&["status"]);
-    assert!(run.stdout.contains("  protect, edited by hand  "), "{run:?}");
+    assert!(
+        run.stdout.contains("  protect, edited by hand  "),
+        "{run:?}"
+    );
 
-    let again = ["propose", "--incident", "minio-a-1122", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"];
+    let again = [
+        "propose",
+        "--incident",
+        "minio-a-1122",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+    ];
     assert_quiet_success(&repo.leeward(&[&again[..], &["--to", "minio-b"]].concat()));
 
     let row = first_row(&repo);
     assert_eq!(row.state, "edited");
-    assert_eq!(row.next, "leeward preview --head leeward/minio-a-1122/protect");
+    assert_eq!(
+        row.next,
+        "leeward preview --head leeward/minio-a-1122/protect"
+    );
 }
 
 #[test]
@@ -142,7 +208,11 @@ fn a_reverted_edit_is_not_reported() {
         repo
     };
     for repo in [merged_with(&["--ff-only"]), merged_with(&["--squash"])] {
-        repo.replace(&format!("{OVERLAY}/backup-patch.yaml"), "us-east-1", "eu-north-1");
+        repo.replace(
+            &format!("{OVERLAY}/backup-patch.yaml"),
+            "us-east-1",
+            "eu-north-1",
+        );
         repo.commit("tweak");
         assert_eq!(first_row(&repo).state, "edited");
 
@@ -159,20 +229,35 @@ fn a_reverted_edit_is_not_reported() {
 #[test]
 fn an_old_proposal_is_abandoned_even_if_an_earlier_stage_is_merged() {
     let repo = repo_with_merged_proposal();
-    let resume = ["propose", "--incident", "minio-a-1122", "--stage", "resume", "--confirmed-backup", "manual-1"];
+    let resume = [
+        "propose",
+        "--incident",
+        "minio-a-1122",
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "manual-1",
+    ];
     assert_quiet_success(&repo.leeward(&resume));
 
     let later = [("LEEWARD_NOW", "2026-12-19T10:00:00Z")];
     let run = repo.leeward_with_env(&["status", "--format", "json"], &later);
     let incident = &incidents(&run)[0];
-    let message = "in main since ID; leeward/minio-a-1122/resume is proposed and unchanged for 27 d";
+    let message =
+        "in main since ID; leeward/minio-a-1122/resume is proposed and unchanged for 27 d";
     assert_eq!(incident["standing"], "in-base");
     assert_eq!(mask_commit_ids(incident["fact"].as_str().unwrap()), message);
     assert_eq!(incident["proposed"]["is_abandoned"], true);
-    assert_eq!(incident["next"], "leeward preview --head leeward/minio-a-1122/resume");
+    assert_eq!(
+        incident["next"],
+        "leeward preview --head leeward/minio-a-1122/resume"
+    );
 
     let run = repo.leeward_with_env(&["status"], &later);
-    assert!(run.stdout.contains("  protect, resume abandoned  "), "{run:?}");
+    assert!(
+        run.stdout.contains("  protect, resume abandoned  "),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -192,7 +277,15 @@ fn an_overlay_that_nothing_includes_has_no_effect() {
 #[test]
 fn a_rotation_that_nothing_includes_has_no_effect() {
     let repo = TestRepo::gitops();
-    let rotate = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--action", "rotate"];
+    let rotate = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+        "--action",
+        "rotate",
+    ];
     assert_quiet_success(&repo.leeward(&rotate));
 
     repo.git(&["merge", "-q", "--ff-only", PROTECT_BRANCH]);
@@ -212,36 +305,71 @@ fn a_rotation_that_nothing_includes_has_no_effect() {
 #[test]
 fn a_proposal_is_abandoned_after_a_week_without_changes() {
     let repo = repo_with_proposal();
-    let run = repo.leeward_with_env(&["status", "--format", "json"], &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")]);
+    let run = repo.leeward_with_env(
+        &["status", "--format", "json"],
+        &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")],
+    );
     let incident = &incidents(&run)[0];
-    assert_eq!((&incident["standing"], &incident["age_seconds"]), (&"abandoned".into(), &691_200.into()));
-    assert_eq!(incident["fact"], "proposed on leeward/minio-a-1122/protect and unchanged for 8 d, not in main");
+    assert_eq!(
+        (&incident["standing"], &incident["age_seconds"]),
+        (&"abandoned".into(), &691_200.into())
+    );
+    assert_eq!(
+        incident["fact"],
+        "proposed on leeward/minio-a-1122/protect and unchanged for 8 d, not in main"
+    );
 
     // leeward does not suggest deleting the branch, which may be the only copy of someone's work.
-    assert_eq!(incident["next"], "leeward preview --head leeward/minio-a-1122/protect");
+    assert_eq!(
+        incident["next"],
+        "leeward preview --head leeward/minio-a-1122/protect"
+    );
     let other = TestRepo::empty();
     other.git(&["remote", "add", "origin", repo.path().to_str().unwrap()]);
     other.git(&["fetch", "-q", "origin"]);
     other.git(&["checkout", "-q", "main"]);
-    let run = other.leeward_with_env(&["status", "--format", "json"], &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")]);
-    assert_eq!(incidents(&run)[0]["next"], "leeward preview --head origin/leeward/minio-a-1122/protect");
+    let run = other.leeward_with_env(
+        &["status", "--format", "json"],
+        &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")],
+    );
+    assert_eq!(
+        incidents(&run)[0]["next"],
+        "leeward preview --head origin/leeward/minio-a-1122/protect"
+    );
 }
 
 #[test]
 fn a_second_failover_supersedes_the_first_incident() {
     let repo = repo_with_merged_proposal();
-    let second = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-b-daily", "--to", "nas"];
+    let second = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-b-daily",
+        "--to",
+        "nas",
+    ];
 
     let run = repo.leeward_with_env(&second, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
     assert_quiet_success(&run);
 
-    repo.git(&["merge", "-q", "--ff-only", "leeward/minio-b-daily-1123/protect"]);
+    repo.git(&[
+        "merge",
+        "-q",
+        "--ff-only",
+        "leeward/minio-b-daily-1123/protect",
+    ]);
     let first = StatusRow::new(
         "superseded",
         "in main since ID; incident minio-b-daily-1123 moved the backups to `nas`",
         "leeward status --incident minio-b-daily-1123",
     );
-    let second = StatusRow::new("in-base", "in main since ID", "leeward verify --incident minio-b-daily-1123");
+    let second = StatusRow::new(
+        "in-base",
+        "in main since ID",
+        "leeward verify --incident minio-b-daily-1123",
+    );
     assert_eq!(status_rows(&repo, &[], 0), [first, second]);
 
     let run = repo.leeward(&["status", "--format", "json", "--incident", "minio-a-1122"]);
@@ -259,7 +387,14 @@ fn a_failover_supersedes_an_unfinished_move() {
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1123/protect"]);
     let message = "in main since ID; incident minio-a-1123 moved the backups to `minio-b`";
-    assert_eq!(first_row(&repo), StatusRow::new("superseded", message, "leeward status --incident minio-a-1123"));
+    assert_eq!(
+        first_row(&repo),
+        StatusRow::new(
+            "superseded",
+            message,
+            "leeward status --incident minio-a-1123"
+        )
+    );
 }
 
 #[test]
@@ -277,8 +412,14 @@ fn incidents_can_be_filtered_by_cluster_or_id() {
 
     let all = status_rows(&repo, &[], 0);
     assert_eq!(all.len(), 2, "{all:?}");
-    assert_eq!(status_rows(&repo, &["--cluster", "pxc-b/cluster1"], 0), all[1..]);
-    assert_eq!(status_rows(&repo, &["--incident", "minio-a-1122"], 0), all[..1]);
+    assert_eq!(
+        status_rows(&repo, &["--cluster", "pxc-b/cluster1"], 0),
+        all[1..]
+    );
+    assert_eq!(
+        status_rows(&repo, &["--incident", "minio-a-1122"], 0),
+        all[..1]
+    );
 
     repo.assert_refuses(
         &["status", "--incident", "nope"],
@@ -296,22 +437,44 @@ fn incidents_can_be_filtered_by_cluster_or_id() {
 #[test]
 fn an_incident_of_several_clusters_is_verified_one_by_one() {
     let repo = TestRepo::gitops();
-    assert_quiet_success(&repo.leeward(&["propose", "--all", "--storage", "minio-a", "--to", "minio-b"]));
+    assert_quiet_success(&repo.leeward(&[
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ]));
 
     repo.git(&["merge", "-q", "--ff-only", PROTECT_BRANCH]);
-    let next: Vec<String> = status_rows(&repo, &[], 0).into_iter().map(|row| row.next).collect();
-    let verify = |cluster| format!("leeward verify --incident minio-a-1122 --cluster {cluster} --test-backup");
+    let next: Vec<String> = status_rows(&repo, &[], 0)
+        .into_iter()
+        .map(|row| row.next)
+        .collect();
+    let verify = |cluster| {
+        format!("leeward verify --incident minio-a-1122 --cluster {cluster} --test-backup")
+    };
     assert_eq!(next, [verify("pxc-a/cluster1"), verify("pxc-b/cluster1")]);
 }
 
 #[test]
 fn the_suggested_command_keeps_the_cluster_filter() {
     let repo = TestRepo::gitops();
-    assert_quiet_success(&repo.leeward(&["propose", "--all", "--storage", "minio-a", "--to", "minio-b"]));
+    assert_quiet_success(&repo.leeward(&[
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ]));
 
     repo.git(&["merge", "-q", "--ff-only", PROTECT_BRANCH]);
     let verify = "leeward verify --incident minio-a-1122 --cluster pxc-b/cluster1 --test-backup";
-    assert_eq!(status_rows(&repo, &["--cluster", "pxc-b/cluster1"], 0)[0].next, verify);
+    assert_eq!(
+        status_rows(&repo, &["--cluster", "pxc-b/cluster1"], 0)[0].next,
+        verify
+    );
 }
 
 #[test]
@@ -329,7 +492,10 @@ fn distinguishes_an_unknown_cluster_from_one_without_incidents() {
     assert_quiet_success(&run);
 
     let none = "No such open incident in main";
-    assert_eq!(run.stdout, format!("{none} {head} or on a branch of leeward. Others: 1\n"));
+    assert_eq!(
+        run.stdout,
+        format!("{none} {head} or on a branch of leeward. Others: 1\n")
+    );
 
     repo.write(
         "clusters/prod-b/pxc/kustomization.yaml",
@@ -339,5 +505,11 @@ fn distinguishes_an_unknown_cluster_from_one_without_incidents() {
     let run = repo.leeward(&["status", "--cluster", "TYPO"]);
     let message = "error: no cluster `TYPO` in the base or in an incident, but `clusters/prod-b/pxc` does not build: ";
     assert!(run.stderr.starts_with(message), "{run:?}");
-    assert!(run.code == 3 && run.stderr.ends_with("hint: leeward build clusters/prod-b/pxc\n"), "{run:?}");
+    assert!(
+        run.code == 3
+            && run
+                .stderr
+                .ends_with("hint: leeward build clusters/prod-b/pxc\n"),
+        "{run:?}"
+    );
 }

@@ -8,12 +8,21 @@ use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 #[test]
 fn retention_flags_replace_the_assumed_times() {
     let repo = repo_with_merged_proposal();
-    let flags = ["--lifecycle-days", "30", "--binlog-expire-seconds", "604800"];
+    let flags = [
+        "--lifecycle-days",
+        "30",
+        "--binlog-expire-seconds",
+        "604800",
+    ];
 
     let run = repo.leeward_details(&[&["status"][..], &flags].concat());
     assert_quiet_success(&run);
     assert!(run.stdout.contains("lifecycle: after 30 days\n"), "{run:?}");
-    assert!(run.stdout.contains("binlogs: the nodes keep them for 7 d\n"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("binlogs: the nodes keep them for 7 d\n"),
+        "{run:?}"
+    );
     assert!(!run.stdout.contains("whether lifecycle rules"), "{run:?}");
 
     let run = repo.leeward(&["status", "--lifecycle-days", "0"]);
@@ -42,9 +51,22 @@ fn verbose_mode_logs_kubernetes_requests() {
     let repo = repo_with_merged_proposal();
     serve_json(&repo, []);
 
-    let run = repo.leeward(&["status", "-v", "--kubeconfig", "../kubeconfig", "--context", "prod-a"]);
-    let line = run.stderr.lines().find(|line| line.contains("] kubernetes GET http://127.0.0.1:"));
-    assert!(line.is_some_and(|line| line.contains("/apis/pxc.percona.com/v1/")), "{run:?}");
+    let run = repo.leeward(&[
+        "status",
+        "-v",
+        "--kubeconfig",
+        "../kubeconfig",
+        "--context",
+        "prod-a",
+    ]);
+    let line = run
+        .stderr
+        .lines()
+        .find(|line| line.contains("] kubernetes GET http://127.0.0.1:"));
+    assert!(
+        line.is_some_and(|line| line.contains("/apis/pxc.percona.com/v1/")),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -61,12 +83,30 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
         "spec": {"backup": backup_spec}, "status": {"state": "ready", "observedGeneration": 3},
     });
     let bodies = [
-        (pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster),
-        (pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), good_and_failed_backups()),
+        (
+            pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"),
+            cluster,
+        ),
+        (
+            pxc_path("pxc-a", "perconaxtradbclusterbackups", ""),
+            good_and_failed_backups(),
+        ),
     ];
     serve_json(&repo, bodies);
-    let args = ["status", "--kubeconfig", "../kubeconfig", "--context", "prod-a"];
-    let run = repo.leeward_with_env(&args, &[("LEEWARD_NOW", "2026-11-26T09:00:00Z"), ("LEEWARD_DETAILS", "1")]);
+    let args = [
+        "status",
+        "--kubeconfig",
+        "../kubeconfig",
+        "--context",
+        "prod-a",
+    ];
+    let run = repo.leeward_with_env(
+        &args,
+        &[
+            ("LEEWARD_NOW", "2026-11-26T09:00:00Z"),
+            ("LEEWARD_DETAILS", "1"),
+        ],
+    );
     assert_quiet_success(&run);
 
     let head = repo.git(&["rev-parse", "--short=7", "HEAD"]);
@@ -116,8 +156,14 @@ fn backups_on_a_storage_that_is_no_longer_used_are_summarized_in_one_line() {
             "spec": {"backup": {"pitr": {"enabled": pitr, "storageName": "minio-a"}}},
         });
         let bodies = [
-            (pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster),
-            (pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), backups.clone()),
+            (
+                pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"),
+                cluster,
+            ),
+            (
+                pxc_path("pxc-a", "perconaxtradbclusterbackups", ""),
+                backups.clone(),
+            ),
         ];
         serve_json(&repo, bodies);
 
@@ -133,17 +179,35 @@ fn backups_on_a_storage_that_is_no_longer_used_are_summarized_in_one_line() {
 fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
     let repo = repo_with_merged_proposal();
     let no_backups = backup_list(&[]);
-    serve_json(&repo, [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), no_backups)]);
+    serve_json(
+        &repo,
+        [(
+            pxc_path("pxc-a", "perconaxtradbclusterbackups", ""),
+            no_backups,
+        )],
+    );
 
     let run = repo.leeward_details(&["status", "--kubeconfig", "../kubeconfig"]);
     assert_quiet_success(&run);
-    assert!(run.stdout.contains("\n  live      not read: `pxc-a/cluster1` is not in context `prod-a`"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("\n  live      not read: `pxc-a/cluster1` is not in context `prod-a`"),
+        "{run:?}"
+    );
 
     let summary = repo.leeward(&["status", "--kubeconfig", "../kubeconfig"]);
-    assert!(summary.stdout.contains("\n  unchecked `pxc-a/cluster1` is not in context `prod-a`"), "{summary:?}");
+    assert!(
+        summary
+            .stdout
+            .contains("\n  unchecked `pxc-a/cluster1` is not in context `prod-a`"),
+        "{summary:?}"
+    );
 
     let denied = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "no"});
-    serve_json(&repo, [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), denied)]);
+    serve_json(
+        &repo,
+        [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), denied)],
+    );
     let run = repo.leeward_details(&["status", "--kubeconfig", "../kubeconfig"]);
     assert_eq!(run.code, 4, "{run:?}");
     assert!(
@@ -151,7 +215,11 @@ fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
             .contains("            not read: `list` of `perconaxtradbclusterbackups.pxc.percona.com` in namespace"),
         "{run:?}"
     );
-    assert!(run.stderr.starts_with("error: failed to read the cluster: `list` of "), "{run:?}");
+    assert!(
+        run.stderr
+            .starts_with("error: failed to read the cluster: `list` of "),
+        "{run:?}"
+    );
 
     let run = repo.leeward(&["status", "--kubeconfig", "nope"]);
     assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");

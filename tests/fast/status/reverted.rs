@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use crate::status::fixture::{
-    PROTECT_BRANCH, assert_quiet_success, assert_status, incidents, propose_and_squash, repo_with_merged_proposal,
-    repo_with_proposal, squash_merge,
+    PROTECT_BRANCH, assert_quiet_success, assert_status, incidents, propose_and_squash,
+    repo_with_merged_proposal, repo_with_proposal, squash_merge,
 };
 use crate::support::repo::{Run, TestRepo};
 
@@ -14,9 +14,15 @@ const DIAGNOSE: &str = "leeward diagnose --cluster pxc-a/cluster1";
 /// Returns the message and the hint of each `stage-reverted` finding.
 fn revert_findings(run: &Run) -> Vec<[String; 2]> {
     let report = run.json();
-    let findings = report["findings"].as_array().unwrap().iter().filter(|finding| finding["id"] == "stage-reverted");
+    let findings = report["findings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|finding| finding["id"] == "stage-reverted");
     findings
-        .map(|finding| ["fact", "hint"].map(|field| finding[field].as_str().unwrap_or_default().to_owned()))
+        .map(|finding| {
+            ["fact", "hint"].map(|field| finding[field].as_str().unwrap_or_default().to_owned())
+        })
         .collect()
 }
 
@@ -30,7 +36,9 @@ fn preview_and_merge_revert(repo: &TestRepo, commit: &str) -> Vec<[String; 2]> {
     repo.git(&["revert", "--no-edit", commit]);
     let live = format!("{}/overlays/live/prod-a.yaml", env!("CARGO_MANIFEST_DIR"));
 
-    let run = repo.leeward(&["preview", "--base", "main", "--live", &live, "--format", "json"]);
+    let run = repo.leeward(&[
+        "preview", "--base", "main", "--live", &live, "--format", "json",
+    ]);
     assert_eq!((run.code, run.stderr.as_str()), (1, ""), "{run:?}");
 
     repo.git(&["switch", "-q", "main"]);
@@ -45,7 +53,10 @@ fn a_reverted_incident_is_listed_for_a_month_even_without_its_branch() {
     let consequence = "pxc-a/cluster1 without recovery `minio-a-1122`: `daily`, `weekly` back up to `minio-a` again, which \
                 failed; point-in-time recovery goes back to `minio-a-binlogs`: its binlogs end at the outage, and no \
                 backup starts on any storage while it does not answer";
-    assert_eq!(preview_and_merge_revert(&repo, "HEAD"), [[consequence, DIAGNOSE]]);
+    assert_eq!(
+        preview_and_merge_revert(&repo, "HEAD"),
+        [[consequence, DIAGNOSE]]
+    );
     assert_eq!(status_findings(&repo), [[consequence, ""]]);
     let message = "leeward/minio-a-1122/protect was merged, but is no longer in main; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage protect\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
@@ -54,7 +65,10 @@ fn a_reverted_incident_is_listed_for_a_month_even_without_its_branch() {
     let message = "it was in main; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage protect\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
 
-    let run = repo.leeward_with_env(&["status", "--format", "json"], &[("LEEWARD_NOW", "2026-12-23T10:00:00Z")]);
+    let run = repo.leeward_with_env(
+        &["status", "--format", "json"],
+        &[("LEEWARD_NOW", "2026-12-23T10:00:00Z")],
+    );
     assert_eq!(incidents(&run), Vec::<Value>::new());
 }
 
@@ -63,8 +77,7 @@ fn a_reverted_squash_is_reported() {
     let repo = repo_with_proposal();
     squash_merge(&repo, PROTECT_BRANCH);
     repo.git(&["revert", "--no-edit", "HEAD"]);
-    let message =
-        "leeward/minio-a-1122/protect was merged, but is no longer in main; ID `Revert \"squashed\"` removed it";
+    let message = "leeward/minio-a-1122/protect was merged, but is no longer in main; ID `Revert \"squashed\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
     assert!(status_findings(&repo)[0][0].contains("no backup starts on any storage"));
 }
@@ -73,14 +86,25 @@ fn a_reverted_squash_is_reported() {
 fn a_revert_is_not_reported_after_a_new_failover() {
     let repo = repo_with_merged_proposal();
     repo.git(&["revert", "--no-edit", "HEAD"]);
-    let again = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
+    let again = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ];
     assert_quiet_success(&repo.leeward(&again));
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122-2/protect"]);
     assert_eq!(status_findings(&repo), Vec::<[String; 2]>::new());
 
     let run = repo.leeward(&["status", "--format", "json"]);
-    let ids: Vec<Value> = incidents(&run).iter().map(|incident| incident["incident"].clone()).collect();
+    let ids: Vec<Value> = incidents(&run)
+        .iter()
+        .map(|incident| incident["incident"].clone())
+        .collect();
     assert_eq!(ids, ["minio-a-1122-2"], "the first is over");
 }
 
@@ -89,9 +113,18 @@ fn disabling_point_in_time_recovery_after_cleanup_is_not_a_revert() {
     let repo = repo_with_merged_proposal();
     for stage in ["resume", "cleanup"] {
         propose_and_squash(&repo, stage);
-        repo.git(&["branch", "-q", "-D", &format!("leeward/minio-a-1122/{stage}")]);
+        repo.git(&[
+            "branch",
+            "-q",
+            "-D",
+            &format!("leeward/minio-a-1122/{stage}"),
+        ]);
     }
-    repo.replace("base/pxc/cluster.yaml", "pitr:\n      enabled: true", "pitr:\n      enabled: false");
+    repo.replace(
+        "base/pxc/cluster.yaml",
+        "pitr:\n      enabled: true",
+        "pitr:\n      enabled: false",
+    );
     repo.commit("no binlogs");
 
     let run = repo.leeward(&["status", "--format", "json"]);
@@ -102,7 +135,15 @@ fn disabling_point_in_time_recovery_after_cleanup_is_not_a_revert() {
 #[test]
 fn reverting_resume_returns_the_incident_to_protect() {
     let repo = repo_with_merged_proposal();
-    let resume = ["propose", "--incident", "minio-a-1122", "--stage", "resume", "--confirmed-backup", "manual-1"];
+    let resume = [
+        "propose",
+        "--incident",
+        "minio-a-1122",
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "manual-1",
+    ];
     assert_quiet_success(&repo.leeward(&resume));
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/resume"]);
@@ -111,9 +152,17 @@ fn reverting_resume_returns_the_incident_to_protect() {
                 the last full backup can be restored";
     assert_eq!(
         preview_and_merge_revert(&repo, "HEAD"),
-        [[consequence, "leeward status --incident minio-a-1122 --base main"]]
+        [[
+            consequence,
+            "leeward status --incident minio-a-1122 --base main"
+        ]]
     );
     assert_eq!(status_findings(&repo), [[consequence, ""]]);
     let message = "in main since ID; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage resume\"` took stage resume out";
-    assert_status(&repo, "in-base", message, "leeward verify --incident minio-a-1122 --test-backup");
+    assert_status(
+        &repo,
+        "in-base",
+        message,
+        "leeward verify --incident minio-a-1122 --test-backup",
+    );
 }

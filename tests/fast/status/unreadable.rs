@@ -2,18 +2,26 @@
 //! the other incidents.
 
 use crate::status::fixture::{
-    OVERLAY, PROTECT_BRANCH, StatusRow, assert_quiet_success, assert_status, first_row, repo_with_merged_proposal,
-    status_rows,
+    OVERLAY, PROTECT_BRANCH, StatusRow, assert_quiet_success, assert_status, first_row,
+    repo_with_merged_proposal, status_rows,
 };
 use crate::support::repo::TestRepo;
 
 #[test]
 fn an_invalid_incident_file_is_reported_as_unreadable() {
     let repo = repo_with_merged_proposal();
-    repo.replace(&format!("{OVERLAY}/incident.yaml"), "stage: \"protect\"", "stage: \"later\"");
+    repo.replace(
+        &format!("{OVERLAY}/incident.yaml"),
+        "stage: \"protect\"",
+        "stage: \"later\"",
+    );
     repo.commit("odd stage");
     let message = format!("`{OVERLAY}/incident.yaml` cannot be read: ");
-    for flags in [&[][..], &["--cluster", "pxc-a/cluster1"], &["--cluster", "clusters/prod-a/pxc:pxc-a/cluster1"]] {
+    for flags in [
+        &[][..],
+        &["--cluster", "pxc-a/cluster1"],
+        &["--cluster", "clusters/prod-a/pxc:pxc-a/cluster1"],
+    ] {
         let rows = status_rows(&repo, flags, 3);
         assert_eq!(rows.len(), 1, "{flags:?} {rows:?}");
         assert_eq!(rows[0].state.as_str(), "unreadable", "{flags:?} {rows:?}");
@@ -21,9 +29,19 @@ fn an_invalid_incident_file_is_reported_as_unreadable() {
     }
     assert_eq!(status_rows(&repo, &["--cluster", "pxc-b/cluster1"], 0), []);
 
-    let resume = ["switch", "-q", "-c", "leeward/minio-a-1122/resume", PROTECT_BRANCH];
+    let resume = [
+        "switch",
+        "-q",
+        "-c",
+        "leeward/minio-a-1122/resume",
+        PROTECT_BRANCH,
+    ];
     repo.git(&resume);
-    repo.replace(&format!("{OVERLAY}/incident.yaml"), "stage: \"protect\"", "stage: \"resume\"");
+    repo.replace(
+        &format!("{OVERLAY}/incident.yaml"),
+        "stage: \"protect\"",
+        "stage: \"resume\"",
+    );
     repo.commit("proposed");
     repo.git(&["switch", "-q", "main"]);
     assert_eq!(status_rows(&repo, &[], 3).len(), 1);
@@ -37,7 +55,10 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
         (Some(""), missing),
         (Some("\n"), missing),
         (Some("hello: world\n"), ""),
-        (Some("apiVersion: leeward/v2\nkind: Incident\nid: minio-a-1122\n"), "written by a newer leeward"),
+        (
+            Some("apiVersion: leeward/v2\nkind: Incident\nid: minio-a-1122\n"),
+            "written by a newer leeward",
+        ),
     ] {
         let repo = repo_with_merged_proposal();
         let file = format!("{OVERLAY}/incident.yaml");
@@ -54,20 +75,37 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
             assert_eq!(rows.len(), 1, "{text:?} {rows:?}");
             assert_eq!(rows[0].state.as_str(), "unreadable", "{text:?} {rows:?}");
             let message = format!("`{file}` cannot be read: ");
-            assert!(rows[0].message.starts_with(&message) && rows[0].message.contains(reason), "{text:?} {rows:?}");
+            assert!(
+                rows[0].message.starts_with(&message) && rows[0].message.contains(reason),
+                "{text:?} {rows:?}"
+            );
             assert_eq!(rows[0].next, format!("git log -p -- {file}"));
         }
-        let again = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-b-daily", "--to", "nas"];
+        let again = [
+            "propose",
+            "--cluster",
+            "pxc-a/cluster1",
+            "--storage",
+            "minio-b-daily",
+            "--to",
+            "nas",
+        ];
         let run = repo.leeward(&again);
         assert_eq!(run.code, 3, "{run:?}");
-        assert!(run.stderr.contains(&format!("failed to read `{file}`")), "{run:?}");
+        assert!(
+            run.stderr.contains(&format!("failed to read `{file}`")),
+            "{run:?}"
+        );
     }
 }
 
 #[test]
 fn the_incident_of_a_removed_cluster_is_still_listed() {
     let repo = repo_with_merged_proposal();
-    repo.write("clusters/prod-a/pxc/kustomization.yaml", "kind: Kustomization\nresources: []\n");
+    repo.write(
+        "clusters/prod-a/pxc/kustomization.yaml",
+        "kind: Kustomization\nresources: []\n",
+    );
     repo.commit("cluster removed");
     let message = "in main since ID; `clusters/prod-a/pxc` no longer has this cluster";
     assert_status(&repo, "cluster-gone", message, "-");
@@ -80,50 +118,79 @@ fn the_incident_of_a_removed_cluster_is_still_listed() {
 #[test]
 fn an_unreadable_file_fails_the_run_but_other_incidents_are_listed() {
     let repo = repo_with_merged_proposal();
-    repo.write("clusters/prod-b/pxc/recovery/odd/incident.yaml", "apiVersion: leeward/v1\nkind: Incident\nid: 7\n");
+    repo.write(
+        "clusters/prod-b/pxc/recovery/odd/incident.yaml",
+        "apiVersion: leeward/v1\nkind: Incident\nid: 7\n",
+    );
     repo.commit("odd");
 
     let run = repo.leeward(&["status"]);
     assert_eq!(run.code, 3, "{run:?}");
     let message = "`clusters/prod-b/pxc/recovery/odd/incident.yaml` cannot be read: ";
-    assert!(run.stderr.starts_with(&format!("error: {message}")), "{run:?}");
-    assert!(run.stderr.ends_with("hint: git log -- clusters/prod-b/pxc/recovery/odd/incident.yaml\n"), "{run:?}");
+    assert!(
+        run.stderr.starts_with(&format!("error: {message}")),
+        "{run:?}"
+    );
+    assert!(
+        run.stderr
+            .ends_with("hint: git log -- clusters/prod-b/pxc/recovery/odd/incident.yaml\n"),
+        "{run:?}"
+    );
 
     let path = repo.path();
     let elsewhere = repo.leeward(&["status", "--repo", path.to_str().unwrap()]);
-    let hint = format!("hint: git -C {} log -- clusters/prod-b/pxc/recovery/odd/incident.yaml\n", path.display());
+    let hint = format!(
+        "hint: git -C {} log -- clusters/prod-b/pxc/recovery/odd/incident.yaml\n",
+        path.display()
+    );
     assert!(elsewhere.stderr.ends_with(&hint), "{elsewhere:?}");
-    assert!(run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 ") && run.stdout.contains("\nodd "), "{run:?}");
+    assert!(
+        run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 ") && run.stdout.contains("\nodd "),
+        "{run:?}"
+    );
 
     let next = "git log -p -- clusters/prod-b/pxc/recovery/odd/incident.yaml";
     let rows = status_rows(&repo, &[], 3);
     let states: Vec<&str> = rows.iter().map(|row| row.state.as_str()).collect();
     assert_eq!(states, ["unreadable", "in-base"]);
     assert_eq!(rows[0].next, next);
-    assert_eq!(status_rows(&repo, &["--cluster", "pxc-a/cluster1"], 0).len(), 1);
+    assert_eq!(
+        status_rows(&repo, &["--cluster", "pxc-a/cluster1"], 0).len(),
+        1
+    );
 }
 
 #[test]
 fn an_unreadable_branch_is_a_warning_and_other_incidents_are_listed() {
     let repo = repo_with_merged_proposal();
     repo.git(&["switch", "-q", "-c", "leeward/odd/protect"]);
-    repo.write("clusters/prod-b/pxc/recovery/odd/incident.yaml", "apiVersion: leeward/v1\nkind: Incident\nid: 7\n");
+    repo.write(
+        "clusters/prod-b/pxc/recovery/odd/incident.yaml",
+        "apiVersion: leeward/v1\nkind: Incident\nid: 7\n",
+    );
     repo.commit("odd");
     repo.git(&["switch", "-q", "main"]);
 
     let run = repo.leeward(&["status"]);
     assert_quiet_success(&run);
     assert!(
-        run.stdout.contains("  warning   branch-unreadable: branch `leeward/odd/protect` cannot be read"),
+        run.stdout
+            .contains("  warning   branch-unreadable: branch `leeward/odd/protect` cannot be read"),
         "{run:?}"
     );
-    assert!(run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 "), "{run:?}");
+    assert!(
+        run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 "),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn a_failed_build_is_reported_and_its_incident_is_listed() {
     let repo = repo_with_merged_proposal();
-    repo.write("clusters/prod-a/pxc/kustomization.yaml", "kind: Kustomization\nresources: [gone.yaml]\n");
+    repo.write(
+        "clusters/prod-a/pxc/kustomization.yaml",
+        "kind: Kustomization\nresources: [gone.yaml]\n",
+    );
     repo.commit("broken");
 
     let run = repo.leeward(&["status"]);
@@ -134,9 +201,16 @@ fn a_failed_build_is_reported_and_its_incident_is_listed() {
         ),
         "{run:?}"
     );
-    assert!(run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 "), "{run:?}");
+    assert!(
+        run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 "),
+        "{run:?}"
+    );
     let message = "in main since ID; cannot tell whether it is in effect: `clusters/prod-a/pxc` does not build";
-    let expected = StatusRow::new("effect-unknown", message, "leeward build clusters/prod-a/pxc");
+    let expected = StatusRow::new(
+        "effect-unknown",
+        message,
+        "leeward build clusters/prod-a/pxc",
+    );
     assert_eq!(status_rows(&repo, &[], 3), [expected]);
 }
 
@@ -151,5 +225,9 @@ fn refuses_a_missing_repository_or_revision() {
 
     let run = repo.leeward(&["status", "--base", "nope"]);
     assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
-    assert!(run.stderr.starts_with("error: failed to resolve revision `nope`\n"), "{run:?}");
+    assert!(
+        run.stderr
+            .starts_with("error: failed to resolve revision `nope`\n"),
+        "{run:?}"
+    );
 }

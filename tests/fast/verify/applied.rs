@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use super::helpers::{ReportedCheck, find_check};
 use crate::support::kube_api::object_path;
 use crate::support::merged_incident::{
-    IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, applied_cluster, flux_kustomization, flux_source,
+    IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, applied_cluster, flux_kustomization,
+    flux_source,
 };
 use crate::support::repo::TestRepo;
 
@@ -29,12 +30,15 @@ fn a_ready_kustomization_at_an_older_revision_is_waited_for() {
     let old = commit_before_merge(&fixture);
     fixture.api.put(flux_kustomization(&old));
     let name = "Flux `Kustomization flux-system/pxc-a`";
-    let expected = format!("waiting: {name}: it applied main@sha1:BASE, which does not have the change");
-    masked_check(&fixture, "applied").assert_summary(&expected).assert_hint("--reconcile");
+    let expected =
+        format!("waiting: {name}: it applied main@sha1:BASE, which does not have the change");
+    masked_check(&fixture, "applied")
+        .assert_summary(&expected)
+        .assert_hint("--reconcile");
 
-    fixture
-        .api
-        .change(SOURCE_PATH, |source| source["status"]["artifact"]["revision"] = format!("main@sha1:{old}").into());
+    fixture.api.change(SOURCE_PATH, |source| {
+        source["status"]["artifact"]["revision"] = format!("main@sha1:{old}").into()
+    });
     let expected = format!(
         "{name}: it applied main@sha1:BASE, which does not have the change; its source `GitRepository flux-system/gitops` has main@sha1:BASE"
     );
@@ -50,12 +54,18 @@ fn a_suspended_kustomization_fails_with_a_hint_to_resume_it() {
     fixture.api.put(object);
     let expected = "failed: Flux `Kustomization flux-system/pxc-a` is suspended; it applied main@sha1:BASE, which does not have the change";
     let hint = "flux resume kustomization pxc-a --namespace flux-system";
-    masked_check(&fixture, "applied").assert_summary(expected).assert_hint(hint);
+    masked_check(&fixture, "applied")
+        .assert_summary(expected)
+        .assert_hint(hint);
 
     let mut object = flux_kustomization(&fixture.repo.rev_parse("main"));
     object["spec"]["suspend"] = true.into();
     fixture.api.put(object);
-    assert_eq!(masked_check(&fixture, "applied").outcome, "passed", "it applied the change before the suspension");
+    assert_eq!(
+        masked_check(&fixture, "applied").outcome,
+        "passed",
+        "it applied the change before the suspension"
+    );
 }
 
 #[test]
@@ -109,7 +119,8 @@ fn a_flux_error_is_quoted_and_its_reason_decides_the_outcome() {
 
         let name = "Flux `Kustomization flux-system/pxc-a`";
         let colon = if outcome == "waiting" { ":" } else { "" };
-        masked_check(&fixture, "applied").assert_outcome(outcome, &format!("{name}{colon} {detail}"));
+        masked_check(&fixture, "applied")
+            .assert_outcome(outcome, &format!("{name}{colon} {detail}"));
     }
 }
 
@@ -131,8 +142,17 @@ fn a_password_in_a_controller_message_is_masked() {
         });
     });
     let run = fixture.verify(&["--timeout", "3"]);
-    assert!(run.stdout.contains("GitOperationFailed: failed to checkout:"), "{}", run.stdout);
-    assert!(run.stdout.contains("https://***@git.example/gitops"), "{}", run.stdout);
+    assert!(
+        run.stdout
+            .contains("GitOperationFailed: failed to checkout:"),
+        "{}",
+        run.stdout
+    );
+    assert!(
+        run.stdout.contains("https://***@git.example/gitops"),
+        "{}",
+        run.stdout
+    );
     assert!(!format!("{run:?}").contains("sesame"), "{run:?}");
 }
 
@@ -140,9 +160,10 @@ fn a_password_in_a_controller_message_is_masked() {
 fn a_revision_that_the_clone_lacks_needs_a_fetch() {
     let fixture = IncidentFixture::applied();
     fixture.api.put(flux_kustomization(&"f".repeat(40)));
-    let expected =
-        "cannot-tell: Flux `Kustomization flux-system/pxc-a` applied main@sha1:fffffff, which is not in this clone";
-    masked_check(&fixture, "applied").assert_summary(expected).assert_hint("git fetch");
+    let expected = "cannot-tell: Flux `Kustomization flux-system/pxc-a` applied main@sha1:fffffff, which is not in this clone";
+    masked_check(&fixture, "applied")
+        .assert_summary(expected)
+        .assert_hint("git fetch");
 }
 
 #[test]
@@ -153,26 +174,35 @@ fn the_cluster_is_compared_with_git_even_if_the_kustomization_is_forbidden() {
     let expected = "cannot-tell: `Kustomization flux-system/pxc-a` was not read: user `ci` may not `get` \
                 `kustomizations.kustomize.toolkit.fluxcd.io` in namespace `flux-system`";
     let grant = "grant verb `get` on `kustomizations.kustomize.toolkit.fluxcd.io` in namespace `flux-system`";
-    masked_check(&fixture, "applied").assert_summary(expected).assert_hint(grant);
+    masked_check(&fixture, "applied")
+        .assert_summary(expected)
+        .assert_hint(grant);
     assert_eq!(masked_check(&fixture, "intended").outcome, "passed");
 }
 
 #[test]
 fn a_missing_kustomization_suggests_another_context() {
     let fixture = IncidentFixture::applied();
-    fixture.api.before_request(|_, objects| drop(objects.remove(KUSTOMIZATION_PATH)));
-    let expected =
-        "failed: `Kustomization flux-system/pxc-a`, which applies this root according to Git, is not on this cluster";
-    masked_check(&fixture, "applied").assert_summary(expected).assert_hint("--context NAME");
+    fixture
+        .api
+        .before_request(|_, objects| drop(objects.remove(KUSTOMIZATION_PATH)));
+    let expected = "failed: `Kustomization flux-system/pxc-a`, which applies this root according to Git, is not on this cluster";
+    masked_check(&fixture, "applied")
+        .assert_summary(expected)
+        .assert_hint("--context NAME");
 }
 
 #[test]
 fn a_kustomization_with_another_path_than_in_git_fails() {
     let fixture = IncidentFixture::applied();
-    fixture.api.change(KUSTOMIZATION_PATH, |object| object["spec"]["path"] = "./clusters/prod-b/pxc".into());
+    fixture.api.change(KUSTOMIZATION_PATH, |object| {
+        object["spec"]["path"] = "./clusters/prod-b/pxc".into()
+    });
     let expected = "failed: `Kustomization flux-system/pxc-a` on this cluster applies another folder, or to another cluster, than Git says";
     let hint = "kubectl describe kustomization pxc-a -n flux-system";
-    masked_check(&fixture, "applied").assert_summary(expected).assert_hint(hint);
+    masked_check(&fixture, "applied")
+        .assert_summary(expected)
+        .assert_hint(hint);
 }
 
 #[test]
@@ -180,12 +210,16 @@ fn a_manual_edit_of_the_cluster_fails_although_the_revision_is_applied() {
     let fixture = IncidentFixture::applied();
     let mut object = applied_cluster(&fixture.repo, "main");
     object["spec"]["backup"]["pitr"]["enabled"] = true.into();
-    object["spec"]["backup"]["storages"].as_object_mut().unwrap().remove("minio-b-weekly");
+    object["spec"]["backup"]["storages"]
+        .as_object_mut()
+        .unwrap()
+        .remove("minio-b-weekly");
     fixture.api.put(object);
 
-    let expected =
-        "failed: the cluster differs from Git: `spec.backup.pitr.enabled`, `spec.backup.storages.minio-b-weekly`";
-    masked_check(&fixture, "intended").assert_summary(expected).assert_hint("--reconcile");
+    let expected = "failed: the cluster differs from Git: `spec.backup.pitr.enabled`, `spec.backup.storages.minio-b-weekly`";
+    masked_check(&fixture, "intended")
+        .assert_summary(expected)
+        .assert_hint("--reconcile");
 }
 
 /// Returns a merged and applied failover in a repository that uses Argo CD instead of Flux.
@@ -225,7 +259,9 @@ fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value)
     if text.contains("HYDRATED") {
         text = text.replace("HYDRATED", &create_hydrated_commit(&fixture.repo, &merge));
     }
-    let text = text.replace("OURS", &merge).replace("BASE", &commit_before_merge(fixture));
+    let text = text
+        .replace("OURS", &merge)
+        .replace("BASE", &commit_before_merge(fixture));
     object["status"] = serde_json::from_str(&text).unwrap();
     for (name, value) in overrides.as_object().into_iter().flatten() {
         if name == "operation" {
@@ -242,11 +278,19 @@ fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value)
 
 /// Creates a commit as Argo CD's source hydrator would: its `hydrator.metadata` names the source commit.
 fn create_hydrated_commit(repo: &TestRepo, source_commit: &str) -> String {
-    repo.write("hydrator.metadata", &json!({"drySha": source_commit}).to_string());
+    repo.write(
+        "hydrator.metadata",
+        &json!({"drySha": source_commit}).to_string(),
+    );
     let blob = repo.git(&["hash-object", "-w", "hydrator.metadata"]);
     std::fs::remove_file(repo.path().join("hydrator.metadata")).unwrap();
     repo.git(&["read-tree", "--empty"]);
-    repo.git(&["update-index", "--add", "--cacheinfo", &format!("100644,{blob},hydrator.metadata")]);
+    repo.git(&[
+        "update-index",
+        "--add",
+        "--cacheinfo",
+        &format!("100644,{blob},hydrator.metadata"),
+    ]);
     let tree = repo.git(&["write-tree"]);
     repo.git(&["read-tree", "HEAD"]);
     repo.git(&["commit-tree", "-m", "hydrated", &tree])
@@ -262,7 +306,10 @@ fn a_hydrated_commit_counts_as_its_source_commit() {
     put_application(&fixture, &status, &json!({}));
 
     let summary = masked_check(&fixture, "applied").summary();
-    assert!(summary.starts_with("passed: Argo CD `Application argocd/pxc-a` synced "), "{summary}");
+    assert!(
+        summary.starts_with("passed: Argo CD `Application argocd/pxc-a` synced "),
+        "{summary}"
+    );
 }
 
 #[test]
@@ -364,7 +411,9 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
                 "operationState": selective,
             }),
             json!({}),
-            format!("waiting: {name} is OutOfSync at MERGE; the last sync included only other objects"),
+            format!(
+                "waiting: {name} is OutOfSync at MERGE; the last sync included only other objects"
+            ),
         ),
         (
             json!({
@@ -389,7 +438,9 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
                 ],
             }),
             json!({}),
-            format!("passed: {name} deployed MERGE at 10:14:07, but is OutOfSync again; the last sync Failed: denied"),
+            format!(
+                "passed: {name} deployed MERGE at 10:14:07, but is OutOfSync again; the last sync Failed: denied"
+            ),
         ),
         (
             json!({
@@ -397,7 +448,9 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
                 "conditions": [{"type": "ComparisonError", "message": "rpc error: build failed"}],
             }),
             json!({}),
-            format!("waiting: {name} was not compared with Git yet; ComparisonError: rpc error: build failed"),
+            format!(
+                "waiting: {name} was not compared with Git yet; ComparisonError: rpc error: build failed"
+            ),
         ),
         (
             json!({
@@ -421,14 +474,22 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
         ),
     ] {
         put_application(&fixture, &status, &overrides);
-        assert_eq!(masked_check(&fixture, "applied").summary(), expected, "{status}");
+        assert_eq!(
+            masked_check(&fixture, "applied").summary(),
+            expected,
+            "{status}"
+        );
     }
 }
 
 #[test]
 fn a_difference_is_waited_for_while_a_later_commit_is_not_applied() {
     let fixture = IncidentFixture::applied();
-    fixture.repo.replace("base/pxc/cluster.yaml", "timeBetweenUploads: 60", "timeBetweenUploads: 90");
+    fixture.repo.replace(
+        "base/pxc/cluster.yaml",
+        "timeBetweenUploads: 60",
+        "timeBetweenUploads: 90",
+    );
     fixture.repo.commit("slower uploads");
 
     let run = fixture.verify_once(&[]);

@@ -10,8 +10,9 @@ use crate::support::s3::{FakeS3, KEY_FILE};
 /// Returns an S3 listing. Each object is a suffix of the backup's path and a size in bytes.
 fn bucket_listing(objects: &[(&str, u64)]) -> String {
     let path = "clusters/prod-a/pxc/cluster1/daily/cluster1-2026-11-22-10:00:00-full";
-    let object =
-        |(suffix, size): &(&str, u64)| format!("<Contents><Key>{path}{suffix}</Key><Size>{size}</Size></Contents>");
+    let object = |(suffix, size): &(&str, u64)| {
+        format!("<Contents><Key>{path}{suffix}</Key><Size>{size}</Size></Contents>")
+    };
     let objects = objects.iter().map(object).collect::<Vec<_>>().concat();
     format!("<ListBucketResult><IsTruncated>false</IsTruncated>{objects}</ListBucketResult>")
 }
@@ -44,7 +45,11 @@ fn objects_check(fixture: &IncidentFixture, flags: &[&str]) -> ReportedCheck {
 
 #[test]
 fn all_checks_pass_if_the_backup_files_exist() {
-    let listing = bucket_listing(&[("/ibdata1.00000000000000000000", 70_000), (".sst_info/s", 200), (".md5", 30_000)]);
+    let listing = bucket_listing(&[
+        ("/ibdata1.00000000000000000000", 70_000),
+        (".sst_info/s", 200),
+        (".md5", 30_000),
+    ]);
     let storage = FakeS3::always(Response::new(200, listing));
     let fixture = fixture_with_backup_on(&storage);
     fixture.repo.write("../keys", KEY_FILE);
@@ -56,13 +61,20 @@ fn all_checks_pass_if_the_backup_files_exist() {
     let requests = storage.request_lines();
     assert_eq!(requests.len(), 1);
 
-    let prefix = "prefix=clusters%2Fprod-a%2Fpxc%2Fcluster1%2Fdaily%2Fcluster1-2026-11-22-10%3A00%3A00-full";
-    assert!(requests[0].starts_with("GET /pxc-dr/?") && requests[0].contains(prefix), "{requests:?}");
+    let prefix =
+        "prefix=clusters%2Fprod-a%2Fpxc%2Fcluster1%2Fdaily%2Fcluster1-2026-11-22-10%3A00%3A00-full";
+    assert!(
+        requests[0].starts_with("GET /pxc-dr/?") && requests[0].contains(prefix),
+        "{requests:?}"
+    );
 }
 
 #[test]
 fn keys_are_read_from_the_secret_only_with_secrets_values() {
-    let storage = FakeS3::always(Response::new(200, bucket_listing(&[("/ibdata1.0", 70_000), (".md5", 30_000)])));
+    let storage = FakeS3::always(Response::new(
+        200,
+        bucket_listing(&[("/ibdata1.0", 70_000), (".md5", 30_000)]),
+    ));
     let fixture = fixture_with_backup_on(&storage);
     fixture.api.put(json!({
         "apiVersion": "v1",
@@ -74,7 +86,10 @@ fn keys_are_read_from_the_secret_only_with_secrets_values() {
         },
     }));
     objects_check(&fixture, &["--secrets", "values"]).assert_exit_code(0);
-    assert_eq!(objects_check(&fixture, &["--secrets", "metadata"]).outcome, "cannot-tell");
+    assert_eq!(
+        objects_check(&fixture, &["--secrets", "metadata"]).outcome,
+        "cannot-tell"
+    );
 }
 
 #[test]
@@ -84,7 +99,13 @@ fn missing_files_or_an_unreadable_listing_do_not_pass() {
     fixture.repo.write("../keys", KEY_FILE);
 
     for (status, body, exit_code, outcome, message) in [
-        (200, bucket_listing(&[]), 1, "failed", "there are no files at its location"),
+        (
+            200,
+            bucket_listing(&[]),
+            1,
+            "failed",
+            "there are no files at its location",
+        ),
         (
             200,
             bucket_listing(&[("/ibdata1.0", 70_000)]),

@@ -19,7 +19,10 @@ fn merged_at(date: &str) -> IncidentFixture {
 
 /// Runs `verify` once with leeward's clock at `now`, and returns the `backup` check.
 fn backup_check(fixture: &IncidentFixture, now: &str, flags: &[&str]) -> ReportedCheck {
-    let run = fixture.verify_at(now, &[&["--timeout", "0", "--format", "json"], flags].concat());
+    let run = fixture.verify_at(
+        now,
+        &[&["--timeout", "0", "--format", "json"], flags].concat(),
+    );
     find_check(&run, "backup")
 }
 
@@ -28,20 +31,33 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
     // The clock of the merge is 20 seconds or 10 minutes ahead of the API server's.
     for merge_date in ["2026-11-22T10:00:20Z", "2026-11-22T10:10:00Z"] {
         let fixture = merged_at(merge_date);
-        for now in ["2026-11-22T10:00:30Z", "2026-11-22T10:00:40Z", "2026-11-22T10:11:00Z"] {
+        for now in [
+            "2026-11-22T10:00:30Z",
+            "2026-11-22T10:00:40Z",
+            "2026-11-22T10:11:00Z",
+        ] {
             let check = backup_check(&fixture, now, &["--test-backup"]);
             assert_eq!(check.outcome, "waiting");
             let start = "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig ";
-            assert_eq!(check.next_command, start.to_owned() + &NAME_TEST_BACKUP.join(" "));
+            assert_eq!(
+                check.next_command,
+                start.to_owned() + &NAME_TEST_BACKUP.join(" ")
+            );
         }
-        assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1, "{merge_date}");
+        assert_eq!(
+            fixture.api.objects(BACKUP_RESOURCE).len(),
+            1,
+            "{merge_date}"
+        );
         assert_eq!(
             backup_check(&fixture, "2026-11-22T10:00:50Z", &NAME_TEST_BACKUP).outcome,
             "waiting",
             "the suggested command works"
         );
 
-        fixture.api.change(TEST_BACKUP_PATH, |backup| backup["status"] = succeeded_status());
+        fixture.api.change(TEST_BACKUP_PATH, |backup| {
+            backup["status"] = succeeded_status()
+        });
         for flags in [&[][..], &["--test-backup"], &NAME_TEST_BACKUP] {
             assert_eq!(
                 backup_check(&fixture, "2026-11-22T10:05:00Z", flags).outcome,
@@ -49,7 +65,11 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
                 "{merge_date} {flags:?}"
             );
         }
-        assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1, "{merge_date}");
+        assert_eq!(
+            fixture.api.objects(BACKUP_RESOURCE).len(),
+            1,
+            "{merge_date}"
+        );
     }
 }
 
@@ -80,23 +100,34 @@ fn a_test_backup_of_an_earlier_revision_is_waited_for_but_proves_nothing() {
     let now = "2026-11-22T10:30:00Z";
     let fixture = IncidentFixture::applied();
     backup_check(&fixture, now, &["--test-backup"]);
-    fixture.api.change(TEST_BACKUP_PATH, |backup| backup["status"] = json!({"state": "Running"}));
+    fixture.api.change(TEST_BACKUP_PATH, |backup| {
+        backup["status"] = json!({"state": "Running"})
+    });
     fixture.change_target_secret();
 
     let check = backup_check(&fixture, now, &["--test-backup"]);
     let expected = "`leeward-minio-a-1122-1` is Running; it belongs to an earlier state of the change, so a new backup has to follow it";
     check.assert_outcome("waiting", expected);
-    assert_eq!(check.next_command, "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-backup");
-    assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1, "no second Backup starts while the first one runs");
+    assert_eq!(
+        check.next_command,
+        "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-backup"
+    );
+    assert_eq!(
+        fixture.api.objects(BACKUP_RESOURCE).len(),
+        1,
+        "no second Backup starts while the first one runs"
+    );
 
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = succeeded_status();
         backup["metadata"]["creationTimestamp"] = "2026-11-22T10:29:00Z".into();
     });
-    let expected =
-        "`leeward-minio-a-1122-1` belongs to an earlier state of the change, so it does not prove the current one";
+    let expected = "`leeward-minio-a-1122-1` belongs to an earlier state of the change, so it does not prove the current one";
     backup_check(&fixture, now, &NAME_TEST_BACKUP).assert_outcome("failed", expected);
-    assert_eq!(backup_check(&fixture, now, &["--test-backup"]).outcome, "waiting");
+    assert_eq!(
+        backup_check(&fixture, now, &["--test-backup"]).outcome,
+        "waiting"
+    );
 
     let changes: Vec<Value> = fixture
         .api
@@ -104,7 +135,10 @@ fn a_test_backup_of_an_earlier_revision_is_waited_for_but_proves_nothing() {
         .iter()
         .map(|backup| backup["metadata"]["labels"]["leeward/change"].clone())
         .collect();
-    assert!(changes.len() == 2 && changes[0] != changes[1], "{changes:?}");
+    assert!(
+        changes.len() == 2 && changes[0] != changes[1],
+        "{changes:?}"
+    );
 }
 
 #[test]
@@ -116,7 +150,8 @@ fn a_succeeded_backup_that_is_being_deleted_fails() {
         backup["metadata"]["deletionTimestamp"] = "2026-11-22T10:06:00Z".into();
         backup["metadata"]["finalizers"] = json!(["percona.com/delete-backup"]);
     });
-    let message = "`leeward-minio-a-1122-1` Succeeded, and is being deleted since 2026-11-22T10:06:00Z";
+    let message =
+        "`leeward-minio-a-1122-1` Succeeded, and is being deleted since 2026-11-22T10:06:00Z";
     for flags in [&[][..], &NAME_TEST_BACKUP] {
         let check = backup_check(&fixture, "2026-11-22T10:07:00Z", flags);
         check.assert_outcome("failed", message);

@@ -9,8 +9,8 @@ use crate::support::git;
 use crate::support::http::{Response, Server};
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::merged_incident::{
-    CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, TEST_BACKUP_PATH, applied_cluster,
-    flux_kustomization, flux_source,
+    CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, TEST_BACKUP_PATH,
+    applied_cluster, flux_kustomization, flux_source,
 };
 
 #[test]
@@ -19,29 +19,53 @@ fn a_server_that_is_down_from_the_start_ends_the_run() {
     fixture.api.set_down(true);
     let run = fixture.verify(&["--format", "json"]);
     assert_eq!(run.code, 4, "{run:?}");
-    assert_eq!(find_check(&run, "applied").outcome, "cannot-tell", "{run:?}");
+    assert_eq!(
+        find_check(&run, "applied").outcome,
+        "cannot-tell",
+        "{run:?}"
+    );
 }
 
 #[test]
 fn a_hanging_server_delays_the_run_by_one_poll_at_most() {
     let fixture = IncidentFixture::applied();
     let hanging_server = Server::always(Response::Stall);
-    fixture.repo.write("../silent", &kubeconfig_for(hanging_server.port, "{}"));
+    fixture
+        .repo
+        .write("../silent", &kubeconfig_for(hanging_server.port, "{}"));
 
     let started = Instant::now();
-    let args = ["verify", "--kubeconfig", "../silent", "--timeout", "1", "--format", "json"];
+    let args = [
+        "verify",
+        "--kubeconfig",
+        "../silent",
+        "--timeout",
+        "1",
+        "--format",
+        "json",
+    ];
     let run = fixture.repo.leeward(&args);
     assert_eq!(run.code, 4, "{run:?}");
-    assert_eq!(find_check(&run, "applied").outcome, "cannot-tell", "{run:?}");
+    assert_eq!(
+        find_check(&run, "applied").outcome,
+        "cannot-tell",
+        "{run:?}"
+    );
 
     // With this timeout a poll gets at most ten seconds. Without the limit, it would take a minute.
-    assert!(started.elapsed() < Duration::from_secs(35), "{:?}", started.elapsed());
+    assert!(
+        started.elapsed() < Duration::from_secs(35),
+        "{:?}",
+        started.elapsed()
+    );
 }
 
 #[test]
 fn polling_continues_after_a_transient_error() {
     let fixture = IncidentFixture::applied();
-    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
+    fixture.api.change(CLUSTER_PATH, |cluster| {
+        cluster["status"]["state"] = "initializing".into()
+    });
     let mut list_count = 0;
     fixture.api.before_request(move |line, objects| {
         list_count += usize::from(line.ends_with("/perconaxtradbclusterbackups"));
@@ -63,13 +87,24 @@ fn polling_continues_after_a_transient_error() {
 #[test]
 fn a_timeout_reports_the_check_that_is_still_waiting() {
     let fixture = IncidentFixture::applied();
-    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
+    fixture.api.change(CLUSTER_PATH, |cluster| {
+        cluster["status"]["state"] = "initializing".into()
+    });
     let run = fixture.verify(&["--timeout", "2"]);
 
     // On a busy machine, the first poll may use up the timeout, and then no progress is printed.
     let progress = "observed: the cluster is initializing, observedGeneration 2 = generation\n";
-    assert!(run.stderr.is_empty() || run.stderr == progress, "{}", run.stderr);
-    assert!(run.stdout.contains("\nwaiting      observed   the cluster is initializing"), "{}", run.stdout);
+    assert!(
+        run.stderr.is_empty() || run.stderr == progress,
+        "{}",
+        run.stderr
+    );
+    assert!(
+        run.stdout
+            .contains("\nwaiting      observed   the cluster is initializing"),
+        "{}",
+        run.stdout
+    );
     assert_eq!(run.code, 1);
 }
 
@@ -93,7 +128,11 @@ fn changes_between_polls_are_picked_up() {
         }
     });
     let run = fixture.verify(&["--format", "json"]);
-    let lines: Vec<&str> = run.stderr.lines().map(|line| line.split(':').next().unwrap()).collect();
+    let lines: Vec<&str> = run
+        .stderr
+        .lines()
+        .map(|line| line.split(':').next().unwrap())
+        .collect();
     assert_eq!(find_check(&run, "observed").outcome, "passed", "{run:?}");
     assert_eq!(lines, vec!["applied", "applied"], "{run:?}");
 }
@@ -101,7 +140,9 @@ fn changes_between_polls_are_picked_up() {
 #[test]
 fn a_revert_during_the_run_fails_it() {
     let fixture = IncidentFixture::applied();
-    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
+    fixture.api.change(CLUSTER_PATH, |cluster| {
+        cluster["status"]["state"] = "initializing".into()
+    });
     let repo_path = fixture.repo.path();
     let mut reverted = false;
     fixture.api.before_request(move |line, _| {
@@ -125,7 +166,9 @@ fn the_next_run_follows_the_backup_of_a_run_that_timed_out() {
     let interrupted = fixture.verify(&["--test-backup", "--timeout", "0"]);
     assert_eq!(interrupted.code, 1);
 
-    fixture.api.change(TEST_BACKUP_PATH, |backup| backup["status"] = json!({"state": "Starting"}));
+    fixture.api.change(TEST_BACKUP_PATH, |backup| {
+        backup["status"] = json!({"state": "Starting"})
+    });
     let run = fixture.verify_once(&["--test-backup"]);
     assert_eq!(find_check(&run, "backup").outcome, "waiting");
     assert_eq!(fixture.api.writes().len(), 1);
@@ -147,8 +190,14 @@ fn a_lost_create_response_does_not_lead_to_a_second_backup() {
     let run = interrupted.verify_once(&["--test-backup"]);
     let check = find_check(&run, "backup");
     let message = &check.message;
-    assert!(message.starts_with("`leeward-minio-a-1122-1` may have been created: "), "{message}");
-    assert!(message.ends_with("; another run finds it and does not create a second one"), "{message}");
+    assert!(
+        message.starts_with("`leeward-minio-a-1122-1` may have been created: "),
+        "{message}"
+    );
+    assert!(
+        message.ends_with("; another run finds it and does not create a second one"),
+        "{message}"
+    );
 
     let next = "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-backup";
     check.assert_hint("--test-backup").assert_exit_code(4);
@@ -173,7 +222,9 @@ fn polling_works_without_permission_to_watch() {
     for resource in ["perconaxtradbclusters", "kustomizations", "deployments"] {
         fixture.api.deny("watch", resource);
     }
-    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
+    fixture.api.change(CLUSTER_PATH, |cluster| {
+        cluster["status"]["state"] = "initializing".into()
+    });
     let mut poll_count = 0;
     fixture.api.before_request(move |line, objects| {
         poll_count += usize::from(line == format!("GET {KUSTOMIZATION_PATH}"));

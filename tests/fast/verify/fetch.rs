@@ -10,21 +10,42 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
     let fixture = IncidentFixture::proposed();
     let remote = fixture.repo.temp_dir().join("remote.git");
     let remote = remote.to_str().unwrap();
-    fixture.repo.git(&["init", "-q", "--bare", "-b", "main", remote]);
+    fixture
+        .repo
+        .git(&["init", "-q", "--bare", "-b", "main", remote]);
     fixture.repo.git(&["remote", "add", "origin", remote]);
-    fixture.repo.git(&["push", "-q", "origin", "main", PROTECT_BRANCH]);
+    fixture
+        .repo
+        .git(&["push", "-q", "origin", "main", PROTECT_BRANCH]);
     fixture.repo.git(&["fetch", "-q", "origin"]);
     let before_merge = fixture.verify(&["--fetch", "--timeout", "0"]);
     assert_eq!(before_merge.code, 1, "{before_merge:?}");
-    assert!(before_merge.stdout.contains(" is not in origin/main, as of"), "{}", before_merge.stdout);
+    assert!(
+        before_merge
+            .stdout
+            .contains(" is not in origin/main, as of"),
+        "{}",
+        before_merge.stdout
+    );
 
     // A colleague merges the proposal in another clone and pushes it.
     let other = fixture.repo.temp_dir().join("other");
     let other = other.to_str().unwrap();
     fixture.repo.git(&["clone", "-q", remote, other]);
-    fixture.repo.git(&["-C", other, "merge", "-q", "--no-ff", "-m", "merge", &format!("origin/{PROTECT_BRANCH}")]);
+    fixture.repo.git(&[
+        "-C",
+        other,
+        "merge",
+        "-q",
+        "--no-ff",
+        "-m",
+        "merge",
+        &format!("origin/{PROTECT_BRANCH}"),
+    ]);
     let merge = fixture.repo.git(&["-C", other, "rev-parse", "HEAD"]);
-    fixture.repo.git(&["-C", other, "push", "-q", "origin", "HEAD:main"]);
+    fixture
+        .repo
+        .git(&["-C", other, "push", "-q", "origin", "HEAD:main"]);
 
     let without_fetch = fixture.verify(&["--timeout", "0"]);
     assert_eq!(without_fetch.code, 1, "{without_fetch:?}");
@@ -32,7 +53,10 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
     let run = fixture.verify_once(&["--fetch"]);
     let report = run.json();
     assert_eq!(
-        (report["checks"][0]["outcome"].as_str(), report["commit"].as_str()),
+        (
+            report["checks"][0]["outcome"].as_str(),
+            report["commit"].as_str()
+        ),
         (Some("passed"), Some(merge.as_str()))
     );
     assert!(fixture.api.received(KUSTOMIZATION_PATH));
@@ -42,8 +66,17 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
 fn an_unreachable_remote_adds_a_note() {
     let fixture = IncidentFixture::applied();
     let remote = fixture.repo.temp_dir().join("remote.git");
-    fixture.repo.git(&["init", "-q", "--bare", "-b", "main", remote.to_str().unwrap()]);
-    fixture.repo.git(&["remote", "add", "origin", remote.to_str().unwrap()]);
+    fixture.repo.git(&[
+        "init",
+        "-q",
+        "--bare",
+        "-b",
+        "main",
+        remote.to_str().unwrap(),
+    ]);
+    fixture
+        .repo
+        .git(&["remote", "add", "origin", remote.to_str().unwrap()]);
     fixture.repo.git(&["push", "-q", "origin", "main"]);
     fixture.repo.git(&["fetch", "-q", "origin"]);
     std::fs::remove_dir_all(&remote).unwrap();
@@ -58,12 +91,18 @@ fn a_hanging_fetch_is_cut_short() {
     let hanging_remote = Server::always(Response::Stall);
     let address = format!("git://127.0.0.1:{}/gitops", hanging_remote.port);
     fixture.repo.git(&["remote", "add", "origin", &address]);
-    fixture.repo.git(&["update-ref", "refs/remotes/origin/main", "main"]);
+    fixture
+        .repo
+        .git(&["update-ref", "refs/remotes/origin/main", "main"]);
     let started = Instant::now();
     let run = fixture.verify(&["--fetch", "--base", "main", "--timeout", "1"]);
     let note = "note: remote `origin` did not answer: using `origin/main` as of the last fetch\n";
     assert_eq!((run.code, run.stderr.as_str()), (4, note), "{}", run.stdout);
 
     // With this timeout a fetch gets at most ten seconds. Without the limit, each fetch would take a minute.
-    assert!(started.elapsed() < Duration::from_secs(40), "{:?}", started.elapsed());
+    assert!(
+        started.elapsed() < Duration::from_secs(40),
+        "{:?}",
+        started.elapsed()
+    );
 }

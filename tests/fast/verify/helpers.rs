@@ -51,7 +51,12 @@ impl ReportedCheck {
 #[track_caller]
 pub(super) fn find_check(run: &Run, name: &str) -> ReportedCheck {
     let report = run.json();
-    let Some(check) = report["checks"].as_array().unwrap().iter().find(|check| check["name"] == name) else {
+    let Some(check) = report["checks"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|check| check["name"] == name)
+    else {
         panic!("the report has no check `{name}`: {report:#}")
     };
 
@@ -81,7 +86,11 @@ impl IncidentFixture {
 /// Returns an applied failover of a cluster with `allowParallel: false`, for which the operator uses a lock.
 pub(super) fn fixture_with_backup_lock() -> IncidentFixture {
     let fixture = IncidentFixture::proposed_after(|repo| {
-        repo.replace("base/pxc/cluster.yaml", "  backup:\n", "  backup:\n    allowParallel: false\n");
+        repo.replace(
+            "base/pxc/cluster.yaml",
+            "  backup:\n",
+            "  backup:\n    allowParallel: false\n",
+        );
         repo.commit("one backup at a time");
     });
     fixture.merge_and_apply();

@@ -6,7 +6,12 @@ use crate::support::repo::Run;
 #[track_caller]
 fn assert_refused(fixture: &IncidentFixture, flags: &[&str], code: i32, stderr: &str) {
     let run = fixture.verify(flags);
-    assert_eq!((run.code, run.stderr.as_str()), (code, stderr), "{flags:?}: {}", run.stdout);
+    assert_eq!(
+        (run.code, run.stderr.as_str()),
+        (code, stderr),
+        "{flags:?}: {}",
+        run.stdout
+    );
 }
 
 #[test]
@@ -15,8 +20,7 @@ fn an_unknown_incident_or_stage_is_refused() {
     let unknown_id = "error: no incident `other` is in the base or on a branch of leeward, only `minio-a-1122`\nhint: --incident minio-a-1122\n";
     assert_refused(&fixture, &["--incident", "other"], 3, unknown_id);
 
-    let invalid_id =
-        "error: incident id `Not An Id` is not a DNS label of at most 24 characters\nhint: --incident minio-a-1122\n";
+    let invalid_id = "error: incident id `Not An Id` is not a DNS label of at most 24 characters\nhint: --incident minio-a-1122\n";
     assert_refused(&fixture, &["--incident", "Not An Id"], 3, invalid_id);
 
     let stage_not_proposed = "error: incident `minio-a-1122` is at stage protect, and resume is not proposed\nhint: leeward propose --incident minio-a-1122 --stage resume\n";
@@ -33,7 +37,16 @@ fn an_unknown_incident_or_stage_is_refused() {
 #[test]
 fn an_unknown_or_ambiguous_selection_is_refused() {
     let fixture = IncidentFixture::proposed();
-    let flags = ["propose", "--all", "--storage", "minio-a", "--to", "minio-b", "--incident", "both-1122"];
+    let flags = [
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--incident",
+        "both-1122",
+    ];
     assert_eq!(fixture.repo.leeward(&flags).code, 0);
 
     let cluster_ids = "`clusters/prod-a/pxc:pxc-a/cluster1`, `clusters/prod-b/pxc:pxc-b/cluster1`";
@@ -43,11 +56,16 @@ fn an_unknown_or_ambiguous_selection_is_refused() {
     );
     assert_refused(&fixture, &["--incident", "both-1122"], 3, &several_clusters);
 
-    let unknown_cluster = format!("error: no cluster `cluster9` in the incident, only {cluster_ids}\n{hint}");
-    assert_refused(&fixture, &["--incident", "both-1122", "--cluster", "cluster9"], 3, &unknown_cluster);
+    let unknown_cluster =
+        format!("error: no cluster `cluster9` in the incident, only {cluster_ids}\n{hint}");
+    assert_refused(
+        &fixture,
+        &["--incident", "both-1122", "--cluster", "cluster9"],
+        3,
+        &unknown_cluster,
+    );
 
-    let several_incidents =
-        "error: several incidents are open: `both-1122`, `minio-a-1122`\nhint: --incident both-1122\n";
+    let several_incidents = "error: several incidents are open: `both-1122`, `minio-a-1122`\nhint: --incident both-1122\n";
     assert_refused(&fixture, &[], 3, several_incidents);
 
     let run = fixture.verify(&["--incident", "both-1122", "--cluster", "pxc-b/cluster1"]);
@@ -57,23 +75,37 @@ fn an_unknown_or_ambiguous_selection_is_refused() {
 #[test]
 fn conflicting_or_incomplete_flags_are_usage_errors() {
     let fixture = IncidentFixture::applied();
-    let code_and_first_line = |run: Run| (run.code, run.stderr.lines().next().unwrap_or_default().to_owned());
+    let code_and_first_line = |run: Run| {
+        (
+            run.code,
+            run.stderr.lines().next().unwrap_or_default().to_owned(),
+        )
+    };
     let conflicting = fixture.verify(&["--test-backup", "--backup", "b"]);
     assert_eq!(
         code_and_first_line(conflicting),
-        (2, "error: the argument '--test-backup' cannot be used with '--backup'".to_owned())
+        (
+            2,
+            "error: the argument '--test-backup' cannot be used with '--backup'".to_owned()
+        )
     );
 
     let storage_alone = fixture.verify(&["--storage", "minio-b-daily"]);
     assert_eq!(
         code_and_first_line(storage_alone),
-        (2, "error: the argument '--storage' needs '--test-backup'".to_owned())
+        (
+            2,
+            "error: the argument '--storage' needs '--test-backup'".to_owned()
+        )
     );
 
     let without_comment = fixture.verify(&["--pull-request", "7"]);
     assert_eq!(
         code_and_first_line(without_comment),
-        (2, "error: the argument '--pull-request' needs '--comment'".to_owned())
+        (
+            2,
+            "error: the argument '--pull-request' needs '--comment'".to_owned()
+        )
     );
 
     let huge_timeout = fixture.verify(&["--timeout", "9999999"]);
@@ -84,12 +116,18 @@ fn conflicting_or_incomplete_flags_are_usage_errors() {
 fn an_unrelated_storage_or_missing_input_is_refused_before_any_request() {
     let fixture = IncidentFixture::applied();
     let expected = "error: a backup on `archive` proves nothing here, only one on `minio-b-daily`, `minio-b-weekly`, `minio-a`\nhint: --storage minio-b-daily\n";
-    assert_refused(&fixture, &["--test-backup", "--storage", "archive"], 3, expected);
+    assert_refused(
+        &fixture,
+        &["--test-backup", "--storage", "archive"],
+        3,
+        expected,
+    );
 
     let expected = "error: failed to read credentials `../none`\ncaused by: no such file\nhint: --credentials FILE\n";
     assert_refused(&fixture, &["--credentials", "../none"], 3, expected);
 
-    let expected = "error: failed to read CA `../none`\ncaused by: no such file\nhint: --ca-file FILE\n";
+    let expected =
+        "error: failed to read CA `../none`\ncaused by: no such file\nhint: --ca-file FILE\n";
     assert_refused(&fixture, &["--ca-file", "../none"], 3, expected);
 
     let expected = "error: failed to choose the remote\ncaused by: the repository has no remote\nhint: git remote add origin URL\n";
@@ -106,5 +144,10 @@ fn a_missing_kubeconfig_or_context_is_refused() {
 
     let context = fixture.verify(&["--context", "there"]);
     assert_eq!(context.code, 3, "{context:?}");
-    assert!(context.stderr.contains("it has no context `there`; it has `here`\nhint: --context here\n"), "{context:?}");
+    assert!(
+        context
+            .stderr
+            .contains("it has no context `there`; it has `here`\nhint: --context here\n"),
+        "{context:?}"
+    );
 }

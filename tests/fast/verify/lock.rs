@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use super::helpers::fixture_with_backup_lock;
 
-const LEASE_PATH: &str = "/apis/coordination.k8s.io/v1/namespaces/pxc-a/leases/pxc-cluster1-backup-lock";
+const LEASE_PATH: &str =
+    "/apis/coordination.k8s.io/v1/namespaces/pxc-a/leases/pxc-cluster1-backup-lock";
 const BACKUPS_PATH: &str = "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusterbackups";
 
 /// Returns a Backup on the failed storage.
@@ -33,7 +34,9 @@ fn lease(holder: &str) -> Value {
 #[test]
 fn a_backup_that_holds_the_lock_is_named() {
     let fixture = fixture_with_backup_lock();
-    fixture.check("lock", &[]).assert_summary("passed: no other backup holds the lock");
+    fixture
+        .check("lock", &[])
+        .assert_summary("passed: no other backup holds the lock");
 
     let backup = backup("cron-old", "Running");
     let lease = lease("cron-old-u-1");
@@ -41,18 +44,34 @@ fn a_backup_that_holds_the_lock_is_named() {
     fixture.api.put(lease.clone());
     let expected = "waiting: backup `cron-old` on `minio-a` is Running and holds the backup lock, so a new backup has to wait; you can end its Job, but never delete the backup";
     let hint = r#"kubectl patch job xb-cron-old -n pxc-a --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
-    fixture.check("lock", &["--test-backup"]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
-    assert_eq!(fixture.api.writes(), [""; 0], "no test backup is created while the lock is held");
+    fixture
+        .check("lock", &["--test-backup"])
+        .assert_summary(expected)
+        .assert_hint(hint)
+        .assert_exit_code(1);
+    assert_eq!(
+        fixture.api.writes(),
+        [""; 0],
+        "no test backup is created while the lock is held"
+    );
 
     // A backup on a working storage can finish, so there is no hint to end it.
     let path = "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusterbackups/cron-old";
-    fixture.api.change(path, |backup| backup["spec"]["storageName"] = "minio-b-daily".into());
+    fixture.api.change(path, |backup| {
+        backup["spec"]["storageName"] = "minio-b-daily".into()
+    });
     let expected = "waiting: backup `cron-old` on `minio-b-daily` is Running and holds the backup lock, so a new backup has to wait";
     let flags = ["--test-backup", "--storage", "minio-b-weekly"];
-    fixture.check("lock", &flags).assert_summary(expected).assert_hint("").assert_exit_code(1);
+    fixture
+        .check("lock", &flags)
+        .assert_summary(expected)
+        .assert_hint("")
+        .assert_exit_code(1);
 
     // If it started after the change, it is the backup that `verify` follows, even in the first poll.
-    fixture.api.change(path, |backup| backup["metadata"]["creationTimestamp"] = "2026-11-22T10:00:00Z".into());
+    fixture.api.change(path, |backup| {
+        backup["metadata"]["creationTimestamp"] = "2026-11-22T10:00:00Z".into()
+    });
     let expected = "passed: `cron-old` holds the lock itself";
     fixture.check("lock", &[]).assert_summary(expected);
 
@@ -60,14 +79,17 @@ fn a_backup_that_holds_the_lock_is_named() {
     let mut test_backup = backup;
     let mut lease = lease;
     test_backup["metadata"]["name"] = "leeward-minio-a-1122-1".into();
-    test_backup["metadata"]["labels"] = json!({"leeward/incident": "minio-a-1122", "leeward/stage": "protect"});
+    test_backup["metadata"]["labels"] =
+        json!({"leeward/incident": "minio-a-1122", "leeward/stage": "protect"});
     test_backup["metadata"]["creationTimestamp"] = "2026-11-22T10:00:00Z".into();
     test_backup["spec"]["storageName"] = "minio-b-daily".into();
     lease["spec"]["holderIdentity"] = "leeward-minio-a-1122-1-u-1".into();
     fixture.api.put(test_backup);
     fixture.api.put(lease);
     let expected = "passed: `leeward-minio-a-1122-1` holds the lock itself";
-    fixture.check("lock", &["--test-backup"]).assert_summary(expected);
+    fixture
+        .check("lock", &["--test-backup"])
+        .assert_summary(expected);
 }
 
 #[test]
@@ -77,8 +99,13 @@ fn an_unreadable_backup_list_does_not_mean_that_the_holder_is_gone() {
     fixture.api.put(lease("cron-old-u-1"));
     fixture.api.deny("list", "perconaxtradbclusterbackups");
     let expected = "cannot-tell: `cron-old-u-1` holds the backup lock; the list of backups was not read: user `ci` may not `list` `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
-    let hint = "grant verb `list` on `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
-    fixture.check("lock", &["--test-backup"]).assert_summary(expected).assert_hint(hint).assert_exit_code(4);
+    let hint =
+        "grant verb `list` on `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
+    fixture
+        .check("lock", &["--test-backup"])
+        .assert_summary(expected)
+        .assert_hint(hint)
+        .assert_exit_code(4);
 }
 
 #[test]
@@ -99,10 +126,15 @@ fn a_transient_list_error_is_retried() {
     let run = fixture.verify(&["--format", "json"]);
     assert_eq!(run.stderr.matches("asking again: ").count(), 1, "{run:?}");
     assert!(
-        run.stderr.contains("\nlock: backup `cron-old` on `minio-a` is Running and holds the backup lock"),
+        run.stderr.contains(
+            "\nlock: backup `cron-old` on `minio-a` is Running and holds the backup lock"
+        ),
         "{run:?}"
     );
-    assert!(run.stdout.contains("no other backup holds the lock"), "{run:?}");
+    assert!(
+        run.stdout.contains("no other backup holds the lock"),
+        "{run:?}"
+    );
     assert!(!format!("{run:?}").contains("delete lease"), "{run:?}");
 }
 
@@ -118,7 +150,11 @@ fn a_backup_that_takes_the_lock_during_the_check_is_found() {
         }
     });
     let expected = "waiting: backup `cron-new` on `minio-b-weekly` is Starting and holds the backup lock, so a new backup has to wait";
-    fixture.check("lock", &["--test-backup"]).assert_summary(expected).assert_hint("").assert_exit_code(1);
+    fixture
+        .check("lock", &["--test-backup"])
+        .assert_summary(expected)
+        .assert_hint("")
+        .assert_exit_code(1);
 }
 
 #[test]
@@ -127,7 +163,11 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
     fixture.api.put(lease("cron-old-u-1"));
     let hint = "kubectl delete lease pxc-cluster1-backup-lock -n pxc-a";
     let expected = "failed: `cron-old-u-1` holds the backup lock, but is not an existing backup";
-    fixture.check("lock", &[]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
+    fixture
+        .check("lock", &[])
+        .assert_summary(expected)
+        .assert_hint(hint)
+        .assert_exit_code(1);
 
     // The holder releases the lock and is deleted after leeward reads the Lease, but before it lists Backups.
     fixture.api.before_request(|line, objects| {
@@ -136,7 +176,11 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
         }
     });
     let expected = "waiting: `cron-old-u-1` released the backup lock during the check";
-    fixture.check("lock", &[]).assert_summary(expected).assert_hint("").assert_exit_code(1);
+    fixture
+        .check("lock", &[])
+        .assert_summary(expected)
+        .assert_hint("")
+        .assert_exit_code(1);
 }
 
 #[test]
@@ -156,15 +200,29 @@ fn the_job_of_a_failed_backup_must_end_before_the_lease_is_deleted() {
     fixture.api.put(job(json!({"active": 1})));
     let expected = "failed: backup `cron-old` is Failed and still holds the backup lock; its Job still runs: end it first, then release the lock";
     let hint = r#"kubectl patch job xb-cron-old -n pxc-a --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
-    fixture.check("lock", &[]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
+    fixture
+        .check("lock", &[])
+        .assert_summary(expected)
+        .assert_hint(hint)
+        .assert_exit_code(1);
 
-    fixture.api.put(job(json!({"conditions": [{"type": "Failed", "status": "True", "reason": "DeadlineExceeded"}]})));
+    fixture.api.put(job(
+        json!({"conditions": [{"type": "Failed", "status": "True", "reason": "DeadlineExceeded"}]}),
+    ));
     let expected = "failed: backup `cron-old` is Failed and still holds the backup lock, and nothing releases it";
     let hint = "kubectl delete lease pxc-cluster1-backup-lock -n pxc-a";
-    fixture.check("lock", &[]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
+    fixture
+        .check("lock", &[])
+        .assert_summary(expected)
+        .assert_hint(hint)
+        .assert_exit_code(1);
 
     fixture.api.deny("get", "jobs");
     let expected = "cannot-tell: backup `cron-old` is Failed and still holds the backup lock; its Job was not read: user `ci` may not `get` `jobs.batch` in namespace `pxc-a`";
     let hint = "grant verb `get` on `jobs.batch` in namespace `pxc-a`";
-    fixture.check("lock", &[]).assert_summary(expected).assert_hint(hint).assert_exit_code(4);
+    fixture
+        .check("lock", &[])
+        .assert_summary(expected)
+        .assert_hint(hint)
+        .assert_exit_code(4);
 }

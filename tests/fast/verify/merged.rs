@@ -25,7 +25,11 @@ fn merged_check(fixture: &IncidentFixture) -> PrintedCheck {
             None => message = format!("{message} {}", line.trim()),
         }
     }
-    PrintedCheck { exit_code: run.code, line: message, hint }
+    PrintedCheck {
+        exit_code: run.code,
+        line: message,
+        hint,
+    }
 }
 
 #[test]
@@ -48,7 +52,14 @@ cannot tell  backup     no backup was made on `minio-b-daily`, `minio-b-weekly` 
                         hint: --test-backup
 Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-backup
 ";
-    assert_eq!((run.code, fixture.mask_commit_ids(&run.stdout).as_str(), run.stderr.as_str()), (4, expected, ""));
+    assert_eq!(
+        (
+            run.code,
+            fixture.mask_commit_ids(&run.stdout).as_str(),
+            run.stderr.as_str()
+        ),
+        (4, expected, "")
+    );
     assert_eq!(fixture.api.writes(), [""; 0]);
 }
 
@@ -56,7 +67,9 @@ Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-b
 fn an_unmerged_change_causes_no_api_request() {
     let fixture = IncidentFixture::proposed();
     let run = fixture.verify(&[]);
-    let ours = fixture.repo.git(&["rev-parse", "--short=7", PROTECT_BRANCH]);
+    let ours = fixture
+        .repo
+        .git(&["rev-parse", "--short=7", PROTECT_BRANCH]);
     let expected = format!(
         "\
 0 of 1 check passed, 1 waiting
@@ -66,7 +79,10 @@ waiting      merged     {ours} of `leeward/minio-a-1122/protect` is not in main,
 Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --fetch
 "
     );
-    assert_eq!((run.code, run.stdout, run.stderr.as_str()), (1, expected, ""));
+    assert_eq!(
+        (run.code, run.stdout, run.stderr.as_str()),
+        (1, expected, "")
+    );
     assert!(!fixture.api.received("GET"));
 }
 
@@ -74,11 +90,16 @@ Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --fetch
 fn a_squashed_or_rebased_change_counts_like_a_merged_one() {
     let mut squashed = IncidentFixture::proposed();
     squashed.repo.enable_details();
-    squashed.repo.git(&["merge", "-q", "--squash", PROTECT_BRANCH]);
+    squashed
+        .repo
+        .git(&["merge", "-q", "--squash", PROTECT_BRANCH]);
     squashed.repo.git(&["commit", "-q", "-m", "Failover (#7)"]);
     let id = squashed.repo.git(&["rev-parse", "--short=7", "main"]);
     squashed.repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
-    assert_eq!(merged_check(&squashed).line, format!("passed       merged     it is in main since {id}"));
+    assert_eq!(
+        merged_check(&squashed).line,
+        format!("passed       merged     it is in main since {id}")
+    );
 
     let mut rebased = IncidentFixture::proposed();
     rebased.repo.enable_details();
@@ -88,29 +109,49 @@ fn a_squashed_or_rebased_change_counts_like_a_merged_one() {
     let id = rebased.repo.git(&["rev-parse", "--short=7", "main"]);
     rebased.repo.write("docs/other.md", "y\n");
     rebased.repo.commit("and another");
-    assert_eq!(merged_check(&rebased).line, format!("passed       merged     it is in main since {id}"));
+    assert_eq!(
+        merged_check(&rebased).line,
+        format!("passed       merged     it is in main since {id}")
+    );
 }
 
 #[test]
 fn a_reverted_change_fails_and_names_the_revert() {
     let fixture = IncidentFixture::applied();
-    fixture.repo.git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
+    fixture
+        .repo
+        .git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
     let id = fixture.repo.git(&["rev-parse", "--short=7", "main"]);
-    let line = format!("failed       merged     it was in main, but {id} `Revert \"Merge the failover\"` removed it");
-    let expected = PrintedCheck { exit_code: 1, line, hint: format!("git show {id}") };
+    let line = format!(
+        "failed       merged     it was in main, but {id} `Revert \"Merge the failover\"` removed it"
+    );
+    let expected = PrintedCheck {
+        exit_code: 1,
+        line,
+        hint: format!("git show {id}"),
+    };
     assert_eq!(merged_check(&fixture), expected);
 
     fixture.repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
-    assert_eq!(merged_check(&fixture), expected, "the check does not need the branch");
+    assert_eq!(
+        merged_check(&fixture),
+        expected,
+        "the check does not need the branch"
+    );
 }
 
 #[test]
 fn a_reverted_incident_is_suggested_if_none_is_open() {
     let fixture = IncidentFixture::applied();
-    fixture.repo.git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
+    fixture
+        .repo
+        .git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
     let run = fixture.verify(&["--timeout", "0"]);
     let expected = "error: no incident is in the base or on a branch of leeward; these were merged and removed again: `minio-a-1122`\nhint: --incident minio-a-1122\n";
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected));
+    assert_eq!(
+        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (3, "", expected)
+    );
 }
 
 #[test]
@@ -122,26 +163,54 @@ fn an_empty_incident_file_is_an_error_and_not_a_revert() {
     let expected = format!(
         "error: `{file}` cannot be read: it is missing or empty, but its overlay is still there\nhint: git log -p -- {file}\n"
     );
-    for flags in [&["--timeout", "0"][..], &["--timeout", "0", "--incident", "minio-a-1122"]] {
+    for flags in [
+        &["--timeout", "0"][..],
+        &["--timeout", "0", "--incident", "minio-a-1122"],
+    ] {
         let run = fixture.verify(flags);
-        assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected.as_str()), "{flags:?}");
+        assert_eq!(
+            (run.code, run.stdout.as_str(), run.stderr.as_str()),
+            (3, "", expected.as_str()),
+            "{flags:?}"
+        );
     }
 }
 
 #[test]
 fn the_incident_that_supersedes_another_is_verified() {
     let fixture = IncidentFixture::applied();
-    let second_failover = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-b-daily", "--to", "nas"];
-    let run = fixture.repo.leeward_with_env(&second_failover, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
+    let second_failover = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-b-daily",
+        "--to",
+        "nas",
+    ];
+    let run = fixture
+        .repo
+        .leeward_with_env(&second_failover, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
     assert_eq!(run.code, 0, "{run:?}");
 
-    fixture.repo.git(&["merge", "-q", "--ff-only", "leeward/minio-b-daily-1123/protect"]);
+    fixture.repo.git(&[
+        "merge",
+        "-q",
+        "--ff-only",
+        "leeward/minio-b-daily-1123/protect",
+    ]);
     let run = fixture.verify_once(&[]);
-    assert!(run.stdout.contains("\"incident\": \"minio-b-daily-1123\""), "{run:?}");
+    assert!(
+        run.stdout.contains("\"incident\": \"minio-b-daily-1123\""),
+        "{run:?}"
+    );
 
     let run = fixture.verify(&["--timeout", "0", "--incident", "minio-a-1122"]);
     let expected = "error: incident `minio-a-1122` is superseded: `minio-b-daily-1123` moved the backups again\nhint: --incident minio-b-daily-1123\n";
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected));
+    assert_eq!(
+        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (3, "", expected)
+    );
 }
 
 #[test]
@@ -154,18 +223,44 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
     }
     let url = format!("file://{}", fixture.repo.path().display());
     let shallow = fixture.repo.temp_dir().join("shallow");
-    fixture.repo.git(&["clone", "-q", "--depth", "2", &url, &shallow.display().to_string()]);
+    fixture.repo.git(&[
+        "clone",
+        "-q",
+        "--depth",
+        "2",
+        &url,
+        &shallow.display().to_string(),
+    ]);
     let run = fixture.verify(&["--timeout", "0", "--repo", "../shallow"]);
     let first_check = run.stdout.lines().nth(1).unwrap_or_default();
     let expected = "passed       merged     it is in origin/main; this clone does not have the commit that merged it";
     assert_eq!(first_check, expected, "{run:?}");
 
-    fixture.repo.git(&["revert", "--no-edit", "-m", "1", "HEAD~3"]);
+    fixture
+        .repo
+        .git(&["revert", "--no-edit", "-m", "1", "HEAD~3"]);
     fixture.repo.write("docs/later.md", "end\n");
     fixture.repo.commit("later");
-    fixture.repo.git(&["-C", &shallow.display().to_string(), "fetch", "-q", "--depth", "1"]);
-    let run = fixture.verify(&["--timeout", "0", "--repo", "../shallow", "--incident", "minio-a-1122"]);
-    assert_eq!(run.code, 3, "the clone has no trace of the incident: {run:?}");
+    fixture.repo.git(&[
+        "-C",
+        &shallow.display().to_string(),
+        "fetch",
+        "-q",
+        "--depth",
+        "1",
+    ]);
+    let run = fixture.verify(&[
+        "--timeout",
+        "0",
+        "--repo",
+        "../shallow",
+        "--incident",
+        "minio-a-1122",
+    ]);
+    assert_eq!(
+        run.code, 3,
+        "the clone has no trace of the incident: {run:?}"
+    );
 }
 
 #[test]
@@ -173,13 +268,23 @@ fn an_overlay_that_the_kustomization_no_longer_includes_fails() {
     let fixture = IncidentFixture::applied();
     let path = "clusters/prod-a/pxc/kustomization.yaml";
     let text = fixture.repo.read(path);
-    let kept_lines: Vec<&str> =
-        text.lines().filter(|line| !line.contains("components") && !line.contains("recovery/")).collect();
+    let kept_lines: Vec<&str> = text
+        .lines()
+        .filter(|line| !line.contains("components") && !line.contains("recovery/"))
+        .collect();
     fixture.repo.write(path, &(kept_lines.join("\n") + "\n"));
     fixture.repo.commit("tidy up");
     let expected = "failed       merged     its files are in main, but `clusters/prod-a/pxc/kustomization.yaml` no longer includes them";
-    let hint = "leeward propose --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1";
-    assert_eq!(merged_check(&fixture), PrintedCheck { exit_code: 1, line: expected.to_owned(), hint: hint.to_owned() });
+    let hint =
+        "leeward propose --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1";
+    assert_eq!(
+        merged_check(&fixture),
+        PrintedCheck {
+            exit_code: 1,
+            line: expected.to_owned(),
+            hint: hint.to_owned()
+        }
+    );
 
     let args: Vec<&str> = hint.split(' ').skip(1).collect();
     let run = fixture.repo.leeward(&args);
@@ -194,15 +299,31 @@ fn unrelated_later_commits_do_not_affect_the_checks() {
     let later = fixture.repo.commit("later");
     fixture.apply(&later);
     let run = fixture.verify(&["--timeout", "0"]);
-    let lines: Vec<&str> = run.stdout.lines().skip(1).take(3).map(|line| &line[..20]).collect();
-    assert_eq!(lines, ["passed       merged ", "passed       applied", "passed       intende"]);
+    let lines: Vec<&str> = run
+        .stdout
+        .lines()
+        .skip(1)
+        .take(3)
+        .map(|line| &line[..20])
+        .collect();
+    assert_eq!(
+        lines,
+        [
+            "passed       merged ",
+            "passed       applied",
+            "passed       intende"
+        ]
+    );
 }
 
 #[test]
 fn a_patch_that_was_partly_removed_by_hand_fails() {
     let fixture = IncidentFixture::applied();
     let patch = "clusters/prod-a/pxc/recovery/minio-a-1122/backup-patch.yaml";
-    fixture.repo.write(patch, "- op: replace\n  path: /spec/backup/pitr/enabled\n  value: false\n");
+    fixture.repo.write(
+        patch,
+        "- op: replace\n  path: /spec/backup/pitr/enabled\n  value: false\n",
+    );
     let edit = fixture.repo.commit("point-in-time recovery off is enough");
     fixture.apply(&edit);
     let run = fixture.verify_once(&[]);

@@ -17,7 +17,10 @@ fn observed_needs_a_ready_cluster_at_the_current_generation() {
             json!({"state": "initializing", "observedGeneration": 2}),
             "waiting: the cluster is initializing, observedGeneration 2 = generation",
         ),
-        (json!({}), "waiting: the cluster is without a state, observedGeneration 0, generation 2"),
+        (
+            json!({}),
+            "waiting: the cluster is without a state, observedGeneration 0, generation 2",
+        ),
         (
             json!({
                 "state": "error",
@@ -53,10 +56,20 @@ fn observed_needs_a_ready_cluster_at_the_current_generation() {
             "waiting: the cluster is in error, observedGeneration 1, generation 2: Error: validate cr: x",
         ),
     ] {
-        fixture.api.change(CLUSTER_PATH, |object| object["status"] = status);
+        fixture
+            .api
+            .change(CLUSTER_PATH, |object| object["status"] = status);
 
-        let hint = if expected.starts_with("failed") { "kubectl describe pxc cluster1 -n pxc-a" } else { "" };
-        fixture.check("observed", &[]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
+        let hint = if expected.starts_with("failed") {
+            "kubectl describe pxc cluster1 -n pxc-a"
+        } else {
+            ""
+        };
+        fixture
+            .check("observed", &[])
+            .assert_summary(expected)
+            .assert_hint(hint)
+            .assert_exit_code(1);
     }
 }
 
@@ -71,14 +84,24 @@ fn a_paused_cluster_or_a_running_restore_blocks_backups() {
         "status": {"state": "Restoring"},
     });
     fixture.api.put(restore.clone());
-    fixture.check("observed", &[]).assert_summary("waiting: restore `r1` of the cluster is Restoring");
+    fixture
+        .check("observed", &[])
+        .assert_summary("waiting: restore `r1` of the cluster is Restoring");
 
-    fixture.api.change(&object_path(&restore), |restore| restore["status"]["state"] = "Succeeded".into());
+    fixture.api.change(&object_path(&restore), |restore| {
+        restore["status"]["state"] = "Succeeded".into()
+    });
     assert_eq!(fixture.check("observed", &[]).outcome, "passed");
 
-    fixture.api.change(CLUSTER_PATH, |object| object["spec"]["pause"] = true.into());
+    fixture
+        .api
+        .change(CLUSTER_PATH, |object| object["spec"]["pause"] = true.into());
     let expected = "failed: the cluster is paused (`spec.pause`), so no backup runs";
-    fixture.check("observed", &[]).assert_summary(expected).assert_hint("`spec.pause` in Git").assert_exit_code(1);
+    fixture
+        .check("observed", &[])
+        .assert_summary(expected)
+        .assert_hint("`spec.pause` in Git")
+        .assert_exit_code(1);
 
     let denied = IncidentFixture::applied();
     denied.api.deny("list", "perconaxtradbclusterrestores");
@@ -94,7 +117,9 @@ fn the_secrets_flag_limits_the_check_and_no_value_is_printed() {
     assert!(!fixture.api.received("/secrets/"));
 
     let absent = "failed: Secret `pxc-a/minio-b-credentials` does not exist, so pods that need it do not start";
-    fixture.check("secret", &["--secrets", "metadata"]).assert_summary(absent);
+    fixture
+        .check("secret", &["--secrets", "metadata"])
+        .assert_summary(absent);
 
     let mut secret = json!({
         "apiVersion": "v1",
@@ -103,22 +128,40 @@ fn the_secrets_flag_limits_the_check_and_no_value_is_printed() {
         "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l"},
     });
     fixture.api.put(secret.clone());
-    fixture.check("secret", &["--secrets", "metadata"]).assert_summary("passed: `pxc-a/minio-b-credentials` is there");
+    fixture
+        .check("secret", &["--secrets", "metadata"])
+        .assert_summary("passed: `pxc-a/minio-b-credentials` is there");
 
     let expected = "failed: Secret `pxc-a/minio-b-credentials` lacks `AWS_SECRET_ACCESS_KEY`";
     let hint = "kubectl get externalsecret,sealedsecret,secret minio-b-credentials -n pxc-a";
-    fixture.check("secret", &["--secrets", "values"]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
+    fixture
+        .check("secret", &["--secrets", "values"])
+        .assert_summary(expected)
+        .assert_hint(hint)
+        .assert_exit_code(1);
 
     secret["data"]["AWS_SECRET_ACCESS_KEY"] = "c2VzYW1lLXR3bw==".into();
     fixture.api.put(secret);
     let run = fixture.verify(&["--timeout", "0", "--secrets", "values"]);
-    assert!(run.stdout.contains("`pxc-a/minio-b-credentials` is there with every key"), "{}", run.stdout);
-    assert!(!format!("{run:?}").contains("sesame") && !format!("{run:?}").contains("c2Vz"), "{run:?}");
+    assert!(
+        run.stdout
+            .contains("`pxc-a/minio-b-credentials` is there with every key"),
+        "{}",
+        run.stdout
+    );
+    assert!(
+        !format!("{run:?}").contains("sesame") && !format!("{run:?}").contains("c2Vz"),
+        "{run:?}"
+    );
 
     fixture.api.deny("get", "secrets");
     let expected = "cannot-tell: Secret `pxc-a/minio-b-credentials` was not read: user `ci` may not `get` `secrets` in namespace `pxc-a`";
     let hint = "grant verb `get` on `secrets` in namespace `pxc-a`";
-    fixture.check("secret", &["--secrets", "metadata"]).assert_summary(expected).assert_hint(hint).assert_exit_code(4);
+    fixture
+        .check("secret", &["--secrets", "metadata"])
+        .assert_summary(expected)
+        .assert_hint(hint)
+        .assert_exit_code(4);
 }
 
 #[test]
@@ -131,5 +174,9 @@ fn a_collector_that_git_turns_off_must_disappear() {
     });
     fixture.api.put(deployment);
     let expected = "waiting: `cluster1-pitr` still runs, although Git turns it off";
-    fixture.check("collector", &[]).assert_summary(expected).assert_hint("").assert_exit_code(1);
+    fixture
+        .check("collector", &[])
+        .assert_summary(expected)
+        .assert_hint("")
+        .assert_exit_code(1);
 }

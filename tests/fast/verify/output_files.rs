@@ -7,9 +7,19 @@ use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
 #[test]
 fn the_verdict_file_equals_the_json_report() {
     let fixture = IncidentFixture::applied();
-    let run = fixture.verify(&["--timeout", "0", "--verdict-out", "../verdict.json", "--format", "json"]);
+    let run = fixture.verify(&[
+        "--timeout",
+        "0",
+        "--verdict-out",
+        "../verdict.json",
+        "--format",
+        "json",
+    ]);
     let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
-    assert_eq!(file.replace(&format!("127.0.0.1:{}", fixture.api.port), "SERVER"), run.stdout);
+    assert_eq!(
+        file.replace(&format!("127.0.0.1:{}", fixture.api.port), "SERVER"),
+        run.stdout
+    );
 
     let saved: Value = serde_json::from_str(&file).unwrap();
     let expected = json!({"root": "clusters/prod-a/pxc", "namespace": "pxc-a", "name": "cluster1"});
@@ -26,9 +36,15 @@ fn an_unusable_output_file_is_refused_before_any_request() {
     let fixture = IncidentFixture::applied();
     let folder = fixture.repo.temp_dir();
     let assert_refused = |flag: &str, file: &str, cause: &str| {
-        let content = if flag == "--verdict-out" { "verdict" } else { "restores" };
+        let content = if flag == "--verdict-out" {
+            "verdict"
+        } else {
+            "restores"
+        };
         let run = fixture.verify(&["--test-backup", flag, file]);
-        let expected = format!("error: failed to write {content} `{file}`\ncaused by: {cause}\nhint: {flag} FILE\n");
+        let expected = format!(
+            "error: failed to write {content} `{file}`\ncaused by: {cause}\nhint: {flag} FILE\n"
+        );
         assert_eq!((run.code, run.stderr), (3, expected));
     };
     std::fs::write(folder.join("keep.yaml"), "mine: true\n").unwrap();
@@ -36,8 +52,16 @@ fn an_unusable_output_file_is_refused_before_any_request() {
     std::os::unix::fs::symlink("keep.yaml", folder.join("link.yaml")).unwrap();
     for flag in ["--verdict-out", "--restore-manifest"] {
         assert_refused(flag, "../no/such/file", "no such folder");
-        assert_refused(flag, "../keep.yaml", "it exists, and no earlier run wrote it");
-        assert_refused(flag, "../other.json", "it exists, and no earlier run wrote it");
+        assert_refused(
+            flag,
+            "../keep.yaml",
+            "it exists, and no earlier run wrote it",
+        );
+        assert_refused(
+            flag,
+            "../other.json",
+            "it exists, and no earlier run wrote it",
+        );
         assert_refused(flag, "../link.yaml", "it is a link");
         assert_refused(flag, "..", "it is a folder");
     }
@@ -45,11 +69,20 @@ fn an_unusable_output_file_is_refused_before_any_request() {
     let expected = "error: failed to write restores `../one`\ncaused by: the verdict is written there too\nhint: --restore-manifest FILE\n";
     assert_eq!((both.code, both.stderr.as_str()), (3, expected));
     assert!(!fixture.api.received("GET"));
-    assert_eq!(std::fs::read_to_string(folder.join("keep.yaml")).unwrap(), "mine: true\n");
+    assert_eq!(
+        std::fs::read_to_string(folder.join("keep.yaml")).unwrap(),
+        "mine: true\n"
+    );
     assert!(!folder.join("one").exists());
 
-    let file_names = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name());
-    assert!(file_names.into_iter().all(|name| !name.to_string_lossy().starts_with(".leeward-")));
+    let file_names = std::fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name());
+    assert!(
+        file_names
+            .into_iter()
+            .all(|name| !name.to_string_lossy().starts_with(".leeward-"))
+    );
 }
 
 #[test]
@@ -66,12 +99,23 @@ fn a_rerun_replaces_the_files_of_an_earlier_run() {
 
     // An empty file, such as one from `mktemp`, may be replaced too.
     std::fs::write(fixture.repo.temp_dir().join("verdict.json"), "").unwrap();
-    let files = ["--verdict-out", "../verdict.json", "--restore-manifest", "../restores.yaml"];
+    let files = [
+        "--verdict-out",
+        "../verdict.json",
+        "--restore-manifest",
+        "../restores.yaml",
+    ];
     let read = |name: &str| std::fs::read_to_string(fixture.repo.temp_dir().join(name)).unwrap();
     let mut previous_verdict = String::new();
     for now in ["2026-11-22T10:10:00Z", "2026-11-22T10:20:00Z"] {
         let run = fixture.verify_at(now, &[&["--timeout", "0"], &files[..]].concat());
-        assert!(run.code != 3 && run.stderr.ends_with("is in `../restores.yaml`; it is not applied\n"), "{run:?}");
+        assert!(
+            run.code != 3
+                && run
+                    .stderr
+                    .ends_with("is in `../restores.yaml`; it is not applied\n"),
+            "{run:?}"
+        );
 
         let verdict = read("verdict.json");
         assert_ne!(verdict, previous_verdict);
@@ -85,7 +129,8 @@ fn a_rerun_replaces_the_files_of_an_earlier_run() {
 fn restores_from_both_storages_are_written_but_not_applied() {
     let fixture = IncidentFixture::applied();
     let backup = |name: &str, storage: &str, completed: &str, extra_status: Value| {
-        let mut status = json!({"state": "Succeeded", "completed": completed, "destination": "s3://x/y"});
+        let mut status =
+            json!({"state": "Succeeded", "completed": completed, "destination": "s3://x/y"});
         for (field, value) in extra_status.as_object().unwrap() {
             status[field.as_str()] = value.clone();
         }
@@ -97,7 +142,12 @@ fn restores_from_both_storages_are_written_but_not_applied() {
             "status": status,
         })
     };
-    fixture.api.put(backup("cron-older", "minio-a", "2026-11-20T00:07:00Z", json!({})));
+    fixture.api.put(backup(
+        "cron-older",
+        "minio-a",
+        "2026-11-20T00:07:00Z",
+        json!({}),
+    ));
     fixture.api.put(backup(
         "cron-old",
         "minio-a",
@@ -113,8 +163,7 @@ fn restores_from_both_storages_are_written_but_not_applied() {
         });
     });
     let run = fixture.verify(&["--timeout", "0", "--restore-manifest", "../restores.yaml"]);
-    let note =
-        "note: a restore of `leeward-minio-a-1122-1` and of `cron-old` is in `../restores.yaml`; it is not applied\n";
+    let note = "note: a restore of `leeward-minio-a-1122-1` and of `cron-old` is in `../restores.yaml`; it is not applied\n";
     assert_eq!(run.stderr, note);
 
     let file = std::fs::read_to_string(fixture.repo.temp_dir().join("restores.yaml")).unwrap();
@@ -144,5 +193,8 @@ spec:
 #   backupName: \"cron-old\"
 ";
     assert_eq!(file, expected);
-    assert_eq!(fixture.api.objects("perconaxtradbclusterrestores"), [Value::Null; 0]);
+    assert_eq!(
+        fixture.api.objects("perconaxtradbclusterrestores"),
+        [Value::Null; 0]
+    );
 }

@@ -19,11 +19,20 @@ fn granted_permissions() -> BTreeSet<Permission> {
         let value: Value = serde_yaml::from_str(document).unwrap();
         for rule in value["rules"].as_array().into_iter().flatten() {
             let strings = |name: &str| -> Vec<String> {
-                rule[name].as_array().unwrap().iter().map(|text| text.as_str().unwrap().to_owned()).collect()
+                rule[name]
+                    .as_array()
+                    .unwrap()
+                    .iter()
+                    .map(|text| text.as_str().unwrap().to_owned())
+                    .collect()
             };
             for group in strings("apiGroups") {
                 for resource in strings("resources") {
-                    granted.extend(strings("verbs").into_iter().map(|verb| (verb, format!("{resource}.{group}"))));
+                    granted.extend(
+                        strings("verbs")
+                            .into_iter()
+                            .map(|verb| (verb, format!("{resource}.{group}"))),
+                    );
                 }
             }
         }
@@ -47,8 +56,11 @@ fn required_permission(request_line: &str) -> Option<Permission> {
         (_, 1) => "list",
         _ => "get",
     };
-    let resource =
-        if segments.len() == 3 { format!("{}/{}", segments[0], segments[2]) } else { segments[0].to_owned() };
+    let resource = if segments.len() == 3 {
+        format!("{}/{}", segments[0], segments[2])
+    } else {
+        segments[0].to_owned()
+    };
     Some((verb.to_owned(), format!("{resource}.{group}")))
 }
 
@@ -56,7 +68,9 @@ fn required_permission(request_line: &str) -> Option<Permission> {
 fn used_permissions() -> BTreeSet<Permission> {
     let fixture = fixture_with_backup_lock();
     let merge = fixture.repo.rev_parse("main");
-    fixture.api.put(flux_kustomization(&fixture.repo.rev_parse("main~1")));
+    fixture
+        .api
+        .put(flux_kustomization(&fixture.repo.rev_parse("main~1")));
     fixture.verify(&["--timeout", "0", "--reconcile"]);
     fixture.api.put(flux_kustomization(&merge));
     fixture.api.put(json!({
@@ -102,7 +116,8 @@ fn used_permissions() -> BTreeSet<Permission> {
     // Over several polls, the collector disappears, the backup runs with a failed pod, and then the backup fails.
     let mut list_count = 0;
     fixture.api.before_request(move |line, objects| {
-        list_count += usize::from(line.starts_with("GET ") && line.ends_with("/perconaxtradbclusterbackups"));
+        list_count +=
+            usize::from(line.starts_with("GET ") && line.ends_with("/perconaxtradbclusterbackups"));
         if list_count == 2 {
             objects.remove("/apis/apps/v1/namespaces/pxc-a/deployments/cluster1-pitr");
         }
@@ -113,7 +128,12 @@ fn used_permissions() -> BTreeSet<Permission> {
     let run = fixture.verify(&["--test-backup", "--secrets", "values"]);
     assert_eq!(run.code, 1, "{run:?}");
 
-    fixture.api.request_lines().iter().filter_map(|line| required_permission(line)).collect()
+    fixture
+        .api
+        .request_lines()
+        .iter()
+        .filter_map(|line| required_permission(line))
+        .collect()
 }
 
 #[test]
@@ -129,7 +149,11 @@ fn the_rbac_manifest_matches_the_requests() {
 
     // The first watch event ends the wait, so the other watches may or may not have been requested.
     let without_watches = |permissions: &BTreeSet<Permission>| -> Vec<Permission> {
-        permissions.iter().filter(|(verb, _)| verb != "watch").cloned().collect()
+        permissions
+            .iter()
+            .filter(|(verb, _)| verb != "watch")
+            .cloned()
+            .collect()
     };
     assert_eq!(without_watches(&used), without_watches(&granted));
     assert!(used.is_subset(&granted), "{:?}", used.difference(&granted));

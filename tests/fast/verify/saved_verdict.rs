@@ -28,8 +28,20 @@ fn fixture_with_test_backup() -> IncidentFixture {
 
 /// Runs `verify --verdict-out` and returns the next command that it suggests.
 fn save_verdict(fixture: &IncidentFixture, flags: &[&str]) -> Option<String> {
-    let run =
-        fixture.verify(&[&["--timeout", "0", "--format", "json", "--verdict-out", "../verdict.json"], flags].concat());
+    let run = fixture.verify(
+        &[
+            &[
+                "--timeout",
+                "0",
+                "--format",
+                "json",
+                "--verdict-out",
+                "../verdict.json",
+            ],
+            flags,
+        ]
+        .concat(),
+    );
     let report = run.json();
     report["next"].as_str().map(str::to_owned)
 }
@@ -49,7 +61,10 @@ const PROOF_FROM_CLUSTER: [&str; 2] = ["--kubeconfig", "../kubeconfig"];
 
 fn refusal_reason(run: &Run) -> &str {
     let prefix = "error: the recovery of `pxc-a/cluster1` is refused: unconfirmed: ";
-    let message = run.stderr.strip_prefix(prefix).and_then(|rest| rest.split_once('\n'));
+    let message = run
+        .stderr
+        .strip_prefix(prefix)
+        .and_then(|rest| rest.split_once('\n'));
     message.unwrap_or_else(|| panic!("{run:?}")).0
 }
 
@@ -64,21 +79,31 @@ fn proof_is_accepted_until_the_change_is_revised() {
     }
     let commit = fixture.repo.git(&["rev-parse", "--short=7", "main"]);
     fixture.change_target_secret();
-    let outdated =
-        format!("verdict `../verdict.json` is for commit `{commit}`: the storages or their keys changed since then");
-    assert_eq!(refusal_reason(&propose_resume(&fixture, PROOF_FROM_VERDICT)), outdated);
+    let outdated = format!(
+        "verdict `../verdict.json` is for commit `{commit}`: the storages or their keys changed since then"
+    );
+    assert_eq!(
+        refusal_reason(&propose_resume(&fixture, PROOF_FROM_VERDICT)),
+        outdated
+    );
 
-    let no_backup = "no Backup succeeded on `minio-b-daily`, `minio-b-weekly` since the change was merged at ";
+    let no_backup =
+        "no Backup succeeded on `minio-b-daily`, `minio-b-weekly` since the change was merged at ";
     assert!(refusal_reason(&propose_resume(&fixture, PROOF_FROM_CLUSTER)).starts_with(no_backup));
-    assert_eq!(save_verdict(&fixture, &[]).as_deref().map(|next| next.ends_with("--test-backup")), Some(true));
+    assert_eq!(
+        save_verdict(&fixture, &[])
+            .as_deref()
+            .map(|next| next.ends_with("--test-backup")),
+        Some(true)
+    );
 }
 
 #[test]
 fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
     let fixture = fixture_with_test_backup();
-    fixture
-        .api
-        .change(TEST_BACKUP_PATH, |backup| backup["status"]["destination"] = "s3://pxc-a/cluster1-x-full".into());
+    fixture.api.change(TEST_BACKUP_PATH, |backup| {
+        backup["status"]["destination"] = "s3://pxc-a/cluster1-x-full".into()
+    });
     fixture.api.put(json!({
         "apiVersion": "apps/v1",
         "kind": "Deployment",
@@ -95,45 +120,91 @@ fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
 
     let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
     let verdict: Value = serde_json::from_str(&file).unwrap();
-    let checks: Vec<(&str, &str)> = verdict["checks"].as_array().unwrap().iter().map(name_and_outcome).collect();
-    assert!(checks.contains(&("secret", "cannot-tell")), "it proves no keys: {checks:?}");
-    assert!(checks.contains(&("backup", "passed")) && checks.iter().all(|(name, _)| *name != "place"), "{checks:?}");
+    let checks: Vec<(&str, &str)> = verdict["checks"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(name_and_outcome)
+        .collect();
+    assert!(
+        checks.contains(&("secret", "cannot-tell")),
+        "it proves no keys: {checks:?}"
+    );
+    assert!(
+        checks.contains(&("backup", "passed")) && checks.iter().all(|(name, _)| *name != "place"),
+        "{checks:?}"
+    );
 
     let still_waiting = "verdict `../verdict.json` says that check `collector` was still waiting: ";
-    assert!(refusal_reason(&propose_resume(&fixture, PROOF_FROM_VERDICT)).starts_with(still_waiting));
+    assert!(
+        refusal_reason(&propose_resume(&fixture, PROOF_FROM_VERDICT)).starts_with(still_waiting)
+    );
 
-    let no_backup =
-        "no Backup succeeded on `minio-b-daily`, `minio-b-weekly` since the change was merged at 2026-11-22T10:00:00Z";
-    assert_eq!(refusal_reason(&propose_resume(&fixture, PROOF_FROM_CLUSTER)), no_backup);
+    let no_backup = "no Backup succeeded on `minio-b-daily`, `minio-b-weekly` since the change was merged at 2026-11-22T10:00:00Z";
+    assert_eq!(
+        refusal_reason(&propose_resume(&fixture, PROOF_FROM_CLUSTER)),
+        no_backup
+    );
 
-    let status = fixture.repo.leeward(&["status", "--kubeconfig", "../kubeconfig", "--format", "json"]);
+    let status = fixture.repo.leeward(&[
+        "status",
+        "--kubeconfig",
+        "../kubeconfig",
+        "--format",
+        "json",
+    ]);
     let status = status.json();
     let incident = &status["incidents"][0];
-    assert_eq!(incident["live"]["confirmed_backup"], Value::Null, "{incident:#}");
+    assert_eq!(
+        incident["live"]["confirmed_backup"],
+        Value::Null,
+        "{incident:#}"
+    );
 
     let next = "leeward verify --incident minio-a-1122 --test-backup --kubeconfig ../kubeconfig";
     assert_eq!(incident["next"], next);
 }
 
 fn name_and_outcome(check: &Value) -> (&str, &str) {
-    (check["name"].as_str().unwrap(), check["outcome"].as_str().unwrap())
+    (
+        check["name"].as_str().unwrap(),
+        check["outcome"].as_str().unwrap(),
+    )
 }
 
 #[test]
 fn a_confirmed_backup_still_passes_after_stage_resume() {
     let fixture = fixture_with_test_backup();
-    let args = ["propose", "--incident", "minio-a-1122", "--stage", "resume", "--kubeconfig", "../kubeconfig"];
+    let args = [
+        "propose",
+        "--incident",
+        "minio-a-1122",
+        "--stage",
+        "resume",
+        "--kubeconfig",
+        "../kubeconfig",
+    ];
     assert_eq!(fixture.repo.leeward(&args).code, 0);
 
-    fixture.repo.git(&["merge", "-q", "--no-ff", "-m", "resume", RESUME_BRANCH]);
     fixture
-        .api
-        .change(TEST_BACKUP_PATH, |backup| backup["metadata"]["creationTimestamp"] = "2026-11-22T09:00:00Z".into());
+        .repo
+        .git(&["merge", "-q", "--no-ff", "-m", "resume", RESUME_BRANCH]);
+    fixture.api.change(TEST_BACKUP_PATH, |backup| {
+        backup["metadata"]["creationTimestamp"] = "2026-11-22T09:00:00Z".into()
+    });
     let merge = fixture.repo.rev_parse("main");
     fixture.apply(&merge);
     save_verdict(&fixture, &["--backup", "leeward-minio-a-1122-1"]);
     let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
     let verdict: Value = serde_json::from_str(&file).unwrap();
-    let checks: Vec<(&str, &str)> = verdict["checks"].as_array().unwrap().iter().map(name_and_outcome).collect();
-    assert!(verdict["stage"] == "resume" && checks.contains(&("backup", "passed")), "{verdict:#}");
+    let checks: Vec<(&str, &str)> = verdict["checks"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(name_and_outcome)
+        .collect();
+    assert!(
+        verdict["stage"] == "resume" && checks.contains(&("backup", "passed")),
+        "{verdict:#}"
+    );
 }

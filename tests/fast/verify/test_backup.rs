@@ -3,7 +3,9 @@
 use serde_json::{Value, json};
 
 use super::helpers::{BACKUP_RESOURCE, find_check, succeeded_status};
-use crate::support::merged_incident::{CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, TEST_BACKUP_PATH};
+use crate::support::merged_incident::{
+    CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, TEST_BACKUP_PATH,
+};
 
 /// Gives the test backup the next of these statuses each time that leeward lists Backups.
 fn simulate_operator(fixture: &IncidentFixture, statuses: &[Value]) {
@@ -25,7 +27,12 @@ fn a_test_backup_is_followed_with_one_progress_line_per_state() {
     let fixture = IncidentFixture::applied();
     simulate_operator(
         &fixture,
-        &[json!({"state": "Starting"}), json!({"state": "Running"}), json!({"state": "Running"}), succeeded_status()],
+        &[
+            json!({"state": "Starting"}),
+            json!({"state": "Running"}),
+            json!({"state": "Running"}),
+            succeeded_status(),
+        ],
     );
     let run = fixture.verify(&["--test-backup", "--format", "json"]);
     let progress = "backup `leeward-minio-a-1122-1` is not started yet
@@ -41,11 +48,14 @@ backup `leeward-minio-a-1122-1` is Running
     let secret = "backup `leeward-minio-a-1122-1` succeeded with `pxc-a/minio-b-credentials`";
     find_check(&run, "secret").assert_outcome("passed", secret);
 
-    let location = "it is on minio.b.example:9000, below s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/";
+    let location =
+        "it is on minio.b.example:9000, below s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/";
     find_check(&run, "place").assert_outcome("passed", location);
 
     let objects = "the list of the backup's files was not read: no key of the storage was given";
-    find_check(&run, "objects").assert_outcome("cannot-tell", objects).assert_exit_code(4);
+    find_check(&run, "objects")
+        .assert_outcome("cannot-tell", objects)
+        .assert_exit_code(4);
 
     let report = run.json();
     let expected = json!({
@@ -71,8 +81,15 @@ fn a_test_backup_has_deadlines_and_labels_but_no_delete_finalizer() {
     assert_eq!(run.code, 1, "{run:?}");
 
     let mut created = fixture.api.objects(BACKUP_RESOURCE);
-    let change = created[0]["metadata"]["labels"].as_object_mut().unwrap().remove("leeward/change").unwrap();
-    assert!(change.as_str().is_some_and(|text| text.len() == 16), "{change}");
+    let change = created[0]["metadata"]["labels"]
+        .as_object_mut()
+        .unwrap()
+        .remove("leeward/change")
+        .unwrap();
+    assert!(
+        change.as_str().is_some_and(|text| text.len() == 16),
+        "{change}"
+    );
 
     let expected = json!({
         "apiVersion": "pxc.percona.com/v1",
@@ -110,7 +127,9 @@ fn a_rerun_creates_another_test_backup_only_after_a_failure() {
     }
     assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1);
 
-    fixture.api.change(TEST_BACKUP_PATH, |backup| backup["status"] = succeeded_status());
+    fixture.api.change(TEST_BACKUP_PATH, |backup| {
+        backup["status"] = succeeded_status()
+    });
     let again = fixture.verify_once(&["--test-backup"]);
     assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1);
     assert_eq!(find_check(&again, "backup").outcome, "passed");
@@ -121,11 +140,19 @@ fn a_rerun_creates_another_test_backup_only_after_a_failure() {
     let run = fixture.verify_once(&[]);
     let message = "`leeward-minio-a-1122-1` Failed: running deadline seconds exceeded";
     find_check(&run, "backup").assert_outcome("failed", message);
-    assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1, "only --test-backup creates a Backup");
+    assert_eq!(
+        fixture.api.objects(BACKUP_RESOURCE).len(),
+        1,
+        "only --test-backup creates a Backup"
+    );
 
     fixture.verify(&["--test-backup", "--timeout", "0"]);
-    let names: Vec<Value> =
-        fixture.api.objects(BACKUP_RESOURCE).iter().map(|backup| backup["metadata"]["name"].clone()).collect();
+    let names: Vec<Value> = fixture
+        .api
+        .objects(BACKUP_RESOURCE)
+        .iter()
+        .map(|backup| backup["metadata"]["name"].clone())
+        .collect();
     assert_eq!(names, ["leeward-minio-a-1122-1", "leeward-minio-a-1122-2"]);
 }
 
@@ -157,7 +184,11 @@ fn a_backup_of_another_cluster_or_storage_proves_nothing() {
     let fixture = IncidentFixture::applied();
     for (cluster, storage, message) in [
         ("other", "minio-b-daily", "`b` belongs to cluster `other`"),
-        ("cluster1", "minio-a", "`b` went to `minio-a`, not to `minio-b-daily`, `minio-b-weekly`"),
+        (
+            "cluster1",
+            "minio-a",
+            "`b` went to `minio-a`, not to `minio-b-daily`, `minio-b-weekly`",
+        ),
     ] {
         let mut backup = json!({
             "apiVersion": "pxc.percona.com/v1",
@@ -168,7 +199,9 @@ fn a_backup_of_another_cluster_or_storage_proves_nothing() {
         backup["status"] = succeeded_status();
         fixture.api.put(backup);
         let run = fixture.verify_once(&["--backup", "b"]);
-        find_check(&run, "backup").assert_outcome("failed", message).assert_exit_code(1);
+        find_check(&run, "backup")
+            .assert_outcome("failed", message)
+            .assert_exit_code(1);
     }
 }
 
@@ -209,7 +242,9 @@ fn a_permanent_pod_error_ends_the_run_while_the_job_still_retries() {
     }));
     let run = fixture.verify(&["--test-backup", "--format", "json"]);
     let expected = "`leeward-minio-a-1122-1` is Running, 1 try of 11 failed; pod xb-1-a: AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)";
-    find_check(&run, "backup").assert_outcome("failed", expected).assert_exit_code(1);
+    find_check(&run, "backup")
+        .assert_outcome("failed", expected)
+        .assert_exit_code(1);
 
     let report = run.json();
     assert_eq!(report["backup"]["state"], "Running");
@@ -219,10 +254,18 @@ fn a_permanent_pod_error_ends_the_run_while_the_job_still_retries() {
 fn a_transient_pod_error_does_not_end_the_run() {
     let fixture = IncidentFixture::applied();
     fixture.api.put(failed_pod("xb-1-a"));
-    fixture
-        .api
-        .set_pod_log("xb-1-a", "Could not connect to the endpoint URL: \"https://minio.b.example:9000/pxc-dr\"\n");
-    simulate_operator(&fixture, &[json!({"state": "Running"}), json!({"state": "Running"}), succeeded_status()]);
+    fixture.api.set_pod_log(
+        "xb-1-a",
+        "Could not connect to the endpoint URL: \"https://minio.b.example:9000/pxc-dr\"\n",
+    );
+    simulate_operator(
+        &fixture,
+        &[
+            json!({"state": "Running"}),
+            json!({"state": "Running"}),
+            succeeded_status(),
+        ],
+    );
     let run = fixture.verify(&["--test-backup", "--format", "json"]);
     assert_eq!(find_check(&run, "backup").outcome, "passed", "{run:?}");
 }
@@ -233,17 +276,36 @@ fn a_forbidden_create_names_the_missing_verb() {
     fixture.api.deny("create", BACKUP_RESOURCE);
     let run = fixture.verify_once(&["--test-backup"]);
     let message = "the test backup was not created: user `ci` may not `create` `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
-    find_check(&run, "backup").assert_outcome("cannot-tell", message).assert_exit_code(4);
+    find_check(&run, "backup")
+        .assert_outcome("cannot-tell", message)
+        .assert_exit_code(4);
 }
 
 #[test]
 fn no_test_backup_is_created_until_the_cluster_is_ready() {
     let fixture = IncidentFixture::applied();
-    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
+    fixture.api.change(CLUSTER_PATH, |cluster| {
+        cluster["status"]["state"] = "initializing".into()
+    });
     let run = fixture.verify_once(&["--test-backup"]);
     let report = run.json();
-    let names: Vec<&Value> = report["checks"].as_array().unwrap().iter().map(|check| &check["name"]).collect();
-    assert_eq!(names, ["merged", "applied", "intended", "observed", "secret", "collector"]);
+    let names: Vec<&Value> = report["checks"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|check| &check["name"])
+        .collect();
+    assert_eq!(
+        names,
+        [
+            "merged",
+            "applied",
+            "intended",
+            "observed",
+            "secret",
+            "collector"
+        ]
+    );
     assert_eq!(fixture.api.writes(), [""; 0]);
 }
 
@@ -253,11 +315,14 @@ fn a_succeeded_backup_in_another_location_fails() {
     fixture.verify(&["--test-backup", "--timeout", "0"]);
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = succeeded_status();
-        backup["status"]["destination"] = "s3://pxc-a/cluster1/cluster1-2026-11-22-10:00:00-full".into();
+        backup["status"]["destination"] =
+            "s3://pxc-a/cluster1/cluster1-2026-11-22-10:00:00-full".into();
     });
     let run = fixture.verify_once(&[]);
     let message = "it gives `s3://pxc-a/cluster1/cluster1-2026-11-22-10:00:00-full` as its location, which is not below `s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/` of `minio-b-daily`";
-    find_check(&run, "place").assert_outcome("failed", message).assert_exit_code(1);
+    find_check(&run, "place")
+        .assert_outcome("failed", message)
+        .assert_exit_code(1);
 }
 
 fn succeeded_backup(name: &str, storage: &str, created: &str, labels: &Value) -> Value {
@@ -278,10 +343,17 @@ fn succeeded_backup(name: &str, storage: &str, created: &str, labels: &Value) ->
 #[test]
 fn a_named_backup_from_before_the_incident_fails() {
     let fixture = IncidentFixture::applied();
-    fixture.api.put(succeeded_backup("cron-before", "minio-b-daily", "2026-11-20T03:00:00Z", &json!({})));
+    fixture.api.put(succeeded_backup(
+        "cron-before",
+        "minio-b-daily",
+        "2026-11-20T03:00:00Z",
+        &json!({}),
+    ));
     let run = fixture.verify_once(&["--backup", "cron-before"]);
     let message = "`cron-before` was made at 2026-11-20T03:00:00Z by the API server's clock, before the change at 2026-11-22T10:00:00Z by the clock of its commit";
-    find_check(&run, "backup").assert_outcome("failed", message).assert_exit_code(1);
+    find_check(&run, "backup")
+        .assert_outcome("failed", message)
+        .assert_exit_code(1);
 }
 
 #[test]
@@ -291,17 +363,31 @@ fn a_test_backup_from_before_the_merge_is_repeated_regardless_of_flux_status() {
     let merge = fixture.set_commit_date("2026-11-22T11:00:00Z");
     fixture.apply(&merge);
     let labels = json!({"leeward/incident": "minio-a-1122", "leeward/stage": "protect"});
-    fixture.api.put(succeeded_backup("leeward-minio-a-1122-1", "minio-b-daily", "2026-11-22T10:30:00Z", &labels));
+    fixture.api.put(succeeded_backup(
+        "leeward-minio-a-1122-1",
+        "minio-b-daily",
+        "2026-11-22T10:30:00Z",
+        &labels,
+    ));
     for ready in ["True", "Unknown"] {
         fixture.api.change(KUSTOMIZATION_PATH, |object| {
             object["status"]["conditions"][0]["status"] = ready.into();
         });
-        let run = fixture.verify_at("2026-11-22T12:00:00Z", &["--timeout", "0", "--format", "json"]);
-        let message =
-            "no backup was made on `minio-b-daily`, `minio-b-weekly` since the change at 2026-11-22T11:00:00Z";
+        let run = fixture.verify_at(
+            "2026-11-22T12:00:00Z",
+            &["--timeout", "0", "--format", "json"],
+        );
+        let message = "no backup was made on `minio-b-daily`, `minio-b-weekly` since the change at 2026-11-22T11:00:00Z";
         find_check(&run, "backup").assert_outcome("cannot-tell", message);
 
-        let flags = ["--timeout", "0", "--format", "json", "--backup", "leeward-minio-a-1122-1"];
+        let flags = [
+            "--timeout",
+            "0",
+            "--format",
+            "json",
+            "--backup",
+            "leeward-minio-a-1122-1",
+        ];
         let run = fixture.verify_at("2026-11-22T12:00:00Z", &flags);
         let message = "`leeward-minio-a-1122-1` was made at 2026-11-22T10:30:00Z by the API server's clock, before the change at 2026-11-22T11:00:00Z by the clock of its commit";
         find_check(&run, "backup").assert_outcome("failed", message);
@@ -314,9 +400,19 @@ fn a_test_backup_from_before_the_merge_is_repeated_regardless_of_flux_status() {
 fn each_named_storage_gets_its_own_test_backup() {
     let fixture = IncidentFixture::applied();
     fixture.verify(&["--test-backup", "--timeout", "0"]);
-    fixture.verify(&["--test-backup", "--timeout", "0", "--storage", "minio-b-weekly"]);
-    let storages: Vec<Value> =
-        fixture.api.objects(BACKUP_RESOURCE).iter().map(|backup| backup["spec"]["storageName"].clone()).collect();
+    fixture.verify(&[
+        "--test-backup",
+        "--timeout",
+        "0",
+        "--storage",
+        "minio-b-weekly",
+    ]);
+    let storages: Vec<Value> = fixture
+        .api
+        .objects(BACKUP_RESOURCE)
+        .iter()
+        .map(|backup| backup["spec"]["storageName"].clone())
+        .collect();
     assert_eq!(storages, ["minio-b-daily", "minio-b-weekly"]);
 }
 
@@ -324,7 +420,12 @@ fn each_named_storage_gets_its_own_test_backup() {
 fn a_name_that_another_cluster_took_is_skipped() {
     let fixture = IncidentFixture::applied();
     let labels = json!({"leeward/incident": "minio-a-1122", "leeward/stage": "protect"});
-    let mut other = succeeded_backup("leeward-minio-a-1122-1", "minio-b-daily", "2026-11-22T10:00:00Z", &labels);
+    let mut other = succeeded_backup(
+        "leeward-minio-a-1122-1",
+        "minio-b-daily",
+        "2026-11-22T10:00:00Z",
+        &labels,
+    );
     other["spec"]["pxcCluster"] = "cluster2".into();
 
     // The other cluster's Backup appears between leeward's list and create requests.
@@ -341,7 +442,11 @@ fn a_name_that_another_cluster_took_is_skipped() {
     find_check(&run, "backup").assert_outcome("waiting", message);
 
     fixture.verify(&["--test-backup", "--timeout", "0"]);
-    let names: Vec<Value> =
-        fixture.api.objects(BACKUP_RESOURCE).iter().map(|backup| backup["metadata"]["name"].clone()).collect();
+    let names: Vec<Value> = fixture
+        .api
+        .objects(BACKUP_RESOURCE)
+        .iter()
+        .map(|backup| backup["metadata"]["name"].clone())
+        .collect();
     assert_eq!(names, ["leeward-minio-a-1122-1", "leeward-minio-a-1122-2"]);
 }

@@ -12,7 +12,15 @@ const WITHDRAW: [&str; 2] = ["withdraw", "minio-a-1122"];
 
 /// Proposes a failover of all clusters on [`BRANCH`].
 fn propose(repo: &TestRepo, flags: &[&str]) -> Run {
-    let failover = ["propose", "--all", "--storage", "minio-a", "--to", "minio-b", "--no-sign"];
+    let failover = [
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--no-sign",
+    ];
     repo.leeward(&[&failover, flags].concat())
 }
 
@@ -38,30 +46,41 @@ fn has_local_branch(repo: &TestRepo) -> bool {
 
 #[track_caller]
 fn assert_run(run: &Run, code: i32, stdout: &str, stderr: &str) {
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (code, stdout, stderr));
+    assert_eq!(
+        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (code, stdout, stderr)
+    );
 }
 
 #[test]
 fn deletes_the_local_and_remote_branch_and_a_rerun_changes_nothing() {
     let (repo, commit) = repo_with_pushed_proposal();
     repo.write("unsaved.md", "a draft\n");
-    repo.write("leeward.yaml", &format!("{}# half an edit\n", repo.read("leeward.yaml")));
+    repo.write(
+        "leeward.yaml",
+        &format!("{}# half an edit\n", repo.read("leeward.yaml")),
+    );
     repo.git(&["add", "leeward.yaml"]);
     let unrelated_files = |repo: &TestRepo| {
         let mut files = repo.snapshot();
-        files.retain(|path, _| !path.to_string_lossy().contains("leeward/") && !path.ends_with("packed-refs"));
+        files.retain(|path, _| {
+            !path.to_string_lossy().contains("leeward/") && !path.ends_with("packed-refs")
+        });
         files
     };
     let before = unrelated_files(&repo);
-    let removed =
-        format!("removed   {BRANCH} here and on origin, was {}\nNext: leeward plan --storage minio-a\n", &commit[..7]);
+    let removed = format!(
+        "removed   {BRANCH} here and on origin, was {}\nNext: leeward plan --storage minio-a\n",
+        &commit[..7]
+    );
     assert_run(&repo.leeward(&WITHDRAW), 0, &removed, "");
     assert_eq!(remote_tip(&repo, BRANCH), "");
     assert!(!has_local_branch(&repo));
     assert_eq!(unrelated_files(&repo), before);
 
-    let nothing =
-        format!("nothing to withdraw: no open proposal on {BRANCH} here or on origin\nNext: leeward status\n");
+    let nothing = format!(
+        "nothing to withdraw: no open proposal on {BRANCH} here or on origin\nNext: leeward status\n"
+    );
     assert_run(&repo.leeward(&WITHDRAW), 0, &nothing, "");
     assert_eq!(unrelated_files(&repo), before);
 
@@ -93,7 +112,10 @@ fn keeps_a_remote_branch_with_a_manual_commit() {
     assert_eq!(repo.leeward(&WITHDRAW).code, 0);
     assert_eq!(remote_tip(&repo, BRANCH), "");
     assert!(!has_local_branch(&repo));
-    assert_eq!(remote_tip(&repo, "kept-leeward-minio-a-1122-protect"), manual_commit);
+    assert_eq!(
+        remote_tip(&repo, "kept-leeward-minio-a-1122-protect"),
+        manual_commit
+    );
 }
 
 #[test]
@@ -109,8 +131,16 @@ fn keeps_a_local_branch_with_an_amended_or_unpushed_commit() {
 
         let run = repo.leeward(&WITHDRAW);
         assert_eq!(run.code, 3, "{run:?}");
-        assert!(run.stderr.contains(&format!("somebody else made commit {} ", &local_commit[..7])), "{run:?}");
-        assert!(run.stderr.ends_with(&format!("hint: git branch -m {BRANCH} kept-leeward-minio-a-1122-protect\n")));
+        assert!(
+            run.stderr.contains(&format!(
+                "somebody else made commit {} ",
+                &local_commit[..7]
+            )),
+            "{run:?}"
+        );
+        assert!(run.stderr.ends_with(&format!(
+            "hint: git branch -m {BRANCH} kept-leeward-minio-a-1122-protect\n"
+        )));
         assert_eq!(remote_tip(&repo, BRANCH), commit);
         assert_eq!(repo.git(&["rev-parse", BRANCH]), local_commit);
     }
@@ -138,11 +168,18 @@ fn a_checked_out_proposal_does_not_count_as_merged_without_a_remote() {
     repo.git(&["switch", "-q", BRANCH]);
     for status in [&["status"][..], &[]] {
         let run = repo.leeward(status);
-        assert!(run.stdout.contains("protect, proposed") && run.stdout.contains("leeward preview --head "), "{run:?}");
+        assert!(
+            run.stdout.contains("protect, proposed")
+                && run.stdout.contains("leeward preview --head "),
+            "{run:?}"
+        );
     }
     let run = repo.leeward(&WITHDRAW);
     assert!(
-        run.code == 3 && run.stderr.starts_with(&format!("error: branch `{BRANCH}` is checked out in ")),
+        run.code == 3
+            && run
+                .stderr
+                .starts_with(&format!("error: branch `{BRANCH}` is checked out in ")),
         "{run:?}"
     );
 
@@ -157,18 +194,38 @@ fn a_mistyped_incident_lists_the_open_proposals() {
     let repo = TestRepo::gitops();
     assert_eq!(propose(&repo, &[]).code, 0);
     assert_eq!(
-        repo.leeward(&["propose", "--cluster", "pxc-b/cluster1", "--storage", "minio-a", "--to", "nas"]).code,
+        repo.leeward(&[
+            "propose",
+            "--cluster",
+            "pxc-b/cluster1",
+            "--storage",
+            "minio-a",
+            "--to",
+            "nas"
+        ])
+        .code,
         0
     );
     let nothing = "nothing to withdraw: no open proposal on leeward/minio-a1122-2/protect here\n  \
                    open      minio-a-1122-2, minio-a-1122\nNext: leeward withdraw minio-a-1122-2\n";
-    assert_run(&repo.leeward(&["withdraw", "minio-a1122-2"]), 0, nothing, "");
+    assert_run(
+        &repo.leeward(&["withdraw", "minio-a1122-2"]),
+        0,
+        nothing,
+        "",
+    );
 
     // A merged proposal is not listed.
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122-2/protect"]);
     let run = repo.leeward(&["withdraw", "minio-a1122-2", "--format", "json"]);
     let report = run.json();
-    assert_eq!((&report["open"], &report["next"]), (&json!(["minio-a-1122"]), &"leeward withdraw minio-a-1122".into()));
+    assert_eq!(
+        (&report["open"], &report["next"]),
+        (
+            &json!(["minio-a-1122"]),
+            &"leeward withdraw minio-a-1122".into()
+        )
+    );
 }
 
 #[test]
@@ -180,9 +237,23 @@ fn a_merged_stage_cannot_be_withdrawn() {
                   hint: leeward propose --incident minio-a-1122 --stage failback\n";
     assert_run(&repo.leeward(&WITHDRAW), 3, "", merged);
 
-    let resume = ["propose", "--incident=minio-a-1122", "--stage=resume", "--confirmed-backup=manual-1"];
-    assert_eq!(repo.leeward(&[&resume[..], &["--cluster=pxc-a/cluster1"]].concat()).code, 0);
-    assert_run(&repo.leeward(&[&WITHDRAW[..], &["--stage", "protect"]].concat()), 3, "", merged);
+    let resume = [
+        "propose",
+        "--incident=minio-a-1122",
+        "--stage=resume",
+        "--confirmed-backup=manual-1",
+    ];
+    assert_eq!(
+        repo.leeward(&[&resume[..], &["--cluster=pxc-a/cluster1"]].concat())
+            .code,
+        0
+    );
+    assert_run(
+        &repo.leeward(&[&WITHDRAW[..], &["--stage", "protect"]].concat()),
+        3,
+        "",
+        merged,
+    );
 
     // Without `--stage`, only the unmerged stage is withdrawn.
     let run = repo.leeward(&[&WITHDRAW[..], &["--format", "json"]].concat());
@@ -197,7 +268,11 @@ fn a_merged_stage_cannot_be_withdrawn() {
     });
     assert_eq!(report, expected);
     assert!(has_local_branch(&repo));
-    assert_eq!(repo.leeward(&[&WITHDRAW[..], &["--stage", "resume"]].concat()).code, 0);
+    assert_eq!(
+        repo.leeward(&[&WITHDRAW[..], &["--stage", "resume"]].concat())
+            .code,
+        0
+    );
 }
 
 #[test]
@@ -210,7 +285,11 @@ fn a_squashed_branch_counts_as_merged_until_it_gets_a_new_proposal() {
     let run = repo.leeward(&WITHDRAW);
     assert_eq!(run.code, 3, "{run:?}");
     assert_eq!(remote_tip(&repo, BRANCH), commit, "{run:?}");
-    assert!(run.stderr.starts_with("error: stage protect of `minio-a-1122` is merged into origin/main"), "{run:?}");
+    assert!(
+        run.stderr
+            .starts_with("error: stage protect of `minio-a-1122` is merged into origin/main"),
+        "{run:?}"
+    );
     assert_eq!(propose(&repo, &["--push", "--retention", "3"]).code, 0);
     assert_eq!(repo.leeward(&WITHDRAW).code, 0);
     assert_eq!(remote_tip(&repo, BRANCH), "");
@@ -220,24 +299,53 @@ fn a_squashed_branch_counts_as_merged_until_it_gets_a_new_proposal() {
 fn a_cleanup_proposal_can_be_withdrawn_although_it_has_no_incident_file() {
     let repo = TestRepo::gitops();
     let run = |args: &[&str]| assert_eq!(repo.leeward(args).code, 0, "{args:?}");
-    run(&["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"]);
+    run(&[
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ]);
     repo.git(&["merge", "-q", "--ff-only", BRANCH]);
-    run(&["propose", "--incident", "minio-a-1122", "--stage", "resume", "--confirmed-backup", "manual-1"]);
+    run(&[
+        "propose",
+        "--incident",
+        "minio-a-1122",
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "manual-1",
+    ]);
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/resume"]);
     run(&["propose", "--stage", "cleanup"]);
 
     let run = repo.leeward(&WITHDRAW);
-    assert!(run.stdout.starts_with("removed   leeward/minio-a-1122/cleanup here, was "), "{run:?}");
+    assert!(
+        run.stdout
+            .starts_with("removed   leeward/minio-a-1122/cleanup here, was "),
+        "{run:?}"
+    );
 
     let run = repo.leeward(&WITHDRAW);
-    assert!(run.code == 3 && run.stderr.contains("stage resume of `minio-a-1122` is merged into main"), "{run:?}");
+    assert!(
+        run.code == 3
+            && run
+                .stderr
+                .contains("stage resume of `minio-a-1122` is merged into main"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn names_the_commit_that_broke_a_file_of_the_branch() {
     let (repo, _) = repo_with_pushed_proposal();
     repo.git(&["switch", "-q", "--detach", BRANCH]);
-    repo.write("clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml", "apiVersion: leeward/v1\nid: [\n");
+    repo.write(
+        "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
+        "apiVersion: leeward/v1\nid: [\n",
+    );
     let manual_commit = repo.commit("oops");
     repo.git(&["push", "-q", "origin", &format!("HEAD:refs/heads/{BRANCH}")]);
     repo.git(&["switch", "-q", "main"]);
@@ -245,7 +353,13 @@ fn names_the_commit_that_broke_a_file_of_the_branch() {
     let run = repo.leeward(&WITHDRAW);
     assert_eq!(run.code, 3, "{run:?}");
     assert_eq!(remote_tip(&repo, BRANCH), manual_commit, "{run:?}");
-    assert!(run.stderr.contains(&format!("somebody else made commit {} `oops`", &manual_commit[..7])), "{run:?}");
+    assert!(
+        run.stderr.contains(&format!(
+            "somebody else made commit {} `oops`",
+            &manual_commit[..7]
+        )),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -255,8 +369,23 @@ fn a_concurrent_push_is_not_deleted() {
     // A wrapper around git pushes from another clone just before leeward deletes the branch.
     let bare = repo.temp_dir().join("origin.git");
     let other = repo.temp_dir().join("other");
-    repo.git(&["clone", "-q", "-b", BRANCH, bare.to_str().unwrap(), other.to_str().unwrap()]);
-    repo.git(&["-C", other.to_str().unwrap(), "commit", "-q", "--allow-empty", "-m", "just now"]);
+    repo.git(&[
+        "clone",
+        "-q",
+        "-b",
+        BRANCH,
+        bare.to_str().unwrap(),
+        other.to_str().unwrap(),
+    ]);
+    repo.git(&[
+        "-C",
+        other.to_str().unwrap(),
+        "commit",
+        "-q",
+        "--allow-empty",
+        "-m",
+        "just now",
+    ]);
     let manual_commit = repo.git(&["-C", other.to_str().unwrap(), "rev-parse", "HEAD"]);
     let shims = repo.temp_dir().join("shims");
     std::fs::create_dir(&shims).unwrap();
@@ -269,7 +398,13 @@ fn a_concurrent_push_is_not_deleted() {
     let path = format!("{}:/usr/bin:/bin", shims.display());
     let run = repo.leeward_with_env(&WITHDRAW, &[("PATH", &path)]);
     assert_eq!(run.code, 3, "{run:?}");
-    assert!(run.stderr.contains(&format!("somebody else made commit {} `just now`", &manual_commit[..7])), "{run:?}");
+    assert!(
+        run.stderr.contains(&format!(
+            "somebody else made commit {} `just now`",
+            &manual_commit[..7]
+        )),
+        "{run:?}"
+    );
     assert_eq!(remote_tip(&repo, BRANCH), manual_commit);
     assert!(has_local_branch(&repo));
 }
@@ -280,7 +415,8 @@ fn deletes_the_local_branch_if_the_remote_is_missing_or_unreachable() {
     assert_eq!(propose(&repo, &[]).code, 0);
 
     let commit = repo.git(&["rev-parse", "--short=7", BRANCH]);
-    let removed = format!("removed   {BRANCH} here, was {commit}\nNext: leeward plan --storage minio-a\n");
+    let removed =
+        format!("removed   {BRANCH} here, was {commit}\nNext: leeward plan --storage minio-a\n");
     assert_run(&repo.leeward(&WITHDRAW), 0, &removed, "");
     assert!(!has_local_branch(&repo));
 
@@ -291,13 +427,23 @@ fn deletes_the_local_branch_if_the_remote_is_missing_or_unreachable() {
     let run = repo.leeward(&WITHDRAW);
     assert_eq!(run.code, 4, "{run:?}");
     assert!(!has_local_branch(&repo), "{run:?}");
-    assert!(run.stderr.starts_with(&format!("error: `{BRANCH}` may still be on `origin`: ")), "{run:?}");
-    assert!(run.stderr.ends_with("\nhint: run the command again\n"), "{run:?}");
+    assert!(
+        run.stderr
+            .starts_with(&format!("error: `{BRANCH}` may still be on `origin`: ")),
+        "{run:?}"
+    );
+    assert!(
+        run.stderr.ends_with("\nhint: run the command again\n"),
+        "{run:?}"
+    );
 
     std::fs::rename(&moved, &bare).unwrap();
     assert_eq!(remote_tip(&repo, BRANCH), commit);
 
-    let removed = format!("removed   {BRANCH} on origin, was {}\nNext: leeward plan --storage minio-a\n", &commit[..7]);
+    let removed = format!(
+        "removed   {BRANCH} on origin, was {}\nNext: leeward plan --storage minio-a\n",
+        &commit[..7]
+    );
     assert_run(&repo.leeward(&WITHDRAW), 0, &removed, "");
     assert_eq!(remote_tip(&repo, BRANCH), "");
 }

@@ -2,7 +2,10 @@
 //!
 //! Most functions return YAML text. They add any file that this text needs to `files`, and record new objects in
 //! `objects`, so that later patches can target them.
-#![expect(clippy::format_push_string, reason = "text is built piece by piece, speed does not matter")]
+#![expect(
+    clippy::format_push_string,
+    reason = "text is built piece by piece, speed does not matter"
+)]
 
 use std::collections::BTreeMap;
 
@@ -33,13 +36,19 @@ pub(crate) fn generate_case(seed: u64) -> CaseFiles {
     files.insert("base/kustomization.yaml".to_owned(), base);
     let mut overlay = "resources:\n- ../base\n".to_owned();
     if random.one_in(3) {
-        files.insert("over/own.yaml".to_owned(), resource_file(&mut random, &mut objects));
+        files.insert(
+            "over/own.yaml".to_owned(),
+            resource_file(&mut random, &mut objects),
+        );
         overlay.push_str("- own.yaml\n");
     }
     if random.one_in(4) {
         let text = transformers(&mut random, &mut objects, &mut files, "part");
         let head = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n";
-        files.insert("part/kustomization.yaml".to_owned(), format!("{head}{text}"));
+        files.insert(
+            "part/kustomization.yaml".to_owned(),
+            format!("{head}{text}"),
+        );
         overlay.push_str("components: [../part]\n");
     }
     overlay.push_str(&transformers(&mut random, &mut objects, &mut files, "over"));
@@ -77,7 +86,10 @@ fn resource_file(random: &mut Random, objects: &mut Vec<GeneratedObject>) -> Str
 
 /// Returns a `List` document with one or two objects.
 fn list_document(random: &mut Random, objects: &mut Vec<GeneratedObject>) -> String {
-    let mut out = format!("---\napiVersion: v1\nkind: {}\nitems:\n", random.pick(&["List", "ConfigMapList"]));
+    let mut out = format!(
+        "---\napiVersion: v1\nkind: {}\nitems:\n",
+        random.pick(&["List", "ConfigMapList"])
+    );
     for _ in 0..=random.below(2) {
         let (object, text) = generate_object(random);
         objects.push(object);
@@ -108,7 +120,10 @@ fn transformers(
         }
     }
     if random.one_in(4) {
-        out.push_str(&format!("commonLabels: {{app: {}, new: \"true\"}}\n", random.pick(&["l2", "\"3\""])));
+        out.push_str(&format!(
+            "commonLabels: {{app: {}, new: \"true\"}}\n",
+            random.pick(&["l2", "\"3\""])
+        ));
     }
     if random.one_in(4) {
         let flags = random.pick(&[
@@ -121,7 +136,9 @@ fn transformers(
     }
     if random.one_in(5) {
         let value = random.pick(&["v", "\"1\"", "'true'", "\"a\\nb\""]);
-        out.push_str(&format!("commonAnnotations: {{note: {value}, example.com/z: w}}\n"));
+        out.push_str(&format!(
+            "commonAnnotations: {{note: {value}, example.com/z: w}}\n"
+        ));
     }
     if random.one_in(4) {
         let change = random.pick(&[
@@ -137,34 +154,60 @@ fn transformers(
         ));
     }
     if random.one_in(8)
-        && let Some(object) = objects.iter().find(|object| matches!(object.kind, "Deployment" | "StatefulSet"))
+        && let Some(object) = objects
+            .iter()
+            .find(|object| matches!(object.kind, "Deployment" | "StatefulSet"))
     {
-        out.push_str(&format!("replicas: [{{name: {}, count: {}}}]\n", object.name, random.below(9)));
+        out.push_str(&format!(
+            "replicas: [{{name: {}, count: {}}}]\n",
+            object.name,
+            random.below(9)
+        ));
     }
     out.push_str(&patch_fields(random, objects, files, folder));
     if uses_advanced_features {
         out.push_str(&features::advanced_fields(random, objects, files, folder));
     }
-    if out.is_empty() { "namePrefix: q-\n".to_owned() } else { out }
+    if out.is_empty() {
+        "namePrefix: q-\n".to_owned()
+    } else {
+        out
+    }
 }
 
 /// Returns some of `patches`, `patchesStrategicMerge` and `patchesJson6902`.
-fn patch_fields(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, folder: &str) -> String {
+fn patch_fields(
+    random: &mut Random,
+    objects: &[GeneratedObject],
+    files: &mut CaseFiles,
+    folder: &str,
+) -> String {
     let mut out = String::new();
     if random.one_in(2) && !objects.is_empty() {
         out.push_str("patches:\n");
         for index in 0..=random.below(2) {
-            out.push_str(&patch_entry(random, objects, files, &format!("{folder}/p{index}.yaml")));
+            out.push_str(&patch_entry(
+                random,
+                objects,
+                files,
+                &format!("{folder}/p{index}.yaml"),
+            ));
         }
     }
     if random.one_in(6) && !objects.is_empty() {
-        files.insert(format!("{folder}/old.yaml"), strategic_merge_patch(random, objects));
+        files.insert(
+            format!("{folder}/old.yaml"),
+            strategic_merge_patch(random, objects),
+        );
         out.push_str("patchesStrategicMerge: [old.yaml]\n");
     }
     if random.one_in(8) && !objects.is_empty() {
         let object = &objects[random.below(objects.len())];
         files.insert(format!("{folder}/old-json.yaml"), json_patch(random));
-        let (group, version) = object.api_version.split_once('/').unwrap_or(("", object.api_version));
+        let (group, version) = object
+            .api_version
+            .split_once('/')
+            .unwrap_or(("", object.api_version));
         out.push_str(&format!(
             "patchesJson6902:\n- target: {{group: {group:?}, version: {version}, kind: {}, name: {}}}\n  path: old-json.yaml\n",
             object.kind, object.name
@@ -174,16 +217,31 @@ fn patch_fields(random: &mut Random, objects: &[GeneratedObject], files: &mut Ca
 }
 
 /// Returns an entry of `patches`. The patch is either inline or stored in `file`.
-fn patch_entry(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, file: &str) -> String {
+fn patch_entry(
+    random: &mut Random,
+    objects: &[GeneratedObject],
+    files: &mut CaseFiles,
+    file: &str,
+) -> String {
     let is_json = random.one_in(3);
-    let text = if is_json { json_patch(random) } else { strategic_merge_patch(random, objects) };
+    let text = if is_json {
+        json_patch(random)
+    } else {
+        strategic_merge_patch(random, objects)
+    };
     let form = random.below(4);
     let mut out = match form {
         0 | 1 => {
             files.insert(file.to_owned(), text);
-            format!("- path: {}\n", file.rsplit('/').next().expect("a path has a name"))
+            format!(
+                "- path: {}\n",
+                file.rsplit('/').next().expect("a path has a name")
+            )
         }
-        2 => format!("- patch: |-\n    {}\n", text.trim_end().replace('\n', "\n    ")),
+        2 => format!(
+            "- patch: |-\n    {}\n",
+            text.trim_end().replace('\n', "\n    ")
+        ),
         _ => format!("- patch: {}\n", double_quoted(&text)),
     };
     if is_json || random.one_in(3) {
@@ -193,23 +251,39 @@ fn patch_entry(random: &mut Random, objects: &[GeneratedObject], files: &mut Cas
             1 => format!("name: {}.*", &object.name[..1]),
             2 => "labelSelector: \"app in (l1, l2), last\"".to_owned(),
             3 => format!("annotationSelector: last=v, kind: {}", object.kind),
-            4 => format!("kind: {}|Foo, namespace: {}", object.kind, object.namespace.unwrap_or("default")),
+            4 => format!(
+                "kind: {}|Foo, namespace: {}",
+                object.kind,
+                object.namespace.unwrap_or("default")
+            ),
             _ => format!("kind: {}, name: {}", object.kind, object.name),
         };
         out.push_str(&format!("  target: {{{target}}}\n"));
     }
     if !is_json && random.one_in(6) {
-        out.push_str(random.pick(&["  options: {allowNameChange: true}\n", "  options: {allowKindChange: true}\n"]));
+        out.push_str(random.pick(&[
+            "  options: {allowNameChange: true}\n",
+            "  options: {allowKindChange: true}\n",
+        ]));
     }
     out
 }
 
 fn strategic_merge_patch(random: &mut Random, objects: &[GeneratedObject]) -> String {
     let object = &objects[random.below(objects.len())];
-    let namespace = object.namespace.map(|namespace| format!("  namespace: {namespace}\n")).unwrap_or_default();
-    let name = if random.one_in(30) { "renamed" } else { &object.name };
-    let mut out =
-        format!("apiVersion: {}\nkind: {}\nmetadata:\n  name: {name}\n{namespace}", object.api_version, object.kind);
+    let namespace = object
+        .namespace
+        .map(|namespace| format!("  namespace: {namespace}\n"))
+        .unwrap_or_default();
+    let name = if random.one_in(30) {
+        "renamed"
+    } else {
+        &object.name
+    };
+    let mut out = format!(
+        "apiVersion: {}\nkind: {}\nmetadata:\n  name: {name}\n{namespace}",
+        object.api_version, object.kind
+    );
     match random.below(8) {
         0 => out.push_str("  labels: {app: patched, tier: null}\n"),
         1 => out.push_str("  annotations: {last: null, added: \"1\"}\n"),
@@ -293,11 +367,27 @@ fn json_patch(random: &mut Random) -> String {
         });
         let value = if is_json {
             random
-                .pick(&["1", "\"1\"", "null", "true", "1.50", "{\"a\": 9007199254740993}", "\"<b>\"", "[]"])
+                .pick(&[
+                    "1",
+                    "\"1\"",
+                    "null",
+                    "true",
+                    "1.50",
+                    "{\"a\": 9007199254740993}",
+                    "\"<b>\"",
+                    "[]",
+                ])
                 .to_owned()
         } else {
-            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
-            if yaml.random.one_in(3) { yaml.flow(1) } else { yaml.scalar() }
+            let mut yaml = YamlGenerator {
+                random,
+                anchors: Vec::new(),
+            };
+            if yaml.random.one_in(3) {
+                yaml.flow(1)
+            } else {
+                yaml.scalar()
+            }
         };
         let from = "/metadata/labels/last";
         if is_json {

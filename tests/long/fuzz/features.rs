@@ -2,7 +2,10 @@
 //! and `transformers`.
 //!
 //! Each function returns YAML for the kustomization in `folder`, and adds any file that this YAML needs to `files`.
-#![expect(clippy::format_push_string, reason = "text is built piece by piece, speed does not matter")]
+#![expect(
+    clippy::format_push_string,
+    reason = "text is built piece by piece, speed does not matter"
+)]
 
 use crate::fuzz::case::CaseFiles;
 use crate::fuzz::objects::{GeneratedObject, NAMES};
@@ -52,9 +55,15 @@ pub(crate) fn generators(
             "annotations: {g: x, last: 'true'}",
             "immutable: true",
         ];
-        out.push_str(&format!("generatorOptions: {{{}}}\n", random.pick(&options)));
+        out.push_str(&format!(
+            "generatorOptions: {{{}}}\n",
+            random.pick(&options)
+        ));
     }
-    for (field, kind) in [("configMapGenerator", "ConfigMap"), ("secretGenerator", "Secret")] {
+    for (field, kind) in [
+        ("configMapGenerator", "ConfigMap"),
+        ("secretGenerator", "Secret"),
+    ] {
         if random.one_in(2) {
             continue;
         }
@@ -75,7 +84,10 @@ fn generator(
     files: &mut CaseFiles,
     folder: &str,
 ) -> String {
-    let same_kind: Vec<&GeneratedObject> = objects.iter().filter(|object| object.kind == kind).collect();
+    let same_kind: Vec<&GeneratedObject> = objects
+        .iter()
+        .filter(|object| object.kind == kind)
+        .collect();
     let overridden = if same_kind.is_empty() || random.one_in(3) {
         None
     } else {
@@ -97,7 +109,9 @@ fn generator(
     if overridden.is_some() || random.one_in(20) {
         out.push_str(&format!(
             "  behavior: {}\n",
-            random.pick(&["merge", "merge", "merge", "replace", "replace", "replace", "create"])
+            random.pick(&[
+                "merge", "merge", "merge", "replace", "replace", "replace", "create"
+            ])
         ));
     }
     if random.one_in(3) {
@@ -110,11 +124,19 @@ fn generator(
         out.push_str(&format!("  options: {{{}}}\n", random.pick(&options)));
     }
     if kind == "Secret" && random.one_in(3) {
-        out.push_str(&format!("  type: {}\n", random.pick(&["Opaque", "kubernetes.io/tls", "\"1\""])));
+        out.push_str(&format!(
+            "  type: {}\n",
+            random.pick(&["Opaque", "kubernetes.io/tls", "\"1\""])
+        ));
     }
     out.push_str(&sources(random, &format!("{kind}{index}"), files, folder));
     if overridden.is_none() {
-        objects.push(GeneratedObject { api_version: "v1", kind, name, namespace });
+        objects.push(GeneratedObject {
+            api_version: "v1",
+            kind,
+            name,
+            namespace,
+        });
     }
     out
 }
@@ -128,19 +150,30 @@ fn sources(random: &mut Random, stem: &str, files: &mut CaseFiles, folder: &str)
             .map(|index| {
                 // A kustomization may not hold control characters, not even escaped ones.
                 let text = TEXTS[random.below(TEXTS.len())].replace('\u{1b}', "");
-                let text = if random.one_in(4) { format!("'{text}'") } else { text };
-                double_quoted(&format!("{}{index}={text}", random.pick(&["k", "K.", "l-", "_"])))
+                let text = if random.one_in(4) {
+                    format!("'{text}'")
+                } else {
+                    text
+                };
+                double_quoted(&format!(
+                    "{}{index}={text}",
+                    random.pick(&["k", "K.", "l-", "_"])
+                ))
             })
             .collect();
         out.push_str(&format!("  literals: [{}]\n", pairs.join(", ")));
     }
     let file = format!("{stem}.txt");
     if random.one_in(2) {
-        let text: String = (0..=random.below(3)).map(|_| TEXTS[random.below(TEXTS.len())]).collect();
+        let text: String = (0..=random.below(3))
+            .map(|_| TEXTS[random.below(TEXTS.len())])
+            .collect();
         files.insert(format!("{folder}/{file}"), text);
         out.push_str(&format!(
             "  files: [{}]\n",
-            random.pick(&["F", "F", "key=F", "./F", "k.y=F, F"]).replace('F', &file)
+            random
+                .pick(&["F", "F", "key=F", "./F", "k.y=F, F"])
+                .replace('F', &file)
         ));
     }
     if random.one_in(3) {
@@ -148,7 +181,16 @@ fn sources(random: &mut Random, stem: &str, files: &mut CaseFiles, folder: &str)
         for index in 0..random.below(5) {
             let value = TEXTS[random.below(TEXTS.len())].replace('\n', " ");
             // In these templates, `@` stands for the index and `#` for the value.
-            let line = random.pick(&["E@=#", "  E@=#", "# no", "", "E@", "E@ =#", "export@=#", "E@=\"#\""]);
+            let line = random.pick(&[
+                "E@=#",
+                "  E@=#",
+                "# no",
+                "",
+                "E@",
+                "E@ =#",
+                "export@=#",
+                "E@=\"#\"",
+            ]);
             text.push_str(&line.replace('@', &index.to_string()).replace('#', &value));
             text.push_str(random.pick(&["\n", "\n", "\r\n"]));
         }
@@ -205,14 +247,25 @@ fn configurations(random: &mut Random, files: &mut CaseFiles, folder: &str) -> S
         out.push_str(&format!("{transformer}:\n"));
         for _ in 0..=random.below(2) {
             let path = match transformer {
-                "namePrefix" | "nameSuffix" => random.pick(&["spec/name", "metadata/name", "spec/list/name"]),
-                "namespace" => {
-                    random.pick(&["spec/namespace", "metadata/namespace", "subjects/namespace", "metadata/name"])
+                "namePrefix" | "nameSuffix" => {
+                    random.pick(&["spec/name", "metadata/name", "spec/list/name"])
                 }
-                "images" | "replicas" => random.pick(&["spec/image", "spec/replicas", "spec/list[]/image"]),
-                "varReference" => {
-                    random.pick(&["spec", "data", "metadata/name", "spec/list", "spec/template/spec/containers/env"])
+                "namespace" => random.pick(&[
+                    "spec/namespace",
+                    "metadata/namespace",
+                    "subjects/namespace",
+                    "metadata/name",
+                ]),
+                "images" | "replicas" => {
+                    random.pick(&["spec/image", "spec/replicas", "spec/list[]/image"])
                 }
+                "varReference" => random.pick(&[
+                    "spec",
+                    "data",
+                    "metadata/name",
+                    "spec/list",
+                    "spec/template/spec/containers/env",
+                ]),
                 _ => random.pick(&[
                     "spec/labels",
                     "metadata/labels",
@@ -229,7 +282,11 @@ fn configurations(random: &mut Random, files: &mut CaseFiles, folder: &str) -> S
                 "kind: ConfigMap, ",
                 "version: v1, ",
             ]);
-            let create = if random.one_in(5) { ", create: true" } else { "" };
+            let create = if random.one_in(5) {
+                ", create: true"
+            } else {
+                ""
+            };
             out.push_str(&format!("- {{{kind}path: {path}{create}}}\n"));
         }
     }
@@ -252,7 +309,12 @@ fn name_references(random: &mut Random) -> String {
             "kind: Deployment\n  group: apps",
             "version: v1",
         ]);
-        let referrer = random.pick(&["kind: Foo", "kind: Deployment", "kind: ConfigMap", "group: apps"]);
+        let referrer = random.pick(&[
+            "kind: Foo",
+            "kind: Deployment",
+            "kind: ConfigMap",
+            "group: apps",
+        ]);
         let path = random.pick(&[
             "spec/ref",
             "spec/list/name",
@@ -260,7 +322,9 @@ fn name_references(random: &mut Random) -> String {
             "data/k0",
             "spec/template/spec/containers/name",
         ]);
-        out.push_str(&format!("- {target}\n  fieldSpecs: [{{{referrer}, path: {path}}}]\n"));
+        out.push_str(&format!(
+            "- {target}\n  fieldSpecs: [{{{referrer}, path: {path}}}]\n"
+        ));
     }
     out
 }
@@ -273,7 +337,11 @@ fn selector(random: &mut Random, objects: &[GeneratedObject]) -> String {
         9 => format!("kind: '{}|Foo', name: '.*-.*'", object.kind),
         0 => format!("kind: {}", object.kind),
         1 => format!("name: {}", object.name),
-        2 => format!("kind: {}, namespace: {}", object.kind, object.namespace.unwrap_or("default")),
+        2 => format!(
+            "kind: {}, namespace: {}",
+            object.kind,
+            object.namespace.unwrap_or("default")
+        ),
         _ => format!("kind: {}, name: {}", object.kind, object.name),
     }
 }
@@ -297,10 +365,22 @@ fn field_path(random: &mut Random, kind: &str) -> String {
             "spec.template.spec.containers.[name=c0].env.[name=A].value",
             "spec.template.spec.containers",
         ],
-        "ConfigMap" | "Secret" => {
-            &["data.k0", "data.k1", "data.new", "data", "data.F\\.txt", "data.k0.a", "data.k1.b.0", "data.k0.0.a"]
-        }
-        "Service" => &["spec.ports.0.port", "spec.ports.[port=443].name", "spec.selector.app", "spec.ports.-"],
+        "ConfigMap" | "Secret" => &[
+            "data.k0",
+            "data.k1",
+            "data.new",
+            "data",
+            "data.F\\.txt",
+            "data.k0.a",
+            "data.k1.b.0",
+            "data.k0.0.a",
+        ],
+        "Service" => &[
+            "spec.ports.0.port",
+            "spec.ports.[port=443].name",
+            "spec.selector.app",
+            "spec.ports.-",
+        ],
         _ => &["spec", "spec.ref", "spec.alpha", "spec.list.0"],
     };
     if random.one_in(3) || specific.is_empty() {
@@ -310,7 +390,12 @@ fn field_path(random: &mut Random, kind: &str) -> String {
     }
 }
 
-fn replacements(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, folder: &str) -> String {
+fn replacements(
+    random: &mut Random,
+    objects: &[GeneratedObject],
+    files: &mut CaseFiles,
+    folder: &str,
+) -> String {
     let mut out = String::new();
     for _ in 0..=random.below(2) {
         let object = objects[random.below(objects.len())].clone();
@@ -319,14 +404,27 @@ fn replacements(random: &mut Random, objects: &[GeneratedObject], files: &mut Ca
             source.push_str(&format!(", namespace: {namespace}"));
         }
         if random.one_in(2) {
-            source.push_str(&format!(", fieldPath: '{}'", field_path(random, object.kind)));
+            source.push_str(&format!(
+                ", fieldPath: '{}'",
+                field_path(random, object.kind)
+            ));
         }
-        let options = ["", "", "", ", options: {delimiter: \"-\"}", ", options: {delimiter: \":\", index: 1}"];
+        let options = [
+            "",
+            "",
+            "",
+            ", options: {delimiter: \"-\"}",
+            ", options: {delimiter: \":\", index: 1}",
+        ];
         source.push_str(random.pick(&options));
         let mut targets = String::new();
         for _ in 0..=random.below(2) {
             let target_kind = objects[random.below(objects.len())].kind;
-            let mut select = if random.one_in(2) { format!("kind: {target_kind}") } else { selector(random, objects) };
+            let mut select = if random.one_in(2) {
+                format!("kind: {target_kind}")
+            } else {
+                selector(random, objects)
+            };
             if random.one_in(5) {
                 select.push_str(", labelSelector: app=l1");
             }
@@ -335,7 +433,10 @@ fn replacements(random: &mut Random, objects: &[GeneratedObject], files: &mut Ca
                 target.push_str(&format!(", reject: [{{{}}}]", selector(random, objects)));
             }
             if !random.one_in(6) {
-                target.push_str(&format!(", fieldPaths: ['{}']", field_path(random, target_kind)));
+                target.push_str(&format!(
+                    ", fieldPaths: ['{}']",
+                    field_path(random, target_kind)
+                ));
             }
             target.push_str(random.pick(&[
                 "",
@@ -345,7 +446,11 @@ fn replacements(random: &mut Random, objects: &[GeneratedObject], files: &mut Ca
             ]));
             targets.push_str(&format!("  - {{{target}}}\n"));
         }
-        let from = if random.one_in(10) { "sourceValue: given".to_owned() } else { format!("source: {{{source}}}") };
+        let from = if random.one_in(10) {
+            "sourceValue: given".to_owned()
+        } else {
+            format!("source: {{{source}}}")
+        };
         out.push_str(&format!("- {from}\n  targets:\n{targets}"));
     }
     if random.one_in(4) {
@@ -356,7 +461,12 @@ fn replacements(random: &mut Random, objects: &[GeneratedObject], files: &mut Ca
 }
 
 /// Returns `vars`, and adds a Deployment that uses them. Their names start with the first letter of `folder`.
-fn variables(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, folder: &str) -> String {
+fn variables(
+    random: &mut Random,
+    objects: &[GeneratedObject],
+    files: &mut CaseFiles,
+    folder: &str,
+) -> String {
     let mut out = "vars:\n".to_owned();
     for name in ["A", "B"].iter().take(1 + random.below(2)) {
         let object = objects[random.below(objects.len())].clone();
@@ -373,28 +483,44 @@ fn variables(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseF
             object.name
         ));
         if random.one_in(2) {
-            out.push_str(&format!("  fieldref: {{fieldPath: '{}'}}\n", field_path(random, object.kind)));
+            out.push_str(&format!(
+                "  fieldref: {{fieldPath: '{}'}}\n",
+                field_path(random, object.kind)
+            ));
         }
     }
-    let yaml = YamlGenerator { random, anchors: Vec::new() };
+    let yaml = YamlGenerator {
+        random,
+        anchors: Vec::new(),
+    };
     let mut text = format!(
         "apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: vars-{folder}\nspec:\n  template:\n    spec:\n      containers:\n      - name: c\n        args:\n"
     );
     for _ in 0..=yaml.random.below(3) {
-        let pieces = ["$(oA)", "$(bA)", "$(pA)", "$$", "$(bB)x", "-", "$", "$(", ")", "on", "1"];
-        let value: String = (0..=yaml.random.below(3)).map(|_| yaml.random.pick(&pieces)).collect();
+        let pieces = [
+            "$(oA)", "$(bA)", "$(pA)", "$$", "$(bB)x", "-", "$", "$(", ")", "on", "1",
+        ];
+        let value: String = (0..=yaml.random.below(3))
+            .map(|_| yaml.random.pick(&pieces))
+            .collect();
         text.push_str(&format!("        - {}\n", double_quoted(&value)));
     }
     text.push_str(&format!(
         "        env:\n        - {{name: E, value: {}}}\n",
-        yaml.random.pick(&["$(oA)", "\"$(bA)\"", "$(bB)-x", "1", "null"])
+        yaml.random
+            .pick(&["$(oA)", "\"$(bA)\"", "$(bB)-x", "1", "null"])
     ));
     files.insert(format!("{folder}/vars.yaml"), text);
     out
 }
 
 /// Adds a file with configurations of built-in transformer plugins, and returns the field that loads it.
-fn plugins(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, folder: &str) -> String {
+fn plugins(
+    random: &mut Random,
+    objects: &[GeneratedObject],
+    files: &mut CaseFiles,
+    folder: &str,
+) -> String {
     let specs = [
         "[{path: metadata/name}]",
         "[{path: metadata/labels, create: true}]",
@@ -421,8 +547,14 @@ fn plugins(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFil
             _ => "kind: NamespaceTransformer".to_owned(),
         };
         let needs_field_specs = !body.contains("target");
-        let name = if body.contains("Namespace") { "t, namespace: ns" } else { "t" };
-        text.push_str(&format!("---\napiVersion: builtin\n{body}\nmetadata: {{name: {name}{index}}}\n"));
+        let name = if body.contains("Namespace") {
+            "t, namespace: ns"
+        } else {
+            "t"
+        };
+        text.push_str(&format!(
+            "---\napiVersion: builtin\n{body}\nmetadata: {{name: {name}{index}}}\n"
+        ));
         if needs_field_specs {
             text.push_str(&format!("fieldSpecs: {}\n", random.pick(&specs)));
         }

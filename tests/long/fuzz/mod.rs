@@ -41,20 +41,31 @@ enum FuzzOutcome {
 #[ignore = "compiles kustomize with Go"]
 fn matches_kustomize_5_6() {
     let seeds = all_seeds();
-    fuzz("oracle", Version::V5_6, seeds.start..seeds.start.midpoint(seeds.end));
+    fuzz(
+        "oracle",
+        Version::V5_6,
+        seeds.start..seeds.start.midpoint(seeds.end),
+    );
 }
 
 #[test]
 #[ignore = "compiles kustomize with Go"]
 fn matches_kustomize_5_8() {
     let seeds = all_seeds();
-    fuzz("oracle-5.8", Version::V5_8_1, seeds.start.midpoint(seeds.end)..seeds.end);
+    fuzz(
+        "oracle-5.8",
+        Version::V5_8_1,
+        seeds.start.midpoint(seeds.end)..seeds.end,
+    );
 }
 
 fn all_seeds() -> Range<u64> {
     let first = env_number("LEEWARD_FUZZ_SEED").unwrap_or(1);
     let count = env_number("LEEWARD_FUZZ_CASES").unwrap_or(300);
-    assert!(count >= 2, "LEEWARD_FUZZ_CASES must allow one case for each kustomize version");
+    assert!(
+        count >= 2,
+        "LEEWARD_FUZZ_CASES must allow one case for each kustomize version"
+    );
     first..first + count
 }
 
@@ -68,7 +79,9 @@ fn fuzz(oracle_name: &str, version: Version, seeds: Range<u64>) {
         match &mut outcome {
             FuzzOutcome::Mismatch(reason) => mismatches.push(format!("seed {seed}: {reason}")),
             // Count all errors together, unless the user wants them listed.
-            FuzzOutcome::BothFail(message) if env_var("LEEWARD_FUZZ_REFUSALS").is_none() => message.clear(),
+            FuzzOutcome::BothFail(message) if env_var("LEEWARD_FUZZ_REFUSALS").is_none() => {
+                message.clear()
+            }
             _ => {}
         }
         *counts.entry(outcome).or_default() += 1;
@@ -90,29 +103,54 @@ fn run_case(oracle: &mut Oracle, version: Version, seed: u64) -> FuzzOutcome {
     write_files(folder.path(), &files);
     let theirs = oracle.build(&folder.path().join("over"));
 
-    let memory = Memory(files.iter().map(|(path, text)| (path.clone(), text.clone().into_bytes())).collect());
+    let memory = Memory(
+        files
+            .iter()
+            .map(|(path, text)| (path.clone(), text.clone().into_bytes()))
+            .collect(),
+    );
     let (ours, _) = build_as(version, &memory, "over", &Options::default(), &Cache::new());
     let ours = ours.map(|built| built.text);
 
     let outcome = compare(&ours, &theirs);
     if matches!(outcome, FuzzOutcome::Mismatch(_)) {
         let (Ok(theirs) | Err(theirs)) = theirs;
-        save_mismatch(seed, &files, &ours.unwrap_or_else(|error| error.to_string()), &theirs);
+        save_mismatch(
+            seed,
+            &files,
+            &ours.unwrap_or_else(|error| error.to_string()),
+            &theirs,
+        );
     }
     outcome
 }
 
 fn compare(ours: &Result<String, BuildError>, theirs: &Result<String, String>) -> FuzzOutcome {
     match (ours, theirs) {
-        (Err(BuildError::Limit { .. }), Ok(_)) => FuzzOutcome::Mismatch("valid input exceeds a limit"),
+        (Err(BuildError::Limit { .. }), Ok(_)) => {
+            FuzzOutcome::Mismatch("valid input exceeds a limit")
+        }
         (Err(BuildError::Read(_)), _) => FuzzOutcome::Mismatch("a file cannot be read"),
-        (Err(BuildError::Unsupported { field, .. } | BuildError::Limit { limit: field, .. }), _) => {
-            FuzzOutcome::Unsupported(field.split(" at byte").next().unwrap_or_default().to_owned())
-        }
+        (
+            Err(BuildError::Unsupported { field, .. } | BuildError::Limit { limit: field, .. }),
+            _,
+        ) => FuzzOutcome::Unsupported(
+            field
+                .split(" at byte")
+                .next()
+                .unwrap_or_default()
+                .to_owned(),
+        ),
         (Ok(ours), Ok(theirs)) if ours == theirs => FuzzOutcome::Identical,
-        (Err(_), Err(message)) => {
-            FuzzOutcome::BothFail(message.split(": ").last().unwrap_or_default().chars().take(60).collect())
-        }
+        (Err(_), Err(message)) => FuzzOutcome::BothFail(
+            message
+                .split(": ")
+                .last()
+                .unwrap_or_default()
+                .chars()
+                .take(60)
+                .collect(),
+        ),
         (Ok(_), Ok(_)) => FuzzOutcome::Mismatch("the outputs differ"),
         (Ok(_), Err(_)) => FuzzOutcome::Mismatch("only kustomize fails"),
         (Err(_), Ok(_)) => FuzzOutcome::Mismatch("only the built-in builder fails"),
@@ -122,7 +160,11 @@ fn compare(ours: &Result<String, BuildError>, theirs: &Result<String, String>) -
 /// Deletes, replaces or inserts a few characters in one file.
 fn mutate(seed: u64, files: &mut case::CaseFiles) {
     let mut random = Random::new(seed ^ 0xABCD);
-    let names: Vec<String> = files.iter().filter(|(_, text)| !text.is_empty()).map(|(name, _)| name.clone()).collect();
+    let names: Vec<String> = files
+        .iter()
+        .filter(|(_, text)| !text.is_empty())
+        .map(|(name, _)| name.clone())
+        .collect();
     let chosen = names[random.below(names.len())].clone();
     let text = files.get_mut(&chosen).expect("the file is there");
     let mut characters: Vec<char> = text.chars().collect();
@@ -132,9 +174,9 @@ fn mutate(seed: u64, files: &mut case::CaseFiles) {
         1 => characters[index] = characters[random.below(characters.len())],
         _ => {
             let piece = random.pick(&[
-                "  ", "\n", "\t", ":", "- ", "#", "[", "]", "{", "}", "\"", "'", "&a ", "*a", "|", ">", "? ", "!",
-                "!!str ", "%", "@", "`", ",", "\n---\n", "\n...\n", " \n", "\n\n", ": ", "null", "~", "<<: ", "\\",
-                "é",
+                "  ", "\n", "\t", ":", "- ", "#", "[", "]", "{", "}", "\"", "'", "&a ", "*a", "|",
+                ">", "? ", "!", "!!str ", "%", "@", "`", ",", "\n---\n", "\n...\n", " \n", "\n\n",
+                ": ", "null", "~", "<<: ", "\\", "é",
             ]);
             drop(characters.splice(index..index, piece.chars()));
         }
@@ -145,13 +187,16 @@ fn mutate(seed: u64, files: &mut case::CaseFiles) {
 fn write_files(root: &Path, files: &case::CaseFiles) {
     for (path, text) in files {
         let file = root.join(path);
-        std::fs::create_dir_all(file.parent().expect("a file has a folder")).expect("the folder can be made");
+        std::fs::create_dir_all(file.parent().expect("a file has a folder"))
+            .expect("the folder can be made");
         std::fs::write(file, text).expect("the file can be written");
     }
 }
 
 fn save_mismatch(seed: u64, files: &case::CaseFiles, ours: &str, theirs: &str) {
-    let folder: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/fuzz-misses").join(seed.to_string());
+    let folder: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("target/fuzz-misses")
+        .join(seed.to_string());
     write_files(&folder.join("input"), files);
     std::fs::write(folder.join("ours"), ours).expect("the result can be written");
     std::fs::write(folder.join("theirs"), theirs).expect("the result can be written");

@@ -1,5 +1,8 @@
 //! Generates random Kubernetes objects as YAML text for the fuzzer.
-#![expect(clippy::format_push_string, reason = "text is built piece by piece, speed does not matter")]
+#![expect(
+    clippy::format_push_string,
+    reason = "text is built piece by piece, speed does not matter"
+)]
 
 use crate::fuzz::yaml::YamlGenerator;
 use crate::support::random::Random;
@@ -36,13 +39,18 @@ const KINDS: [(&str, &str); 24] = [
     ("v1", "PersistentVolumeClaim"),
     ("networking.k8s.io/v1", "NetworkPolicy"),
     ("v1", "Pod"),
-    ("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration"),
+    (
+        "admissionregistration.k8s.io/v1",
+        "ValidatingWebhookConfiguration",
+    ),
     ("apps/v1", "DaemonSet"),
     ("apiextensions.k8s.io/v1", "CustomResourceDefinition"),
 ];
 
 /// The list is short, so that references between objects often match.
-pub(crate) const NAMES: [&str; 9] = ["app", "web", "db", "cfg", "x1", "default", "api", "a-b", "z.y"];
+pub(crate) const NAMES: [&str; 9] = [
+    "app", "web", "db", "cfg", "x1", "default", "api", "a-b", "z.y",
+];
 
 /// Returns the identity and the YAML text of a new object.
 pub(crate) fn generate_object(random: &mut Random) -> (GeneratedObject, String) {
@@ -59,25 +67,43 @@ pub(crate) fn generate_object(random: &mut Random) -> (GeneratedObject, String) 
     }
     out.push_str(&labels_and_annotations(random));
     out.push_str(&body(random, kind));
-    (GeneratedObject { api_version, kind, name, namespace }, out)
+    (
+        GeneratedObject {
+            api_version,
+            kind,
+            name,
+            namespace,
+        },
+        out,
+    )
 }
 
 fn labels_and_annotations(random: &mut Random) -> String {
     let mut out = String::new();
-    let mut yaml = YamlGenerator { random, anchors: Vec::new() };
+    let mut yaml = YamlGenerator {
+        random,
+        anchors: Vec::new(),
+    };
     for field in ["labels", "annotations"] {
         match yaml.random.below(7) {
             0 | 1 => {
                 out.push_str(&format!("  {field}:\n"));
                 for key in ["app", "tier", "example.com/z"] {
                     if yaml.random.one_in(2) {
-                        let value = if field == "labels" { "l1".to_owned() } else { yaml.scalar() };
+                        let value = if field == "labels" {
+                            "l1".to_owned()
+                        } else {
+                            yaml.scalar()
+                        };
                         out.push_str(&format!("    {key}: {value}\n"));
                     }
                 }
                 out.push_str("    last: v\n");
             }
-            2 => out.push_str(&format!("  {field}: {}\n", yaml.random.pick(&["{}", "null", "~", ""]))),
+            2 => out.push_str(&format!(
+                "  {field}: {}\n",
+                yaml.random.pick(&["{}", "null", "~", ""])
+            )),
             _ => {}
         }
     }
@@ -89,9 +115,18 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
     let pad = " ".repeat(indent);
     let mut out = format!("{pad}containers:\n");
     for index in 0..=random.below(3) {
-        let name = if random.one_in(12) { "c0".to_owned() } else { format!("c{index}") };
-        let image =
-            random.pick(&["nginx", "nginx:1.2", "reg.io:5000/a/b:v1", "redis@sha256:abc", "busybox:1@sha256:ff"]);
+        let name = if random.one_in(12) {
+            "c0".to_owned()
+        } else {
+            format!("c{index}")
+        };
+        let image = random.pick(&[
+            "nginx",
+            "nginx:1.2",
+            "reg.io:5000/a/b:v1",
+            "redis@sha256:abc",
+            "busybox:1@sha256:ff",
+        ]);
         out.push_str(&format!("{pad}- name: {name}\n{pad}  image: {image}\n"));
         if random.one_in(2) {
             out.push_str(&format!("{pad}  ports:\n"));
@@ -99,7 +134,10 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
                 let port = random.pick(&["80", "8080", "\"8080\"", "443"]);
                 out.push_str(&format!("{pad}  - containerPort: {port}\n"));
                 if random.one_in(2) {
-                    out.push_str(&format!("{pad}    protocol: {}\n", random.pick(&["TCP", "UDP"])));
+                    out.push_str(&format!(
+                        "{pad}    protocol: {}\n",
+                        random.pick(&["TCP", "UDP"])
+                    ));
                 }
                 if random.one_in(3) {
                     out.push_str(&format!("{pad}    name: p{}\n", random.below(3)));
@@ -113,10 +151,15 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
             ));
             let reference = random.pick(&["configMapKeyRef", "secretKeyRef"]);
             let name = random.pick(&NAMES);
-            out.push_str(&format!("{pad}  - name: B\n{pad}    valueFrom: {{{reference}: {{name: {name}, key: k}}}}\n"));
+            out.push_str(&format!(
+                "{pad}  - name: B\n{pad}    valueFrom: {{{reference}: {{name: {name}, key: k}}}}\n"
+            ));
         }
         if random.one_in(4) {
-            out.push_str(&format!("{pad}  args: [\"-a\", b, {}]\n", random.pick(&["1", "true", "\"on\""])));
+            out.push_str(&format!(
+                "{pad}  args: [\"-a\", b, {}]\n",
+                random.pick(&["1", "true", "\"on\""])
+            ));
         }
     }
     if random.one_in(3) {
@@ -126,7 +169,10 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
         ));
     }
     if random.one_in(3) {
-        out.push_str(&format!("{pad}serviceAccountName: {}\n", random.pick(&NAMES)));
+        out.push_str(&format!(
+            "{pad}serviceAccountName: {}\n",
+            random.pick(&NAMES)
+        ));
     }
     if random.one_in(4) {
         out.push_str(&format!(

@@ -21,16 +21,28 @@ impl Oracle {
     pub(crate) fn compile_and_start(name: &str) -> Self {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/tools/build.sh");
         let run = Run::from_command(Command::new(script).arg(name));
-        assert_eq!(run.code, 0, "this test needs Go to compile `{name}`: {}", run.stderr);
+        assert_eq!(
+            run.code, 0,
+            "this test needs Go to compile `{name}`: {}",
+            run.stderr
+        );
 
         Self::start(run.stdout.trim())
     }
 
     fn start(program: &str) -> Self {
-        let mut child =
-            Command::new(program).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        let mut child = Command::new(program)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
         let responses = BufReader::new(child.stdout.take().unwrap());
-        Self { program: program.to_owned(), child, responses }
+        Self {
+            program: program.to_owned(),
+            child,
+            responses,
+        }
     }
 
     /// Returns the output of kustomize or its error. If the input crashes kustomize, the process is restarted.
@@ -41,11 +53,20 @@ impl Oracle {
         };
 
         let text = response["text"].as_str().unwrap_or_default().to_owned();
-        if response["ok"] == true { Ok(text) } else { Err(text) }
+        if response["ok"] == true {
+            Ok(text)
+        } else {
+            Err(text)
+        }
     }
 
     fn request(&mut self, folder: &Path) -> Option<Value> {
-        writeln!(self.child.stdin.as_mut().unwrap(), "root {}", folder.display()).ok()?;
+        writeln!(
+            self.child.stdin.as_mut().unwrap(),
+            "root {}",
+            folder.display()
+        )
+        .ok()?;
 
         let mut line = String::new();
         self.responses.read_line(&mut line).ok()?;

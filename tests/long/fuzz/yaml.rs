@@ -1,5 +1,8 @@
 //! Generates random YAML for the fuzzer, with ambiguous scalars, flow and block styles, comments and anchors.
-#![expect(clippy::format_push_string, reason = "text is built piece by piece, speed does not matter")]
+#![expect(
+    clippy::format_push_string,
+    reason = "text is built piece by piece, speed does not matter"
+)]
 
 use crate::support::random::Random;
 
@@ -141,7 +144,11 @@ impl YamlGenerator<'_> {
             0..=2 => self.random.pick(&PLAIN).to_owned().replace("x y: z", "x y"),
             3 => format!("'{}'", self.one_line().replace('\'', "''")),
             4 => double_quoted(self.random.pick(&TEXTS)),
-            _ => format!("{}{}", ["a", "b-c", "x.y", "k8s"][self.random.below(4)], self.random.below(30)),
+            _ => format!(
+                "{}{}",
+                ["a", "b-c", "x.y", "k8s"][self.random.below(4)],
+                self.random.below(30)
+            ),
         }
     }
 
@@ -153,7 +160,11 @@ impl YamlGenerator<'_> {
     /// A literal or folded block.
     fn block_scalar(&mut self, indent: usize) -> String {
         let text = self.random.pick(&TEXTS);
-        let text = if text.trim().is_empty() || text.starts_with([' ', '\n']) { "plain start\nsecond" } else { text };
+        let text = if text.trim().is_empty() || text.starts_with([' ', '\n']) {
+            "plain start\nsecond"
+        } else {
+            text
+        };
         let style = self.random.pick(&["|", "|-", "|+", ">", ">-", ">+"]);
         let mut out = format!(" {style}\n");
         for line in text.split('\n') {
@@ -169,7 +180,8 @@ impl YamlGenerator<'_> {
     /// A block mapping; `may_anchor` allows an anchor in front.
     pub(crate) fn block_map(&mut self, indent: usize, depth: usize, may_anchor: bool) -> String {
         let mut out = String::new();
-        let anchor = (may_anchor && self.random.one_in(6)).then(|| format!("a{}", self.random.below(1000)));
+        let anchor =
+            (may_anchor && self.random.one_in(6)).then(|| format!("a{}", self.random.below(1000)));
         if let Some(anchor) = &anchor {
             out.push_str(&format!(" &{anchor}"));
         }
@@ -177,7 +189,11 @@ impl YamlGenerator<'_> {
         let mut used = Vec::new();
         if !self.anchors.is_empty() && self.random.one_in(6) {
             let index = self.random.below(self.anchors.len());
-            out.push_str(&format!("{}<<: *{}\n", " ".repeat(indent), self.anchors[index]));
+            out.push_str(&format!(
+                "{}<<: *{}\n",
+                " ".repeat(indent),
+                self.anchors[index]
+            ));
         }
         for _ in 0..=self.random.below(4) {
             let key = self.key();
@@ -203,7 +219,12 @@ impl YamlGenerator<'_> {
             3 => "x-y_z".to_owned(),
             4 => "yes".to_owned(),
             5 => format!("k{}", self.random.below(30)),
-            _ => self.random.pick(&["alpha", "beta", "Gamma", "delta", "name", "items", "spec", "size"]).to_owned(),
+            _ => self
+                .random
+                .pick(&[
+                    "alpha", "beta", "Gamma", "delta", "name", "items", "spec", "size",
+                ])
+                .to_owned(),
         }
     }
 
@@ -233,8 +254,16 @@ impl YamlGenerator<'_> {
         let is_map = self.random.one_in(2);
         let mut parts = Vec::new();
         for index in 0..count {
-            let value = if depth > 0 && self.random.one_in(3) { self.flow(depth - 1) } else { self.flow_scalar() };
-            parts.push(if is_map { format!("f{index}: {value}") } else { value });
+            let value = if depth > 0 && self.random.one_in(3) {
+                self.flow(depth - 1)
+            } else {
+                self.flow_scalar()
+            };
+            parts.push(if is_map {
+                format!("f{index}: {value}")
+            } else {
+                value
+            });
         }
         let (open, close) = if is_map { ('{', '}') } else { ('[', ']') };
         format!("{open}{}{close}", parts.join(", "))
@@ -253,7 +282,11 @@ impl YamlGenerator<'_> {
 }
 
 pub(crate) fn double_quoted(text: &str) -> String {
-    let escaped = text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n").replace('\t', "\\t");
+    let escaped = text
+        .replace('\\', "\\\\")
+        .replace('"', "\\\"")
+        .replace('\n', "\\n")
+        .replace('\t', "\\t");
     let escaped = escaped.replace('\r', "\\r").replace('\u{feff}', "\\uFEFF");
     format!("\"{escaped}\"")
 }

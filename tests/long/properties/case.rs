@@ -65,7 +65,8 @@ struct Draft {
 pub(crate) fn generate_case(seed: u64, kind: CaseKind) -> GeneratedCase {
     let mut random = Random::new(seed);
     let mut draft = generate_base(&mut random);
-    let final_override = (kind == CaseKind::FinalOverride).then(|| random.pick(&FinalOverride::ALL));
+    let final_override =
+        (kind == CaseKind::FinalOverride).then(|| random.pick(&FinalOverride::ALL));
     let folders: Vec<&str> = match random.below(8) {
         0 => vec![""],
         1..=4 => vec!["clusters/prod-a/pxc"],
@@ -76,25 +77,49 @@ pub(crate) fn generate_case(seed: u64, kind: CaseKind) -> GeneratedCase {
     for folder in &folders {
         let patch = match kind {
             CaseKind::OverridingPatch => Some(random.pick(&RootPatch::OVERRIDING)),
-            CaseKind::NoOverride => {
-                random.pick(&[None, None, Some(RootPatch::AddLabel), Some(RootPatch::RemoveSchedule)])
-            }
+            CaseKind::NoOverride => random.pick(&[
+                None,
+                None,
+                Some(RootPatch::AddLabel),
+                Some(RootPatch::RemoveSchedule),
+            ]),
             CaseKind::FinalOverride => random.pick(&[None, Some(RootPatch::SetStorage)]),
         };
-        roots.push(add_root(&mut random, &mut draft, folder, patch, final_override));
+        roots.push(add_root(
+            &mut random,
+            &mut draft,
+            folder,
+            patch,
+            final_override,
+        ));
     }
 
     let selects_one = (folders.len() == 1 && draft.clusters.len() == 1) || random.one_in(2);
     let selected = selects_one.then(|| roots[0].clone());
 
-    let has_archive = draft.clusters.iter().all(|cluster| cluster.storages.contains(&"archive"));
-    let targets: &[&str] =
-        if has_archive && folders.len() == 1 { &["archive", "minio-b", "nas"] } else { &["minio-b", "minio-b", "nas"] };
+    let has_archive = draft
+        .clusters
+        .iter()
+        .all(|cluster| cluster.storages.contains(&"archive"));
+    let targets: &[&str] = if has_archive && folders.len() == 1 {
+        &["archive", "minio-b", "nas"]
+    } else {
+        &["minio-b", "minio-b", "nas"]
+    };
     let target = random.pick(targets);
-    draft.files.insert("leeward.yaml".to_owned(), CONFIG.as_bytes().to_vec());
+    draft
+        .files
+        .insert("leeward.yaml".to_owned(), CONFIG.as_bytes().to_vec());
     let args = propose_args(&mut random, selected.as_ref(), target);
 
-    GeneratedCase { files: draft.files, roots, args, selected, final_override, is_buffer: target == "nas" }
+    GeneratedCase {
+        files: draft.files,
+        roots,
+        args,
+        selected,
+        final_override,
+        is_buffer: target == "nas",
+    }
 }
 
 /// Generates the base and, in half of the cases, a layer that includes it.
@@ -107,7 +132,10 @@ fn generate_base(random: &mut Random) -> Draft {
     let mut files = BTreeMap::new();
     let mut items = Vec::new();
     for cluster in &clusters {
-        files.insert(format!("base/pxc/{}.yaml", cluster.name), cluster.text.clone().into_bytes());
+        files.insert(
+            format!("base/pxc/{}.yaml", cluster.name),
+            cluster.text.clone().into_bytes(),
+        );
         items.push(vec![format!("{}.yaml", cluster.name)]);
     }
     files.insert(
@@ -116,16 +144,34 @@ fn generate_base(random: &mut Random) -> Draft {
     );
     let has_owners = !random.one_in(3);
     if random.one_in(2) {
-        return Draft { files, clusters, prefix: "", included_folder: "base/pxc", has_owners };
+        return Draft {
+            files,
+            clusters,
+            prefix: "",
+            included_folder: "base/pxc",
+            has_owners,
+        };
     }
     let prefix = random.pick(&["", "eu-"]);
-    let mut fields = vec![Field::list("resources", vec![vec!["../../base/pxc".to_owned()]])];
+    let mut fields = vec![Field::list(
+        "resources",
+        vec![vec!["../../base/pxc".to_owned()]],
+    )];
     fields.push(Field::list("patches", vec![RootPatch::AddLabel.item()]));
     if !prefix.is_empty() {
         fields.push(Field::scalar("namePrefix", prefix));
     }
-    files.insert("layers/eu/kustomization.yaml".to_owned(), render_kustomization(random, fields));
-    Draft { files, clusters, prefix, included_folder: "layers/eu", has_owners }
+    files.insert(
+        "layers/eu/kustomization.yaml".to_owned(),
+        render_kustomization(random, fields),
+    );
+    Draft {
+        files,
+        clusters,
+        prefix,
+        included_folder: "layers/eu",
+        has_owners,
+    }
 }
 
 fn add_root(
@@ -135,26 +181,42 @@ fn add_root(
     patch: Option<RootPatch>,
     final_override: Option<FinalOverride>,
 ) -> GeneratedRoot {
-    let in_root = |name: &str| if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
+    let in_root = |name: &str| {
+        if folder.is_empty() {
+            name.to_owned()
+        } else {
+            format!("{folder}/{name}")
+        }
+    };
     let to_top = "../".repeat(folder.split('/').filter(|part| !part.is_empty()).count());
     let mut resources = vec![vec![format!("{to_top}{}", draft.included_folder)]];
     let mut fields = Vec::new();
     let prefix = random.pick(&["", "", "a-"]);
     let suffix = random.pick(&["", "", "-x1"]);
     let namespace = random.pick(&["", "shop", "db"]);
-    for (name, value) in [("namePrefix", prefix), ("nameSuffix", suffix), ("namespace", namespace)] {
+    for (name, value) in [
+        ("namePrefix", prefix),
+        ("nameSuffix", suffix),
+        ("namespace", namespace),
+    ] {
         if !value.is_empty() {
             fields.push(Field::scalar(name, value));
         }
     }
     if random.one_in(3) {
-        let config_map = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: notes\ndata:\n  a: \"1\"\n";
-        draft.files.insert(in_root("notes.yaml"), config_map.as_bytes().to_vec());
+        let config_map =
+            "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: notes\ndata:\n  a: \"1\"\n";
+        draft
+            .files
+            .insert(in_root("notes.yaml"), config_map.as_bytes().to_vec());
         resources.push(vec!["notes.yaml".to_owned()]);
     }
     if random.one_in(3) {
         let component = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nlabels:\n- pairs: {team: db}\n";
-        draft.files.insert(in_root("more/kustomization.yaml"), component.as_bytes().to_vec());
+        draft.files.insert(
+            in_root("more/kustomization.yaml"),
+            component.as_bytes().to_vec(),
+        );
         fields.push(Field::list("components", vec![vec!["more".to_owned()]]));
     }
     fields.extend(patch.map(|patch| Field::list("patches", vec![patch.item()])));
@@ -168,15 +230,25 @@ fn add_root(
         }
     }
     fields.push(Field::list("resources", resources));
-    let path =
-        in_root(random.pick(&["kustomization.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization"]));
-    draft.files.insert(path.clone(), render_kustomization(random, fields));
+    let path = in_root(random.pick(&[
+        "kustomization.yaml",
+        "kustomization.yaml",
+        "kustomization.yml",
+        "Kustomization",
+    ]));
+    draft
+        .files
+        .insert(path.clone(), render_kustomization(random, fields));
     if draft.has_owners {
         let (path, text) = generate_owner(random, folder);
         draft.files.insert(path, text.into_bytes());
     }
     let cluster_name = format!("{prefix}{}{}{suffix}", draft.prefix, draft.clusters[0].name);
-    GeneratedRoot { folder: folder.to_owned(), kustomization: path, cluster_name }
+    GeneratedRoot {
+        folder: folder.to_owned(),
+        kustomization: path,
+        cluster_name,
+    }
 }
 
 /// Returns the path and text of a Flux Kustomization or an Argo CD Application that deploys `folder`.
@@ -184,7 +256,11 @@ fn generate_owner(random: &mut Random, folder: &str) -> (String, String) {
     let name = folder.replace(['/', '_'], "-").to_lowercase();
     let namespace = random.pick(&["", "from-the-owner"]);
     let text = if random.one_in(2) {
-        let target = if namespace.is_empty() { String::new() } else { format!("  targetNamespace: {namespace}\n") };
+        let target = if namespace.is_empty() {
+            String::new()
+        } else {
+            format!("  targetNamespace: {namespace}\n")
+        };
         format!(
             "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata:\n  name: f{name}\n  namespace: flux-system\n\
                  spec:\n  interval: 10m\n  path: ./{folder}\n  prune: true\n{target}  sourceRef:\n    kind: GitRepository\n    name: gitops\n"
@@ -195,18 +271,41 @@ fn generate_owner(random: &mut Random, folder: &str) -> (String, String) {
             "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata:\n  name: a{name}\n  namespace: argocd\nspec:\n  project: default\n  \
                  source:\n    repoURL: https://git.example/gitops.git\n    path: {path}\n    targetRevision: main\n  destination:\n    \
                  server: https://kubernetes.default.svc\n    namespace: {}\n",
-            if namespace.is_empty() { "pxc" } else { namespace }
+            if namespace.is_empty() {
+                "pxc"
+            } else {
+                namespace
+            }
         )
     };
-    (format!("owners/{}.yaml", if name.is_empty() { "top" } else { &name }), text)
+    (
+        format!(
+            "owners/{}.yaml",
+            if name.is_empty() { "top" } else { &name }
+        ),
+        text,
+    )
 }
 
-fn propose_args(random: &mut Random, selected: Option<&GeneratedRoot>, target: &str) -> Vec<String> {
-    let mut args: Vec<String> = ["propose", "--storage", "minio-a", "--to", target].map(str::to_owned).to_vec();
+fn propose_args(
+    random: &mut Random,
+    selected: Option<&GeneratedRoot>,
+    target: &str,
+) -> Vec<String> {
+    let mut args: Vec<String> = ["propose", "--storage", "minio-a", "--to", target]
+        .map(str::to_owned)
+        .to_vec();
     match selected {
         Some(root) => {
-            let folder = if root.folder.is_empty() { "." } else { &root.folder };
-            args.extend(["--cluster".to_owned(), format!("{folder}:{}", root.cluster_name)]);
+            let folder = if root.folder.is_empty() {
+                "."
+            } else {
+                &root.folder
+            };
+            args.extend([
+                "--cluster".to_owned(),
+                format!("{folder}:{}", root.cluster_name),
+            ]);
         }
         None => args.push("--all".to_owned()),
     }
@@ -234,7 +333,9 @@ impl GeneratedCase {
     }
 
     pub(crate) fn any_file_contains(&self, text: &str) -> bool {
-        self.files.values().any(|bytes| String::from_utf8_lossy(bytes).contains(text))
+        self.files
+            .values()
+            .any(|bytes| String::from_utf8_lossy(bytes).contains(text))
     }
 
     /// Returns the innermost root that contains `path`.

@@ -16,7 +16,14 @@ const CRONS: [&str; 8] = [
     "CRON_TZ=Europe/Berlin 0 4 * * *",
     "@weekly",
 ];
-const SCHEDULE_NAMES: [&str; 6] = ["daily", "weekly", "hourly-full", "sat", "m1", "before-release"];
+const SCHEDULE_NAMES: [&str; 6] = [
+    "daily",
+    "weekly",
+    "hourly-full",
+    "sat",
+    "m1",
+    "before-release",
+];
 
 pub(crate) struct GeneratedCluster {
     /// `metadata.name`, before any kustomization changes it.
@@ -26,9 +33,16 @@ pub(crate) struct GeneratedCluster {
     pub(crate) text: String,
 }
 
-pub(crate) fn generate_cluster(random: &mut Random, name: &str, namespace: Option<&'static str>) -> GeneratedCluster {
+pub(crate) fn generate_cluster(
+    random: &mut Random,
+    name: &str,
+    namespace: Option<&'static str>,
+) -> GeneratedCluster {
     let optional_storages = ["minio-a-binlogs", "archive", "local", "azure"];
-    let mut storages: Vec<&'static str> = optional_storages.into_iter().filter(|_| random.one_in(2)).collect();
+    let mut storages: Vec<&'static str> = optional_storages
+        .into_iter()
+        .filter(|_| random.one_in(2))
+        .collect();
     storages.push("minio-a");
     random.shuffle(&mut storages);
     let version = random.pick(&["1.17.0", "1.18.0", "1.19.0", "1.19.1", "1.20.0"]);
@@ -36,7 +50,9 @@ pub(crate) fn generate_cluster(random: &mut Random, name: &str, namespace: Optio
         "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata:\n  name: {name}\n{}spec:\n  \
          crVersion: {version}\n  pxc:\n    size: 3\n    image: pxc:8.0\n  haproxy:\n    size: 2\n  backup:\n    \
          image: backup:8.0\n",
-        namespace.map(|namespace| format!("  namespace: {namespace}\n")).unwrap_or_default()
+        namespace
+            .map(|namespace| format!("  namespace: {namespace}\n"))
+            .unwrap_or_default()
     );
     if random.one_in(3) {
         text.push_str("    allowParallel: false\n");
@@ -48,11 +64,19 @@ pub(crate) fn generate_cluster(random: &mut Random, name: &str, namespace: Optio
     text.push_str("    schedule:\n");
     let schedule_count = 2 + random.below(5);
     for name in &SCHEDULE_NAMES[..schedule_count] {
-        let storage = if *name == SCHEDULE_NAMES[0] { "minio-a" } else { random.pick(&storages) };
+        let storage = if *name == SCHEDULE_NAMES[0] {
+            "minio-a"
+        } else {
+            random.pick(&storages)
+        };
         text.push_str(&render_schedule(random, name, storage));
     }
     text.push_str(&render_pitr(random, &storages));
-    GeneratedCluster { name: name.to_owned(), storages, text }
+    GeneratedCluster {
+        name: name.to_owned(),
+        storages,
+        text,
+    }
 }
 
 /// Returns an entry of `storages`.
@@ -100,18 +124,27 @@ fn render_schedule(random: &mut Random, name: &str, storage: &str) -> String {
         "      retention: {type: count, count: 3, deleteFromStorage: false}\n",
         "      retention: {count: 2}\n",
     ]);
-    format!("    - name: {name}\n      schedule: \"{cron}\"\n      storageName: {storage}\n{retention}")
+    format!(
+        "    - name: {name}\n      schedule: \"{cron}\"\n      storageName: {storage}\n{retention}"
+    )
 }
 
 /// Returns the `pitr` block or, in a quarter of the cases, an empty string.
 fn render_pitr(random: &mut Random, storages: &[&'static str]) -> String {
-    let on_s3: Vec<&str> = storages.iter().copied().filter(|storage| !matches!(*storage, "local" | "azure")).collect();
+    let on_s3: Vec<&str> = storages
+        .iter()
+        .copied()
+        .filter(|storage| !matches!(*storage, "local" | "azure"))
+        .collect();
     let storage = random.pick(&on_s3);
     let enabled = match random.below(4) {
         0 => return String::new(),
         1 => "false",
         _ => "true",
     };
-    let timing = random.pick(&["", "      timeBetweenUploads: 60\n      timeoutSeconds: 3600\n"]);
+    let timing = random.pick(&[
+        "",
+        "      timeBetweenUploads: 60\n      timeoutSeconds: 3600\n",
+    ]);
     format!("    pitr:\n      enabled: {enabled}\n      storageName: {storage}\n{timing}")
 }

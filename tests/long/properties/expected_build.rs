@@ -22,7 +22,9 @@ pub(crate) struct ExpectedRecovery<'a> {
 pub(crate) fn writes_to_failed_endpoint(cluster: &Value) -> bool {
     let backup = &cluster["spec"]["backup"];
     let pitr = &backup["pitr"];
-    schedules(backup).iter().any(|schedule| is_on_failed_endpoint(backup, &schedule["storageName"]))
+    schedules(backup)
+        .iter()
+        .any(|schedule| is_on_failed_endpoint(backup, &schedule["storageName"]))
         || (pitr["enabled"] == json!(true) && is_on_failed_endpoint(backup, &pitr["storageName"]))
 }
 
@@ -46,9 +48,20 @@ pub(crate) fn assert_recovered(
             object["spec"]["backup"] = Value::Null;
             object
         };
-        assert_eq!(other_fields(old_object), other_fields(new_object), "{key} changed outside its backup block");
-        println!("{key}: {} -> {}", old_object["spec"]["backup"]["schedule"], new_object["spec"]["backup"]["schedule"]);
-        check_backup_spec(expected, &old_object["spec"]["backup"], &new_object["spec"]["backup"]);
+        assert_eq!(
+            other_fields(old_object),
+            other_fields(new_object),
+            "{key} changed outside its backup block"
+        );
+        println!(
+            "{key}: {} -> {}",
+            old_object["spec"]["backup"]["schedule"], new_object["spec"]["backup"]["schedule"]
+        );
+        check_backup_spec(
+            expected,
+            &old_object["spec"]["backup"],
+            &new_object["spec"]["backup"],
+        );
     }
 }
 
@@ -67,7 +80,10 @@ fn check_backup_spec(expected: &ExpectedRecovery, before: &Value, after: &Value)
         if is_on_failed_endpoint(before, &old["storageName"]) {
             check_moved_schedule(expected, old, new);
             assert_usable_storage(expected, after, &new["storageName"]);
-            destinations.push((location(after, &new["storageName"]), new["schedule"].clone()));
+            destinations.push((
+                location(after, &new["storageName"]),
+                new["schedule"].clone(),
+            ));
         } else {
             assert_eq!(old, new, "a schedule on a healthy storage must not change");
         }
@@ -75,7 +91,10 @@ fn check_backup_spec(expected: &ExpectedRecovery, before: &Value, after: &Value)
     // Two backups that start in the same second at the same S3 location overwrite each other.
     if !expected.is_buffer {
         for (index, destination) in destinations.iter().enumerate() {
-            assert!(!destinations[index + 1..].contains(destination), "same location and cron: {destination:?}");
+            assert!(
+                !destinations[index + 1..].contains(destination),
+                "same location and cron: {destination:?}"
+            );
         }
     }
     for (name, storage) in before["storages"].as_object().unwrap() {
@@ -87,25 +106,50 @@ fn check_backup_spec(expected: &ExpectedRecovery, before: &Value, after: &Value)
 /// A moved schedule gets the incident id as a suffix, and keeps its cron and retention. A buffer keeps two backups.
 fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
     let original = old["name"].as_str().unwrap();
-    assert_eq!(new["name"], json!(format!("{original}-{}", expected.incident)));
-    assert!(new["name"].as_str().unwrap().len() <= 57, "the name does not fit into the operator's label");
+    assert_eq!(
+        new["name"],
+        json!(format!("{original}-{}", expected.incident))
+    );
+    assert!(
+        new["name"].as_str().unwrap().len() <= 57,
+        "the name does not fit into the operator's label"
+    );
     assert_eq!(old["schedule"], new["schedule"]);
 
-    let old_count = if old["retention"]["count"].is_u64() { &old["retention"]["count"] } else { &old["keep"] };
-    let new_count = if new["keep"].is_u64() { &new["keep"] } else { &new["retention"]["count"] };
-    let expected_count = if expected.is_buffer { &json!(2) } else { old_count };
+    let old_count = if old["retention"]["count"].is_u64() {
+        &old["retention"]["count"]
+    } else {
+        &old["keep"]
+    };
+    let new_count = if new["keep"].is_u64() {
+        &new["keep"]
+    } else {
+        &new["retention"]["count"]
+    };
+    let expected_count = if expected.is_buffer {
+        &json!(2)
+    } else {
+        old_count
+    };
     assert_eq!(new_count, expected_count, "retention count: {old} {new}");
     if let Some(retention) = new["retention"].as_object()
         && old["retention"] != new["retention"]
     {
         let fields: Vec<&str> = retention.keys().map(String::as_str).collect();
         assert_eq!(fields, ["count", "deleteFromStorage", "type"]);
-        let old_setting = old["retention"].get("deleteFromStorage").filter(|_| !expected.is_buffer);
-        assert_eq!(&retention["deleteFromStorage"], old_setting.unwrap_or(&Value::Bool(true)));
+        let old_setting = old["retention"]
+            .get("deleteFromStorage")
+            .filter(|_| !expected.is_buffer);
+        assert_eq!(
+            &retention["deleteFromStorage"],
+            old_setting.unwrap_or(&Value::Bool(true))
+        );
     }
     let other_fields = |schedule: &Value| {
         let mut fields: Map<String, Value> = schedule.as_object().unwrap().clone();
-        fields.retain(|field, _| !["name", "schedule", "storageName", "retention", "keep"].contains(&field.as_str()));
+        fields.retain(|field, _| {
+            !["name", "schedule", "storageName", "retention", "keep"].contains(&field.as_str())
+        });
         fields
     };
     assert_eq!(other_fields(old), other_fields(new));
@@ -114,17 +158,27 @@ fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
 /// Asserts that a storage is not on the failed endpoint and has the fields that the operator needs.
 fn assert_usable_storage(expected: &ExpectedRecovery, after: &Value, name: &Value) {
     let storage = &after["storages"][name.as_str().unwrap()];
-    assert!(!is_on_failed_endpoint(after, name), "{name} is on the failed endpoint");
+    assert!(
+        !is_on_failed_endpoint(after, name),
+        "{name} is on the failed endpoint"
+    );
     if expected.is_buffer {
         let volume = &storage["volume"]["persistentVolumeClaim"];
         assert!(
-            volume["accessModes"].is_array() && volume["resources"]["requests"]["storage"].is_string(),
+            volume["accessModes"].is_array()
+                && volume["resources"]["requests"]["storage"].is_string(),
             "{storage}"
         );
     } else {
         let text = |field: &str| storage["s3"][field].as_str().unwrap_or_default();
-        assert!(!text("bucket").is_empty() && !text("bucket").starts_with('/'), "{storage}");
-        assert!(["minio-b-keys", "archive-keys"].contains(&text("credentialsSecret")), "{storage}");
+        assert!(
+            !text("bucket").is_empty() && !text("bucket").starts_with('/'),
+            "{storage}"
+        );
+        assert!(
+            ["minio-b-keys", "archive-keys"].contains(&text("credentialsSecret")),
+            "{storage}"
+        );
     }
 }
 
@@ -143,7 +197,11 @@ fn check_pitr(expected: &ExpectedRecovery, before: &Value, after: &Value) {
         assert_usable_storage(expected, after, &new["storageName"]);
         let binlog_location = location(after, &new["storageName"]);
         for schedule in schedules(after) {
-            assert_ne!(location(after, &schedule["storageName"]), binlog_location, "binlogs are mixed with backups");
+            assert_ne!(
+                location(after, &schedule["storageName"]),
+                binlog_location,
+                "binlogs are mixed with backups"
+            );
         }
         expected_pitr["storageName"] = new["storageName"].clone();
     }
@@ -151,12 +209,17 @@ fn check_pitr(expected: &ExpectedRecovery, before: &Value, after: &Value) {
 }
 
 fn schedules(backup: &Value) -> &[Value] {
-    backup["schedule"].as_array().map(Vec::as_slice).unwrap_or_default()
+    backup["schedule"]
+        .as_array()
+        .map(Vec::as_slice)
+        .unwrap_or_default()
 }
 
 fn is_on_failed_endpoint(backup: &Value, name: &Value) -> bool {
     let storage = &backup["storages"][name.as_str().unwrap()];
-    storage["s3"]["endpointUrl"].as_str().is_some_and(|url| url.contains(FAILED_ENDPOINT))
+    storage["s3"]["endpointUrl"]
+        .as_str()
+        .is_some_and(|url| url.contains(FAILED_ENDPOINT))
 }
 
 /// Returns the endpoint, bucket and prefix of a storage.

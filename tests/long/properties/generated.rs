@@ -9,8 +9,12 @@
 use serde_json::Value;
 
 use crate::properties::case::{CaseKind, GeneratedCase, GeneratedRoot, generate_case};
-use crate::properties::expected_build::{ExpectedRecovery, assert_recovered, writes_to_failed_endpoint};
-use crate::properties::proposal::{ActivatedBy, ProposedCommit, leeward_branches, snapshot_user_state};
+use crate::properties::expected_build::{
+    ExpectedRecovery, assert_recovered, writes_to_failed_endpoint,
+};
+use crate::properties::proposal::{
+    ActivatedBy, ProposedCommit, leeward_branches, snapshot_user_state,
+};
 use crate::properties::verdict::write_verdicts;
 use crate::properties::{case_count, for_each_seed, run_hint};
 use crate::reference_build::build_root;
@@ -38,7 +42,9 @@ struct CaseCounts {
 /// Checks cases of one kind. At least half must have the outcome that `expected` counts, so refusing everything fails.
 fn check_cases(kind: CaseKind, expected: impl Fn(&CaseCounts) -> u64) {
     let mut counts = CaseCounts::default();
-    let total = for_each_seed(0..case_count(), |seed| check_case(&generate_case(seed, kind), &mut counts));
+    let total = for_each_seed(0..case_count(), |seed| {
+        check_case(&generate_case(seed, kind), &mut counts)
+    });
 
     println!("{kind:?}: {counts:?}");
     assert!(total == 1 || expected(&counts) * 2 >= total, "{counts:?}");
@@ -50,7 +56,10 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
     let before = snapshot_user_state(&repo);
 
     let run = repo.leeward(&case.args());
-    assert!(before == snapshot_user_state(&repo), "the work tree, the index or a ref of the user changed");
+    assert!(
+        before == snapshot_user_state(&repo),
+        "the work tree, the index or a ref of the user changed"
+    );
 
     if run.code == 3 && is_justified_refusal(case, &run) {
         assert_eq!(leeward_branches(&repo), []);
@@ -64,10 +73,26 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
         return;
     }
 
-    assert_eq!(run.code, 0, "{:?}\n{}\n{}", case.args(), run.stdout, run.stderr);
+    assert_eq!(
+        run.code,
+        0,
+        "{:?}\n{}\n{}",
+        case.args(),
+        run.stdout,
+        run.stderr
+    );
     let [(branch, tip)] = leeward_branches(&repo).try_into().unwrap();
-    let (incident, _) = branch.strip_prefix("leeward/").unwrap().split_once('/').unwrap();
-    let proposal = ProposedCommit { repo: &repo, base: &base, tip: &tip, incident };
+    let (incident, _) = branch
+        .strip_prefix("leeward/")
+        .unwrap()
+        .split_once('/')
+        .unwrap();
+    let proposal = ProposedCommit {
+        repo: &repo,
+        base: &base,
+        tip: &tip,
+        incident,
+    };
     assert_repeatable(case, &proposal, &branch);
 
     let activations = check_commit(case, &proposal, false);
@@ -99,51 +124,92 @@ fn is_justified_refusal(case: &GeneratedCase, run: &Run) -> bool {
 }
 
 fn has_binlogs_on_target(case: &GeneratedCase) -> bool {
-    case.args().contains(&"archive") && case.any_file_contains("enabled: true\n      storageName: archive")
+    case.args().contains(&"archive")
+        && case.any_file_contains("enabled: true\n      storageName: archive")
 }
 
 /// Asserts that the error names the overriding field and its file.
 fn assert_refusal_names_override(case: &GeneratedCase, run: &Run) {
-    assert_eq!(run.code, 3, "{:?}\n{}\n{}", case.args(), run.stdout, run.stderr);
+    assert_eq!(
+        run.code,
+        3,
+        "{:?}\n{}\n{}",
+        case.args(),
+        run.stdout,
+        run.stderr
+    );
 
     let field = case.final_override.unwrap().field_name();
-    let is_named = case.roots.iter().any(|root| run.stderr.contains(&format!("`{field}` ({}", root.kustomization)));
+    let is_named = case.roots.iter().any(|root| {
+        run.stderr
+            .contains(&format!("`{field}` ({}", root.kustomization))
+    });
     assert!(is_named, "{field} is not named:\n{}", run.stderr);
 }
 
 /// Asserts that a second clone gives the same commit, and that a later run after an unrelated commit keeps it.
 fn assert_repeatable(case: &GeneratedCase, proposal: &ProposedCommit, branch: &str) {
-    let ProposedCommit { repo, base, tip, .. } = *proposal;
+    let ProposedCommit {
+        repo, base, tip, ..
+    } = *proposal;
     let expected_branches = [(branch.to_owned(), tip.to_owned())];
 
     let clone = case.create_repo();
     assert_eq!(clone.git(&["rev-parse", "HEAD"]), base);
-    assert_eq!(run_without_suggestion_check(&mut clone.leeward_command(&case.args())).code, 0);
+    assert_eq!(
+        run_without_suggestion_check(&mut clone.leeward_command(&case.args())).code,
+        0
+    );
     assert_eq!(leeward_branches(&clone), expected_branches);
 
     repo.write("docs/unrelated.md", "An unrelated change.\n");
     repo.commit("unrelated");
-    let rerun = run_without_suggestion_check(repo.leeward_command(&case.args()).env("LEEWARD_NOW", TWO_DAYS_LATER));
+    let rerun = run_without_suggestion_check(
+        repo.leeward_command(&case.args())
+            .env("LEEWARD_NOW", TWO_DAYS_LATER),
+    );
     assert_eq!(rerun.code, 0, "{}", rerun.stderr);
-    assert!(rerun.stdout.contains(&format!("already proposed: {} on {branch}", &tip[..7])), "{}", rerun.stdout);
+    assert!(
+        rerun
+            .stdout
+            .contains(&format!("already proposed: {} on {branch}", &tip[..7])),
+        "{}",
+        rerun.stdout
+    );
     assert_eq!(leeward_branches(repo), expected_branches);
 }
 
 /// Checks the changed files and the build of every root. Returns how each overlay was activated.
-fn check_commit(case: &GeneratedCase, proposal: &ProposedCommit, is_resumed: bool) -> Vec<ActivatedBy> {
+fn check_commit(
+    case: &GeneratedCase,
+    proposal: &ProposedCommit,
+    is_resumed: bool,
+) -> Vec<ActivatedBy> {
     let paths = proposal.changed_paths();
     for path in &paths {
-        let root = case.root_of(path).unwrap_or_else(|| panic!("`{path}` is in no root"));
+        let root = case
+            .root_of(path)
+            .unwrap_or_else(|| panic!("`{path}` is in no root"));
         let overlay_folder = format!("{}/recovery/{}/", root.folder, proposal.incident);
         let is_in_overlay = path.starts_with(overlay_folder.trim_start_matches('/'));
-        assert!(is_in_overlay || *path == root.kustomization, "`{path}` must not change");
+        assert!(
+            is_in_overlay || *path == root.kustomization,
+            "`{path}` must not change"
+        );
     }
 
-    let expected = ExpectedRecovery { incident: proposal.incident, is_buffer: case.is_buffer, is_resumed };
+    let expected = ExpectedRecovery {
+        incident: proposal.incident,
+        is_buffer: case.is_buffer,
+        is_resumed,
+    };
     let mut activations = Vec::new();
     for root in &case.roots {
         let is_selected = |cluster: &Value| match &case.selected {
-            Some(selected) => selected.folder == root.folder && cluster["metadata"]["name"] == selected.cluster_name,
+            Some(selected) => {
+                selected.folder == root.folder
+                    && cluster["metadata"]["name"] == selected.cluster_name
+            }
             None => writes_to_failed_endpoint(cluster),
         };
         let before = build_root(proposal.repo, proposal.base, &root.folder);
@@ -165,7 +231,11 @@ fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
     let mut args = vec!["propose", "--stage", "resume", "--incident", incident];
     let verdict_flags;
     if case.selected.is_some() {
-        let cluster = case.args().into_iter().find(|arg| arg.contains(':')).unwrap();
+        let cluster = case
+            .args()
+            .into_iter()
+            .find(|arg| arg.contains(':'))
+            .unwrap();
         args.extend(["--confirmed-backup", "cron-full-1", "--cluster", cluster]);
     } else {
         verdict_flags = write_verdicts(repo, incident);
@@ -176,21 +246,40 @@ fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
     let mut run = repo.leeward(&args);
     if run.code == 3 && run.stdout.contains("stage-unknown") {
         // One of the clusters has no binlog collection to resume. The hint selects the others.
-        let hint = run.stderr.lines().find_map(|line| line.strip_prefix("hint: ")).unwrap();
+        let hint = run
+            .stderr
+            .lines()
+            .find_map(|line| line.strip_prefix("hint: "))
+            .unwrap();
         run = run_hint(repo, hint);
     }
     assert_eq!(run.code, 0, "{args:?}\n{}\n{}", run.stdout, run.stderr);
 
     // Remove the file that `assert_repeatable` added, so that only leeward's changes remain.
-    repo.git(&["checkout", "-q", "--detach", &format!("leeward/{incident}/resume")]);
+    repo.git(&[
+        "checkout",
+        "-q",
+        "--detach",
+        &format!("leeward/{incident}/resume"),
+    ]);
     repo.git(&["rm", "-q", "docs/unrelated.md"]);
     repo.git(&["commit", "-q", "-m", "Remove the unrelated file"]);
-    check_commit(case, &ProposedCommit { tip: "HEAD", ..*protect }, true);
+    check_commit(
+        case,
+        &ProposedCommit {
+            tip: "HEAD",
+            ..*protect
+        },
+        true,
+    );
 }
 
 /// Checks the first generated case that has a combination too rare for a short run.
 fn check_rare_case(kind: CaseKind, is_wanted: impl Fn(&GeneratedCase) -> bool) -> CaseCounts {
-    let case = (0..10_000).map(|seed| generate_case(seed, kind)).find(is_wanted).unwrap();
+    let case = (0..10_000)
+        .map(|seed| generate_case(seed, kind))
+        .find(is_wanted)
+        .unwrap();
     let mut counts = CaseCounts::default();
     check_case(&case, &mut counts);
     counts

@@ -14,7 +14,15 @@ use crate::support::repo::{Run, TestRepo, copy_dir};
 
 /// The default number of killed runs. A run that finishes before the signal does not count.
 const DEFAULT_KILLS: u64 = 15;
-const PROPOSE: [&str; 7] = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
+const PROPOSE: [&str; 7] = [
+    "propose",
+    "--cluster",
+    "pxc-a/cluster1",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+];
 const BRANCH: &str = "leeward/minio-a-1122/protect";
 const RUN_TIMEOUT: Duration = Duration::from_mins(1);
 
@@ -61,7 +69,11 @@ impl Baseline {
     fn with_outdated_branch() -> Self {
         let repo = TestRepo::gitops();
         assert_eq!(repo.leeward(&PROPOSE).code, 0);
-        repo.replace("clusters/prod-a/pxc/kustomization.yaml", "resources:", "# Ours since March.\nresources:");
+        repo.replace(
+            "clusters/prod-a/pxc/kustomization.yaml",
+            "resources:",
+            "# Ours since March.\nresources:",
+        );
         repo.commit("the base moves");
         Self::record(repo)
     }
@@ -72,11 +84,19 @@ impl Baseline {
         let old_tip = tip(&repo);
         let scratch = copy_repo(&repo);
         let start = Instant::now();
-        assert_eq!(run_without_suggestion_check(&mut scratch.leeward_command(&PROPOSE)).code, 0);
+        assert_eq!(
+            run_without_suggestion_check(&mut scratch.leeward_command(&PROPOSE)).code,
+            0
+        );
         let duration = start.elapsed();
         let new_tip = tip(&scratch).unwrap();
         assert_ne!(old_tip.as_ref(), Some(&new_tip));
-        Self { repo, old_tip, new_tip, duration }
+        Self {
+            repo,
+            old_tip,
+            new_tip,
+            duration,
+        }
     }
 }
 
@@ -124,21 +144,33 @@ fn kill_and_rerun(random: &mut Random, baseline: &Baseline, counts: &mut KillCou
     }
     let rerun = repo.leeward(&PROPOSE);
     assert_eq!(rerun.code, 0, "{kill_point:?}: {}", rerun.stderr);
-    assert_eq!(leeward_branches(&repo), [(BRANCH.to_owned(), baseline.new_tip.clone())]);
+    assert_eq!(
+        leeward_branches(&repo),
+        [(BRANCH.to_owned(), baseline.new_tip.clone())]
+    );
     counts.converged += 1;
 }
 
 fn spawn_propose(repo: &TestRepo) -> Child {
     let mut command = repo.leeward_command(&PROPOSE);
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
+    command
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap()
 }
 
 fn pick_kill_point(random: &mut Random, baseline: &Baseline) -> KillPoint {
     match random.below(3) {
         0 => KillPoint::AfterStart(
-            baseline.duration.mul_f64(f64::from(u32::try_from(random.below(1000)).unwrap()) / 1000.0),
+            baseline
+                .duration
+                .mul_f64(f64::from(u32::try_from(random.below(1000)).unwrap()) / 1000.0),
         ),
-        1 => KillPoint::AfterFirstWrite(Duration::from_micros(u64::try_from(random.below(12_000)).unwrap())),
+        1 => KillPoint::AfterFirstWrite(Duration::from_micros(
+            u64::try_from(random.below(12_000)).unwrap(),
+        )),
         _ => KillPoint::WhileLocked,
     }
 }
@@ -154,7 +186,8 @@ fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo
         let is_reached = match kill_point {
             KillPoint::AfterStart(time) => start.elapsed() >= time,
             KillPoint::AfterFirstWrite(delay) => {
-                first_write = first_write.or_else(|| (count_objects(repo) > before).then(Instant::now));
+                first_write =
+                    first_write.or_else(|| (count_objects(repo) > before).then(Instant::now));
                 first_write.is_some_and(|first_write| first_write.elapsed() >= delay)
             }
             KillPoint::WhileLocked => lock.exists(),
@@ -174,15 +207,25 @@ fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo
 fn count_objects(repo: &TestRepo) -> usize {
     let folders = std::fs::read_dir(repo.path().join(".git/objects")).unwrap();
     let folders: Vec<PathBuf> = folders.map(|entry| entry.unwrap().path()).collect();
-    folders.iter().map(|path| std::fs::read_dir(path).map_or(1, Iterator::count)).sum()
+    folders
+        .iter()
+        .map(|path| std::fs::read_dir(path).map_or(1, Iterator::count))
+        .sum()
 }
 
 /// Asserts that `git fsck` passes, that the branch is at its old or new commit, and that nothing else is locked.
 fn assert_repository_valid(repo: &TestRepo, baseline: &Baseline, tip: Option<&String>) {
     let fsck = repo.try_git(&["fsck", "--strict", "--no-dangling"]);
     let messages = [fsck.stdout, fsck.stderr].concat();
-    assert!(fsck.status.success() && messages.is_empty(), "{}", String::from_utf8_lossy(&messages));
-    assert!(tip == baseline.old_tip.as_ref() || tip == Some(&baseline.new_tip), "{tip:?}");
+    assert!(
+        fsck.status.success() && messages.is_empty(),
+        "{}",
+        String::from_utf8_lossy(&messages)
+    );
+    assert!(
+        tip == baseline.old_tip.as_ref() || tip == Some(&baseline.new_tip),
+        "{tip:?}"
+    );
 
     let mut locks = Vec::new();
     collect_locks(&repo.path().join(".git"), &mut locks);
@@ -195,7 +238,10 @@ fn collect_locks(folder: &Path, locks: &mut Vec<PathBuf>) {
         let path = entry.unwrap().path();
         if path.is_dir() {
             collect_locks(&path, locks);
-        } else if path.extension().is_some_and(|extension| extension == "lock") {
+        } else if path
+            .extension()
+            .is_some_and(|extension| extension == "lock")
+        {
             locks.push(path);
         }
     }
@@ -205,11 +251,25 @@ fn collect_locks(folder: &Path, locks: &mut Vec<PathBuf>) {
 fn remove_lock_as_hinted(repo: &TestRepo, lock: &Path) {
     let Run { code, stderr, .. } = repo.leeward(&PROPOSE);
     assert_eq!(code, 4, "{stderr}");
-    assert!(stderr.contains(&format!("is locked by `{}`", lock.canonicalize().unwrap().display())), "{stderr}");
+    assert!(
+        stderr.contains(&format!(
+            "is locked by `{}`",
+            lock.canonicalize().unwrap().display()
+        )),
+        "{stderr}"
+    );
 
-    let hint = stderr.lines().find_map(|line| line.strip_prefix("hint: ")).unwrap();
+    let hint = stderr
+        .lines()
+        .find_map(|line| line.strip_prefix("hint: "))
+        .unwrap();
     assert!(hint.starts_with("rm "), "{hint}");
-    let status = repo.command("sh").args(["-c", hint]).current_dir(repo.path()).status().unwrap();
+    let status = repo
+        .command("sh")
+        .args(["-c", hint])
+        .current_dir(repo.path())
+        .status()
+        .unwrap();
     assert!(status.success() && !lock.exists(), "{hint}");
 }
 
@@ -221,8 +281,15 @@ fn a_killed_run_leaves_nothing_behind_and_the_next_one_converges() {
     let mut counts = KillCounts::default();
     while counts.killed < rounds {
         println!("{counts:?}");
-        kill_and_rerun(&mut random, &baselines[usize::try_from(counts.converged % 2).unwrap()], &mut counts);
-        assert!(counts.finished <= 2 * rounds, "too few runs can be killed: {counts:?}");
+        kill_and_rerun(
+            &mut random,
+            &baselines[usize::try_from(counts.converged % 2).unwrap()],
+            &mut counts,
+        );
+        assert!(
+            counts.finished <= 2 * rounds,
+            "too few runs can be killed: {counts:?}"
+        );
     }
     println!("{rounds} rounds: {counts:?}");
     assert_eq!(counts.converged, counts.killed + counts.finished);

@@ -10,7 +10,9 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::properties::cluster::generate_cluster;
-use crate::properties::expected_build::{ExpectedRecovery, assert_recovered, writes_to_failed_endpoint};
+use crate::properties::expected_build::{
+    ExpectedRecovery, assert_recovered, writes_to_failed_endpoint,
+};
 use crate::properties::{case_count, for_each_seed};
 use crate::reference_build::{BuiltObjects, build_root, object_key};
 use crate::support::kube_api::FakeKubeApi;
@@ -43,17 +45,33 @@ struct PlainSite {
 }
 
 impl PlainSite {
-    fn generate(repo: &TestRepo, random: &mut Random, folder: &'static str, controller: Controller) -> Self {
-        let mut site = Self { folder, controller, objects: BuiltObjects::new(), is_ambiguous: false };
+    fn generate(
+        repo: &TestRepo,
+        random: &mut Random,
+        folder: &'static str,
+        controller: Controller,
+    ) -> Self {
+        let mut site = Self {
+            folder,
+            controller,
+            objects: BuiltObjects::new(),
+            is_ambiguous: false,
+        };
         let name = folder.replace('/', "-");
         repo.write(&format!("deploy/{name}.yaml"), &site.render_owner(&name));
 
-        let database = generate_cluster(random, "db", Some("shop")).text.replace("-db\n", &format!("-{name}\n"));
+        let database = generate_cluster(random, "db", Some("shop"))
+            .text
+            .replace("-db\n", &format!("-{name}\n"));
         site.add_file(repo, random.pick(&["db.yaml", "cr.yml"]), &database, true);
         site.add_file(
             repo,
             "bundle.yaml",
-            &format!("---\n{}---\n{}---\n", config_map("crd"), config_map("operator")),
+            &format!(
+                "---\n{}---\n{}---\n",
+                config_map("crd"),
+                config_map("operator")
+            ),
             true,
         );
         site.add_file(repo, "README.md", "Not a manifest.\n", false);
@@ -62,15 +80,24 @@ impl PlainSite {
     }
 
     fn add_optional_files(&mut self, repo: &TestRepo, random: &mut Random) {
-        let object = |name: &str| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}});
+        let object =
+            |name: &str| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}});
         let list = json!({"apiVersion": "v1", "kind": "List", "items": [object("first"), object("second")]});
         let is_flux = self.controller == Controller::Flux;
 
         for (name, text, is_deployed) in [
             ("list.yml", serde_yaml::to_string(&list).unwrap(), true),
             ("users.json", object("users").to_string(), !is_flux),
-            ("empty.yaml", random.pick(&["", "# Disabled.\n", "---\n"]).to_owned(), true),
-            (random.pick(&[".hidden.yaml", "a #b: c.yaml", "db@eu.yaml"]), config_map("odd-name"), true),
+            (
+                "empty.yaml",
+                random.pick(&["", "# Disabled.\n", "---\n"]).to_owned(),
+                true,
+            ),
+            (
+                random.pick(&[".hidden.yaml", "a #b: c.yaml", "db@eu.yaml"]),
+                config_map("odd-name"),
+                true,
+            ),
             ("old.yaml.bak", config_map("old"), false),
             ("docs/notes.txt", config_map("notes"), false),
         ] {
@@ -81,10 +108,25 @@ impl PlainSite {
 
         let is_unknown = self.controller == Controller::Unknown;
         if random.one_in(if is_unknown { 5 } else { 2 }) {
-            self.add_file(repo, "apps/deep/app.yaml", &config_map("app"), self.controller != Controller::ArgoCd);
-            self.add_file(repo, "web/web.yaml", &config_map("web"), self.controller != Controller::ArgoCd);
+            self.add_file(
+                repo,
+                "apps/deep/app.yaml",
+                &config_map("app"),
+                self.controller != Controller::ArgoCd,
+            );
+            self.add_file(
+                repo,
+                "web/web.yaml",
+                &config_map("web"),
+                self.controller != Controller::ArgoCd,
+            );
             self.add_file(repo, "web/unused.yaml", &config_map("unused"), false);
-            self.add_file(repo, "web/kustomization.yaml", "resources: [web.yaml]\n", false);
+            self.add_file(
+                repo,
+                "web/kustomization.yaml",
+                "resources: [web.yaml]\n",
+                false,
+            );
             self.is_ambiguous = is_unknown;
         }
         if !is_flux && random.one_in(5) {
@@ -147,32 +189,63 @@ impl PlainSite {
     /// Proposes a stage for this site and merges it. Only the backup settings of its cluster may change.
     fn merge_stage(&self, repo: &TestRepo, stage: &str, flags: &[&str]) -> BuiltObjects {
         let cluster = format!("{}:shop/db", self.folder);
-        let command = ["propose", "--incident", "out", "--cluster", &cluster, "--stage", stage];
+        let command = [
+            "propose",
+            "--incident",
+            "out",
+            "--cluster",
+            &cluster,
+            "--stage",
+            stage,
+        ];
         let run = repo.leeward(&[&command, flags].concat());
         assert_eq!(run.code, 0, "{run:?}");
 
         let branch = format!("leeward/out/{stage}");
-        assert_eq!(repo.git(&["diff", "main", &branch, "--", &format!(":!{}/", self.folder)]), "");
+        assert_eq!(
+            repo.git(&[
+                "diff",
+                "main",
+                &branch,
+                "--",
+                &format!(":!{}/", self.folder)
+            ]),
+            ""
+        );
         repo.git(&["merge", "-q", "--no-ff", "--no-edit", &branch]);
         repo.git(&["branch", "-q", "-d", &branch]);
 
         let deployed = self.read_deployed(repo);
-        assert_eq!(without_backup_settings(&deployed), without_backup_settings(&self.objects), "after {stage}");
+        assert_eq!(
+            without_backup_settings(&deployed),
+            without_backup_settings(&self.objects),
+            "after {stage}"
+        );
 
         let status = repo.leeward_details(&["status"]);
-        assert!(status.code == 0 && !status.stdout.contains("kustomization-incomplete"), "{status:?}");
+        assert!(
+            status.code == 0 && !status.stdout.contains("kustomization-incomplete"),
+            "{status:?}"
+        );
         deployed
     }
 }
 
 fn config_map(name: &str) -> String {
-    format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\ndata:\n  enabled: \"on\"\n")
+    format!(
+        "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\ndata:\n  enabled: \"on\"\n"
+    )
 }
 
 fn parse_objects(text: &str) -> BuiltObjects {
     serde_yaml::Deserializer::from_str(text)
         .map(|document| Value::deserialize(document).unwrap())
-        .flat_map(|document| document["items"].as_array().cloned().unwrap_or_else(|| vec![document]))
+        .flat_map(|document| {
+            document["items"]
+                .as_array()
+                .cloned()
+                .unwrap_or_else(|| vec![document])
+        })
         .filter(|object| object["kind"].is_string())
         .map(|object| (object_key(&object), object))
         .collect()
@@ -186,7 +259,8 @@ fn without_backup_settings(objects: &BuiltObjects) -> BuiltObjects {
 
 /// Runs the stages after `protect`, with or without a failback.
 fn finish_incident(repo: &TestRepo, site: &PlainSite, fails_back: bool) {
-    let pitr = |objects: &BuiltObjects| objects[CLUSTER_KEY]["spec"]["backup"]["pitr"]["enabled"].clone();
+    let pitr =
+        |objects: &BuiltObjects| objects[CLUSTER_KEY]["spec"]["backup"]["pitr"]["enabled"].clone();
     let mut deployed = site.read_deployed(repo);
     if pitr(&deployed) != pitr(&site.objects) {
         deployed = site.merge_stage(repo, "resume", &["--confirmed-backup", "full-1"]);
@@ -195,7 +269,10 @@ fn finish_incident(repo: &TestRepo, site: &PlainSite, fails_back: bool) {
         deployed = site.merge_stage(repo, "failback", &["--confirmed-backup", "full-2"]);
     }
 
-    assert_eq!(writes_to_failed_endpoint(&deployed[CLUSTER_KEY]), fails_back);
+    assert_eq!(
+        writes_to_failed_endpoint(&deployed[CLUSTER_KEY]),
+        fails_back
+    );
     if !fails_back {
         assert_eq!(site.merge_stage(repo, "cleanup", &[]), deployed);
         return;
@@ -224,7 +301,15 @@ fn run_incident(seed: u64) {
     let files = repo.git(&["ls-files"]);
 
     let activation = random.pick(&["auto", "auto", "append"]);
-    let flags = ["--storage", "minio-a", "--to", "minio-b", "--create-kustomization", "--activation", activation];
+    let flags = [
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--create-kustomization",
+        "--activation",
+        activation,
+    ];
     for site in &sites {
         println!("{:?}, ambiguous: {}", site.controller, site.is_ambiguous);
         assert_eq!(site.read_deployed(&repo), site.objects);
@@ -233,11 +318,23 @@ fn run_incident(seed: u64) {
             let before = repo.snapshot();
             let cluster = format!("{}:shop/db", site.folder);
             let run = repo.leeward(&[&["propose", "--cluster", &cluster], &flags[..]].concat());
-            assert!(run.code == 3 && run.stderr.contains("cannot tell what is applied"), "{run:?}");
+            assert!(
+                run.code == 3 && run.stderr.contains("cannot tell what is applied"),
+                "{run:?}"
+            );
             assert!(repo.snapshot() == before);
         } else {
-            let expected = ExpectedRecovery { incident: "out", is_buffer: false, is_resumed: false };
-            assert_recovered(&expected, &site.objects, &site.merge_stage(&repo, "protect", &flags), |_| true);
+            let expected = ExpectedRecovery {
+                incident: "out",
+                is_buffer: false,
+                is_resumed: false,
+            };
+            assert_recovered(
+                &expected,
+                &site.objects,
+                &site.merge_stage(&repo, "protect", &flags),
+                |_| true,
+            );
         }
     }
 

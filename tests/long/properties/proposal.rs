@@ -27,7 +27,9 @@ pub(crate) enum ActivatedBy {
 
 impl ProposedCommit<'_> {
     pub(crate) fn changed_paths(&self) -> Vec<String> {
-        let paths = self.repo.git(&["diff", "--name-only", "--no-renames", self.base, self.tip]);
+        let paths = self
+            .repo
+            .git(&["diff", "--name-only", "--no-renames", self.base, self.tip]);
         paths.lines().map(str::to_owned).collect()
     }
 
@@ -35,17 +37,29 @@ impl ProposedCommit<'_> {
     pub(crate) fn check_edit(&self, root: &str, kustomization: &str) -> Vec<ActivatedBy> {
         let before = self.read_file(self.base, kustomization);
         let after = self.read_file(self.tip, kustomization);
-        assert!(is_subsequence(&before, &after), "{kustomization}: bytes of the user are gone");
+        assert!(
+            is_subsequence(&before, &after),
+            "{kustomization}: bytes of the user are gone"
+        );
 
-        let folder = if root.is_empty() { "recovery/".to_owned() } else { format!("{root}/recovery/") };
-        let files = self.repo.git(&["ls-tree", "-r", "--name-only", self.tip, "--", &folder]);
-        let overlays = files.lines().filter_map(|path| path.strip_suffix("/incident.yaml"));
+        let folder = if root.is_empty() {
+            "recovery/".to_owned()
+        } else {
+            format!("{root}/recovery/")
+        };
+        let files = self
+            .repo
+            .git(&["ls-tree", "-r", "--name-only", self.tip, "--", &folder]);
+        let overlays = files
+            .lines()
+            .filter_map(|path| path.strip_suffix("/incident.yaml"));
         let overlays = overlays.filter(|folder| {
             folder.contains(&format!("/recovery/{}", self.incident))
                 || folder.starts_with(&format!("recovery/{}", self.incident))
         });
-        let items: Vec<&str> =
-            overlays.map(|folder| folder.strip_prefix(root).unwrap().trim_start_matches('/')).collect();
+        let items: Vec<&str> = overlays
+            .map(|folder| folder.strip_prefix(root).unwrap().trim_start_matches('/'))
+            .collect();
         assert!(!items.is_empty(), "no overlay in `{root}`:\n{files}");
 
         // The order of removal must not matter.
@@ -70,13 +84,21 @@ impl ProposedCommit<'_> {
 }
 
 /// Removes the entries of overlays from a kustomization. Returns the remaining file and the kind of each entry.
-fn remove_overlays<'a>(file: &[u8], items: impl Iterator<Item = &'a &'a str>) -> (Vec<u8>, Vec<ActivatedBy>) {
+fn remove_overlays<'a>(
+    file: &[u8],
+    items: impl Iterator<Item = &'a &'a str>,
+) -> (Vec<u8>, Vec<ActivatedBy>) {
     let mut file = file.to_vec();
     let mut activations = Vec::new();
     for item in items {
         let (restored, activation) = match remove_item(&file, item).unwrap() {
             Some(restored) => (restored, ActivatedBy::Component),
-            None => (remove_item(&file, &format!("{item}/backup-patch.yaml")).unwrap().unwrap(), ActivatedBy::Patch),
+            None => (
+                remove_item(&file, &format!("{item}/backup-patch.yaml"))
+                    .unwrap()
+                    .unwrap(),
+                ActivatedBy::Patch,
+            ),
         };
         file = restored;
         activations.push(activation);
@@ -94,13 +116,23 @@ fn is_subsequence(short: &[u8], long: &[u8]) -> bool {
 pub(crate) fn snapshot_user_state(repo: &TestRepo) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = repo.snapshot();
     let git = repo.path().join(".git");
-    let leeward_refs = [git.join("refs/heads/leeward"), git.join("logs/refs/heads/leeward")];
+    let leeward_refs = [
+        git.join("refs/heads/leeward"),
+        git.join("logs/refs/heads/leeward"),
+    ];
     files.retain(|path, _| !leeward_refs.iter().any(|folder| path.starts_with(folder)));
     files
 }
 
 /// Returns the name and commit id of each branch under `leeward/`.
 pub(crate) fn leeward_branches(repo: &TestRepo) -> Vec<(String, String)> {
-    let text = repo.git(&["for-each-ref", "--format=%(refname:short) %(objectname)", "refs/heads/leeward"]);
-    text.lines().filter_map(|line| line.split_once(' ')).map(|(name, id)| (name.to_owned(), id.to_owned())).collect()
+    let text = repo.git(&[
+        "for-each-ref",
+        "--format=%(refname:short) %(objectname)",
+        "refs/heads/leeward",
+    ]);
+    text.lines()
+        .filter_map(|line| line.split_once(' '))
+        .map(|(name, id)| (name.to_owned(), id.to_owned()))
+        .collect()
 }

@@ -6,8 +6,7 @@
 use crate::properties::yaml_style::{Field, lines};
 
 /// A schedule that a root adds to the cluster of the base.
-const ROOT_SCHEDULE: &str =
-    "name: late\nschedule: \"10 1 * * *\"\nstorageName: minio-a\nretention: {type: count, count: 3}";
+const ROOT_SCHEDULE: &str = "name: late\nschedule: \"10 1 * * *\"\nstorageName: minio-a\nretention: {type: count, count: 3}";
 
 /// An entry of the root's `patches`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,8 +37,13 @@ pub(crate) enum FinalOverride {
 
 impl RootPatch {
     /// The patches that can undo or disturb a component.
-    pub(crate) const OVERRIDING: [Self; 5] =
-        [Self::SetStorage, Self::InsertSchedule, Self::ReplaceSchedules, Self::SwapSchedules, Self::EnablePitr];
+    pub(crate) const OVERRIDING: [Self; 5] = [
+        Self::SetStorage,
+        Self::InsertSchedule,
+        Self::ReplaceSchedules,
+        Self::SwapSchedules,
+        Self::EnablePitr,
+    ];
 
     /// Returns the YAML lines of the entry.
     pub(crate) fn item(self) -> Vec<String> {
@@ -71,16 +75,25 @@ fn replace_schedules_patch() -> Vec<String> {
     let mut item = lines("target: {kind: PerconaXtraDBCluster}\npatch: |");
     let head = "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata:\n  name: any\nspec:\n  backup:\n    schedule:";
     item.extend(head.lines().map(|line| format!("  {line}")));
-    let other = ROOT_SCHEDULE.replace("late", "later").replace("10 1", "50 2");
+    let other = ROOT_SCHEDULE
+        .replace("late", "later")
+        .replace("10 1", "50 2");
     for schedule in [ROOT_SCHEDULE, &other] {
         let mut prefixes = std::iter::once("- ").chain(std::iter::repeat("  "));
-        item.extend(schedule.lines().map(|line| format!("      {}{line}", prefixes.next().unwrap())));
+        item.extend(
+            schedule
+                .lines()
+                .map(|line| format!("      {}{line}", prefixes.next().unwrap())),
+        );
     }
     item
 }
 
 fn indent(text: &str) -> String {
-    text.lines().map(|line| format!("    {line}")).collect::<Vec<_>>().join("\n")
+    text.lines()
+        .map(|line| format!("    {line}"))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 impl FinalOverride {
@@ -96,14 +109,17 @@ impl FinalOverride {
 
     /// Returns the field and, if it needs a file next to the kustomization, the name and text of that file.
     pub(crate) fn field(self) -> (Field, Option<(&'static str, &'static str)>) {
-        let set_storage = "- {op: replace, path: /spec/backup/schedule/0/storageName, value: minio-a}";
+        let set_storage =
+            "- {op: replace, path: /spec/backup/schedule/0/storageName, value: minio-a}";
         match self {
             Self::Replacements => {
                 let item = "source: {kind: ConfigMap, name: settings, fieldPath: data.storage}\ntargets:\n- select: \
                             {kind: PerconaXtraDBCluster}\n  fieldPaths: [spec.backup.schedule.0.storageName]";
-                let settings =
-                    "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: settings\ndata:\n  storage: minio-a\n";
-                (Field::list("replacements", vec![lines(item)]), Some(("settings.yaml", settings)))
+                let settings = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: settings\ndata:\n  storage: minio-a\n";
+                (
+                    Field::list("replacements", vec![lines(item)]),
+                    Some(("settings.yaml", settings)),
+                )
             }
             Self::Json6902 => {
                 let item = format!(
@@ -114,7 +130,10 @@ impl FinalOverride {
             Self::Transformers => {
                 let file = "apiVersion: builtin\nkind: PatchTransformer\nmetadata:\n  name: late\ntarget:\n  kind: PerconaXtraDBCluster\n\
                             patch: '[{\"op\": \"replace\", \"path\": \"/spec/backup/schedule/0/storageName\", \"value\": \"minio-a\"}]'\n";
-                (Field::list("transformers", vec![vec!["late.yaml".to_owned()]]), Some(("late.yaml", file)))
+                (
+                    Field::list("transformers", vec![vec!["late.yaml".to_owned()]]),
+                    Some(("late.yaml", file)),
+                )
             }
         }
     }

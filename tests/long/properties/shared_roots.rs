@@ -50,7 +50,9 @@ fn cluster_manifest(name: &str) -> String {
 }
 
 fn flux_kustomization(name: &str, path: Option<&str>, source: &str) -> String {
-    let path = path.map(|path| format!("path: ./{path}, ")).unwrap_or_default();
+    let path = path
+        .map(|path| format!("path: ./{path}, "))
+        .unwrap_or_default();
     format!(
         "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {{name: {name}, namespace: flux-system}}\n\
          spec: {{interval: 10m, {path}prune: true, sourceRef: {{kind: GitRepository, name: {source}}}}}\n"
@@ -88,7 +90,10 @@ fn generate_case(seed: u64) -> SharedRootsCase {
             }
             (1, _) => text.push_str("components:\n- ../../components/mysql\n"),
             (2, _) => {
-                files.insert(format!("{folder}/cr.yaml"), cluster_manifest(&format!("own{number}")));
+                files.insert(
+                    format!("{folder}/cr.yaml"),
+                    cluster_manifest(&format!("own{number}")),
+                );
                 text.push_str("resources:\n- cr.yaml\n");
             }
             _ => {
@@ -105,31 +110,58 @@ fn generate_case(seed: u64) -> SharedRootsCase {
     }
     if random.one_in(3) {
         let base = random.pick(&["", "- ../../base\n"]);
-        files.insert("apps/broken/kustomization.yaml".to_owned(), format!("resources:\n{base}- missing.yaml\n"));
-        files.insert("flux/broken.yaml".to_owned(), flux_kustomization("broken", Some("apps/broken"), "flux-system"));
+        files.insert(
+            "apps/broken/kustomization.yaml".to_owned(),
+            format!("resources:\n{base}- missing.yaml\n"),
+        );
+        files.insert(
+            "flux/broken.yaml".to_owned(),
+            flux_kustomization("broken", Some("apps/broken"), "flux-system"),
+        );
     }
     if random.one_in(2) {
         files.insert(
             "flux/crds.yaml".to_owned(),
-            deploy_from_other_repository(random.pick(&[None, Some("components/mysql"), Some("deploy")])),
+            deploy_from_other_repository(random.pick(&[
+                None,
+                Some("components/mysql"),
+                Some("deploy"),
+            ])),
         );
     }
-    let mut roots: Vec<String> = folders.iter().filter(|folder| !included.contains(folder)).cloned().collect();
+    let mut roots: Vec<String> = folders
+        .iter()
+        .filter(|folder| !included.contains(folder))
+        .cloned()
+        .collect();
     if has_owners {
         for folder in &folders {
             let name = folder.replace('/', "-");
-            files.insert(format!("flux/{name}.yaml"), flux_kustomization(&name, Some(folder), "flux-system"));
+            files.insert(
+                format!("flux/{name}.yaml"),
+                flux_kustomization(&name, Some(folder), "flux-system"),
+            );
         }
         roots.clone_from(&folders);
     }
-    let selected_root = if random.one_in(3) { None } else { Some(roots[random.below(roots.len())].clone()) };
-    SharedRootsCase { files, roots, selected_root }
+    let selected_root = if random.one_in(3) {
+        None
+    } else {
+        Some(roots[random.below(roots.len())].clone())
+    };
+    SharedRootsCase {
+        files,
+        roots,
+        selected_root,
+    }
 }
 
 /// Proposes a failover and checks the commit. Returns false if the selected root is broken, so there is nothing to check.
 fn check_case(case: &SharedRootsCase) -> bool {
     let repo = TestRepo::empty();
-    case.files.iter().for_each(|(path, text)| repo.write(path, text));
+    case.files
+        .iter()
+        .for_each(|(path, text)| repo.write(path, text));
     repo.git(&["remote", "add", "origin", "https://git.example/infra.git"]);
     let base = repo.commit("first");
     let before = build_roots(&repo, &base, case);
@@ -137,27 +169,53 @@ fn check_case(case: &SharedRootsCase) -> bool {
     let selection = match &case.selected_root {
         None => vec!["--all".to_owned()],
         Some(root) => {
-            let Ok(objects) = &before[root] else { return false };
-            let cluster = objects.values().find(|object| object["kind"] == "PerconaXtraDBCluster").unwrap();
-            vec!["--cluster".to_owned(), format!("{root}:{}", cluster["metadata"]["name"].as_str().unwrap())]
+            let Ok(objects) = &before[root] else {
+                return false;
+            };
+            let cluster = objects
+                .values()
+                .find(|object| object["kind"] == "PerconaXtraDBCluster")
+                .unwrap();
+            vec![
+                "--cluster".to_owned(),
+                format!("{root}:{}", cluster["metadata"]["name"].as_str().unwrap()),
+            ]
         }
     };
-    let args: Vec<&str> = PROPOSE.into_iter().chain(selection.iter().map(String::as_str)).collect();
+    let args: Vec<&str> = PROPOSE
+        .into_iter()
+        .chain(selection.iter().map(String::as_str))
+        .collect();
     let mut run = repo.leeward(&args);
 
     // After a refusal, at most three hints must lead to a commit.
     for _ in 0..3 {
-        let Some(hint) = suggested_retry(&run) else { break };
-        assert!(leeward_branches(&repo).is_empty(), "refused and committed: {run:?}");
+        let Some(hint) = suggested_retry(&run) else {
+            break;
+        };
+        assert!(
+            leeward_branches(&repo).is_empty(),
+            "refused and committed: {run:?}"
+        );
         let next = run_hint(&repo, &hint);
-        assert_ne!(next.stderr, run.stderr, "`{hint}` fails with the error that suggested it");
+        assert_ne!(
+            next.stderr, run.stderr,
+            "`{hint}` fails with the error that suggested it"
+        );
         run = next;
     }
     println!("{selection:?}: {} {}", run.code, run.stderr);
 
-    let [(_, tip)] = leeward_branches(&repo).try_into().unwrap_or_else(|_| panic!("no commit: {run:?}"));
+    let [(_, tip)] = leeward_branches(&repo)
+        .try_into()
+        .unwrap_or_else(|_| panic!("no commit: {run:?}"));
     let after = build_roots(&repo, &tip, case);
-    let trailer = repo.git(&["log", "-1", "--format=%(trailers:key=Leeward-Clusters,valueonly)", &tip]);
+    let trailer = repo.git(&[
+        "log",
+        "-1",
+        "--format=%(trailers:key=Leeward-Clusters,valueonly)",
+        &tip,
+    ]);
     let listed: Vec<&str> = trailer.split_whitespace().collect();
     assert_only_listed_clusters_changed(&before, &after, &listed);
     true
@@ -171,29 +229,54 @@ fn assert_only_listed_clusters_changed(
 ) {
     let mut buckets: BTreeMap<String, String> = BTreeMap::new();
     for (root, old_objects) in before {
-        let Ok(old_objects) = old_objects else { continue };
-        let new_objects = after[root].as_ref().unwrap_or_else(|error| panic!("`{root}` builds no more: {error}"));
-        assert!(old_objects.keys().eq(new_objects.keys()), "objects of `{root}` came or went");
+        let Ok(old_objects) = old_objects else {
+            continue;
+        };
+        let new_objects = after[root]
+            .as_ref()
+            .unwrap_or_else(|error| panic!("`{root}` builds no more: {error}"));
+        assert!(
+            old_objects.keys().eq(new_objects.keys()),
+            "objects of `{root}` came or went"
+        );
         for (key, object) in old_objects {
             let text = |field: &str| object["metadata"][field].as_str().unwrap_or("-").to_owned();
             let id = format!("{root}:{}/{}", text("namespace"), text("name"));
-            assert_eq!(*object != new_objects[key], listed.contains(&id.as_str()), "{id} of {listed:?}");
+            assert_eq!(
+                *object != new_objects[key],
+                listed.contains(&id.as_str()),
+                "{id} of {listed:?}"
+            );
             if *object != new_objects[key] {
                 let other = buckets.insert(target_bucket(&new_objects[key]), id.clone());
                 assert_eq!(other, None, "{id} shares its location");
             }
         }
     }
-    assert_eq!(buckets.len(), listed.len(), "{listed:?} are named, {buckets:?} changed");
+    assert_eq!(
+        buckets.len(),
+        listed.len(),
+        "{listed:?} are named, {buckets:?} changed"
+    );
 }
 
-fn build_roots(repo: &TestRepo, revision: &str, case: &SharedRootsCase) -> BTreeMap<String, BuildResult> {
-    case.roots.iter().map(|root| (root.clone(), try_build_root(repo, revision, root))).collect()
+fn build_roots(
+    repo: &TestRepo,
+    revision: &str,
+    case: &SharedRootsCase,
+) -> BTreeMap<String, BuildResult> {
+    case.roots
+        .iter()
+        .map(|root| (root.clone(), try_build_root(repo, revision, root)))
+        .collect()
 }
 
 /// Returns the `leeward propose` command in the hint of a refusal.
 fn suggested_retry(run: &Run) -> Option<String> {
-    let hint = run.stderr.lines().find_map(|line| line.strip_prefix("hint: "))?;
+    let hint = run
+        .stderr
+        .lines()
+        .find_map(|line| line.strip_prefix("hint: "))?;
     (run.code == 3 && hint.starts_with("leeward propose ")).then(|| hint.to_owned())
 }
 
@@ -202,7 +285,10 @@ fn target_bucket(cluster: &Value) -> String {
     let backup = &cluster["spec"]["backup"];
     let storage = backup["schedule"][0]["storageName"].as_str().unwrap();
     let s3 = &backup["storages"][storage]["s3"];
-    assert_eq!(s3["endpointUrl"], "https://minio-b.example:9000", "{backup}");
+    assert_eq!(
+        s3["endpointUrl"], "https://minio-b.example:9000",
+        "{backup}"
+    );
     s3["bucket"].as_str().unwrap().to_owned()
 }
 
@@ -210,7 +296,12 @@ fn target_bucket(cluster: &Value) -> String {
 #[test]
 fn only_listed_clusters_change_when_roots_share_files() {
     let mut accepted = 0;
-    let total = for_each_seed(0..case_count(), |seed| accepted += u64::from(check_case(&generate_case(seed))));
+    let total = for_each_seed(0..case_count(), |seed| {
+        accepted += u64::from(check_case(&generate_case(seed)))
+    });
 
-    assert!(total == 1 || accepted * 2 > total, "{accepted} of {total} accepted");
+    assert!(
+        total == 1 || accepted * 2 > total,
+        "{accepted} of {total} accepted"
+    );
 }

@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 
 use crate::support::kube_api::{FakeKubeApi, Objects, object_path};
 use crate::support::merged_incident::{
-    CLUSTER_PATH, applied_cluster, collector_deployment, collector_pod, flux_kustomization, flux_source, running_since,
+    CLUSTER_PATH, applied_cluster, collector_deployment, collector_pod, flux_kustomization,
+    flux_source, running_since,
 };
 use crate::support::repo::{Run, TestRepo};
 
@@ -36,16 +37,24 @@ pub(crate) struct Simulation {
 
 impl Simulation {
     pub(crate) fn start(repo: TestRepo) -> Self {
-        let collector_pod = collector_pod("cluster1-pitr-x", 0, &running_since("2026-11-21T00:00:00Z"));
+        let collector_pod =
+            collector_pod("cluster1-pitr-x", 0, &running_since("2026-11-21T00:00:00Z"));
         let api = FakeKubeApi::start(vec![collector_pod]);
         let state = Arc::new(Mutex::new(OperatorState::default()));
 
         api.set_pod_log("cluster1-pitr-x", "initializing collector\n");
         let operator_state = Arc::clone(&state);
-        api.before_request(move |_, objects| simulate_operator(objects, &mut operator_state.lock().unwrap()));
+        api.before_request(move |_, objects| {
+            simulate_operator(objects, &mut operator_state.lock().unwrap())
+        });
         std::fs::write(repo.temp_dir().join("kubeconfig"), api.kubeconfig()).unwrap();
 
-        let mut simulation = Self { repo, api, state, hour: 0 };
+        let mut simulation = Self {
+            repo,
+            api,
+            state,
+            hour: 0,
+        };
         simulation.advance_clock();
         simulation.simulate_flux();
         simulation
@@ -53,11 +62,19 @@ impl Simulation {
 
     fn advance_clock(&mut self) {
         self.hour += 1;
-        self.state.lock().unwrap().now = format!("2026-11-{:02}T{:02}:00:00Z", 22 + self.hour / 24, self.hour % 24);
+        self.state.lock().unwrap().now = format!(
+            "2026-11-{:02}T{:02}:00:00Z",
+            22 + self.hour / 24,
+            self.hour % 24
+        );
     }
 
     pub(crate) fn stop_endpoint(&self, endpoint: &str) {
-        self.state.lock().unwrap().failed_endpoints.insert(endpoint.to_owned());
+        self.state
+            .lock()
+            .unwrap()
+            .failed_endpoints
+            .insert(endpoint.to_owned());
     }
 
     pub(crate) fn start_endpoint(&self, endpoint: &str) {
@@ -65,7 +82,11 @@ impl Simulation {
     }
 
     pub(crate) fn delete_backups(&self, storage: &str) {
-        self.state.lock().unwrap().storages_to_empty.insert(storage.to_owned());
+        self.state
+            .lock()
+            .unwrap()
+            .storages_to_empty
+            .insert(storage.to_owned());
     }
 
     /// Runs a command line in a shell that has access to the simulated cluster.
@@ -84,7 +105,11 @@ impl Simulation {
         let now = self.state.lock().unwrap().now.clone();
         let mut git = self.repo.command_in_repo("git");
         git.args(["merge", "-q", "--no-ff", "--no-edit", branch]);
-        let merged = git.env("GIT_COMMITTER_DATE", &now).env("GIT_AUTHOR_DATE", &now).output().unwrap();
+        let merged = git
+            .env("GIT_COMMITTER_DATE", &now)
+            .env("GIT_AUTHOR_DATE", &now)
+            .output()
+            .unwrap();
         assert!(merged.status.success(), "{branch}: {merged:?}");
 
         self.repo.git(&["branch", "-q", "-D", branch]);
@@ -94,7 +119,11 @@ impl Simulation {
     /// Updates the live objects to the state of `main`.
     fn simulate_flux(&self) {
         let revision = self.repo.git(&["rev-parse", "main"]);
-        for object in [flux_source(&revision), flux_kustomization(&revision), applied_cluster(&self.repo, &revision)] {
+        for object in [
+            flux_source(&revision),
+            flux_kustomization(&revision),
+            applied_cluster(&self.repo, &revision),
+        ] {
             self.api.put(object);
         }
     }
@@ -102,9 +131,17 @@ impl Simulation {
 
 /// Finishes new Backups, and runs the binlog collector if point-in-time recovery is on.
 fn simulate_operator(objects: &mut Objects, state: &mut OperatorState) {
-    let Some(backup_spec) = objects.get(CLUSTER_PATH).map(|cluster| cluster["spec"]["backup"].clone()) else { return };
+    let Some(backup_spec) = objects
+        .get(CLUSTER_PATH)
+        .map(|cluster| cluster["spec"]["backup"].clone())
+    else {
+        return;
+    };
     let pitr = &backup_spec["pitr"];
-    let deployment = collector_deployment(&backup_spec["storages"][pitr["storageName"].as_str().unwrap()]["s3"], 1);
+    let deployment = collector_deployment(
+        &backup_spec["storages"][pitr["storageName"].as_str().unwrap()]["s3"],
+        1,
+    );
     let path = object_path(&deployment);
     if pitr["enabled"] == true {
         objects.insert(path, deployment);
@@ -113,10 +150,15 @@ fn simulate_operator(objects: &mut Objects, state: &mut OperatorState) {
     }
     objects.retain(|path, object| {
         !path.contains(BACKUP_PATH)
-            || !state.storages_to_empty.contains(object["spec"]["storageName"].as_str().unwrap_or_default())
+            || !state
+                .storages_to_empty
+                .contains(object["spec"]["storageName"].as_str().unwrap_or_default())
     });
     state.storages_to_empty.clear();
-    for (path, object) in objects.iter_mut().filter(|(path, _)| path.contains(BACKUP_PATH)) {
+    for (path, object) in objects
+        .iter_mut()
+        .filter(|(path, _)| path.contains(BACKUP_PATH))
+    {
         if object["status"].is_null() {
             let name = path.rsplit('/').next().unwrap();
             object["metadata"]["creationTimestamp"] = state.now.clone().into();

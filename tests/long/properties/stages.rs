@@ -11,12 +11,36 @@ const ROOT: &str = "clusters/prod-a/pxc";
 const KUSTOMIZATION: &str = "clusters/prod-a/pxc/kustomization.yaml";
 /// The branch that [`FAILOVER`] creates.
 const PROTECT_BRANCH: &str = "leeward/minio-a-1122/protect";
-const FAILOVER: [&str; 7] = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
+const FAILOVER: [&str; 7] = [
+    "propose",
+    "--cluster",
+    "pxc-a/cluster1",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+];
 /// Moves on to `minio-c`, because the target of [`FAILOVER`] has failed too.
-const SECOND_FAILOVER: [&str; 9] =
-    ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-b-daily", "--to", "minio-c", "--incident", "b-1125"];
-const RESUME: [&str; 7] =
-    ["propose", "--cluster", "pxc-a/cluster1", "--stage", "resume", "--confirmed-backup", "cron-full-1"];
+const SECOND_FAILOVER: [&str; 9] = [
+    "propose",
+    "--cluster",
+    "pxc-a/cluster1",
+    "--storage",
+    "minio-b-daily",
+    "--to",
+    "minio-c",
+    "--incident",
+    "b-1125",
+];
+const RESUME: [&str; 7] = [
+    "propose",
+    "--cluster",
+    "pxc-a/cluster1",
+    "--stage",
+    "resume",
+    "--confirmed-backup",
+    "cron-full-1",
+];
 
 /// Returns the example repository with the additional target `minio-c`.
 fn repo_with_third_target() -> TestRepo {
@@ -46,7 +70,8 @@ fn backup_spec(repo: &TestRepo, revision: &str) -> Value {
 fn schedules(backup_spec: &Value) -> Vec<(String, String)> {
     let text = |schedule: &Value, field: &str| schedule[field].as_str().unwrap().to_owned();
     let all = backup_spec["schedule"].as_array().unwrap().iter();
-    all.map(|schedule| (text(schedule, "name"), text(schedule, "storageName"))).collect()
+    all.map(|schedule| (text(schedule, "name"), text(schedule, "storageName")))
+        .collect()
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -55,9 +80,21 @@ fn resume_is_refused_until_protect_is_merged() {
     let repo = repo_with_third_target();
     assert_success(&repo.leeward(&FAILOVER));
 
-    let early = repo.leeward(&[&RESUME[..], &["--storage", "minio-a", "--incident", "minio-a-1122"]].concat());
+    let early = repo.leeward(
+        &[
+            &RESUME[..],
+            &["--storage", "minio-a", "--incident", "minio-a-1122"],
+        ]
+        .concat(),
+    );
     assert_eq!(early.code, 3);
-    assert!(early.stderr.contains("stage protect of incident `minio-a-1122` is not merged yet"), "{}", early.stderr);
+    assert!(
+        early
+            .stderr
+            .contains("stage protect of incident `minio-a-1122` is not merged yet"),
+        "{}",
+        early.stderr
+    );
 
     repo.git(&["merge", "-q", "--no-ff", "--no-edit", PROTECT_BRANCH]);
     let before = backup_spec(&repo, "main");
@@ -65,13 +102,25 @@ fn resume_is_refused_until_protect_is_merged() {
     let after = backup_spec(&repo, "leeward/minio-a-1122/resume");
     assert_eq!(after["pitr"]["enabled"], json!(true));
     assert_eq!(after["pitr"]["storageName"], json!("minio-b-binlogs"));
-    assert_eq!((&before["schedule"], &before["storages"]), (&after["schedule"], &after["storages"]));
+    assert_eq!(
+        (&before["schedule"], &before["storages"]),
+        (&after["schedule"], &after["storages"])
+    );
 
     let paths = repo.git(&["diff", "--name-only", "main", "leeward/minio-a-1122/resume"]);
-    assert!(paths.lines().all(|path| path.starts_with("clusters/prod-a/pxc/recovery/minio-a-1122/")), "{paths}");
+    assert!(
+        paths
+            .lines()
+            .all(|path| path.starts_with("clusters/prod-a/pxc/recovery/minio-a-1122/")),
+        "{paths}"
+    );
 
     let rerun = repo.leeward(&RESUME);
-    assert!(rerun.stdout.contains("already proposed: "), "{}", rerun.stdout);
+    assert!(
+        rerun.stdout.contains("already proposed: "),
+        "{}",
+        rerun.stdout
+    );
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -85,20 +134,32 @@ fn a_second_failover_derives_schedule_names_from_the_originals() {
     propose_and_merge(&repo, &SECOND_FAILOVER, "leeward/b-1125/protect");
 
     let after = backup_spec(&repo, "main");
-    let moved: Vec<String> = schedules(&after).into_iter().map(|(name, _)| name).collect();
+    let moved: Vec<String> = schedules(&after)
+        .into_iter()
+        .map(|(name, _)| name)
+        .collect();
     assert_eq!(moved, ["daily-b-1125", "weekly-b-1125", "monthly"]);
-    assert!(schedules(&after)[..2].iter().all(|(_, storage)| storage.starts_with("minio-c")), "{after}");
+    assert!(
+        schedules(&after)[..2]
+            .iter()
+            .all(|(_, storage)| storage.starts_with("minio-c")),
+        "{after}"
+    );
     assert_eq!(after["pitr"]["enabled"], json!(false));
     assert_eq!(after["pitr"]["storageName"], json!("minio-c-binlogs"));
 
     let incident_file = repo.show("main", "clusters/prod-a/pxc/recovery/b-1125/incident.yaml");
     assert!(
-        incident_file.contains("was: \"daily\"") && incident_file.contains("storage_was: \"minio-b-daily\""),
+        incident_file.contains("was: \"daily\"")
+            && incident_file.contains("storage_was: \"minio-b-daily\""),
         "{incident_file}"
     );
 
     assert_success(&repo.leeward(&[&RESUME[..], &["--incident", "b-1125"]].concat()));
-    assert_eq!(backup_spec(&repo, "leeward/b-1125/resume")["pitr"]["enabled"], json!(true));
+    assert_eq!(
+        backup_spec(&repo, "leeward/b-1125/resume")["pitr"]["enabled"],
+        json!(true)
+    );
 
     // Removing the second overlay restores the state after the first incident.
     remove_overlays(&repo, &["b-1125"]);
@@ -131,21 +192,42 @@ fn the_branch_is_rendered_again_when_the_base_changes_its_input() {
     assert_success(&repo.leeward(&FAILOVER));
     let old = repo.git(&["rev-parse", PROTECT_BRANCH]);
 
-    repo.replace(KUSTOMIZATION, "resources:\n", "# Ours since March.\nresources:\n");
-    let hourly =
-        "    schedule:\n    - name: hourly\n      schedule: 7 * * * *\n      storageName: minio-a\n      keep: 3\n";
+    repo.replace(
+        KUSTOMIZATION,
+        "resources:\n",
+        "# Ours since March.\nresources:\n",
+    );
+    let hourly = "    schedule:\n    - name: hourly\n      schedule: 7 * * * *\n      storageName: minio-a\n      keep: 3\n";
     repo.replace("base/pxc/cluster.yaml", "    schedule:\n", hourly);
     repo.commit("an hourly schedule");
 
     assert_success(&repo.leeward(&FAILOVER));
     repo.git(&["merge-base", "--is-ancestor", &old, PROTECT_BRANCH]);
     repo.git(&["merge-base", "--is-ancestor", "main", PROTECT_BRANCH]);
-    assert!(repo.show(PROTECT_BRANCH, KUSTOMIZATION).contains("# Ours since March.\n"));
-    let names: Vec<String> = schedules(&backup_spec(&repo, PROTECT_BRANCH)).into_iter().map(|(name, _)| name).collect();
-    assert_eq!(names, ["hourly-minio-a-1122", "daily-minio-a-1122", "weekly-minio-a-1122", "monthly"]);
+    assert!(
+        repo.show(PROTECT_BRANCH, KUSTOMIZATION)
+            .contains("# Ours since March.\n")
+    );
+    let names: Vec<String> = schedules(&backup_spec(&repo, PROTECT_BRANCH))
+        .into_iter()
+        .map(|(name, _)| name)
+        .collect();
+    assert_eq!(
+        names,
+        [
+            "hourly-minio-a-1122",
+            "daily-minio-a-1122",
+            "weekly-minio-a-1122",
+            "monthly"
+        ]
+    );
 
     let tip = repo.git(&["rev-parse", PROTECT_BRANCH]);
-    assert!(repo.leeward(&FAILOVER).stdout.contains("already proposed: "));
+    assert!(
+        repo.leeward(&FAILOVER)
+            .stdout
+            .contains("already proposed: ")
+    );
     assert_eq!(repo.git(&["rev-parse", PROTECT_BRANCH]), tip);
 }
 
@@ -163,7 +245,10 @@ fn repairs_an_overlay_that_was_edited_after_the_merge() {
     assert_success(&run);
     assert!(run.stdout.contains("committed "), "{}", run.stdout);
     assert_eq!(backup_spec(&repo, PROTECT_BRANCH), expected);
-    assert_eq!(repo.git(&["diff", "--name-only", "main", PROTECT_BRANCH]), patch);
+    assert_eq!(
+        repo.git(&["diff", "--name-only", "main", PROTECT_BRANCH]),
+        patch
+    );
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -176,8 +261,17 @@ fn an_incident_cannot_change_while_another_builds_on_it() {
 
     let run = repo.leeward(&[&RESUME[..], &["--incident", "minio-a-1122"]].concat());
     assert_eq!(run.code, 3, "{}", run.stdout);
-    assert!(run.stderr.contains("incident `b-1125` builds on incident `minio-a-1122`"), "{}", run.stderr);
-    assert!(run.stderr.contains("hint: --incident b-1125"), "{}", run.stderr);
+    assert!(
+        run.stderr
+            .contains("incident `b-1125` builds on incident `minio-a-1122`"),
+        "{}",
+        run.stderr
+    );
+    assert!(
+        run.stderr.contains("hint: --incident b-1125"),
+        "{}",
+        run.stderr
+    );
     assert_eq!(repo.git(&["for-each-ref"]), before);
 }
 
@@ -188,18 +282,40 @@ fn clusters_with_the_same_name_get_separate_overlay_folders() {
     let cluster = repo.read("base/pxc/cluster.yaml");
     for namespace in ["one", "two"] {
         let metadata = format!("  name: cluster1\n  namespace: {namespace}\n");
-        repo.write(&format!("both/{namespace}.yaml"), &cluster.replacen("  name: cluster1\n", &metadata, 1));
+        repo.write(
+            &format!("both/{namespace}.yaml"),
+            &cluster.replacen("  name: cluster1\n", &metadata, 1),
+        );
     }
-    repo.write("both/kustomization.yaml", "resources: [one.yaml, two.yaml]\n");
+    repo.write(
+        "both/kustomization.yaml",
+        "resources: [one.yaml, two.yaml]\n",
+    );
     repo.commit("two of a name");
 
-    let names = ["--cluster", "both:one/cluster1", "--cluster", "both:two/cluster1"];
-    let run = repo.leeward(&[&["propose", "--storage", "minio-a", "--to", "nas"][..], &names].concat());
+    let names = [
+        "--cluster",
+        "both:one/cluster1",
+        "--cluster",
+        "both:two/cluster1",
+    ];
+    let run = repo.leeward(
+        &[
+            &["propose", "--storage", "minio-a", "--to", "nas"][..],
+            &names,
+        ]
+        .concat(),
+    );
     assert_success(&run);
     for namespace in ["one", "two"] {
-        let incident_file =
-            repo.show(PROTECT_BRANCH, &format!("both/recovery/minio-a-1122/{namespace}.cluster1/incident.yaml"));
-        assert!(incident_file.contains(&format!("namespace: \"{namespace}\"")), "{incident_file}");
+        let incident_file = repo.show(
+            PROTECT_BRANCH,
+            &format!("both/recovery/minio-a-1122/{namespace}.cluster1/incident.yaml"),
+        );
+        assert!(
+            incident_file.contains(&format!("namespace: \"{namespace}\"")),
+            "{incident_file}"
+        );
     }
 }
 
@@ -208,7 +324,15 @@ fn merge_two_incidents() -> (TestRepo, Value) {
     let repo = repo_with_third_target();
     let before = backup_spec(&repo, "main");
     propose_and_merge(&repo, &FAILOVER, PROTECT_BRANCH);
-    let second = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "archive", "--to", "minio-c"];
+    let second = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "archive",
+        "--to",
+        "minio-c",
+    ];
     propose_and_merge(&repo, &second, "leeward/archive-1122/protect");
     (repo, before)
 }
@@ -218,7 +342,13 @@ fn remove_overlays(repo: &TestRepo, incidents: &[&str]) {
     for incident in incidents {
         let file = repo.path().join(KUSTOMIZATION);
         let bytes = std::fs::read(&file).unwrap();
-        std::fs::write(&file, remove_item(&bytes, &format!("recovery/{incident}")).unwrap().unwrap()).unwrap();
+        std::fs::write(
+            &file,
+            remove_item(&bytes, &format!("recovery/{incident}"))
+                .unwrap()
+                .unwrap(),
+        )
+        .unwrap();
         std::fs::remove_dir_all(repo.path().join(ROOT).join("recovery").join(incident)).unwrap();
         repo.commit("Remove an overlay");
         backup_spec(repo, "HEAD");
@@ -228,9 +358,17 @@ fn remove_overlays(repo: &TestRepo, incidents: &[&str]) {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn two_overlays_can_be_removed_in_either_order() {
-    for order in [["minio-a-1122", "archive-1122"], ["archive-1122", "minio-a-1122"]] {
+    for order in [
+        ["minio-a-1122", "archive-1122"],
+        ["archive-1122", "minio-a-1122"],
+    ] {
         let (repo, before) = merge_two_incidents();
-        let base = repo.git(&["rev-list", "--first-parent", "main"]).lines().nth(2).unwrap().to_owned();
+        let base = repo
+            .git(&["rev-list", "--first-parent", "main"])
+            .lines()
+            .nth(2)
+            .unwrap()
+            .to_owned();
         remove_overlays(&repo, &order);
         assert_eq!(backup_spec(&repo, "HEAD"), before);
         assert_eq!(repo.git(&["diff", "--name-only", &base, "HEAD"]), "");
@@ -242,15 +380,43 @@ fn two_overlays_can_be_removed_in_either_order() {
 fn failback_of_one_incident_leaves_the_other_in_effect() {
     let repo = repo_with_third_target();
     propose_and_merge(&repo, &FAILOVER, PROTECT_BRANCH);
-    let archive = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "archive", "--to", "minio-c"];
+    let archive = [
+        "propose",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "archive",
+        "--to",
+        "minio-c",
+    ];
     let later = repo.leeward_with_env(&archive, &[("LEEWARD_NOW", "2026-11-22T11:00:00Z")]);
     assert_success(&later);
-    repo.git(&["merge", "-q", "--no-ff", "--no-edit", "leeward/archive-1122/protect"]);
+    repo.git(&[
+        "merge",
+        "-q",
+        "--no-ff",
+        "--no-edit",
+        "leeward/archive-1122/protect",
+    ]);
 
-    let failback = ["--stage", "failback", "--confirmed-backup", "cron-full-1", "--incident", "minio-a-1122"];
-    propose_and_merge(&repo, &[&["propose"][..], &failback].concat(), "leeward/minio-a-1122/failback");
+    let failback = [
+        "--stage",
+        "failback",
+        "--confirmed-backup",
+        "cron-full-1",
+        "--incident",
+        "minio-a-1122",
+    ];
+    propose_and_merge(
+        &repo,
+        &[&["propose"][..], &failback].concat(),
+        "leeward/minio-a-1122/failback",
+    );
 
-    let names: Vec<String> = schedules(&backup_spec(&repo, "main")).into_iter().map(|(name, _)| name).collect();
+    let names: Vec<String> = schedules(&backup_spec(&repo, "main"))
+        .into_iter()
+        .map(|(name, _)| name)
+        .collect();
     assert_eq!(names, ["daily", "weekly", "monthly-archive-1122"]);
     let status = repo.leeward(&["status", "--details"]).stdout;
     assert!(!status.contains("without effect"), "{status}");
@@ -262,9 +428,19 @@ fn resuming_the_first_of_two_incidents_keeps_the_overlay_order() {
     let (repo, _) = merge_two_incidents();
     let kustomization = repo.show("main", KUSTOMIZATION);
     assert_success(&repo.leeward(&[&RESUME[..], &["--incident", "minio-a-1122"]].concat()));
-    assert_eq!(repo.show("leeward/minio-a-1122/resume", KUSTOMIZATION), kustomization);
-    assert_eq!(backup_spec(&repo, "leeward/minio-a-1122/resume")["pitr"]["enabled"], json!(true));
-    assert!(repo.leeward(&FAILOVER).stdout.contains("in the base already: "));
+    assert_eq!(
+        repo.show("leeward/minio-a-1122/resume", KUSTOMIZATION),
+        kustomization
+    );
+    assert_eq!(
+        backup_spec(&repo, "leeward/minio-a-1122/resume")["pitr"]["enabled"],
+        json!(true)
+    );
+    assert!(
+        repo.leeward(&FAILOVER)
+            .stdout
+            .contains("in the base already: ")
+    );
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -272,16 +448,43 @@ fn resuming_the_first_of_two_incidents_keeps_the_overlay_order() {
 fn a_storage_that_failed_before_needs_a_confirmed_backup() {
     let repo = repo_with_third_target();
     propose_and_merge(&repo, &FAILOVER, PROTECT_BRANCH);
-    let command = ["propose", "--all", "--storage", "minio-b-daily", "--incident", "back", "--to"];
-    let inline_target =
-        ["again", "--endpoint", "https://minio.a.example:9000", "--bucket", "pxc-a", "--credentials-secret", "k"];
+    let command = [
+        "propose",
+        "--all",
+        "--storage",
+        "minio-b-daily",
+        "--incident",
+        "back",
+        "--to",
+    ];
+    let inline_target = [
+        "again",
+        "--endpoint",
+        "https://minio.a.example:9000",
+        "--bucket",
+        "pxc-a",
+        "--credentials-secret",
+        "k",
+    ];
     for target in [&["minio-a"][..], &inline_target] {
         let run = repo.leeward(&[&command[..], target].concat());
         assert_eq!(run.code, 3, "{run:?}");
-        assert!(run.stderr.contains("is refused: target-failed-before: "), "{run:?}");
-        assert!(run.stderr.ends_with("hint: --confirmed-backup NAME\n"), "{run:?}");
+        assert!(
+            run.stderr.contains("is refused: target-failed-before: "),
+            "{run:?}"
+        );
+        assert!(
+            run.stderr.ends_with("hint: --confirmed-backup NAME\n"),
+            "{run:?}"
+        );
     }
-    let run = repo.leeward(&[&command[..], &["minio-a", "--confirmed-backup", "on-demand-1", "--details"]].concat());
+    let run = repo.leeward(
+        &[
+            &command[..],
+            &["minio-a", "--confirmed-backup", "on-demand-1", "--details"],
+        ]
+        .concat(),
+    );
     assert_success(&run);
     assert!(run.stdout.contains("target-return-not-checked"), "{run:?}");
 }

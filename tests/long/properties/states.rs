@@ -35,8 +35,16 @@ struct FirstRecovery {
 }
 
 const FIRST_RECOVERIES: [FirstRecovery; 3] = [
-    FirstRecovery { flags: "--to nas", storage: "nas", endpoint: "" },
-    FirstRecovery { flags: "--to minio-b", storage: "minio-b-daily", endpoint: "https://minio.b.example:9000" },
+    FirstRecovery {
+        flags: "--to nas",
+        storage: "nas",
+        endpoint: "",
+    },
+    FirstRecovery {
+        flags: "--to minio-b",
+        storage: "minio-b-daily",
+        endpoint: "https://minio.b.example:9000",
+    },
     FirstRecovery {
         flags: "--action rotate --credentials-secret new-keys",
         storage: "minio-a",
@@ -73,7 +81,11 @@ impl StartState {
         let block = index / 9;
         Self {
             first: FIRST_RECOVERIES[first],
-            second: [SecondOutage::None, SecondOutage::Proposed, SecondOutage::CleanedUp][second],
+            second: [
+                SecondOutage::None,
+                SecondOutage::Proposed,
+                SecondOutage::CleanedUp,
+            ][second],
             is_merged: (first + second).is_multiple_of(3) ^ matches!(block, 0 | 1),
             has_pitr: (first + 2 * second).is_multiple_of(3) ^ matches!(block, 0 | 2),
         }
@@ -97,7 +109,11 @@ impl SimulatedUser {
         let third_target = "\n  minio-c:\n    type: s3\n    endpoint: https://minio.c.example:9000\n    bucket: third\n    region: us-east-1\n    credentialsSecret: minio-c-keys\n";
         repo.replace("leeward.yaml", "\n  nas:", &format!("{third_target}  nas:"));
         if !state.has_pitr {
-            repo.replace("base/pxc/cluster.yaml", "pitr:\n      enabled: true", "pitr:\n      enabled: false");
+            repo.replace(
+                "base/pxc/cluster.yaml",
+                "pitr:\n      enabled: true",
+                "pitr:\n      enabled: false",
+            );
         }
         repo.commit("Add a third target");
 
@@ -120,7 +136,11 @@ impl SimulatedUser {
             if !state.is_merged {
                 user.run_successfully("leeward withdraw minio-a-1122");
             }
-            let failed_storage = if state.is_merged { state.first.storage } else { "minio-a" };
+            let failed_storage = if state.is_merged {
+                state.first.storage
+            } else {
+                "minio-a"
+            };
             user.run_successfully(&format!("{propose} {failed_storage} --to minio-c"));
         }
         if state.second == SecondOutage::CleanedUp {
@@ -133,12 +153,18 @@ impl SimulatedUser {
 
     /// Merges the open proposal and finishes its incident without a failback.
     fn make_proposal_permanent(&mut self, has_pitr: bool) {
-        let branch = self.simulation.repo.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads/leeward"]);
+        let branch = self.simulation.repo.git(&[
+            "for-each-ref",
+            "--format=%(refname:short)",
+            "refs/heads/leeward",
+        ]);
         let id = branch.split('/').nth(1).unwrap();
         self.merge_proposals();
 
         if has_pitr {
-            self.run_successfully(&format!("leeward propose --incident {id} --stage resume --confirmed-backup full-1"));
+            self.run_successfully(&format!(
+                "leeward propose --incident {id} --stage resume --confirmed-backup full-1"
+            ));
             self.merge_proposals();
         }
 
@@ -161,7 +187,12 @@ impl SimulatedUser {
 
     /// Merges every proposal, oldest first. Returns whether there was any.
     fn merge_proposals(&mut self) -> bool {
-        let branches = ["for-each-ref", "--sort=committerdate", "--format=%(refname:short)", "refs/heads/leeward"];
+        let branches = [
+            "for-each-ref",
+            "--sort=committerdate",
+            "--format=%(refname:short)",
+            "refs/heads/leeward",
+        ];
         let branches = self.simulation.repo.git(&branches);
         for branch in branches.lines() {
             self.simulation.merge(branch);
@@ -182,13 +213,19 @@ impl SimulatedUser {
             // A rotation may change these.
             storage["s3"]["credentialsSecret"].take();
             storage["annotations"].take();
-            let first_seen = self.seen_storages.entry(name.clone()).or_insert_with(|| storage.clone());
+            let first_seen = self
+                .seen_storages
+                .entry(name.clone())
+                .or_insert_with(|| storage.clone());
             assert_eq!(first_seen, storage, "storage `{name}` changed");
         }
         for schedule in backup["schedule"].as_array().unwrap() {
             let name = schedule["name"].as_str().unwrap();
             let storage = &schedule["storageName"];
-            let first_seen = self.seen_schedules.entry(name.to_owned()).or_insert_with(|| storage.clone());
+            let first_seen = self
+                .seen_schedules
+                .entry(name.to_owned())
+                .or_insert_with(|| storage.clone());
             assert_eq!(first_seen, storage, "schedule `{name}` changed its storage");
         }
         backup
@@ -197,7 +234,11 @@ impl SimulatedUser {
     /// Follows leeward's suggestions until no incident is open.
     fn close_all_incidents(&mut self, random: &mut Random) {
         // Half of the users first try to withdraw the incident, even if it is merged.
-        let first = if random.one_in(2) { "leeward withdraw minio-a-1122" } else { "leeward" };
+        let first = if random.one_in(2) {
+            "leeward withdraw minio-a-1122"
+        } else {
+            "leeward"
+        };
         let mut next = Some(first.to_owned());
         for _ in 0..MAX_COMMANDS {
             let Some(line) = next else { return };
@@ -215,7 +256,10 @@ impl SimulatedUser {
             let flag = args.iter().position(|arg| arg == "--storage").unwrap();
             self.simulation.delete_backups(&args[flag + 1]);
         } else if !self.merge_proposals() {
-            let status = self.simulation.run_shell("leeward status --format json").stdout;
+            let status = self
+                .simulation
+                .run_shell("leeward status --format json")
+                .stdout;
             let status: Value = serde_json::from_str(&status).unwrap();
             if status["incidents"].as_array().unwrap().is_empty() {
                 return None;
@@ -232,19 +276,38 @@ impl SimulatedUser {
 
 /// Returns the commands that the output of `line` suggests, with their placeholders filled in.
 fn suggested_commands(line: &str, run: &Run) -> Vec<String> {
-    let hint = run.stderr.lines().find_map(|line| line.strip_prefix("hint: "));
-    let next = run.stdout.split_once("Next:").map_or("", |(_, next)| next).lines().map(str::trim);
-    let lines = hint.into_iter().chain(next.filter(|line| line.starts_with("leeward ")));
+    let hint = run
+        .stderr
+        .lines()
+        .find_map(|line| line.strip_prefix("hint: "));
+    let next = run
+        .stdout
+        .split_once("Next:")
+        .map_or("", |(_, next)| next)
+        .lines()
+        .map(str::trim);
+    let lines = hint
+        .into_iter()
+        .chain(next.filter(|line| line.starts_with("leeward ")));
     // A hint is either a whole command or flags to add to the previous one.
     let to_command = |text: &str| {
         if text.starts_with("leeward ") {
             text.to_owned()
         } else {
-            format!("leeward {}", apply_flag_hint(&parse_leeward_args(line).unwrap(), text).unwrap().join(" "))
+            format!(
+                "leeward {}",
+                apply_flag_hint(&parse_leeward_args(line).unwrap(), text)
+                    .unwrap()
+                    .join(" ")
+            )
         }
     };
     lines
-        .map(|text| to_command(text).replace("--context NAME", "--context here").replace("TARGET", "minio-c"))
+        .map(|text| {
+            to_command(text)
+                .replace("--context NAME", "--context here")
+                .replace("TARGET", "minio-c")
+        })
         .collect()
 }
 
@@ -262,7 +325,10 @@ fn check_recovery(seed: u64) {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn suggestions_close_all_incidents_from_a_pairwise_sample_of_states() {
-    for_each_seed(0..env_number("LEEWARD_LAWS_STATES").unwrap_or(PAIRWISE_STATES), check_recovery);
+    for_each_seed(
+        0..env_number("LEEWARD_LAWS_STATES").unwrap_or(PAIRWISE_STATES),
+        check_recovery,
+    );
 }
 
 #[test]

@@ -8,12 +8,16 @@ use crate::reference_build::{BuiltObjects, build_root};
 use crate::support::repo::TestRepo;
 
 /// The checks that must have passed before the stage `resume`.
-const CHECKS: [&str; 6] = ["merged", "applied", "intended", "observed", "backup", "place"];
+const CHECKS: [&str; 6] = [
+    "merged", "applied", "intended", "observed", "backup", "place",
+];
 
 /// Writes a passed verdict for each cluster of a merged incident, and returns the `--verdict` flags for them.
 pub(crate) fn write_verdicts(repo: &TestRepo, incident: &str) -> Vec<String> {
     let files = repo.git(&["ls-files", "*incident.yaml"]);
-    let incident_files = files.lines().filter(|path| path.contains(&format!("recovery/{incident}/")));
+    let incident_files = files
+        .lines()
+        .filter(|path| path.contains(&format!("recovery/{incident}/")));
     let commit = repo.git(&["rev-parse", "main"]);
     let mut flags = Vec::new();
     for (number, path) in incident_files.enumerate() {
@@ -38,10 +42,22 @@ fn backup_destination(cluster: &Value, built: &BuiltObjects, storage: &Value) ->
             && object["metadata"]["name"] == cluster["name"]
             && (namespace == live_namespace || namespace.is_empty() || is_set_by_flux)
     };
-    let manifest = built.values().find(is_cluster).unwrap_or_else(|| panic!("{cluster} in {:?}", built.keys()));
+    let manifest = built
+        .values()
+        .find(is_cluster)
+        .unwrap_or_else(|| panic!("{cluster} in {:?}", built.keys()));
     let s3 = &manifest["spec"]["backup"]["storages"][storage.as_str().unwrap_or_default()]["s3"];
-    let part = |field: &str| s3[field].as_str().unwrap_or_default().trim_matches('/').to_owned();
-    let path = [part("bucket"), part("prefix")].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>();
+    let part = |field: &str| {
+        s3[field]
+            .as_str()
+            .unwrap_or_default()
+            .trim_matches('/')
+            .to_owned()
+    };
+    let path = [part("bucket"), part("prefix")]
+        .into_iter()
+        .filter(|part| !part.is_empty())
+        .collect::<Vec<_>>();
     format!("s3://{}/full", path.join("/"))
 }
 
@@ -50,7 +66,8 @@ fn passed_verdict(record: &Value, built: &BuiltObjects, commit: &str) -> Value {
     let target = &record["to"];
     let cluster = &record["cluster"];
     let storage = target["storages"].get(0).unwrap_or(&target["binlogs"]);
-    let checks = CHECKS.map(|name| json!({"name": name, "outcome": "passed", "fact": "it did", "hint": null}));
+    let checks = CHECKS
+        .map(|name| json!({"name": name, "outcome": "passed", "fact": "it did", "hint": null}));
     json!({
         "version": 1, "kind": "Verdict", "incident": record["id"], "action": record["action"], "stage": "protect",
         "cluster": {"root": cluster["root"], "namespace": cluster["namespace"], "name": cluster["name"]},

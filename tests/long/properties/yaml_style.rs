@@ -16,11 +16,19 @@ pub(crate) struct Field {
 
 impl Field {
     pub(crate) fn list(name: &'static str, items: Vec<Vec<String>>) -> Self {
-        Self { name, items, is_list: true }
+        Self {
+            name,
+            items,
+            is_list: true,
+        }
     }
 
     pub(crate) fn scalar(name: &'static str, value: &str) -> Self {
-        Self { name, items: vec![vec![value.to_owned()]], is_list: false }
+        Self {
+            name,
+            items: vec![vec![value.to_owned()]],
+            is_list: false,
+        }
     }
 }
 
@@ -37,7 +45,13 @@ pub(crate) fn render_kustomization(random: &mut Random, mut fields: Vec<Field>) 
         text.push_str("apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n");
     }
     for field in &fields {
-        text.push_str(random.pick(&["", "", "\n", "# what follows was agreed on\n", "\n  # oddly indented\n"]));
+        text.push_str(random.pick(&[
+            "",
+            "",
+            "\n",
+            "# what follows was agreed on\n",
+            "\n  # oddly indented\n",
+        ]));
         write_field(random, field, &mut text);
     }
     text.push_str(random.pick(&["", "", "# the end\n", "\n\n"]));
@@ -45,10 +59,19 @@ pub(crate) fn render_kustomization(random: &mut Random, mut fields: Vec<Field>) 
 }
 
 fn write_field(random: &mut Random, field: &Field, text: &mut String) {
-    let is_plain = field.items.iter().all(|item| item.len() == 1 && !item[0].contains(": "));
+    let is_plain = field
+        .items
+        .iter()
+        .all(|item| item.len() == 1 && !item[0].contains(": "));
     if !field.is_list {
-        writeln!(text, "{}: {}{}", field.name, quote_randomly(random, &field.items[0][0]), trailing_comment(random))
-            .unwrap();
+        writeln!(
+            text,
+            "{}: {}{}",
+            field.name,
+            quote_randomly(random, &field.items[0][0]),
+            trailing_comment(random)
+        )
+        .unwrap();
     } else if is_plain && field.name == "resources" && random.one_in(6) {
         let items: Vec<&str> = field.items.iter().map(|item| item[0].as_str()).collect();
         writeln!(text, "{}: [{}]", field.name, items.join(", ")).unwrap();
@@ -60,8 +83,11 @@ fn write_field(random: &mut Random, field: &Field, text: &mut String) {
             if random.one_in(4) {
                 writeln!(text, "{indent}# because").unwrap();
             }
-            let first =
-                if is_plain { quote_randomly(random, &item[0]) + trailing_comment(random) } else { item[0].clone() };
+            let first = if is_plain {
+                quote_randomly(random, &item[0]) + trailing_comment(random)
+            } else {
+                item[0].clone()
+            };
             writeln!(text, "{indent}{dash}{first}").unwrap();
             for line in &item[1..] {
                 writeln!(text, "{indent}{}{line}", " ".repeat(dash.len())).unwrap();

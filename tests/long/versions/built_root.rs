@@ -18,7 +18,10 @@ impl BuiltRoot {
     }
 
     pub(crate) fn cluster(&self) -> &Value {
-        self.0.iter().find(|object| object["kind"] == "PerconaXtraDBCluster").unwrap()
+        self.0
+            .iter()
+            .find(|object| object["kind"] == "PerconaXtraDBCluster")
+            .unwrap()
     }
 
     /// Returns `spec.backup` of the cluster.
@@ -27,12 +30,21 @@ impl BuiltRoot {
     }
 
     pub(crate) fn backup_mut(&mut self) -> &mut Value {
-        let cluster = self.0.iter_mut().find(|object| object["kind"] == "PerconaXtraDBCluster").unwrap();
+        let cluster = self
+            .0
+            .iter_mut()
+            .find(|object| object["kind"] == "PerconaXtraDBCluster")
+            .unwrap();
         &mut cluster["spec"]["backup"]
     }
 
     pub(crate) fn storages(&self) -> BTreeMap<&str, &Value> {
-        self.backup()["storages"].as_object().unwrap().iter().map(|(name, value)| (name.as_str(), value)).collect()
+        self.backup()["storages"]
+            .as_object()
+            .unwrap()
+            .iter()
+            .map(|(name, value)| (name.as_str(), value))
+            .collect()
     }
 
     pub(crate) fn schedules(&self) -> &[Value] {
@@ -42,7 +54,9 @@ impl BuiltRoot {
     /// Returns the name of the binlog storage, or `None` if point-in-time recovery is off.
     pub(crate) fn binlog_storage(&self) -> Option<&str> {
         let pitr = &self.backup()["pitr"];
-        pitr["storageName"].as_str().filter(|_| pitr["enabled"] == true)
+        pitr["storageName"]
+            .as_str()
+            .filter(|_| pitr["enabled"] == true)
     }
 
     /// Returns all objects by kind and name, with `spec.backup` removed from the cluster.
@@ -52,7 +66,14 @@ impl BuiltRoot {
             if object["kind"] == "PerconaXtraDBCluster" {
                 object["spec"].as_object_mut().unwrap().remove("backup");
             }
-            (format!("{}/{}", text(&object["kind"]), text(&object["metadata"]["name"])), object)
+            (
+                format!(
+                    "{}/{}",
+                    text(&object["kind"]),
+                    text(&object["metadata"]["name"])
+                ),
+                object,
+            )
         };
         self.0.iter().map(entry).collect()
     }
@@ -66,6 +87,13 @@ pub(crate) fn text(value: &Value) -> &str {
 /// Returns `ENDPOINT/BUCKET/PREFIX` as the operator joins them, or `None` for a storage that is not S3.
 pub(crate) fn destination(storage: &Value) -> Option<String> {
     let s3 = storage.get("s3")?;
-    let prefix = s3["prefix"].as_str().map(|prefix| format!("/{prefix}")).unwrap_or_default();
-    Some(format!("{}/{}{prefix}", text(&s3["endpointUrl"]), text(&s3["bucket"])))
+    let prefix = s3["prefix"]
+        .as_str()
+        .map(|prefix| format!("/{prefix}"))
+        .unwrap_or_default();
+    Some(format!(
+        "{}/{}{prefix}",
+        text(&s3["endpointUrl"]),
+        text(&s3["bucket"])
+    ))
 }

@@ -16,12 +16,21 @@ use crate::versions::tables::read_crds;
 /// Reads the operator's custom resources from `folder` and its subfolder `backup`.
 fn read_custom_resources(folder: &Path) -> Vec<Object> {
     let files = [folder.to_owned(), folder.join("backup")].map(std::fs::read_dir);
-    let paths = files.into_iter().flatten().flatten().map(|entry| entry.unwrap().path());
+    let paths = files
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.unwrap().path());
     let texts = paths.filter(|path| path.is_file() && !path.ends_with("crd.yaml"));
-    let texts: Vec<String> = texts.map(|path| std::fs::read_to_string(path).unwrap()).collect();
+    let texts: Vec<String> = texts
+        .map(|path| std::fs::read_to_string(path).unwrap())
+        .collect();
     let documents = texts.iter().flat_map(|text| text.split("\n---"));
     let values = documents.map(|document| serde_yaml::from_str::<Value>(document).unwrap());
-    values.map(Object::new).filter(|object| object.id.group == "pxc.percona.com").collect()
+    values
+        .map(Object::new)
+        .filter(|object| object.id.group == "pxc.percona.com")
+        .collect()
 }
 
 /// Lists the fields that are new or different in `after`.
@@ -37,7 +46,9 @@ fn changed_fields(path: &str, before: &Value, after: &Value) -> Vec<String> {
         (Value::Array(before), Value::Array(after)) => {
             let items = before.iter().zip(after).enumerate();
             items
-                .flat_map(|(index, (before, after))| changed_fields(&format!("{path}[{index}]"), before, after))
+                .flat_map(|(index, (before, after))| {
+                    changed_fields(&format!("{path}[{index}]"), before, after)
+                })
                 .collect()
         }
         _ if before == after => Vec::new(),
@@ -65,7 +76,10 @@ fn collect_parsed_defaults(path: &str, node: &SchemaNode, defaults: &mut BTreeMa
     if let Some(default) = &node.default {
         defaults.insert(path.to_owned(), default.clone());
     }
-    for (name, field) in node.fields().filter(|(name, _)| !(path.is_empty() && *name == "metadata")) {
+    for (name, field) in node
+        .fields()
+        .filter(|(name, _)| !(path.is_empty() && *name == "metadata"))
+    {
         collect_parsed_defaults(&format!("{path}.{name}"), field, defaults);
     }
     for (suffix, inner) in [("[]", node.item()), ("{}", node.values())] {
@@ -81,14 +95,21 @@ fn the_embedded_schemas_know_every_field_of_the_samples() {
     for (version, _) in SAMPLES {
         let objects = read_custom_resources(&operator_files().join(version).join("deploy"));
         for Object { id, value } in &objects {
-            let schema = KindSchema::embedded(id, Some(version)).unwrap_or_else(|| panic!("no {id} of {version}"));
-            assert_eq!(schema.undeclared_fields(value), [""; 0], "{version} {id} by {}", schema.source);
+            let schema = KindSchema::embedded(id, Some(version))
+                .unwrap_or_else(|| panic!("no {id} of {version}"));
+            assert_eq!(
+                schema.undeclared_fields(value),
+                [""; 0],
+                "{version} {id} by {}",
+                schema.source
+            );
 
             // Applying defaults must not change a value that the sample sets.
             let mut defaulted = value.clone();
             schema.apply_defaults(&mut defaulted);
             assert!(
-                schema.root.are_equivalent(value, value) && changed_fields("", &defaulted, value) == [""; 0],
+                schema.root.are_equivalent(value, value)
+                    && changed_fields("", &defaulted, value) == [""; 0],
                 "{version} {id}"
             );
         }
@@ -107,10 +128,18 @@ fn parsed_schemas_have_exactly_the_defaults_of_the_crds() {
 
             let mut expected = BTreeMap::new();
             let mut actual = BTreeMap::new();
-            collect_crd_defaults("", v1.pointer("/schema/openAPIV3Schema").unwrap(), &mut expected);
+            collect_crd_defaults(
+                "",
+                v1.pointer("/schema/openAPIV3Schema").unwrap(),
+                &mut expected,
+            );
             collect_parsed_defaults("", &schema.root, &mut actual);
             assert_eq!(expected, actual);
-            eprintln!("{version} {}: {} defaults", crd["spec"]["names"]["kind"], expected.len());
+            eprintln!(
+                "{version} {}: {} defaults",
+                crd["spec"]["names"]["kind"],
+                expected.len()
+            );
         }
     }
 }
@@ -166,7 +195,10 @@ fn pruning_and_defaulting_match_a_real_api_server() {
     let schema = KindSchema::embedded(&object.id, Some("1.20.0")).unwrap();
     let mut value = object.value;
 
-    schema.undeclared_fields(&value).iter().for_each(|path| crate::support::fields::remove(&mut value, path));
+    schema
+        .undeclared_fields(&value)
+        .iter()
+        .for_each(|path| crate::support::fields::remove(&mut value, path));
     schema.apply_defaults(&mut value);
 
     assert_eq!(value, stored);

@@ -12,14 +12,37 @@ use crate::versions::repository::{ArchiveKind, RepoSpec};
 use crate::versions::samples::{ClusterCrd, SAMPLES};
 use crate::versions::validator::validate;
 
-const PROTECT: [&str; 7] = ["propose", "--format", "json", "--storage", "minio-a", "--to", "archive"];
-const RESUME: [&str; 7] = ["propose", "--format", "json", "--stage", "resume", "--confirmed-backup", "backup-1"];
+const PROTECT: [&str; 7] = [
+    "propose",
+    "--format",
+    "json",
+    "--storage",
+    "minio-a",
+    "--to",
+    "archive",
+];
+const RESUME: [&str; 7] = [
+    "propose",
+    "--format",
+    "json",
+    "--stage",
+    "resume",
+    "--confirmed-backup",
+    "backup-1",
+];
 
 /// Returns the JSON report of `propose`, and the build after the merge.
 fn propose_and_merge(repo: &TestRepo, args: &[&str], stage: &str) -> (String, BuiltRoot) {
     let run = repo.leeward(args);
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{}", run.stdout);
-    repo.git(&["merge", "-q", "--no-ff", "-m", stage, &format!("leeward/minio-a-1122/{stage}")]);
+    repo.git(&[
+        "merge",
+        "-q",
+        "--no-ff",
+        "-m",
+        stage,
+        &format!("leeward/minio-a-1122/{stage}"),
+    ]);
     (run.stdout, BuiltRoot::from_main(repo))
 }
 
@@ -29,17 +52,32 @@ fn propose_and_merge(repo: &TestRepo, args: &[&str], stage: &str) -> (String, Bu
 fn new_storages_copy_the_existing_one_except_for_the_path() {
     for (sample, _) in SAMPLES {
         let crd = ClusterCrd::load(sample);
-        let repo = RepoSpec { archive: ArchiveKind::Amazon, ..RepoSpec::new(sample) }.create();
+        let repo = RepoSpec {
+            archive: ArchiveKind::Amazon,
+            ..RepoSpec::new(sample)
+        }
+        .create();
         for (args, stage) in [(PROTECT, "protect"), (RESUME, "resume")] {
             let (_, built) = propose_and_merge(&repo, &args, stage);
             let storages = built.storages();
             for part in ["daily", "weekly", "binlogs"] {
                 let mut expected = storages["archive"].clone();
                 expected["s3"]["bucket"] = json!(format!("pxc-archive/cluster1/{part}"));
-                assert_eq!(*storages[format!("archive-{part}").as_str()], expected, "{sample}");
+                assert_eq!(
+                    *storages[format!("archive-{part}").as_str()],
+                    expected,
+                    "{sample}"
+                );
             }
-            assert_eq!(built.binlog_storage(), (stage == "resume").then_some("archive-binlogs"));
-            assert_eq!(validate(crd.schema("v1"), built.cluster()), [""; 0], "{sample}");
+            assert_eq!(
+                built.binlog_storage(),
+                (stage == "resume").then_some("archive-binlogs")
+            );
+            assert_eq!(
+                validate(crd.schema("v1"), built.cluster()),
+                [""; 0],
+                "{sample}"
+            );
         }
     }
 }
@@ -48,7 +86,11 @@ fn new_storages_copy_the_existing_one_except_for_the_path() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn moves_backups_but_not_binlogs_to_a_storage_that_takes_keys_from_a_role() {
-    let repo = RepoSpec { archive: ArchiveKind::Role, ..RepoSpec::new("1.20.0-dev") }.create();
+    let repo = RepoSpec {
+        archive: ArchiveKind::Role,
+        ..RepoSpec::new("1.20.0-dev")
+    }
+    .create();
 
     let (report, built) = propose_and_merge(&repo, &PROTECT, "protect");
 
@@ -56,6 +98,12 @@ fn moves_backups_but_not_binlogs_to_a_storage_that_takes_keys_from_a_role() {
         finding_ids(&serde_json::from_str(&report).unwrap(), "warn"),
         ["retention-frozen", "pitr-without-secret"]
     );
-    assert_eq!((built.binlog_storage(), built.schedules()[0]["storageName"].as_str()), (None, Some("archive-daily")));
+    assert_eq!(
+        (
+            built.binlog_storage(),
+            built.schedules()[0]["storageName"].as_str()
+        ),
+        (None, Some("archive-daily"))
+    );
     assert_refused(&repo.leeward(&RESUME), "pitr-without-secret", "role");
 }

@@ -59,14 +59,22 @@ pub(crate) const INVARIANTS: [(&str, Invariant); 16] = [
 ];
 
 pub(crate) fn ensure(condition: bool, message: impl Into<String>) -> Result<(), String> {
-    if condition { Ok(()) } else { Err(message.into()) }
+    if condition {
+        Ok(())
+    } else {
+        Err(message.into())
+    }
 }
 
 impl MergedStage {
     /// Returns the storages that the incident added.
     pub(crate) fn new_storages(&self) -> BTreeMap<&str, &Value> {
         let before = self.before.storages();
-        self.after.storages().into_iter().filter(|(name, _)| !before.contains_key(name)).collect()
+        self.after
+            .storages()
+            .into_iter()
+            .filter(|(name, _)| !before.contains_key(name))
+            .collect()
     }
 
     /// Returns the old and new version of each affected schedule. They are matched by index, because names change.
@@ -79,19 +87,48 @@ impl MergedStage {
 /// The operator cannot use an existing PVC. A volume must come from a claim template inside the storage.
 fn no_standalone_volume(case: &MergedStage) -> Result<(), String> {
     for object in &case.after.0 {
-        ensure(object["kind"] != "PersistentVolumeClaim", format!("stand-alone {}", object["metadata"]["name"]))?;
+        ensure(
+            object["kind"] != "PersistentVolumeClaim",
+            format!("stand-alone {}", object["metadata"]["name"]),
+        )?;
     }
-    for (name, storage) in case.after.storages().iter().filter(|(_, storage)| storage["type"] == "filesystem") {
+    for (name, storage) in case
+        .after
+        .storages()
+        .iter()
+        .filter(|(_, storage)| storage["type"] == "filesystem")
+    {
         let claim = &storage["volume"]["persistentVolumeClaim"];
-        let fields: BTreeSet<&str> = claim.as_object().into_iter().flatten().map(|(name, _)| name.as_str()).collect();
+        let fields: BTreeSet<&str> = claim
+            .as_object()
+            .into_iter()
+            .flatten()
+            .map(|(name, _)| name.as_str())
+            .collect();
         let allowed = BTreeSet::from(["accessModes", "resources", "storageClassName"]);
-        ensure(!fields.is_empty() && fields.is_subset(&allowed), format!("claim of {name} is {claim}"))?;
-        ensure(storage["volume"].as_object().unwrap().len() == 1, format!("volume of {name} has more than a claim"))?;
+        ensure(
+            !fields.is_empty() && fields.is_subset(&allowed),
+            format!("claim of {name} is {claim}"),
+        )?;
+        ensure(
+            storage["volume"].as_object().unwrap().len() == 1,
+            format!("volume of {name} has more than a claim"),
+        )?;
     }
-    let uses_volumes = |schedule: &Value| case.after.storages()[text(&schedule["storageName"])]["type"] == "filesystem";
-    let on_volumes = case.affected_schedules().filter(|(_, new)| uses_volumes(new)).count();
+    let uses_volumes = |schedule: &Value| {
+        case.after.storages()[text(&schedule["storageName"])]["type"] == "filesystem"
+    };
+    let on_volumes = case
+        .affected_schedules()
+        .filter(|(_, new)| uses_volumes(new))
+        .count();
     ensure(
-        on_volumes == if case.kind == RecoveryKind::Buffer { AFFECTED_SCHEDULES.len() } else { 0 },
+        on_volumes
+            == if case.kind == RecoveryKind::Buffer {
+                AFFECTED_SCHEDULES.len()
+            } else {
+                0
+            },
         format!("{on_volumes} on volumes"),
     )
 }
@@ -104,11 +141,16 @@ fn old_storages_are_unchanged(case: &MergedStage) -> Result<(), String> {
         let has_failed = FAILED_STORAGES.contains(&name);
         match case.kind {
             RecoveryKind::NewSecret if has_failed => {
-                ensure(new["s3"]["credentialsSecret"] == "minio-a-r2", format!("{name} has its old Secret"))?;
+                ensure(
+                    new["s3"]["credentialsSecret"] == "minio-a-r2",
+                    format!("{name} has its old Secret"),
+                )?;
                 new["s3"]["credentialsSecret"] = old["s3"]["credentialsSecret"].clone();
             }
             RecoveryKind::SameSecret if case.before.binlog_storage() == Some(name) => {
-                let annotations = new["annotations"].as_object_mut().ok_or(format!("{name} is not annotated"))?;
+                let annotations = new["annotations"]
+                    .as_object_mut()
+                    .ok_or(format!("{name} is not annotated"))?;
                 let before = annotations.len();
                 annotations.retain(|key, _| !key.starts_with("leeward/"));
                 ensure(
@@ -129,31 +171,51 @@ fn old_storages_are_unchanged(case: &MergedStage) -> Result<(), String> {
 
 /// Each new storage is complete, and a schedule or the binlog collector writes to it.
 fn new_storages_are_used(case: &MergedStage) -> Result<(), String> {
-    let mut used: BTreeSet<&str> =
-        case.after.schedules().iter().map(|schedule| text(&schedule["storageName"])).collect();
+    let mut used: BTreeSet<&str> = case
+        .after
+        .schedules()
+        .iter()
+        .map(|schedule| text(&schedule["storageName"]))
+        .collect();
     used.extend(case.after.backup()["pitr"]["storageName"].as_str());
     for (name, storage) in case.new_storages() {
         ensure(used.contains(name), format!("nothing writes to {name}"))?;
         if storage["type"] == "s3" {
             for field in ["bucket", "credentialsSecret", "endpointUrl"] {
-                ensure(!text(&storage["s3"][field]).is_empty(), format!("{name} has no {field}"))?;
+                ensure(
+                    !text(&storage["s3"][field]).is_empty(),
+                    format!("{name} has no {field}"),
+                )?;
             }
         }
     }
     for (_, new) in case.affected_schedules() {
         let has_moved = !FAILED_STORAGES.contains(&text(&new["storageName"]));
-        ensure(has_moved == case.kind.moves_schedules(), format!("{} is on {}", new["name"], new["storageName"]))?;
+        ensure(
+            has_moved == case.kind.moves_schedules(),
+            format!("{} is on {}", new["name"], new["storageName"]),
+        )?;
     }
-    let may_add = matches!(case.kind, RecoveryKind::Failover | RecoveryKind::ExistingStorage | RecoveryKind::Buffer);
-    ensure(may_add || case.new_storages().is_empty(), "a rotation added a storage")
+    let may_add = matches!(
+        case.kind,
+        RecoveryKind::Failover | RecoveryKind::ExistingStorage | RecoveryKind::Buffer
+    );
+    ensure(
+        may_add || case.new_storages().is_empty(),
+        "a rotation added a storage",
+    )
 }
 
 /// Only `spec.backup` changes. The operator has no backup Deployment or `CronJob` that would need a restart.
 fn nothing_else_changes(case: &MergedStage) -> Result<(), String> {
     let old = case.before.without_backup_spec();
     let new = case.after.without_backup_spec();
-    let names = |objects: &BTreeMap<String, Value>| objects.keys().cloned().collect::<Vec<_>>().join(", ");
-    ensure(names(&old) == names(&new), format!("objects were {} and are {}", names(&old), names(&new)))?;
+    let names =
+        |objects: &BTreeMap<String, Value>| objects.keys().cloned().collect::<Vec<_>>().join(", ");
+    ensure(
+        names(&old) == names(&new),
+        format!("objects were {} and are {}", names(&old), names(&new)),
+    )?;
     ensure(old == new, "an object outside the backup block differs")
 }
 
@@ -161,13 +223,25 @@ fn nothing_else_changes(case: &MergedStage) -> Result<(), String> {
 fn new_storages_can_be_probed(case: &MergedStage) -> Result<(), String> {
     for (name, storage) in case.new_storages() {
         let endpoint = text(&storage["s3"]["endpointUrl"]);
-        let host = endpoint.strip_prefix("https://").or_else(|| endpoint.strip_prefix("http://"));
-        let is_plain = storage["type"] != "s3" || host.is_some_and(|host| !host.is_empty() && !host.contains('/'));
+        let host = endpoint
+            .strip_prefix("https://")
+            .or_else(|| endpoint.strip_prefix("http://"));
+        let is_plain = storage["type"] != "s3"
+            || host.is_some_and(|host| !host.is_empty() && !host.contains('/'));
         ensure(is_plain, format!("endpoint of {name} is {endpoint}"))?;
-        ensure(endpoint != FAILED_ENDPOINT, format!("{name} is on the endpoint that failed"))?;
-        ensure(storage["s3"].get("prefix").is_none(), format!("{name} has a prefix that PITR ignores"))?;
+        ensure(
+            endpoint != FAILED_ENDPOINT,
+            format!("{name} is on the endpoint that failed"),
+        )?;
+        ensure(
+            storage["s3"].get("prefix").is_none(),
+            format!("{name} has a prefix that PITR ignores"),
+        )?;
     }
-    let runs_mc = case.files.values().any(|(_, after)| after.contains("mc ls") || after.contains("mc alias"));
+    let runs_mc = case
+        .files
+        .values()
+        .any(|(_, after)| after.contains("mc ls") || after.contains("mc alias"));
     ensure(!runs_mc, "a rendered file runs mc")
 }
 
@@ -177,15 +251,29 @@ fn only_overlay_files_change(case: &MergedStage) -> Result<(), String> {
     for (path, (before, after)) in &case.files {
         if *path == kustomization {
             let mut lines = after.lines();
-            ensure(before.lines().all(|line| lines.any(|kept| kept == line)), format!("{path} lost a line"))?;
+            ensure(
+                before.lines().all(|line| lines.any(|kept| kept == line)),
+                format!("{path} lost a line"),
+            )?;
         } else {
-            ensure(path.starts_with(&format!("{ROOT}/recovery/")), format!("{path} is outside the overlay"))?;
+            ensure(
+                path.starts_with(&format!("{ROOT}/recovery/")),
+                format!("{path} is outside the overlay"),
+            )?;
         }
     }
-    let suggests_live_edit = ["kubectl patch", "kubectl edit", "kubectl apply", "kubectl rollout"]
-        .iter()
-        .any(|command| case.report.contains(command));
-    ensure(!case.files.is_empty() && !suggests_live_edit, "there is no commit, or the report tells to edit the cluster")
+    let suggests_live_edit = [
+        "kubectl patch",
+        "kubectl edit",
+        "kubectl apply",
+        "kubectl rollout",
+    ]
+    .iter()
+    .any(|command| case.report.contains(command));
+    ensure(
+        !case.files.is_empty() && !suggests_live_edit,
+        "there is no commit, or the report tells to edit the cluster",
+    )
 }
 
 /// The report names each risk to old backups and binlogs exactly when it applies.
@@ -193,27 +281,53 @@ fn risks_are_reported(case: &MergedStage) -> Result<(), String> {
     let has_finding = |id: &str| case.report.contains(&format!("\"id\": \"{id}\""));
     let protects = case.stage == ScenarioStage::Protect;
     let moves = protects && case.kind.moves_schedules();
-    let stops_binlogs = protects && case.pitr == PitrState::On && case.kind != RecoveryKind::SameSecret;
+    let stops_binlogs =
+        protects && case.pitr == PitrState::On && case.kind != RecoveryKind::SameSecret;
     let mentions_purge = case.report.contains("binlog_expire_logs_seconds");
 
-    ensure(has_finding("retention-frozen") == moves, "retention-frozen is missing or unexpected")?;
-    ensure(has_finding("bucket-lifecycle") == moves, "bucket-lifecycle is missing or unexpected")?;
-    ensure(has_finding("pitr-gap") == stops_binlogs, "pitr-gap is missing or unexpected")?;
-    ensure(mentions_purge == stops_binlogs, "the warning about purged binlogs is missing or unexpected")
+    ensure(
+        has_finding("retention-frozen") == moves,
+        "retention-frozen is missing or unexpected",
+    )?;
+    ensure(
+        has_finding("bucket-lifecycle") == moves,
+        "bucket-lifecycle is missing or unexpected",
+    )?;
+    ensure(
+        has_finding("pitr-gap") == stops_binlogs,
+        "pitr-gap is missing or unexpected",
+    )?;
+    ensure(
+        mentions_purge == stops_binlogs,
+        "the warning about purged binlogs is missing or unexpected",
+    )
 }
 
 /// An unreachable binlog bucket stops every backup, so `protect` turns the collector off and `resume` turns it on.
 fn binlogs_pause_until_resume(case: &MergedStage) -> Result<(), String> {
     let is_on = case.after.binlog_storage().is_some();
     let may_run = case.kind == RecoveryKind::SameSecret || case.stage == ScenarioStage::Resume;
-    ensure(is_on == (may_run && case.pitr == PitrState::On), format!("collector is on: {is_on}"))?;
+    ensure(
+        is_on == (may_run && case.pitr == PitrState::On),
+        format!("collector is on: {is_on}"),
+    )?;
 
     let storage = text(&case.after.backup()["pitr"]["storageName"]);
-    let binlogs_move =
-        matches!(case.kind, RecoveryKind::Failover | RecoveryKind::ExistingStorage) && case.pitr == PitrState::On;
-    ensure(FAILED_STORAGES.contains(&storage) != binlogs_move, format!("binlogs point at {storage}"))?;
+    let binlogs_move = matches!(
+        case.kind,
+        RecoveryKind::Failover | RecoveryKind::ExistingStorage
+    ) && case.pitr == PitrState::On;
+    ensure(
+        FAILED_STORAGES.contains(&storage) != binlogs_move,
+        format!("binlogs point at {storage}"),
+    )?;
 
     let storages = case.after.storages();
-    let location = storages.get(storage).and_then(|storage| destination(storage));
-    ensure(!is_on || location.is_some(), format!("binlogs would go to {storage}, which is not an S3 storage"))
+    let location = storages
+        .get(storage)
+        .and_then(|storage| destination(storage));
+    ensure(
+        !is_on || location.is_some(),
+        format!("binlogs would go to {storage}, which is not an S3 storage"),
+    )
 }

@@ -15,7 +15,9 @@ use crate::versions::built_root::BuiltRoot;
 use crate::versions::invariants::{INVARIANTS, MergedStage};
 use crate::versions::repository::{PitrState, ROOT, RepoSpec, WeeklyStart};
 use crate::versions::samples::{ClusterCrd, SAMPLES, minor_version};
-use crate::versions::scenario::{ExpectedOutcome, PROTECT, RESUME, SCENARIOS, Scenario, ScenarioStage, ScenarioStep};
+use crate::versions::scenario::{
+    ExpectedOutcome, PROTECT, RESUME, SCENARIOS, Scenario, ScenarioStage, ScenarioStep,
+};
 use crate::versions::validator::validate;
 
 /// Running the suggested commands is slow and independent of the sample, so only the scenarios on this one do it.
@@ -46,7 +48,13 @@ pub(crate) fn run_scenario(
 ) -> Option<MergedStage> {
     let repo = spec.create();
     let before = BuiltRoot::from_main(&repo);
-    let runner = ScenarioRunner { scenario, repo, crd, spec, before };
+    let runner = ScenarioRunner {
+        scenario,
+        repo,
+        crd,
+        spec,
+        before,
+    };
     runner.check_schema(&runner.before);
 
     let mut last = None;
@@ -80,7 +88,13 @@ impl ScenarioRunner<'_> {
     fn expect_commit(&self, step: &ScenarioStep) -> MergedStage {
         let before = self.snapshot_user_state();
         let run = self.run(step);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{}: {}", self.scenario.name, run.stdout);
+        assert_eq!(
+            (run.code, run.stderr.as_str()),
+            (0, ""),
+            "{}: {}",
+            self.scenario.name,
+            run.stdout
+        );
         assert_eq!(
             self.snapshot_user_state(),
             before,
@@ -88,13 +102,26 @@ impl ScenarioRunner<'_> {
             self.scenario.name
         );
 
-        let stage = if step.stage == ScenarioStage::Protect { "protect" } else { "resume" };
+        let stage = if step.stage == ScenarioStage::Protect {
+            "protect"
+        } else {
+            "resume"
+        };
         let branch = format!("leeward/minio-a-1122/{stage}");
         let files = self.changed_files(&branch);
-        let is_component = self.repo.show(&branch, &format!("{ROOT}/kustomization.yaml")).contains("components:");
-        assert_eq!(is_component, self.spec.activation == "auto", "{}", self.scenario.name);
+        let is_component = self
+            .repo
+            .show(&branch, &format!("{ROOT}/kustomization.yaml"))
+            .contains("components:");
+        assert_eq!(
+            is_component,
+            self.spec.activation == "auto",
+            "{}",
+            self.scenario.name
+        );
 
-        self.repo.git(&["merge", "-q", "--no-ff", "-m", stage, &branch]);
+        self.repo
+            .git(&["merge", "-q", "--no-ff", "-m", stage, &branch]);
         let case = MergedStage {
             kind: self.scenario.kind,
             stage: step.stage,
@@ -106,7 +133,13 @@ impl ScenarioRunner<'_> {
         };
         self.check_schema(&case.after);
         for (name, check) in INVARIANTS {
-            assert_eq!(check(&case), Ok(()), "{}, {stage}: {name}\n{:#}", self.scenario.name, case.after.backup());
+            assert_eq!(
+                check(&case),
+                Ok(()),
+                "{}, {stage}: {name}\n{:#}",
+                self.scenario.name,
+                case.after.backup()
+            );
         }
         case
     }
@@ -116,7 +149,12 @@ impl ScenarioRunner<'_> {
         let before = self.repo.snapshot();
         let run = self.run(step);
         assert_refused(&run, id, self.scenario.name);
-        assert_eq!(self.repo.snapshot(), before, "{}: a refused run changed something", self.scenario.name);
+        assert_eq!(
+            self.repo.snapshot(),
+            before,
+            "{}: a refused run changed something",
+            self.scenario.name
+        );
     }
 
     /// Returns the work tree, the index and all refs except leeward's branches.
@@ -130,9 +168,17 @@ impl ScenarioRunner<'_> {
     fn changed_files(&self, branch: &str) -> BTreeMap<String, (String, String)> {
         let paths = self.repo.git(&["diff", "--name-only", "main", branch]);
         let read = |revision: &str, path: &str| {
-            String::from_utf8(self.repo.try_git(&["show", &format!("{revision}:{path}")]).stdout).unwrap()
+            String::from_utf8(
+                self.repo
+                    .try_git(&["show", &format!("{revision}:{path}")])
+                    .stdout,
+            )
+            .unwrap()
         };
-        paths.lines().map(|path| (path.to_owned(), (read("main", path), read(branch, path)))).collect()
+        paths
+            .lines()
+            .map(|path| (path.to_owned(), (read("main", path), read(branch, path))))
+            .collect()
     }
 
     /// Validates the cluster against the API version of its manifest, and against the storage version `v1`.
@@ -155,17 +201,28 @@ pub(crate) fn assert_refused(run: &Run, id: &str, name: &str) {
     let refusing: Vec<&str> = finding_ids(&report, "refuse");
     assert_eq!(refusing, [id], "{name}: {}", run.stdout);
     assert!(
-        run.stderr.starts_with(&format!("error: the recovery of `pxc/cluster1` is refused: {id}: ")),
+        run.stderr.starts_with(&format!(
+            "error: the recovery of `pxc/cluster1` is refused: {id}: "
+        )),
         "{}",
         run.stderr
     );
-    assert!(report["proposal"].is_null() && report["files"] == Value::Array(Vec::new()), "{}", run.stdout);
+    assert!(
+        report["proposal"].is_null() && report["files"] == Value::Array(Vec::new()),
+        "{}",
+        run.stdout
+    );
 }
 
 /// Returns the ids of the findings at `level` for the first cluster of a report.
 pub(crate) fn finding_ids<'a>(report: &'a Value, level: &str) -> Vec<&'a str> {
-    let all = report["clusters"][0]["findings"].as_array().unwrap_or_else(|| panic!("no plan: {report}"));
-    all.iter().filter(|finding| finding["level"] == level).map(|finding| finding["id"].as_str().unwrap()).collect()
+    let all = report["clusters"][0]["findings"]
+        .as_array()
+        .unwrap_or_else(|| panic!("no plan: {report}"));
+    all.iter()
+        .filter(|finding| finding["level"] == level)
+        .map(|finding| finding["id"].as_str().unwrap())
+        .collect()
 }
 
 /// Returns the default settings, with the `apiVersion` that the operator version uses in its manifests.
@@ -175,7 +232,10 @@ fn repo_spec(sample: &'static str) -> RepoSpec {
         11 => "v1-11-0",
         _ => "v1",
     };
-    RepoSpec { api_version, ..RepoSpec::new(sample) }
+    RepoSpec {
+        api_version,
+        ..RepoSpec::new(sample)
+    }
 }
 
 /// Runs all scenarios. Those that move schedules and binlogs run again with schedules that never start together.
@@ -183,28 +243,55 @@ fn run_all_scenarios(sample: &'static str) {
     let crd = ClusterCrd::load(sample);
     let mut counts = RunCounts::default();
     for scenario in &SCENARIOS {
-        let spec = RepoSpec { pitr: scenario.pitr, ..repo_spec(sample) };
+        let spec = RepoSpec {
+            pitr: scenario.pitr,
+            ..repo_spec(sample)
+        };
         drop(run_scenario(&crd, &spec, scenario, &mut counts));
         if scenario.kind.moves_schedules() && scenario.pitr == PitrState::On {
             drop(run_scenario(
                 &crd,
-                &RepoSpec { weekly_start: WeeklyStart::HalfHourLater, ..spec },
+                &RepoSpec {
+                    weekly_start: WeeklyStart::HalfHourLater,
+                    ..spec
+                },
                 scenario,
                 &mut counts,
             ));
         }
     }
-    eprintln!("{sample}: {} runs, {counts:?}", counts.commits + counts.refusals);
-    assert_eq!(counts, RunCounts { commits: 17, refusals: 17 });
+    eprintln!(
+        "{sample}: {} runs, {counts:?}",
+        counts.commits + counts.refusals
+    );
+    assert_eq!(
+        counts,
+        RunCounts {
+            commits: 17,
+            refusals: 17
+        }
+    );
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn fails_over_on_every_operator_version() {
-    let failover = Scenario { steps: &[PROTECT, RESUME], ..SCENARIOS[0] };
-    for sample in ["1.10.0", "1.11.0"].into_iter().chain(SAMPLES.map(|(version, _)| version)) {
-        run_scenario(&ClusterCrd::load(sample), &repo_spec(sample), &failover, &mut RunCounts::default()).unwrap();
+    let failover = Scenario {
+        steps: &[PROTECT, RESUME],
+        ..SCENARIOS[0]
+    };
+    for sample in ["1.10.0", "1.11.0"]
+        .into_iter()
+        .chain(SAMPLES.map(|(version, _)| version))
+    {
+        run_scenario(
+            &ClusterCrd::load(sample),
+            &repo_spec(sample),
+            &failover,
+            &mut RunCounts::default(),
+        )
+        .unwrap();
     }
 }
 
@@ -283,12 +370,31 @@ fn an_appended_patch_recovers_a_cluster_with_an_older_api_version() {
     let mut counts = RunCounts::default();
     for (api_version, sample) in [("v1-10-0", "1.17.0"), ("v1-11-0", "1.20.0-dev")] {
         let crd = ClusterCrd::load(sample);
-        for scenario in SCENARIOS.iter().filter(|scenario| scenario.pitr == PitrState::On) {
-            let spec = RepoSpec { api_version, activation: "append", ..RepoSpec::new(sample) };
+        for scenario in SCENARIOS
+            .iter()
+            .filter(|scenario| scenario.pitr == PitrState::On)
+        {
+            let spec = RepoSpec {
+                api_version,
+                activation: "append",
+                ..RepoSpec::new(sample)
+            };
             let case = run_scenario(&crd, &spec, scenario, &mut counts).unwrap();
-            assert_eq!(case.after.cluster()["apiVersion"], format!("pxc.percona.com/{api_version}"));
+            assert_eq!(
+                case.after.cluster()["apiVersion"],
+                format!("pxc.percona.com/{api_version}")
+            );
         }
     }
-    eprintln!("older served versions: {} runs, {counts:?}", counts.commits + counts.refusals);
-    assert_eq!(counts, RunCounts { commits: 16, refusals: 14 });
+    eprintln!(
+        "older served versions: {} runs, {counts:?}",
+        counts.commits + counts.refusals
+    );
+    assert_eq!(
+        counts,
+        RunCounts {
+            commits: 16,
+            refusals: 14
+        }
+    );
 }

@@ -85,7 +85,11 @@ impl RepoSpec {
             pitr: PitrState::On,
             archive: ArchiveKind::Server,
             activation: "auto",
-            retention_field: if minor_version(sample) <= 17 { RetentionField::Keep } else { RetentionField::Retention },
+            retention_field: if minor_version(sample) <= 17 {
+                RetentionField::Keep
+            } else {
+                RetentionField::Retention
+            },
             has_ca: minor_version(sample) >= 19,
         }
     }
@@ -94,14 +98,20 @@ impl RepoSpec {
         let repo = TestRepo::empty();
         let crd = ClusterCrd::load(self.sample);
         let sample = crd.prune(&read_sample(self.sample));
-        let sample = sample.replace("pxc.percona.com/v1\n", &format!("pxc.percona.com/{}\n", self.api_version));
+        let sample = sample.replace(
+            "pxc.percona.com/v1\n",
+            &format!("pxc.percona.com/{}\n", self.api_version),
+        );
 
         repo.write("base/pxc/cr.yaml", &sample);
         repo.write("base/pxc/kustomization.yaml", "resources:\n- cr.yaml\n");
         repo.write(&format!("{ROOT}/kustomization.yaml"), KUSTOMIZATION);
         repo.write("fleet/pxc/kustomization.yaml", FLEET);
         repo.write("fleet/pxc/credentials.yaml", CREDENTIALS);
-        repo.write("fleet/pxc/backup.yaml", &crd.prune(&self.render_backup_patch()));
+        repo.write(
+            "fleet/pxc/backup.yaml",
+            &crd.prune(&self.render_backup_patch()),
+        );
         repo.write("leeward.yaml", &self.render_config());
         repo.commit("first");
         repo
@@ -121,7 +131,9 @@ impl RepoSpec {
             CrVersion::Is(version) => format!("  crVersion: {version}\n"),
         };
         let archive = match self.archive {
-            ArchiveKind::Server => "endpointUrl: https://s3.archive.example, credentialsSecret: archive-credentials, ",
+            ArchiveKind::Server => {
+                "endpointUrl: https://s3.archive.example, credentialsSecret: archive-credentials, "
+            }
             ArchiveKind::Amazon => "credentialsSecret: archive-credentials, ",
             ArchiveKind::Role => "",
         };
@@ -130,16 +142,39 @@ impl RepoSpec {
             .replace("API", self.api_version)
             .replace("  CR_VERSION\n", &cr_version)
             .replace("FAILED", FAILED_ENDPOINT)
-            .replace("WEEKLY", if self.weekly_start == WeeklyStart::SameMinute { "0 0 * * 6" } else { "30 0 * * 6" })
-            .replace("ENABLED", if self.pitr == PitrState::On { "true" } else { "false" });
+            .replace(
+                "WEEKLY",
+                if self.weekly_start == WeeklyStart::SameMinute {
+                    "0 0 * * 6"
+                } else {
+                    "30 0 * * 6"
+                },
+            )
+            .replace(
+                "ENABLED",
+                if self.pitr == PitrState::On {
+                    "true"
+                } else {
+                    "false"
+                },
+            );
         text.replace("KEEPS_7", &retention(7, true))
             .replace("KEEPS_4", &retention(4, false))
             .replace("KEEPS_12", &retention(12, true))
     }
 
     fn render_config(&self) -> String {
-        let operator = self.operator.map(|version| format!("    operatorVersion: {version}\n")).unwrap_or_default();
-        let ca = if self.has_ca { "    ca: {secret: minio-b-ca, key: ca.crt}\n" } else { "" };
-        CONFIG.replace("    CA\n", ca).replace("    OPERATOR\n", &operator)
+        let operator = self
+            .operator
+            .map(|version| format!("    operatorVersion: {version}\n"))
+            .unwrap_or_default();
+        let ca = if self.has_ca {
+            "    ca: {secret: minio-b-ca, key: ca.crt}\n"
+        } else {
+            ""
+        };
+        CONFIG
+            .replace("    CA\n", ca)
+            .replace("    OPERATOR\n", &operator)
     }
 }

@@ -36,8 +36,10 @@ fn missing_fields(version: &str) -> Option<&'static [&'static str]> {
 
 pub(crate) fn read_sample(version: &str) -> String {
     if missing_fields(version).is_some() {
-        return read_sample(OLDEST_WITH_SCHEMA)
-            .replace(&format!("crVersion: {OLDEST_WITH_SCHEMA}"), &format!("crVersion: {version}"));
+        return read_sample(OLDEST_WITH_SCHEMA).replace(
+            &format!("crVersion: {OLDEST_WITH_SCHEMA}"),
+            &format!("crVersion: {version}"),
+        );
     }
     std::fs::read_to_string(operator_files().join(version).join("deploy/cr.yaml")).unwrap()
 }
@@ -73,7 +75,9 @@ impl ClusterCrd {
 
         let (_, path) = SAMPLES.iter().find(|(name, _)| *name == version).unwrap();
         let text = std::fs::read_to_string(operator_files().join(path)).unwrap();
-        let document = text.split("\n---\n").find(|document| document.contains("\n    kind: PerconaXtraDBCluster\n"));
+        let document = text
+            .split("\n---\n")
+            .find(|document| document.contains("\n    kind: PerconaXtraDBCluster\n"));
         Self(serde_yaml::from_str(document.unwrap()).unwrap())
     }
 
@@ -81,18 +85,34 @@ impl ClusterCrd {
     pub(crate) fn prune(&self, manifest: &str) -> String {
         let mut object: Value = serde_yaml::from_str(manifest).unwrap();
         let errors = validate(self.schema("v1"), &object);
-        let pruned: Vec<&str> = errors.iter().filter_map(|error| error.strip_suffix(": pruned")).collect();
+        let pruned: Vec<&str> = errors
+            .iter()
+            .filter_map(|error| error.strip_suffix(": pruned"))
+            .collect();
         for path in &pruned {
             let (parent, field) = path.rsplit_once('/').unwrap();
-            drop(object.pointer_mut(parent).unwrap().as_object_mut().unwrap().remove(field));
+            drop(
+                object
+                    .pointer_mut(parent)
+                    .unwrap()
+                    .as_object_mut()
+                    .unwrap()
+                    .remove(field),
+            );
         }
-        if pruned.is_empty() { manifest.to_owned() } else { serde_yaml::to_string(&object).unwrap() }
+        if pruned.is_empty() {
+            manifest.to_owned()
+        } else {
+            serde_yaml::to_string(&object).unwrap()
+        }
     }
 
     /// Returns the schema of an API version such as `v1`.
     pub(crate) fn schema(&self, name: &str) -> &Value {
         let versions = self.0["spec"]["versions"].as_array().unwrap();
-        let version = versions.iter().find(|version| version["name"] == name && version["served"] == true);
+        let version = versions
+            .iter()
+            .find(|version| version["name"] == name && version["served"] == true);
         version.unwrap().pointer("/schema/openAPIV3Schema").unwrap()
     }
 }
@@ -104,9 +124,13 @@ fn remove_property(schema: &mut Value, field: &str) {
             if let Some(Value::Object(properties)) = fields.get_mut("properties") {
                 properties.remove(field);
             }
-            fields.values_mut().for_each(|inner| remove_property(inner, field));
+            fields
+                .values_mut()
+                .for_each(|inner| remove_property(inner, field));
         }
-        Value::Array(items) => items.iter_mut().for_each(|inner| remove_property(inner, field)),
+        Value::Array(items) => items
+            .iter_mut()
+            .for_each(|inner| remove_property(inner, field)),
         _ => {}
     }
 }

@@ -51,25 +51,42 @@ pub(crate) struct Scenario {
     pub(crate) steps: &'static [ScenarioStep],
 }
 
-pub(crate) const PROTECT: ScenarioStep =
-    ScenarioStep { stage: ScenarioStage::Protect, args: &[], outcome: ExpectedOutcome::Commits };
+pub(crate) const PROTECT: ScenarioStep = ScenarioStep {
+    stage: ScenarioStage::Protect,
+    args: &[],
+    outcome: ExpectedOutcome::Commits,
+};
 pub(crate) const RESUME: ScenarioStep = ScenarioStep {
     stage: ScenarioStage::Resume,
     args: &["--confirmed-backup", "backup-1"],
     outcome: ExpectedOutcome::Commits,
 };
 /// `resume` without a confirmed backup.
-const UNCONFIRMED: ScenarioStep =
-    ScenarioStep { stage: ScenarioStage::Resume, args: &[], outcome: ExpectedOutcome::Refuses("unconfirmed") };
+const UNCONFIRMED: ScenarioStep = ScenarioStep {
+    stage: ScenarioStage::Resume,
+    args: &[],
+    outcome: ExpectedOutcome::Refuses("unconfirmed"),
+};
 /// `resume` for an incident that paused nothing.
-const NO_RESUME: ScenarioStep = ScenarioStep { outcome: ExpectedOutcome::Refuses("stage-unknown"), ..RESUME };
+const NO_RESUME: ScenarioStep = ScenarioStep {
+    outcome: ExpectedOutcome::Refuses("stage-unknown"),
+    ..RESUME
+};
 /// `resume` while backups go to volumes, which cannot store binlogs.
-const NO_BINLOGS: ScenarioStep = ScenarioStep { outcome: ExpectedOutcome::Refuses("buffer-resume"), ..RESUME };
+const NO_BINLOGS: ScenarioStep = ScenarioStep {
+    outcome: ExpectedOutcome::Refuses("buffer-resume"),
+    ..RESUME
+};
 /// `resume` before `protect`.
-const TOO_EARLY: ScenarioStep = ScenarioStep { outcome: ExpectedOutcome::Refuses("stage-order"), ..RESUME };
+const TOO_EARLY: ScenarioStep = ScenarioStep {
+    outcome: ExpectedOutcome::Refuses("stage-order"),
+    ..RESUME
+};
 /// `protect` when no change in Git would help.
-const NOTHING_TO_CHANGE: ScenarioStep =
-    ScenarioStep { outcome: ExpectedOutcome::Refuses("nothing-to-change"), ..PROTECT };
+const NOTHING_TO_CHANGE: ScenarioStep = ScenarioStep {
+    outcome: ExpectedOutcome::Refuses("nothing-to-change"),
+    ..PROTECT
+};
 
 const FAILOVER: &[&str] = &["--to", "minio-b"];
 const TO_EXISTING: &[&str] = &["--to", "archive"];
@@ -79,7 +96,13 @@ const ROTATE_TO_NEW_SECRET: &[&str] = &["--action", "rotate", "--credentials-sec
 
 /// Every kind of recovery, with and without point-in-time recovery.
 pub(crate) const SCENARIOS: [Scenario; 10] = [
-    scenario("failover", RecoveryKind::Failover, PitrState::On, FAILOVER, &[TOO_EARLY, PROTECT, UNCONFIRMED, RESUME]),
+    scenario(
+        "failover",
+        RecoveryKind::Failover,
+        PitrState::On,
+        FAILOVER,
+        &[TOO_EARLY, PROTECT, UNCONFIRMED, RESUME],
+    ),
     scenario(
         "failover without binlogs",
         RecoveryKind::Failover,
@@ -101,9 +124,27 @@ pub(crate) const SCENARIOS: [Scenario; 10] = [
         TO_EXISTING,
         &[PROTECT, NO_RESUME],
     ),
-    scenario("buffer", RecoveryKind::Buffer, PitrState::On, BUFFER, &[PROTECT, NO_BINLOGS]),
-    scenario("buffer without binlogs", RecoveryKind::Buffer, PitrState::Off, BUFFER, &[PROTECT, NO_RESUME]),
-    scenario("rotate under the same name", RecoveryKind::SameSecret, PitrState::On, ROTATE, &[PROTECT, NO_RESUME]),
+    scenario(
+        "buffer",
+        RecoveryKind::Buffer,
+        PitrState::On,
+        BUFFER,
+        &[PROTECT, NO_BINLOGS],
+    ),
+    scenario(
+        "buffer without binlogs",
+        RecoveryKind::Buffer,
+        PitrState::Off,
+        BUFFER,
+        &[PROTECT, NO_RESUME],
+    ),
+    scenario(
+        "rotate under the same name",
+        RecoveryKind::SameSecret,
+        PitrState::On,
+        ROTATE,
+        &[PROTECT, NO_RESUME],
+    ),
     scenario(
         "rotate under the same name without binlogs",
         RecoveryKind::SameSecret,
@@ -134,7 +175,13 @@ const fn scenario(
     args: &'static [&'static str],
     steps: &'static [ScenarioStep],
 ) -> Scenario {
-    Scenario { name, kind, pitr, args, steps }
+    Scenario {
+        name,
+        kind,
+        pitr,
+        args,
+        steps,
+    }
 }
 
 impl RecoveryKind {
@@ -153,7 +200,11 @@ impl Scenario {
             RecoveryKind::Failover | RecoveryKind::ExistingStorage => &["--action", "failover"],
             RecoveryKind::Buffer => &["--action", "buffer"],
         };
-        let stage: &[&str] = if step.stage == ScenarioStage::Protect { &[] } else { &["--stage", "resume"] };
+        let stage: &[&str] = if step.stage == ScenarioStage::Protect {
+            &[]
+        } else {
+            &["--stage", "resume"]
+        };
         [&start, action, stage, step.args].concat()
     }
 }

@@ -12,7 +12,12 @@ use crate::versions::repository::{PitrState, RepoSpec};
 /// Returns the JSON report of `propose`, and the build after the merge.
 fn propose_and_merge(repo: &TestRepo, args: &[&str]) -> (Value, BuiltRoot) {
     let run = repo.leeward(&[&["propose", "--format", "json"], args].concat());
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{args:?}: {}", run.stdout);
+    assert_eq!(
+        (run.code, run.stderr.as_str()),
+        (0, ""),
+        "{args:?}: {}",
+        run.stdout
+    );
     let report: Value = serde_json::from_str(&run.stdout).unwrap();
     let branch = report["proposal"]["branch"].as_str().unwrap().to_owned();
     repo.git(&["merge", "-q", "--no-ff", "-m", &branch, &branch]);
@@ -22,11 +27,18 @@ fn propose_and_merge(repo: &TestRepo, args: &[&str]) -> (Value, BuiltRoot) {
 /// Returns `pitr.enabled` and `pitr.storageName`.
 fn pitr_settings(built: &BuiltRoot) -> (bool, &str) {
     let pitr = &built.backup()["pitr"];
-    (pitr["enabled"].as_bool().unwrap(), pitr["storageName"].as_str().unwrap())
+    (
+        pitr["enabled"].as_bool().unwrap(),
+        pitr["storageName"].as_str().unwrap(),
+    )
 }
 
 fn schedule_names(built: &BuiltRoot) -> Vec<&str> {
-    built.schedules().iter().map(|schedule| schedule["name"].as_str().unwrap()).collect()
+    built
+        .schedules()
+        .iter()
+        .map(|schedule| schedule["name"].as_str().unwrap())
+        .collect()
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
@@ -34,19 +46,58 @@ fn schedule_names(built: &BuiltRoot) -> Vec<&str> {
 #[test]
 fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
     let repo = RepoSpec::new("1.20.0-dev").create();
-    let first = ["--storage", "minio-a", "--to", "minio-b", "--incident", "one"];
-    assert_eq!(pitr_settings(&propose_and_merge(&repo, &first).1), (false, "minio-b-binlogs"));
+    let first = [
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--incident",
+        "one",
+    ];
+    assert_eq!(
+        pitr_settings(&propose_and_merge(&repo, &first).1),
+        (false, "minio-b-binlogs")
+    );
 
-    let second = ["--storage", "minio-b-daily", "--to", "archive", "--incident", "two"];
+    let second = [
+        "--storage",
+        "minio-b-daily",
+        "--to",
+        "archive",
+        "--incident",
+        "two",
+    ];
     let (report, built) = propose_and_merge(&repo, &second);
-    assert_eq!(report["clusters"][0]["stage_number"], serde_json::json!([1, 2]));
+    assert_eq!(
+        report["clusters"][0]["stage_number"],
+        serde_json::json!([1, 2])
+    );
     assert_eq!(pitr_settings(&built), (false, "archive-binlogs"));
-    assert_eq!(schedule_names(&built), ["daily-two", "weekly-two", "monthly"]);
+    assert_eq!(
+        schedule_names(&built),
+        ["daily-two", "weekly-two", "monthly"]
+    );
 
-    let resume = ["--stage", "resume", "--confirmed-backup", "backup-1", "--incident"];
-    let resume_first = repo.leeward(&[&["propose", "--format", "json"], resume.as_slice(), &["one"]].concat());
+    let resume = [
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "backup-1",
+        "--incident",
+    ];
+    let resume_first = repo.leeward(
+        &[
+            &["propose", "--format", "json"],
+            resume.as_slice(),
+            &["one"],
+        ]
+        .concat(),
+    );
     let message = "incident `two` builds on incident `one`, which therefore cannot change";
-    assert_eq!((resume_first.code, resume_first.stderr), (3, format!("error: {message}\nhint: --incident two\n")));
+    assert_eq!(
+        (resume_first.code, resume_first.stderr),
+        (3, format!("error: {message}\nhint: --incident two\n"))
+    );
     assert_eq!(
         pitr_settings(&propose_and_merge(&repo, &[resume.as_slice(), &["two"]].concat()).1),
         (true, "archive-binlogs")
@@ -59,15 +110,31 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
 fn takes_binlogs_along_from_a_buffer_to_s3() {
     let repo = RepoSpec::new("1.19.0").create();
     let first = ["--storage", "minio-a", "--to", "nas", "--incident", "one"];
-    assert_eq!(pitr_settings(&propose_and_merge(&repo, &first).1), (false, "minio-a-binlogs"));
+    assert_eq!(
+        pitr_settings(&propose_and_merge(&repo, &first).1),
+        (false, "minio-a-binlogs")
+    );
 
     let second = ["--storage", "nas", "--to", "minio-b", "--incident", "two"];
     let (_, built) = propose_and_merge(&repo, &second);
     assert_eq!(pitr_settings(&built), (false, "minio-b-binlogs"));
-    assert_eq!(schedule_names(&built), ["daily-two", "weekly-two", "monthly"]);
+    assert_eq!(
+        schedule_names(&built),
+        ["daily-two", "weekly-two", "monthly"]
+    );
 
-    let resume = ["--stage", "resume", "--confirmed-backup", "backup-1", "--incident", "two"];
-    assert_eq!(pitr_settings(&propose_and_merge(&repo, &resume).1), (true, "minio-b-binlogs"));
+    let resume = [
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "backup-1",
+        "--incident",
+        "two",
+    ];
+    assert_eq!(
+        pitr_settings(&propose_and_merge(&repo, &resume).1),
+        (true, "minio-b-binlogs")
+    );
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
@@ -75,25 +142,84 @@ fn takes_binlogs_along_from_a_buffer_to_s3() {
 #[test]
 fn leaves_paused_binlogs_on_a_healthy_storage_to_the_first_incident() {
     let repo = RepoSpec::new("1.18.0").create();
-    propose_and_merge(&repo, &["--storage", "minio-a", "--to", "minio-b", "--incident", "one"]);
+    propose_and_merge(
+        &repo,
+        &[
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+            "--incident",
+            "one",
+        ],
+    );
 
-    let (report, built) = propose_and_merge(&repo, &["--storage", "archive", "--to", "minio-b", "--incident", "two"]);
-    assert_eq!(report["clusters"][0]["stage_number"], serde_json::json!([1, 1]));
+    let (report, built) = propose_and_merge(
+        &repo,
+        &[
+            "--storage",
+            "archive",
+            "--to",
+            "minio-b",
+            "--incident",
+            "two",
+        ],
+    );
+    assert_eq!(
+        report["clusters"][0]["stage_number"],
+        serde_json::json!([1, 1])
+    );
     assert_eq!(pitr_settings(&built), (false, "minio-b-binlogs"));
 
-    let resume = ["--stage", "resume", "--confirmed-backup", "backup-1", "--incident", "one"];
-    assert_eq!(pitr_settings(&propose_and_merge(&repo, &resume).1), (true, "minio-b-binlogs"));
+    let resume = [
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "backup-1",
+        "--incident",
+        "one",
+    ];
+    assert_eq!(
+        pitr_settings(&propose_and_merge(&repo, &resume).1),
+        (true, "minio-b-binlogs")
+    );
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn leaves_binlogs_off_that_were_off_before() {
-    let repo = RepoSpec { pitr: PitrState::Off, ..RepoSpec::new("1.20.0-dev") }.create();
-    propose_and_merge(&repo, &["--storage", "minio-a", "--to", "minio-b", "--incident", "one"]);
+    let repo = RepoSpec {
+        pitr: PitrState::Off,
+        ..RepoSpec::new("1.20.0-dev")
+    }
+    .create();
+    propose_and_merge(
+        &repo,
+        &[
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+            "--incident",
+            "one",
+        ],
+    );
 
-    let (report, built) =
-        propose_and_merge(&repo, &["--storage", "minio-b-daily", "--to", "archive", "--incident", "two"]);
-    assert_eq!(report["clusters"][0]["stage_number"], serde_json::json!([1, 1]));
+    let (report, built) = propose_and_merge(
+        &repo,
+        &[
+            "--storage",
+            "minio-b-daily",
+            "--to",
+            "archive",
+            "--incident",
+            "two",
+        ],
+    );
+    assert_eq!(
+        report["clusters"][0]["stage_number"],
+        serde_json::json!([1, 1])
+    );
     assert_eq!(pitr_settings(&built), (false, "minio-a-binlogs"));
 }

@@ -19,28 +19,62 @@ use crate::versions::samples::SAMPLES;
 const KUBERNETES_MODULE: &str = "k8s.io/kubernetes@v1.34.4";
 /// Each API group, the name of its OpenAPI document, and the kinds that leeward embeds.
 const BUILT_IN: [(&str, &str, &[&str]); 7] = [
-    ("", "api__v1", &["ConfigMap", "Namespace", "PersistentVolumeClaim", "Pod", "Secret", "Service", "ServiceAccount"]),
-    ("apps", "apis__apps__v1", &["DaemonSet", "Deployment", "StatefulSet"]),
+    (
+        "",
+        "api__v1",
+        &[
+            "ConfigMap",
+            "Namespace",
+            "PersistentVolumeClaim",
+            "Pod",
+            "Secret",
+            "Service",
+            "ServiceAccount",
+        ],
+    ),
+    (
+        "apps",
+        "apis__apps__v1",
+        &["DaemonSet", "Deployment", "StatefulSet"],
+    ),
     ("batch", "apis__batch__v1", &["CronJob", "Job"]),
-    ("networking.k8s.io", "apis__networking.k8s.io__v1", &["Ingress", "NetworkPolicy"]),
+    (
+        "networking.k8s.io",
+        "apis__networking.k8s.io__v1",
+        &["Ingress", "NetworkPolicy"],
+    ),
     ("policy", "apis__policy__v1", &["PodDisruptionBudget"]),
     (
         "rbac.authorization.k8s.io",
         "apis__rbac.authorization.k8s.io__v1",
         &["ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"],
     ),
-    ("storage.k8s.io", "apis__storage.k8s.io__v1", &["StorageClass"]),
+    (
+        "storage.k8s.io",
+        "apis__storage.k8s.io__v1",
+        &["StorageClass"],
+    ),
 ];
 
 fn kind_id(group: &str, version: &str, kind: &str) -> ObjectId {
     let [group, version, kind] = [group, version, kind].map(str::to_owned);
-    ObjectId { group, version, kind, namespace: None, name: "any".to_owned() }
+    ObjectId {
+        group,
+        version,
+        kind,
+        namespace: None,
+        name: "any".to_owned(),
+    }
 }
 
 pub(crate) fn read_crds(file: &Path) -> Vec<Value> {
     let text = std::fs::read_to_string(file).unwrap();
-    let documents = text.split("\n---\n").map(|document| serde_yaml::from_str::<Value>(document).unwrap());
-    documents.filter(|document| document["kind"] == "CustomResourceDefinition").collect()
+    let documents = text
+        .split("\n---\n")
+        .map(|document| serde_yaml::from_str::<Value>(document).unwrap());
+    documents
+        .filter(|document| document["kind"] == "CustomResourceDefinition")
+        .collect()
 }
 
 /// Returns each kind and served API version in a file, together with its CRD.
@@ -48,9 +82,16 @@ fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
     let mut found = Vec::new();
     for crd in read_crds(file) {
         let text = |pointer: &str| crd.pointer(pointer).unwrap().as_str().unwrap();
-        let served = crd["spec"]["versions"].as_array().unwrap().iter().filter(|version| version["served"] == true);
+        let served = crd["spec"]["versions"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|version| version["served"] == true);
         for version in served.map(|version| version["name"].as_str().unwrap()) {
-            found.push((kind_id(text("/spec/group"), version, text("/spec/names/kind")), crd.clone()));
+            found.push((
+                kind_id(text("/spec/group"), version, text("/spec/names/kind")),
+                crd.clone(),
+            ));
         }
     }
     found
@@ -60,7 +101,10 @@ fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
 fn operator_definitions(served: &[(ObjectId, Value)]) -> Map<String, Value> {
     let root = |(id, crd): &(ObjectId, Value)| {
         let versions = crd["spec"]["versions"].as_array().unwrap();
-        let version = versions.iter().find(|version| version["name"] == id.version.as_str()).unwrap();
+        let version = versions
+            .iter()
+            .find(|version| version["name"] == id.version.as_str())
+            .unwrap();
         let mut root = write::strip_unused(&version["schema"]["openAPIV3Schema"]);
         let kind = json!({"group": id.group, "version": id.version, "kind": id.kind});
         root["x-kubernetes-group-version-kind"] = json!([kind]);
@@ -79,8 +123,12 @@ fn operator_definitions(served: &[(ObjectId, Value)]) -> Map<String, Value> {
 
 /// Downloads the Kubernetes module unless Go has cached it, and returns the folder of its OpenAPI documents.
 fn download_openapi_documents() -> PathBuf {
-    let output = Command::new("go").args(["mod", "download", "-json", KUBERNETES_MODULE]).output();
-    let module = Run::from_output(output.expect("this test needs `go` in PATH")).success().json();
+    let output = Command::new("go")
+        .args(["mod", "download", "-json", KUBERNETES_MODULE])
+        .output();
+    let module = Run::from_output(output.expect("this test needs `go` in PATH"))
+        .success()
+        .json();
     Path::new(module["Dir"].as_str().unwrap()).join("api/openapi-spec/v3")
 }
 
@@ -94,20 +142,32 @@ fn read_built_in_kinds(folder: &Path) -> (Vec<(ObjectId, KindSchema)>, Map<Strin
         let definitions = &document["components"]["schemas"];
         for kind in *kinds {
             let id = kind_id(group, "v1", kind);
-            let is_kind = |name: &&String| name.starts_with("io.k8s.api.") && name.ends_with(&format!(".{kind}"));
+            let is_kind = |name: &&String| {
+                name.starts_with("io.k8s.api.") && name.ends_with(&format!(".{kind}"))
+            };
             write::add_with_references(
                 definitions,
-                definitions.as_object().unwrap().keys().find(is_kind).unwrap(),
+                definitions
+                    .as_object()
+                    .unwrap()
+                    .keys()
+                    .find(is_kind)
+                    .unwrap(),
                 &mut written,
             );
-            schemas.push((id.clone(), KindSchema::from_openapi(&document, &id).unwrap()));
+            schemas.push((
+                id.clone(),
+                KindSchema::from_openapi(&document, &id).unwrap(),
+            ));
         }
     }
     (schemas, written)
 }
 
 fn table_path(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/core/src/preview/schema/tables").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("crates/core/src/preview/schema/tables")
+        .join(name)
 }
 
 fn is_update() -> bool {
@@ -120,7 +180,10 @@ fn assert_table_file(name: &str, text: &str) {
         std::fs::write(table_path(name), text).unwrap();
     }
     let stored = std::fs::read_to_string(table_path(name)).unwrap();
-    assert!(stored == text, "`{name}` differs from its source: run with LEEWARD_UPDATE=1 and review the diff");
+    assert!(
+        stored == text,
+        "`{name}` differs from its source: run with LEEWARD_UPDATE=1 and review the diff"
+    );
 }
 
 /// Compares each embedded schema with the schema parsed from its source.
@@ -131,9 +194,13 @@ fn assert_embedded_schemas(schemas: &[(ObjectId, KindSchema)], operator: Option<
     }
 
     for (id, schema) in schemas {
-        let embedded = KindSchema::embedded(id, operator).unwrap_or_else(|| panic!("no {id:?} of {operator:?}"));
+        let embedded = KindSchema::embedded(id, operator)
+            .unwrap_or_else(|| panic!("no {id:?} of {operator:?}"));
         let mut node_count = 0;
-        assert_eq!(first_schema_difference(&id.kind, &embedded.root, &schema.root, &mut node_count), None);
+        assert_eq!(
+            first_schema_difference(&id.kind, &embedded.root, &schema.root, &mut node_count),
+            None
+        );
         eprintln!("{} {}: {node_count} nodes match", embedded.source, id.kind);
     }
 }
@@ -146,10 +213,15 @@ fn the_operator_tables_match_the_crds() {
         let version = version.trim_end_matches("-dev");
         let served = read_served_kinds(&folder.join(file));
         let source = [write::fingerprint(&folder, file)];
-        let text = write::render_table(&format!("operator {version}"), &source, &operator_definitions(&served));
+        let text = write::render_table(
+            &format!("operator {version}"),
+            &source,
+            &operator_definitions(&served),
+        );
         assert_table_file(&format!("pxc-{version}.json"), &text);
-        let schemas =
-            served.into_iter().map(|(id, crd)| (id.clone(), KindSchema::from_crd(&crd, &id.version).unwrap()));
+        let schemas = served
+            .into_iter()
+            .map(|(id, crd)| (id.clone(), KindSchema::from_crd(&crd, &id.version).unwrap()));
         assert_embedded_schemas(&schemas.collect::<Vec<_>>(), Some(version));
     }
 }
@@ -159,8 +231,12 @@ fn the_operator_tables_match_the_crds() {
 fn the_kubernetes_table_matches_the_openapi_documents() {
     let folder = download_openapi_documents();
     let (schemas, definitions) = read_built_in_kinds(&folder);
-    let sources = BUILT_IN.map(|(_, file, _)| write::fingerprint(&folder, &format!("{file}_openapi.json")));
+    let sources =
+        BUILT_IN.map(|(_, file, _)| write::fingerprint(&folder, &format!("{file}_openapi.json")));
 
-    assert_table_file("kubernetes-1.34.json", &write::render_table("Kubernetes 1.34", &sources, &definitions));
+    assert_table_file(
+        "kubernetes-1.34.json",
+        &write::render_table("Kubernetes 1.34", &sources, &definitions),
+    );
     assert_embedded_schemas(&schemas, None);
 }

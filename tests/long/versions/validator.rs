@@ -42,7 +42,9 @@ fn validate_value(schema: &Value, value: &Value, path: &str, errors: &mut Vec<St
         return;
     }
     let has_right_type = match schema.get("type").and_then(Value::as_str) {
-        _ if schema.contains_key("x-kubernetes-int-or-string") => value.is_i64() || value.is_string(),
+        _ if schema.contains_key("x-kubernetes-int-or-string") => {
+            value.is_i64() || value.is_string()
+        }
         Some("object") => value.is_object(),
         Some("array") => value.is_array(),
         Some("string") => value.is_string(),
@@ -52,7 +54,10 @@ fn validate_value(schema: &Value, value: &Value, path: &str, errors: &mut Vec<St
         _ => schema.contains_key("x-kubernetes-preserve-unknown-fields"),
     };
     if !has_right_type {
-        errors.push(format!("{path}: not of type {}", schema.get("type").unwrap_or(&Value::Null)));
+        errors.push(format!(
+            "{path}: not of type {}",
+            schema.get("type").unwrap_or(&Value::Null)
+        ));
         return;
     }
     for (keyword, constraint) in schema {
@@ -76,14 +81,26 @@ fn validate_value(schema: &Value, value: &Value, path: &str, errors: &mut Vec<St
 }
 
 /// Validates one field. `schema` and `path` belong to the object that contains it.
-fn validate_field(schema: &Map<String, Value>, name: &str, value: &Value, path: &str, errors: &mut Vec<String>) {
+fn validate_field(
+    schema: &Map<String, Value>,
+    name: &str,
+    value: &Value,
+    path: &str,
+    errors: &mut Vec<String>,
+) {
     let field_path = format!("{path}/{name}");
     // Every object has these fields, so a CRD does not need to declare them.
     if path.is_empty() && ["apiVersion", "kind", "metadata"].contains(&name) {
         return;
     }
-    let property = schema.get("properties").and_then(|properties| properties.get(name));
-    match property.or_else(|| schema.get("additionalProperties").filter(|schema| schema.is_object())) {
+    let property = schema
+        .get("properties")
+        .and_then(|properties| properties.get(name));
+    match property.or_else(|| {
+        schema
+            .get("additionalProperties")
+            .filter(|schema| schema.is_object())
+    }) {
         Some(schema) => validate_value(schema, value, &field_path, errors),
         None if schema.get("additionalProperties") == Some(&Value::Bool(true)) => {}
         None if schema.get("x-kubernetes-preserve-unknown-fields") == Some(&Value::Bool(true)) => {}
@@ -92,13 +109,21 @@ fn validate_field(schema: &Map<String, Value>, name: &str, value: &Value, path: 
 }
 
 /// Returns a message if `value` violates the keyword.
-fn check_keyword(keyword: &str, constraint: &Value, schema: &Map<String, Value>, value: &Value) -> Option<String> {
+fn check_keyword(
+    keyword: &str,
+    constraint: &Value,
+    schema: &Map<String, Value>,
+    value: &Value,
+) -> Option<String> {
     let number = value.as_f64().unwrap_or_default();
     let length = || u64::try_from(value.as_str().unwrap_or_default().chars().count()).unwrap();
     let is_valid = match keyword {
         "format" => matches_format(constraint.as_str().unwrap(), value),
         _ if SKIPPED_KEYWORDS.contains(&keyword) => true,
-        "required" => return find_missing_field(constraint, schema, value).map(|name| format!("`{name}` is missing")),
+        "required" => {
+            return find_missing_field(constraint, schema, value)
+                .map(|name| format!("`{name}` is missing"));
+        }
         "enum" => constraint.as_array().unwrap().contains(value),
         "minimum" => number >= constraint.as_f64().unwrap(),
         "maximum" => number <= constraint.as_f64().unwrap(),
@@ -111,15 +136,27 @@ fn check_keyword(keyword: &str, constraint: &Value, schema: &Map<String, Value>,
 }
 
 /// Returns the first required field that is absent and has no default.
-fn find_missing_field<'a>(required: &'a Value, schema: &Map<String, Value>, value: &Value) -> Option<&'a str> {
+fn find_missing_field<'a>(
+    required: &'a Value,
+    schema: &Map<String, Value>,
+    value: &Value,
+) -> Option<&'a str> {
     let has_default = |name: &str| schema["properties"][name].get("default").is_some();
-    let names = required.as_array().unwrap().iter().map(|name| name.as_str().unwrap());
-    names.into_iter().find(|name| value.get(name).is_none() && !has_default(name))
+    let names = required
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|name| name.as_str().unwrap());
+    names
+        .into_iter()
+        .find(|name| value.get(name).is_none() && !has_default(name))
 }
 
 fn matches_format(format: &str, value: &Value) -> bool {
     match format {
-        "int32" => value.as_i64().is_some_and(|value| i32::try_from(value).is_ok()),
+        "int32" => value
+            .as_i64()
+            .is_some_and(|value| i32::try_from(value).is_ok()),
         _ => true,
     }
 }
@@ -129,7 +166,9 @@ fn matches_quantity(pattern: &str, value: &Value) -> Option<bool> {
     let text = value.as_str().filter(|_| pattern.contains("[KMGTPE]i"))?;
     let digits = text.trim_start_matches(['+', '-']);
     let suffix = digits.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    let is_suffix =
-        ["", "n", "u", "m", "k", "K", "M", "G", "T", "P", "E", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"].contains(&suffix);
+    let is_suffix = [
+        "", "n", "u", "m", "k", "K", "M", "G", "T", "P", "E", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei",
+    ]
+    .contains(&suffix);
     Some(is_suffix && digits.starts_with(|c: char| c.is_ascii_digit()))
 }

@@ -9,10 +9,20 @@ use crate::versions::built_root::BuiltRoot;
 use crate::versions::matrix::{RunCounts, assert_refused, finding_ids, run_scenario};
 use crate::versions::repository::{CrVersion, RepoSpec, RetentionField};
 use crate::versions::samples::ClusterCrd;
-use crate::versions::scenario::{ExpectedOutcome, PROTECT, RESUME, SCENARIOS, Scenario, ScenarioStep};
+use crate::versions::scenario::{
+    ExpectedOutcome, PROTECT, RESUME, SCENARIOS, Scenario, ScenarioStep,
+};
 use crate::versions::validator::validate;
 
-const FAILOVER: [&str; 7] = ["propose", "--format", "json", "--storage", "minio-a", "--to", "minio-b"];
+const FAILOVER: [&str; 7] = [
+    "propose",
+    "--format",
+    "json",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+];
 
 /// Proposes a failover. If that succeeds, also merges and builds it.
 fn fail_over(spec: &RepoSpec) -> (Run, Option<BuiltRoot>) {
@@ -22,7 +32,14 @@ fn fail_over(spec: &RepoSpec) -> (Run, Option<BuiltRoot>) {
         return (run, None);
     }
 
-    repo.git(&["merge", "-q", "--no-ff", "-m", "protect", "leeward/minio-a-1122/protect"]);
+    repo.git(&[
+        "merge",
+        "-q",
+        "--no-ff",
+        "-m",
+        "protect",
+        "leeward/minio-a-1122/protect",
+    ]);
     (run, Some(BuiltRoot::from_main(&repo)))
 }
 
@@ -52,21 +69,69 @@ fn output_fits_the_operator_and_assumed_versions_are_reported() {
         ("1.18.0", CrVersion::Sample, Some("1.18.0"), "1.18.0", ""),
         ("1.18.0", CrVersion::Sample, Some("1.19.0"), "1.19.0", ""),
         ("1.17.0", CrVersion::Sample, Some("1.18.0"), "1.18.0", ""),
-        ("1.17.0", CrVersion::Sample, Some("1.20.0"), "1.20.0-dev", ""),
-        ("1.19.0", CrVersion::Is("1.19.1"), Some("1.19.1"), "1.19.0", ""),
-        ("1.20.0-dev", CrVersion::Sample, Some("1.20.3"), "1.20.0-dev", ""),
-        ("1.20.0-dev", CrVersion::Sample, Some("1.21.0"), "1.20.0-dev", too_new),
-        ("1.20.0-dev", CrVersion::Is("1.21.0"), None, "1.20.0-dev", too_new),
-        ("1.19.0", CrVersion::Unset, Some("1.19.1"), "1.19.0", no_cr_version),
+        (
+            "1.17.0",
+            CrVersion::Sample,
+            Some("1.20.0"),
+            "1.20.0-dev",
+            "",
+        ),
+        (
+            "1.19.0",
+            CrVersion::Is("1.19.1"),
+            Some("1.19.1"),
+            "1.19.0",
+            "",
+        ),
+        (
+            "1.20.0-dev",
+            CrVersion::Sample,
+            Some("1.20.3"),
+            "1.20.0-dev",
+            "",
+        ),
+        (
+            "1.20.0-dev",
+            CrVersion::Sample,
+            Some("1.21.0"),
+            "1.20.0-dev",
+            too_new,
+        ),
+        (
+            "1.20.0-dev",
+            CrVersion::Is("1.21.0"),
+            None,
+            "1.20.0-dev",
+            too_new,
+        ),
+        (
+            "1.19.0",
+            CrVersion::Unset,
+            Some("1.19.1"),
+            "1.19.0",
+            no_cr_version,
+        ),
         ("1.20.0-dev", CrVersion::Unset, None, "1.20.0-dev", neither),
     ] {
-        let spec = RepoSpec { cr_version, operator, ..RepoSpec::new(sample) };
+        let spec = RepoSpec {
+            cr_version,
+            operator,
+            ..RepoSpec::new(sample)
+        };
 
         let (run, built) = fail_over(&spec);
 
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{spec:?}: {}", run.stdout);
+        assert_eq!(
+            (run.code, run.stderr.as_str()),
+            (0, ""),
+            "{spec:?}: {}",
+            run.stdout
+        );
         assert_eq!(version_findings(&run.json()), expected_finding, "{spec:?}");
-        let errors = validate(ClusterCrd::load(crd_version).schema("v1"), built.unwrap().cluster());
+        let errors = validate(
+            ClusterCrd::load(crd_version).schema("v1"),
+            built.unwrap().cluster(),
+        );
         assert!(errors.is_empty(), "{spec:?}: {errors:?}");
     }
 }
@@ -76,15 +141,25 @@ fn output_fits_the_operator_and_assumed_versions_are_reported() {
 #[test]
 fn the_operator_version_decides_between_keep_and_retention() {
     let retention_fields = |sample, operator| {
-        let spec = RepoSpec { operator, retention_field: RetentionField::Keep, ..RepoSpec::new(sample) };
+        let spec = RepoSpec {
+            operator,
+            retention_field: RetentionField::Keep,
+            ..RepoSpec::new(sample)
+        };
         let built = fail_over(&spec).1.unwrap();
         let mut schedule = built.schedules()[0].clone();
-        schedule.as_object_mut().unwrap().retain(|field, _| ["keep", "retention"].contains(&field.as_str()));
+        schedule
+            .as_object_mut()
+            .unwrap()
+            .retain(|field, _| ["keep", "retention"].contains(&field.as_str()));
         schedule
     };
     let retention = json!({"retention": {"type": "count", "count": 7, "deleteFromStorage": true}});
     assert_eq!(retention_fields("1.17.0", None), json!({"keep": 7}));
-    assert_eq!(retention_fields("1.18.0", Some("1.17.0")), json!({"keep": 7}));
+    assert_eq!(
+        retention_fields("1.18.0", Some("1.17.0")),
+        json!({"keep": 7})
+    );
     assert_eq!(retention_fields("1.17.0", Some("1.18.0")), retention);
     assert_eq!(retention_fields("1.20.0-dev", None), retention);
 }
@@ -100,7 +175,11 @@ fn refuses_a_ca_that_the_operator_would_drop() {
         ("1.18.0", Some("1.20.0"), "crVersion 1.18.0", "crVersion"),
     ];
     for (sample, operator, old_version, component) in cases {
-        let spec = RepoSpec { operator, has_ca: true, ..RepoSpec::new(sample) };
+        let spec = RepoSpec {
+            operator,
+            has_ca: true,
+            ..RepoSpec::new(sample)
+        };
         let (run, _) = fail_over(&spec);
         assert_ca_refused(&run, old_version, component);
     }
@@ -110,7 +189,13 @@ fn refuses_a_ca_that_the_operator_would_drop() {
 fn assert_ca_refused(run: &Run, old_version: &str, component: &str) {
     assert_eq!(run.code, 3, "{run:?}");
     let report: Value = serde_json::from_str(&run.stdout).unwrap();
-    assert!(finding_ids(&report, "refuse").iter().all(|id| *id == "ca-dropped"), "{}", run.stdout);
+    assert!(
+        finding_ids(&report, "refuse")
+            .iter()
+            .all(|id| *id == "ca-dropped"),
+        "{}",
+        run.stdout
+    );
     assert_eq!(
         run.stderr,
         format!(
@@ -123,8 +208,16 @@ fn assert_ca_refused(run: &Run, old_version: &str, component: &str) {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn renders_a_ca_that_both_versions_know() {
-    for (sample, operator) in [("1.19.0", Some("1.20.0")), ("1.19.0", None), ("1.20.0-dev", None)] {
-        let spec = RepoSpec { operator, has_ca: true, ..RepoSpec::new(sample) };
+    for (sample, operator) in [
+        ("1.19.0", Some("1.20.0")),
+        ("1.19.0", None),
+        ("1.20.0-dev", None),
+    ] {
+        let spec = RepoSpec {
+            operator,
+            has_ca: true,
+            ..RepoSpec::new(sample)
+        };
         let built = fail_over(&spec).1.unwrap();
         let storages = built.storages();
         for name in ["minio-b-daily", "minio-b-weekly", "minio-b-binlogs"] {
@@ -142,35 +235,83 @@ fn renders_a_ca_that_both_versions_know() {
 fn refuses_an_operator_whose_rules_are_not_known() {
     let version_hint = "--operator-version 1.19.0";
     for (operator, cr_version, unsupported, hint) in [
-        (Some("1.9.0"), CrVersion::Sample, "operator 1.9.0", version_hint),
-        (None, CrVersion::Is("1.9.0"), "`crVersion` 1.9.0", "raise `spec.crVersion` to 1.10.0 or newer"),
-        (Some("2.0.0"), CrVersion::Sample, "operator 2.0.0", version_hint),
+        (
+            Some("1.9.0"),
+            CrVersion::Sample,
+            "operator 1.9.0",
+            version_hint,
+        ),
+        (
+            None,
+            CrVersion::Is("1.9.0"),
+            "`crVersion` 1.9.0",
+            "raise `spec.crVersion` to 1.10.0 or newer",
+        ),
+        (
+            Some("2.0.0"),
+            CrVersion::Sample,
+            "operator 2.0.0",
+            version_hint,
+        ),
     ] {
-        let repo = RepoSpec { cr_version, operator, ..RepoSpec::new("1.19.0") }.create();
+        let repo = RepoSpec {
+            cr_version,
+            operator,
+            ..RepoSpec::new("1.19.0")
+        }
+        .create();
         let before = repo.snapshot();
         let run = repo.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b"]);
 
         let stderr = format!(
             "error: failed to plan for `pxc/cluster1`\ncaused by: {unsupported} is not supported: leeward knows 1.10.0 to 1.20.0\nhint: {hint}\n"
         );
-        assert_eq!(run, Run { code: 3, stdout: String::new(), stderr });
+        assert_eq!(
+            run,
+            Run {
+                code: 3,
+                stdout: String::new(),
+                stderr
+            }
+        );
         assert_eq!(repo.snapshot(), before);
     }
 }
 
 /// Backups can move, but binlog collection cannot resume.
-const NO_COLLECTOR: [ScenarioStep; 2] =
-    [PROTECT, ScenarioStep { outcome: ExpectedOutcome::Refuses("operator-fault"), ..RESUME }];
+const NO_COLLECTOR: [ScenarioStep; 2] = [
+    PROTECT,
+    ScenarioStep {
+        outcome: ExpectedOutcome::Refuses("operator-fault"),
+        ..RESUME
+    },
+];
 
 /// This happens when the operator is upgraded and `crVersion` is not (docs/operator.md 13).
 #[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn refuses_to_resume_where_no_collector_can_start() {
-    let scenario = Scenario { steps: &NO_COLLECTOR, ..SCENARIOS[0] };
-    let spec = RepoSpec { operator: Some("1.18.0"), ..RepoSpec::new("1.14.1") };
-    let case = run_scenario(&ClusterCrd::load("1.18.0"), &spec, &scenario, &mut RunCounts::default()).unwrap();
-    assert!(case.report.contains("cannot start the binlog collector"), "{}", case.report);
+    let scenario = Scenario {
+        steps: &NO_COLLECTOR,
+        ..SCENARIOS[0]
+    };
+    let spec = RepoSpec {
+        operator: Some("1.18.0"),
+        ..RepoSpec::new("1.14.1")
+    };
+    let case = run_scenario(
+        &ClusterCrd::load("1.18.0"),
+        &spec,
+        &scenario,
+        &mut RunCounts::default(),
+    )
+    .unwrap();
+    assert!(
+        case.report.contains("cannot start the binlog collector"),
+        "{}",
+        case.report
+    );
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
@@ -178,8 +319,17 @@ fn refuses_to_resume_where_no_collector_can_start() {
 fn refuses_the_buffer_that_a_quota_cannot_hold_on_every_version() {
     for sample in ["1.12.0", "1.20.0-dev"] {
         let repo = RepoSpec::new(sample).create();
-        let run =
-            repo.leeward(&["propose", "--format", "json", "--storage", "minio-a", "--to", "nas", "--retention", "9"]);
+        let run = repo.leeward(&[
+            "propose",
+            "--format",
+            "json",
+            "--storage",
+            "minio-a",
+            "--to",
+            "nas",
+            "--retention",
+            "9",
+        ]);
         assert_refused(&run, "buffer-capacity", sample);
     }
 }

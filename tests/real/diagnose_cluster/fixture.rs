@@ -26,7 +26,9 @@ impl DiagnoseOutput {
 impl PxcCluster<'_> {
     /// Returns the running pod of a Backup.
     pub(super) fn backup_pod(&self, backup: &str) -> Value {
-        self.operator.wait_for_backup_pod(&self.namespace, backup).unwrap()
+        self.operator
+            .wait_for_backup_pod(&self.namespace, backup)
+            .unwrap()
     }
 
     /// Gives a Backup's pod this log and makes it fail.
@@ -43,8 +45,19 @@ impl PxcCluster<'_> {
             "name": "xtrabackup", "image": "x", "imageID": "", "ready": false, "restartCount": 0,
             "state": {"waiting": {"reason": reason, "message": message}},
         });
-        let patch = json!({"status": {"phase": "Pending", "containerStatuses": [container]}}).to_string();
-        let args = ["patch", "pod", name, "-n", &self.namespace, "--subresource=status", "--type=merge", "-p", &patch];
+        let patch =
+            json!({"status": {"phase": "Pending", "containerStatuses": [container]}}).to_string();
+        let args = [
+            "patch",
+            "pod",
+            name,
+            "-n",
+            &self.namespace,
+            "--subresource=status",
+            "--type=merge",
+            "-p",
+            &patch,
+        ];
         self.operator.kubernetes.kubectl(&args).unwrap();
     }
 
@@ -57,26 +70,49 @@ impl PxcCluster<'_> {
     pub(super) fn diagnose_as(&self, kubeconfig: &Path, args: &[&str]) -> DiagnoseOutput {
         let kubeconfig = kubeconfig.display().to_string();
         let cluster = format!("{}/{CLUSTER}", self.namespace);
-        let base_args =
-            ["diagnose", "--no-probe", "--kubeconfig", &kubeconfig, "--cluster", &cluster, "--format", "json"];
+        let base_args = [
+            "diagnose",
+            "--no-probe",
+            "--kubeconfig",
+            &kubeconfig,
+            "--cluster",
+            &cluster,
+            "--format",
+            "json",
+        ];
         // The long timeout keeps a busy machine from failing these tests.
         self.run_leeward(&[&base_args[..], &["--timeout", "60"], args].concat())
     }
 
     pub(super) fn run_leeward(&self, args: &[&str]) -> DiagnoseOutput {
         let mut command = self.testbed.command(env!("CARGO_BIN_EXE_leeward"));
-        let output = command.current_dir(self.testbed.folder("wards")).args(args).output().unwrap();
+        let output = command
+            .current_dir(self.testbed.folder("wards"))
+            .args(args)
+            .output()
+            .unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap();
-        DiagnoseOutput { code: output.status.code().unwrap(), stdout: text(output.stdout), stderr: text(output.stderr) }
+        DiagnoseOutput {
+            code: output.status.code().unwrap(),
+            stdout: text(output.stdout),
+            stderr: text(output.stderr),
+        }
     }
 
     /// Writes a kubeconfig for a service account and returns its path.
     pub(super) fn service_account_kubeconfig(&self, namespace: &str, name: &str) -> PathBuf {
-        let token = self.operator.kubernetes.kubectl(&["create", "token", name, "-n", namespace]).unwrap();
+        let token = self
+            .operator
+            .kubernetes
+            .kubectl(&["create", "token", name, "-n", namespace])
+            .unwrap();
         let text = std::fs::read_to_string(self.operator.kubernetes.kubeconfig()).unwrap();
         let mut config: Value = serde_json::from_str(&text).unwrap();
         config["users"][0]["user"] = json!({"token": token.trim()});
-        let path = self.testbed.folder(&format!("account-{}", self.namespace)).join("kubeconfig");
+        let path = self
+            .testbed
+            .folder(&format!("account-{}", self.namespace))
+            .join("kubeconfig");
         std::fs::write(&path, config.to_string()).unwrap();
         path
     }
@@ -95,10 +131,23 @@ pub(super) fn with_endpoint(address: &str, log: &str) -> String {
 
 /// Reads a log fixture for `cause`. An empty `excerpt` selects the first one.
 pub(super) fn read_log_fixture(cause: &str, excerpt: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/logs/seen").join(cause);
-    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("tests/fixtures/logs/seen")
+        .join(cause);
+    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .collect();
     paths.sort();
-    let is_selected = |path: &&PathBuf| excerpt.is_empty() || path.file_stem().is_some_and(|stem| stem == excerpt);
-    let texts = paths.iter().filter(is_selected).filter_map(|path| std::fs::read_to_string(path).ok());
-    texts.into_iter().next().unwrap_or_else(|| panic!("no excerpt `{excerpt}` of {cause}"))
+    let is_selected = |path: &&PathBuf| {
+        excerpt.is_empty() || path.file_stem().is_some_and(|stem| stem == excerpt)
+    };
+    let texts = paths
+        .iter()
+        .filter(is_selected)
+        .filter_map(|path| std::fs::read_to_string(path).ok());
+    texts
+        .into_iter()
+        .next()
+        .unwrap_or_else(|| panic!("no excerpt `{excerpt}` of {cause}"))
 }

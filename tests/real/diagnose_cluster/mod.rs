@@ -28,8 +28,9 @@ const CAUSES: [(&str, &str); 8] = [
 
 pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
     let address = |number: usize| format!("127.0.0.1:{}", number + 1);
-    let storages: serde_json::Map<_, _> =
-        (0..CAUSES.len()).map(|number| (format!("s{number}"), storage_at(&address(number)))).collect();
+    let storages: serde_json::Map<_, _> = (0..CAUSES.len())
+        .map(|number| (format!("s{number}"), storage_at(&address(number))))
+        .collect();
     let pxc = PxcCluster::create_ready(
         testbed,
         &json!({"backoffLimit": 0, "storages": storages, "pitr": {"enabled": false}}),
@@ -38,22 +39,40 @@ pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
         pxc.create_backup(&format!("b{number}"), &format!("s{number}"));
     }
     for (number, (cause, excerpt)) in CAUSES.iter().enumerate() {
-        pxc.fail_backup(&format!("b{number}"), &with_endpoint(&address(number), &read_log_fixture(cause, excerpt)));
+        pxc.fail_backup(
+            &format!("b{number}"),
+            &with_endpoint(&address(number), &read_log_fixture(cause, excerpt)),
+        );
     }
     for (number, (cause, _)) in CAUSES.iter().enumerate() {
         let name = format!("b{number}");
         let storage = format!("s{number}");
-        pxc.operator.wait_for_backup(&pxc.namespace, &name, "Failed").unwrap();
+        pxc.operator
+            .wait_for_backup(&pxc.namespace, &name, "Failed")
+            .unwrap();
         let output = pxc.diagnose(&["--storage", &storage]);
         assert_eq!(output.json("/cause"), *cause, "{output:?}");
         let source = output.json("/evidence/0/source");
-        assert!(source.as_str().unwrap().starts_with(&format!("pod xb-{name}-")), "{source}");
-        let since = [output.json("/site/since/failed"), output.json("/site/storages/0")];
+        assert!(
+            source
+                .as_str()
+                .unwrap()
+                .starts_with(&format!("pod xb-{name}-")),
+            "{source}"
+        );
+        let since = [
+            output.json("/site/since/failed"),
+            output.json("/site/storages/0"),
+        ];
         assert_eq!((since, output.code), ([json!(1), json!(storage)], 0));
     }
     let output = pxc.diagnose(&[]);
     let elsewhere = output.json("/elsewhere");
-    assert_eq!(elsewhere.as_array().unwrap().len(), CAUSES.len() - 1, "{elsewhere}");
+    assert_eq!(
+        elsewhere.as_array().unwrap().len(),
+        CAUSES.len() - 1,
+        "{elsewhere}"
+    );
 
     // A later successful backup marks the failure as over.
     pxc.create_backup("again", "s0");
@@ -76,19 +95,40 @@ pub(crate) fn reports_a_crashing_collector_and_its_effects(testbed: &Testbed) {
     pxc.operator
         .set_pod_log(
             &collector,
-            &with_endpoint("127.0.0.1:1", &read_log_fixture("EndpointUnreachable", "pitr-refused")),
+            &with_endpoint(
+                "127.0.0.1:1",
+                &read_log_fixture("EndpointUnreachable", "pitr-refused"),
+            ),
         )
         .unwrap();
     pxc.operator.crash_collector(&collector).unwrap();
-    pxc.operator.wait_for_cluster(&pxc.namespace, "error").unwrap();
+    pxc.operator
+        .wait_for_cluster(&pxc.namespace, "error")
+        .unwrap();
 
     let output = pxc.diagnose(&[]);
-    assert_eq!((output.json("/cause"), output.code), (json!("EndpointUnreachable"), 0), "{output:?}");
+    assert_eq!(
+        (output.json("/cause"), output.code),
+        (json!("EndpointUnreachable"), 0),
+        "{output:?}"
+    );
     let source = output.json("/evidence/0/source");
-    assert!(source.as_str().unwrap().contains(", container pitr"), "{source}");
+    assert!(
+        source.as_str().unwrap().contains(", container pitr"),
+        "{source}"
+    );
     let findings = output.json("/site/findings");
-    let ids: Vec<_> = findings.as_array().unwrap().iter().map(|finding| finding["id"].as_str().unwrap()).collect();
-    assert_eq!(ids, ["collector-down", "not-ready", "messages-stale"], "{findings}");
+    let ids: Vec<_> = findings
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|finding| finding["id"].as_str().unwrap())
+        .collect();
+    assert_eq!(
+        ids,
+        ["collector-down", "not-ready", "messages-stale"],
+        "{findings}"
+    );
 }
 
 pub(crate) fn explains_why_a_pod_cannot_start(testbed: &Testbed) {
@@ -104,7 +144,11 @@ pub(crate) fn explains_why_a_pod_cannot_start(testbed: &Testbed) {
     pxc.create_backup("keyless", "keyless");
 
     let pod = pxc.backup_pod("keyless");
-    pxc.set_container_waiting(&pod, "CreateContainerConfigError", "secret \"no-keys\" not found");
+    pxc.set_container_waiting(
+        &pod,
+        "CreateContainerConfigError",
+        "secret \"no-keys\" not found",
+    );
     let output = pxc.diagnose(&["--storage", "keyless"]);
     assert_eq!(
         (output.json("/cause"), output.json("/confidence")),
@@ -115,18 +159,30 @@ pub(crate) fn explains_why_a_pod_cannot_start(testbed: &Testbed) {
     // This message comes from the real scheduler.
     let unschedulable = wait_until(START_TIMEOUT, || {
         let output = pxc.diagnose(&["--storage", "unplaced"]);
-        if output.json("/cause") == "VolumeUnschedulable" { Ok(output) } else { Err(format!("{output:?}")) }
+        if output.json("/cause") == "VolumeUnschedulable" {
+            Ok(output)
+        } else {
+            Err(format!("{output:?}"))
+        }
     });
     let output = unschedulable.unwrap();
     let text = output.json("/evidence/0/text");
-    assert!(text.as_str().unwrap().contains("nodes are available"), "{output:?}");
+    assert!(
+        text.as_str().unwrap().contains("nodes are available"),
+        "{output:?}"
+    );
 }
 
 pub(crate) fn saved_evidence_gives_the_same_report_offline(testbed: &Testbed) {
-    let pxc = PxcCluster::create_ready(testbed, &json!({"backoffLimit": 0, "pitr": {"enabled": false}}));
+    let pxc = PxcCluster::create_ready(
+        testbed,
+        &json!({"backoffLimit": 0, "pitr": {"enabled": false}}),
+    );
     pxc.create_backup("one", "minio");
     pxc.fail_backup("one", &read_log_fixture("AccessKeyUnknown", "aws-1.17"));
-    pxc.operator.wait_for_backup(&pxc.namespace, "one", "Failed").unwrap();
+    pxc.operator
+        .wait_for_backup(&pxc.namespace, "one", "Failed")
+        .unwrap();
 
     let folder = testbed.folder(&format!("saved-{}", pxc.namespace));
     let saved = folder.join("bundle").display().to_string();

@@ -19,8 +19,16 @@ const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Each permission as verb and resource, and the report's name for the data that needs it.
 const PERMISSIONS: [(&str, &str, &str); 8] = [
-    ("get", "perconaxtradbclusters.pxc.percona.com", "the cluster itself"),
-    ("list", "perconaxtradbclusterbackups.pxc.percona.com", "Backups"),
+    (
+        "get",
+        "perconaxtradbclusters.pxc.percona.com",
+        "the cluster itself",
+    ),
+    (
+        "list",
+        "perconaxtradbclusterbackups.pxc.percona.com",
+        "Backups",
+    ),
     ("list", "jobs.batch", "Jobs of backups"),
     ("list", "pods", "pods of backups"),
     ("get", "pods/log", "the log of pod"),
@@ -30,50 +38,89 @@ const PERMISSIONS: [(&str, &str, &str); 8] = [
 ];
 
 pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed: &Testbed) {
-    let claim = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1G"}}});
+    let claim =
+        json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1G"}}});
     let nas = json!({"type": "filesystem", "volume": {"persistentVolumeClaim": claim}});
-    let backup_patch =
-        json!({"backoffLimit": 0, "allowParallel": false, "storages": {"nas": nas}, "pitr": {"enabled": false}});
+    let backup_patch = json!({"backoffLimit": 0, "allowParallel": false, "storages": {"nas": nas}, "pitr": {"enabled": false}});
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
     let cluster = &pxc.operator.kubernetes;
     cluster.create_namespace("ci").unwrap();
 
     // The operator runs outside the cluster here, and its placeholder Pod has no labels yet.
-    let labels = ["app.kubernetes.io/component=operator", "app.kubernetes.io/name=percona-xtradb-cluster-operator"];
-    let args = ["label", "--overwrite", "pod", "operator", "-n", "pxc-operator"];
+    let labels = [
+        "app.kubernetes.io/component=operator",
+        "app.kubernetes.io/name=percona-xtradb-cluster-operator",
+    ];
+    let args = [
+        "label",
+        "--overwrite",
+        "pod",
+        "operator",
+        "-n",
+        "pxc-operator",
+    ];
     cluster.kubectl(&[&args[..], &labels].concat()).unwrap();
 
     pxc.create_backup("one", "minio");
     pxc.fail_backup("one", &read_log_fixture("AccessKeyUnknown", "aws-1.17"));
-    pxc.operator.wait_for_backup(&pxc.namespace, "one", "Failed").unwrap();
+    pxc.operator
+        .wait_for_backup(&pxc.namespace, "one", "Failed")
+        .unwrap();
 
-    let shipped = SHIPPED.replace("namespace: pxc\n", &format!("namespace: {}\n", pxc.namespace));
+    let shipped = SHIPPED.replace(
+        "namespace: pxc\n",
+        &format!("namespace: {}\n", pxc.namespace),
+    );
     cluster.apply(&shipped).unwrap();
     let account = pxc.service_account_kubeconfig("ci", ACCOUNT);
     let complete = wait_until(SETTLE_TIMEOUT, || {
         let output = pxc.diagnose_as(&account, &[]);
         let forbidden = unread_items(&output, "forbidden");
-        if forbidden.is_empty() { Ok(output) } else { Err(format!("{forbidden:?}")) }
+        if forbidden.is_empty() {
+            Ok(output)
+        } else {
+            Err(format!("{forbidden:?}"))
+        }
     });
     assert_eq!(complete.unwrap().json("/cause"), "AccessKeyUnknown");
     for (verb, resource, description) in PERMISSIONS {
-        cluster.apply(&without_rule(&shipped, verb, resource)).unwrap();
+        cluster
+            .apply(&without_rule(&shipped, verb, resource))
+            .unwrap();
         if resource == "pods" {
             // This binding allows listing pods in all namespaces.
-            cluster.kubectl(&["delete", "clusterrolebinding", "leeward-diagnose-operator"]).unwrap();
+            cluster
+                .kubectl(&["delete", "clusterrolebinding", "leeward-diagnose-operator"])
+                .unwrap();
         }
-        let hint = format!("grant verb `{verb}` on `{resource}` in namespace `{}`", pxc.namespace);
+        let hint = format!(
+            "grant verb `{verb}` on `{resource}` in namespace `{}`",
+            pxc.namespace
+        );
         let reported = wait_until(SETTLE_TIMEOUT, || {
             let output = pxc.diagnose_as(&account, &[]);
             let forbidden = unread_items(&output, "forbidden");
-            let is_expected =
-                |(unseen, actual_hint): &(String, String)| unseen.starts_with(description) && *actual_hint == hint;
-            if forbidden.iter().any(is_expected) { Ok(output) } else { Err(format!("{resource}: {output:?}")) }
+            let is_expected = |(unseen, actual_hint): &(String, String)| {
+                unseen.starts_with(description) && *actual_hint == hint
+            };
+            if forbidden.iter().any(is_expected) {
+                Ok(output)
+            } else {
+                Err(format!("{resource}: {output:?}"))
+            }
         });
         let output = reported.unwrap();
         // Without the pods or their logs, `diagnose` must not guess a cause.
-        let expected = if resource.starts_with("pods") { ("CannotTell", 4) } else { ("AccessKeyUnknown", 0) };
-        assert_eq!((output.json("/cause").as_str().unwrap(), output.code), expected, "{resource}: {output:?}");
+        let expected = if resource.starts_with("pods") {
+            ("CannotTell", 4)
+        } else {
+            ("AccessKeyUnknown", 0)
+        };
+        assert_eq!(
+            (output.json("/cause").as_str().unwrap(), output.code),
+            expected,
+            "{resource}: {output:?}"
+        );
     }
     cluster.apply(&shipped).unwrap();
 }
@@ -81,21 +128,36 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
 /// Returns the description and the hint of each item that `diagnose` could not read for `reason`.
 fn unread_items(output: &DiagnoseOutput, reason: &str) -> Vec<(String, String)> {
     let unseen = output.json("/site/unseen");
-    let matching = unseen.as_array().into_iter().flatten().filter(|item| item["reason"] == reason);
+    let matching = unseen
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|item| item["reason"] == reason);
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    matching.map(|item| (text(&item["what"]), text(&item["hint"]))).collect()
+    matching
+        .map(|item| (text(&item["what"]), text(&item["hint"])))
+        .collect()
 }
 
 /// Returns the manifests without one rule of the namespaced Role.
 fn without_rule(shipped: &str, verb: &str, resource: &str) -> String {
     let (plural, group) = resource.split_once('.').unwrap_or((resource, ""));
     let mut documents = yaml::parse_documents(shipped).unwrap();
-    for document in documents.iter_mut().filter(|document| document["metadata"]["name"] == "leeward-diagnose") {
-        let Some(rules) = document.get_mut("rules").and_then(Value::as_array_mut) else { continue };
+    for document in documents
+        .iter_mut()
+        .filter(|document| document["metadata"]["name"] == "leeward-diagnose")
+    {
+        let Some(rules) = document.get_mut("rules").and_then(Value::as_array_mut) else {
+            continue;
+        };
         let before = rules.len();
-        rules.retain(|rule| *rule != json!({"apiGroups": [group], "resources": [plural], "verbs": [verb]}));
+        rules.retain(|rule| {
+            *rule != json!({"apiGroups": [group], "resources": [plural], "verbs": [verb]})
+        });
         assert_eq!(rules.len(), before - 1, "{verb} {resource}");
     }
     documents.retain(|document| resource != "pods" || document["kind"] != "ClusterRoleBinding");
-    documents.iter().fold(String::new(), |stream, document| format!("{stream}{document}\n---\n"))
+    documents.iter().fold(String::new(), |stream, document| {
+        format!("{stream}{document}\n---\n")
+    })
 }

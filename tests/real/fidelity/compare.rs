@@ -52,7 +52,10 @@ pub(crate) fn compare_scenario(
     let objects = scenario.before.values().chain(scenario.after.values());
     let keys: BTreeSet<(String, String)> = objects
         .map(|object| {
-            (object["kind"].as_str().unwrap().to_owned(), object["metadata"]["name"].as_str().unwrap().to_owned())
+            (
+                object["kind"].as_str().unwrap().to_owned(),
+                object["metadata"]["name"].as_str().unwrap().to_owned(),
+            )
         })
         .collect();
     let mut comparisons = Vec::new();
@@ -64,9 +67,16 @@ pub(crate) fn compare_scenario(
         comparisons.push(ObjectComparison {
             folder: scenario.folder.clone(),
             object: format!("{kind}/{name}"),
-            action: prediction["action"].as_str().unwrap_or("not named").to_owned(),
+            action: prediction["action"]
+                .as_str()
+                .unwrap_or("not named")
+                .to_owned(),
             predicted: rate_prediction(prediction, old, actual),
-            with_dry_run: rate_prediction(find_prediction(with_dry_run, scenario, &kind, &name), old, actual),
+            with_dry_run: rate_prediction(
+                find_prediction(with_dry_run, scenario, &kind, &name),
+                old,
+                actual,
+            ),
             changed: old.map(|old| strip_server_fields(old.clone()))
                 != actual.map(|actual| strip_server_fields(actual.clone())),
         });
@@ -81,9 +91,15 @@ fn find_prediction<'a>(
     kind: &str,
     name: &str,
 ) -> &'a Value {
-    let objects = previews.get(&scenario.folder).and_then(|root| root["objects"].as_array());
+    let objects = previews
+        .get(&scenario.folder)
+        .and_then(|root| root["objects"].as_array());
     let is_match = |object: &&Value| object["id"]["kind"] == kind && object["id"]["name"] == name;
-    objects.into_iter().flatten().find(is_match).unwrap_or(&Value::Null)
+    objects
+        .into_iter()
+        .flatten()
+        .find(is_match)
+        .unwrap_or(&Value::Null)
 }
 
 /// Compares a prediction with the object before (`old`) and after (`actual`) the merge.
@@ -93,7 +109,12 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
         return Accuracy::Differs(vec!["the preview does not name the object".to_owned()]);
     }
     if action == "cannot-tell" {
-        return Accuracy::CannotTell(prediction["trouble"]["fact"].as_str().unwrap_or_default().to_owned());
+        return Accuracy::CannotTell(
+            prediction["trouble"]["fact"]
+                .as_str()
+                .unwrap_or_default()
+                .to_owned(),
+        );
     }
     let predicted = match (action, old) {
         ("delete", _) => None,
@@ -104,21 +125,34 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
     if stays_absent {
         return Accuracy::Equal;
     }
-    let unsure: Vec<&str> =
-        prediction["unsure"].as_array().into_iter().flatten().filter_map(|part| part["pointer"].as_str()).collect();
+    let unsure: Vec<&str> = prediction["unsure"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|part| part["pointer"].as_str())
+        .collect();
     let mut paths = Vec::new();
     let findings = prediction["findings"].as_array().into_iter().flatten();
-    let is_new = action == "create" || findings.into_iter().any(|finding| finding["id"] == "recreates-object");
-    match (predicted.map(strip_server_fields), actual.cloned().map(strip_server_fields)) {
+    let is_new = action == "create"
+        || findings
+            .into_iter()
+            .any(|finding| finding["id"] == "recreates-object");
+    match (
+        predicted.map(strip_server_fields),
+        actual.cloned().map(strip_server_fields),
+    ) {
         (None, None) => {}
-        (Some(predicted), Some(actual)) => collect_differences("", &predicted, &actual, is_new, &mut paths),
+        (Some(predicted), Some(actual)) => {
+            collect_differences("", &predicted, &actual, is_new, &mut paths)
+        }
         (Some(_), None) => paths.push("the object is gone".to_owned()),
         (None, Some(_)) => paths.push("the object is there".to_owned()),
     }
     paths.extend(unchanged_masks(prediction, old, actual));
 
     // A difference does not count as wrong if the preview marked its field as unsure.
-    let is_within = |path: &String, pointer: &str| path == pointer || path.starts_with(&format!("{pointer}/"));
+    let is_within =
+        |path: &String, pointer: &str| path == pointer || path.starts_with(&format!("{pointer}/"));
     let is_sure = |path: &String| !unsure.iter().any(|pointer| is_within(path, pointer));
     let (wrong, excused): (Vec<String>, Vec<String>) = paths.into_iter().partition(is_sure);
     if !wrong.is_empty() {
@@ -132,11 +166,20 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
 
 /// Returns the masked fields that were predicted to change but did not.
 fn unchanged_masks(prediction: &Value, old: Option<&Value>, actual: Option<&Value>) -> Vec<String> {
-    let (Some(old), Some(actual)) = (old, actual) else { return Vec::new() };
+    let (Some(old), Some(actual)) = (old, actual) else {
+        return Vec::new();
+    };
     let changes = prediction["effective"].as_array().into_iter().flatten();
-    let masked = changes.filter(|change| change["after"].as_str().is_some_and(|text| text.starts_with("***")));
+    let masked = changes.filter(|change| {
+        change["after"]
+            .as_str()
+            .is_some_and(|text| text.starts_with("***"))
+    });
     let pointers = masked.filter_map(|change| change["pointer"].as_str());
-    pointers.filter(|pointer| old.pointer(pointer) == actual.pointer(pointer)).map(str::to_owned).collect()
+    pointers
+        .filter(|pointer| old.pointer(pointer) == actual.pointer(pointer))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Applies the prediction's `effective` changes to an object.
@@ -161,7 +204,11 @@ fn set_pointer(object: &mut Value, pointer: &str, after: Option<&Value>) {
         if !current.is_object() {
             *current = json!({});
         }
-        current = current.as_object_mut().unwrap().entry(part.clone()).or_insert(json!({}));
+        current = current
+            .as_object_mut()
+            .unwrap()
+            .entry(part.clone())
+            .or_insert(json!({}));
     }
     if !current.is_object() {
         *current = json!({});
@@ -178,10 +225,20 @@ fn strip_server_fields(mut object: Value) -> Value {
     let fields = object.as_object_mut().expect("objects are maps");
     fields.retain(|key, _| !matches!(key.as_str(), "status" | "apiVersion" | "kind"));
     if let Some(metadata) = fields.get_mut("metadata").and_then(Value::as_object_mut) {
-        for key in ["managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink"] {
+        for key in [
+            "managedFields",
+            "resourceVersion",
+            "generation",
+            "uid",
+            "creationTimestamp",
+            "selfLink",
+        ] {
             metadata.remove(key);
         }
-        if let Some(annotations) = metadata.get_mut("annotations").and_then(Value::as_object_mut) {
+        if let Some(annotations) = metadata
+            .get_mut("annotations")
+            .and_then(Value::as_object_mut)
+        {
             annotations.remove("kubectl.kubernetes.io/last-applied-configuration");
             annotations.remove("deployment.kubernetes.io/revision");
         }
@@ -198,14 +255,22 @@ fn remove_empty_metadata(mut object: Value) -> Value {
 }
 
 /// Appends the paths at which two values differ. A new object may have extra fields, because the server adds defaults.
-fn collect_differences(pointer: &str, predicted: &Value, actual: &Value, is_new: bool, paths: &mut Vec<String>) {
+fn collect_differences(
+    pointer: &str,
+    predicted: &Value,
+    actual: &Value,
+    is_new: bool,
+    paths: &mut Vec<String>,
+) {
     match (predicted, actual) {
         (Value::Object(left), Value::Object(right)) => {
             let keys: BTreeSet<&String> = left.keys().chain(right.keys()).collect();
             for key in keys {
                 let path = format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
                 match (left.get(key), right.get(key)) {
-                    (Some(left), Some(right)) => collect_differences(&path, left, right, is_new, paths),
+                    (Some(left), Some(right)) => {
+                        collect_differences(&path, left, right, is_new, paths)
+                    }
                     (None, Some(_)) if is_new => {}
                     (left, right) => paths.push(format_difference(&path, left, right)),
                 }
@@ -228,10 +293,17 @@ fn format_difference(pointer: &str, prediction: Option<&Value>, actual: Option<&
     let text = |value: Option<&Value>| {
         let text = value.map_or_else(|| "none".to_owned(), Value::to_string);
         if text.len() > MAX_VALUE_LENGTH {
-            format!("{}…", text.chars().take(MAX_VALUE_LENGTH).collect::<String>())
+            format!(
+                "{}…",
+                text.chars().take(MAX_VALUE_LENGTH).collect::<String>()
+            )
         } else {
             text
         }
     };
-    format!("{pointer} (predicted {}, actual {})", text(prediction), text(actual))
+    format!(
+        "{pointer} (predicted {}, actual {})",
+        text(prediction),
+        text(actual)
+    )
 }

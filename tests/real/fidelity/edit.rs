@@ -6,7 +6,11 @@ use super::ControllerMode;
 use super::scenario::FidelityScenario;
 use crate::testbed::Testbed;
 
-pub(crate) fn apply_edits(testbed: &Testbed, controller: ControllerMode, scenario: &FidelityScenario) {
+pub(crate) fn apply_edits(
+    testbed: &Testbed,
+    controller: ControllerMode,
+    scenario: &FidelityScenario,
+) {
     for edit in &scenario.edits {
         apply_edit(testbed, scenario, edit)
             .map_err(|error| format!("{} ({}): {error}", scenario.name, controller.name()))
@@ -19,8 +23,13 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
     let cluster = testbed.kubernetes();
     let text = |key: &str| edit[key].as_str().unwrap_or_default();
     let target = scenario.before.get(text("on"));
-    let name =
-        target.map(|object| format!("{}/{}", qualified_kind(object), object["metadata"]["name"].as_str().unwrap()));
+    let name = target.map(|object| {
+        format!(
+            "{}/{}",
+            qualified_kind(object),
+            object["metadata"]["name"].as_str().unwrap()
+        )
+    });
     let name = name.unwrap_or_default();
     let manager = format!("--field-manager={}", text("as"));
     let namespace_args = ["-n", scenario.namespace.as_str()];
@@ -33,7 +42,9 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
             if edit.get("subresource").is_some() {
                 args.push(&subresource);
             }
-            cluster.kubectl(&[&args[..], &namespace_args].concat()).map(drop)
+            cluster
+                .kubectl(&[&args[..], &namespace_args].concat())
+                .map(drop)
         }
         "apply" => {
             let mut body = edit["body"].clone();
@@ -44,7 +55,14 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
             body["metadata"]["namespace"] = json!(scenario.namespace);
             cluster
                 .kubectl_with_input(
-                    &["apply", "--server-side", "--force-conflicts", &manager, "-f", "-"],
+                    &[
+                        "apply",
+                        "--server-side",
+                        "--force-conflicts",
+                        &manager,
+                        "-f",
+                        "-",
+                    ],
                     &body.to_string(),
                 )
                 .map(drop)
@@ -52,9 +70,13 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
         "create" => {
             let mut body = edit["body"].clone();
             body["metadata"]["namespace"] = json!(scenario.namespace);
-            cluster.kubectl_with_input(&["create", &manager, "-f", "-"], &body.to_string()).map(drop)
+            cluster
+                .kubectl_with_input(&["create", &manager, "-f", "-"], &body.to_string())
+                .map(drop)
         }
-        "delete" => cluster.kubectl(&[&["delete", &name][..], &namespace_args].concat()).map(drop),
+        "delete" => cluster
+            .kubectl(&[&["delete", &name][..], &namespace_args].concat())
+            .map(drop),
         "own" => set_owner(testbed, scenario, &name, &manager, text("owner")),
         other => Err(format!("unknown operation `{other}`")),
     }
@@ -71,12 +93,28 @@ fn set_owner(
     let cluster = testbed.kubernetes();
     let owner = &scenario.before[owner];
     let owner_name = owner["metadata"]["name"].as_str().unwrap();
-    let live = cluster.get(&[&qualified_kind(owner), owner_name, "-n", &scenario.namespace])?;
+    let live = cluster.get(&[
+        &qualified_kind(owner),
+        owner_name,
+        "-n",
+        &scenario.namespace,
+    ])?;
     let reference = json!({
         "apiVersion": owner["apiVersion"], "kind": owner["kind"], "name": owner_name, "uid": live["metadata"]["uid"],
     });
     let body = json!({"metadata": {"ownerReferences": [reference]}}).to_string();
-    cluster.kubectl(&["patch", name, "--type=merge", manager, "-p", &body, "-n", &scenario.namespace]).map(drop)
+    cluster
+        .kubectl(&[
+            "patch",
+            name,
+            "--type=merge",
+            manager,
+            "-p",
+            &body,
+            "-n",
+            &scenario.namespace,
+        ])
+        .map(drop)
 }
 
 /// Returns `KIND.VERSION.GROUP`, as `kubectl` accepts it.

@@ -91,37 +91,84 @@ fn run(testbed: &Testbed, controller: ControllerMode) {
     let after = read_live_objects(testbed, &scenarios);
     let comparisons: Vec<ObjectComparison> = scenarios
         .iter()
-        .flat_map(|scenario| compare::compare_scenario(scenario, &previews, &with_dry_run, &before, &after))
+        .flat_map(|scenario| {
+            compare::compare_scenario(scenario, &previews, &with_dry_run, &before, &after)
+        })
         .collect();
-    table::print(controller, &scenarios, &comparisons, &outcomes, &argocd_diffs);
+    table::print(
+        controller,
+        &scenarios,
+        &comparisons,
+        &outcomes,
+        &argocd_diffs,
+    );
     table::assert_accurate(&comparisons);
 }
 
 /// Runs `leeward preview` and returns the report of each root, by path.
-fn preview(testbed: &Testbed, deployment: &DeployedScenarios<'_>, extra_args: &[&str]) -> BTreeMap<String, Value> {
+fn preview(
+    testbed: &Testbed,
+    deployment: &DeployedScenarios<'_>,
+    extra_args: &[&str],
+) -> BTreeMap<String, Value> {
     let mut leeward = testbed.leeward(deployment.repository.folder());
-    leeward.args(["preview", "--head", "change", "--format", "json", "--secrets", "keyed-digest"]).args(extra_args);
+    leeward
+        .args([
+            "preview",
+            "--head",
+            "change",
+            "--format",
+            "json",
+            "--secrets",
+            "keyed-digest",
+        ])
+        .args(extra_args);
     let output = leeward.output().unwrap();
     let stdout = String::from_utf8_lossy(&output.stdout);
     let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(matches!(output.status.code(), Some(1 | 4)), "{}\n{stdout}\n{stderr}", output.status);
-    assert!(!stdout.contains("canary") && !stderr.contains("canary"), "a secret is shown");
+    assert!(
+        matches!(output.status.code(), Some(1 | 4)),
+        "{}\n{stdout}\n{stderr}",
+        output.status
+    );
+    assert!(
+        !stdout.contains("canary") && !stderr.contains("canary"),
+        "a secret is shown"
+    );
 
-    let report: Value = serde_json::from_str(&stdout).map_err(|error| format!("{error}: {stdout}{stderr}")).unwrap();
+    let report: Value = serde_json::from_str(&stdout)
+        .map_err(|error| format!("{error}: {stdout}{stderr}"))
+        .unwrap();
     let roots = report["roots"].as_array().unwrap().iter();
-    roots.map(|root| (root["path"].as_str().unwrap().to_owned(), root.clone())).collect()
+    roots
+        .map(|root| (root["path"].as_str().unwrap().to_owned(), root.clone()))
+        .collect()
 }
 
 /// Reads the live objects of all scenarios.
 fn read_live_objects(testbed: &Testbed, scenarios: &[FidelityScenario]) -> LiveObjectMap {
     let kinds = "pxc,configmap,pvc,service,deployment,secret,role,cronjob,pdb";
-    let list = testbed.kubernetes().get(&[kinds, "--all-namespaces"]).unwrap();
+    let list = testbed
+        .kubernetes()
+        .get(&[kinds, "--all-namespaces"])
+        .unwrap();
     let mut objects = LiveObjectMap::new();
     for item in list["items"].as_array().unwrap() {
-        let text = |pointer: &str| item.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned();
+        let text = |pointer: &str| {
+            item.pointer(pointer)
+                .and_then(Value::as_str)
+                .unwrap_or_default()
+                .to_owned()
+        };
         let namespace = text("/metadata/namespace");
-        if scenarios.iter().any(|scenario| scenario.namespace == namespace) {
-            objects.insert((namespace, text("/kind"), text("/metadata/name")), item.clone());
+        if scenarios
+            .iter()
+            .any(|scenario| scenario.namespace == namespace)
+        {
+            objects.insert(
+                (namespace, text("/kind"), text("/metadata/name")),
+                item.clone(),
+            );
         }
     }
     objects

@@ -52,35 +52,60 @@ pub(crate) fn scenarios(controller: ControllerMode) -> Vec<FidelityScenario> {
     let entries = yaml::parse_documents(SCENARIOS).unwrap().remove(0);
     let entries = entries.as_array().unwrap().iter().enumerate();
     let applies = |(_, value): &(usize, &Value)| match value.get("only").and_then(Value::as_array) {
-        Some(only) => only.iter().any(|engine| engine == controller.controller_id()),
+        Some(only) => only
+            .iter()
+            .any(|engine| engine == controller.controller_id()),
         None => true,
     };
     let entries: Vec<(usize, &Value)> = entries.filter(applies).collect();
 
-    let mut classes: Vec<&str> = entries.iter().filter_map(|(_, value)| value.get("class")?.as_str()).collect();
+    let mut classes: Vec<&str> = entries
+        .iter()
+        .filter_map(|(_, value)| value.get("class")?.as_str())
+        .collect();
     classes.sort_unstable();
-    assert_eq!(classes, CLASSES, "a class of the table has no scenario for {}, or several", controller.name());
+    assert_eq!(
+        classes,
+        CLASSES,
+        "a class of the table has no scenario for {}, or several",
+        controller.name()
+    );
 
     let is_selected = |value: &Value| is_full_run() || value.get("class").is_some();
     let selected = entries.into_iter().filter(|(_, value)| is_selected(value));
-    selected.map(|(number, value)| parse_scenario(controller, number, value, &bases)).collect()
+    selected
+        .map(|(number, value)| parse_scenario(controller, number, value, &bases))
+        .collect()
 }
 
 /// Returns whether `LEEWARD_FIDELITY=all` is set.
-#[expect(clippy::disallowed_methods, reason = "the environment selects a long run")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the environment selects a long run"
+)]
 pub(crate) fn is_full_run() -> bool {
     std::env::var_os("LEEWARD_FIDELITY").is_some_and(|value| value == "all")
 }
 
-fn parse_scenario(controller: ControllerMode, number: usize, value: &Value, bases: &Value) -> FidelityScenario {
+fn parse_scenario(
+    controller: ControllerMode,
+    number: usize,
+    value: &Value,
+    bases: &Value,
+) -> FidelityScenario {
     let namespace = format!("{}-{number:02}", controller.name());
     let in_namespace = |mut object: Value| {
         object["metadata"]["namespace"] = json!(namespace);
         object
     };
-    let names = value["objects"].as_array().unwrap().iter().map(|name| name.as_str().unwrap());
-    let before: BTreeMap<String, Value> =
-        names.map(|name| (name.to_owned(), in_namespace(bases[name].clone()))).collect();
+    let names = value["objects"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|name| name.as_str().unwrap());
+    let before: BTreeMap<String, Value> = names
+        .map(|name| (name.to_owned(), in_namespace(bases[name].clone())))
+        .collect();
     let mut after = before.clone();
     for (name, change) in value["git"].as_object().unwrap() {
         match (after.get_mut(name), change) {
@@ -89,7 +114,11 @@ fn parse_scenario(controller: ControllerMode, number: usize, value: &Value, base
             (None, change) => drop(after.insert(name.clone(), in_namespace(change.clone()))),
         }
     }
-    let patch_key = if controller == ControllerMode::Flux { "flux" } else { "argocd" };
+    let patch_key = if controller == ControllerMode::Flux {
+        "flux"
+    } else {
+        "argocd"
+    };
     FidelityScenario {
         name: value["name"].as_str().unwrap().to_owned(),
         folder: format!("s{number:02}"),

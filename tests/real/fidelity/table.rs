@@ -17,7 +17,10 @@ pub(crate) fn print(
     argocd_diffs: &BTreeMap<String, bool>,
 ) {
     let count = |matches: &dyn Fn(&Accuracy) -> bool| {
-        comparisons.iter().filter(|comparison| matches(&comparison.predicted)).count()
+        comparisons
+            .iter()
+            .filter(|comparison| matches(&comparison.predicted))
+            .count()
     };
     let equal = count(&|verdict| *verdict == Accuracy::Equal);
     let unknown = count(&|verdict| matches!(verdict, Accuracy::CannotTell(_)));
@@ -29,13 +32,20 @@ pub(crate) fn print(
         comparisons.len() - equal - unknown,
     );
     for scenario in scenarios {
-        let objects: Vec<&ObjectComparison> =
-            comparisons.iter().filter(|comparison| comparison.folder == scenario.folder).collect();
-        let is_inexact = objects
+        let objects: Vec<&ObjectComparison> = comparisons
             .iter()
-            .any(|comparison| comparison.predicted != Accuracy::Equal || comparison.with_dry_run != Accuracy::Equal);
+            .filter(|comparison| comparison.folder == scenario.folder)
+            .collect();
+        let is_inexact = objects.iter().any(|comparison| {
+            comparison.predicted != Accuracy::Equal || comparison.with_dry_run != Accuracy::Equal
+        });
         if is_inexact || is_full_run() {
-            println!("{name} {} {}: {}", scenario.folder, scenario.name, describe_outcome(outcomes, scenario));
+            println!(
+                "{name} {} {}: {}",
+                scenario.folder,
+                scenario.name,
+                describe_outcome(outcomes, scenario)
+            );
             for comparison in objects {
                 println!("    {}", format_comparison(comparison));
             }
@@ -47,7 +57,10 @@ pub(crate) fn print(
 /// Describes whether the controller applied a scenario.
 fn describe_outcome(outcomes: &ApplyResults, scenario: &FidelityScenario) -> String {
     match outcomes.get(&scenario.folder) {
-        Some(Err(reason)) => format!("refused by the controller: {}", reason.lines().next().unwrap_or_default()),
+        Some(Err(reason)) => format!(
+            "refused by the controller: {}",
+            reason.lines().next().unwrap_or_default()
+        ),
         _ => "applied".to_owned(),
     }
 }
@@ -63,7 +76,10 @@ fn format_comparison(comparison: &ObjectComparison) -> String {
     if predicted == with_dry_run {
         format!("{} {}: {predicted}", comparison.object, comparison.action)
     } else {
-        format!("{} {}: {predicted}; with a dry run {with_dry_run}", comparison.object, comparison.action)
+        format!(
+            "{} {}: {predicted}; with a dry run {with_dry_run}",
+            comparison.object, comparison.action
+        )
     }
 }
 
@@ -76,10 +92,17 @@ fn print_argocd_disagreements(
     argocd_diffs: &BTreeMap<String, bool>,
 ) {
     for scenario in scenarios {
-        let Some(argocd_predicts) = argocd_diffs.get(&scenario.folder) else { continue };
-        let objects = || comparisons.iter().filter(|comparison| comparison.folder == scenario.folder);
+        let Some(argocd_predicts) = argocd_diffs.get(&scenario.folder) else {
+            continue;
+        };
+        let objects = || {
+            comparisons
+                .iter()
+                .filter(|comparison| comparison.folder == scenario.folder)
+        };
         let changed = objects().any(|comparison| comparison.changed);
-        let leeward_predicts = objects().any(|comparison| !matches!(comparison.action.as_str(), "unchanged"));
+        let leeward_predicts =
+            objects().any(|comparison| !matches!(comparison.action.as_str(), "unchanged"));
         if *argocd_predicts != changed || leeward_predicts != changed {
             println!(
                 "{name} {} {}: changed {changed}, `argocd app diff` says {argocd_predicts}, leeward says {leeward_predicts}",
@@ -107,8 +130,10 @@ pub(crate) fn assert_accurate(comparisons: &[ObjectComparison]) {
         comparisons.len(),
         wrong.join("\n")
     );
-    let unknown =
-        comparisons.iter().filter(|comparison| matches!(comparison.predicted, Accuracy::CannotTell(_))).count();
+    let unknown = comparisons
+        .iter()
+        .filter(|comparison| matches!(comparison.predicted, Accuracy::CannotTell(_)))
+        .count();
     assert!(
         unknown * 20 < comparisons.len().max(20),
         "{unknown} of {} objects were not predictable",

@@ -19,18 +19,45 @@ use crate::testbed::Testbed;
 type GuardCase = (&'static str, fn(&Testbed));
 
 const CASES: [GuardCase; 17] = [
-    ("a schedule on a storage that is missing", storage::missing_storage),
-    ("a storage removed under a running Backup", storage::removed_during_backup),
+    (
+        "a schedule on a storage that is missing",
+        storage::missing_storage,
+    ),
+    (
+        "a storage removed under a running Backup",
+        storage::removed_during_backup,
+    ),
     ("a Backup that never ends", storage::lease_held),
-    ("an unfinished Backup that is deleted", storage::backup_deleted_while_running),
-    ("a Secret deleted before its Backups", storage::secret_deleted),
-    ("storage settings that the operator mishandles", storage::mishandled_settings),
+    (
+        "an unfinished Backup that is deleted",
+        storage::backup_deleted_while_running,
+    ),
+    (
+        "a Secret deleted before its Backups",
+        storage::secret_deleted,
+    ),
+    (
+        "storage settings that the operator mishandles",
+        storage::mishandled_settings,
+    ),
     ("a moved schedule that keeps its name", retention::same_name),
-    ("two schedules in the same minute on one location", schedule::same_destination),
-    ("two schedules with the same cron and similar storage names", schedule::same_backup_name),
-    ("a schedule's name of 58 characters", schedule::name_too_long),
+    (
+        "two schedules in the same minute on one location",
+        schedule::same_destination,
+    ),
+    (
+        "two schedules with the same cron and similar storage names",
+        schedule::same_backup_name,
+    ),
+    (
+        "a schedule's name of 58 characters",
+        schedule::name_too_long,
+    ),
     ("a schedule of `@every`", schedule::every_syntax),
-    ("binlogs on a storage that is missing", pitr::missing_storage),
+    (
+        "binlogs on a storage that is missing",
+        pitr::missing_storage,
+    ),
     ("binlogs on a filesystem", pitr::filesystem_storage),
     ("binlogs on a failed bucket", pitr::failed_bucket),
     ("binlogs beside backups on volumes", pitr::backups_on_volume),

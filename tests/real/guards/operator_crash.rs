@@ -14,11 +14,18 @@ const SHORT_CHECKSUM_CRON: &str = "*,52 *,13 * * *";
 pub(crate) fn a_cron_with_a_short_checksum_crashes_the_operator(testbed: &Testbed) {
     let pxc = PxcCluster::create_ready(testbed, &json!({"pitr": {"enabled": false}}));
     let bad_settings = json!({"schedule": [schedule("short", SHORT_CHECKSUM_CRON, "minio")]});
-    pxc.assert_plan_warns(&bad_settings, &["--storage", "minio", "--to", "minio-b"], "cron-hazard");
+    pxc.assert_plan_warns(
+        &bad_settings,
+        &["--storage", "minio", "--to", "minio-b"],
+        "cron-hazard",
+    );
 
     pxc.patch_backup_spec(&bad_settings);
     let log = pxc.operator.wait_for_exit(SCHEDULE_TIMEOUT).unwrap();
-    assert!(log.contains("slice bounds out of range [:5] with length 4"), "{log}");
+    assert!(
+        log.contains("slice bounds out of range [:5] with length 4"),
+        "{log}"
+    );
 
     // With another expression, the restarted operator works again.
     pxc.patch_backup_spec(&json!({"schedule": [schedule("short", "* * * * *", "minio")]}));

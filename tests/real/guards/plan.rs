@@ -38,13 +38,28 @@ impl PxcCluster<'_> {
     /// Asserts that `leeward plan` refuses with `finding` if `backup_patch` is merged into `spec.backup`.
     pub(crate) fn assert_plan_refuses(&self, backup_patch: &Value, args: &[&str], finding: &str) {
         let plan = self.run_plan(backup_patch, args);
-        assert_eq!((plan.code, plan.level(finding)), (Some(3), Some("refuse")), "{finding}: {}", plan.report);
+        assert_eq!(
+            (plan.code, plan.level(finding)),
+            (Some(3), Some("refuse")),
+            "{finding}: {}",
+            plan.report
+        );
     }
 
     /// Like [`Self::assert_plan_refuses`], but expects a warning.
-    pub(crate) fn assert_plan_warns(&self, backup_patch: &Value, args: &[&str], finding: &str) -> PlanResult {
+    pub(crate) fn assert_plan_warns(
+        &self,
+        backup_patch: &Value,
+        args: &[&str],
+        finding: &str,
+    ) -> PlanResult {
         let plan = self.run_plan(backup_patch, args);
-        assert_eq!((plan.code, plan.level(finding)), (Some(0), Some("warn")), "{finding}: {}", plan.report);
+        assert_eq!(
+            (plan.code, plan.level(finding)),
+            (Some(0), Some("warn")),
+            "{finding}: {}",
+            plan.report
+        );
         plan
     }
 
@@ -52,8 +67,11 @@ impl PxcCluster<'_> {
         let mut manifest = self.manifest.clone();
         merge_patch(&mut manifest["spec"]["backup"], backup_patch);
 
-        let folder =
-            self.testbed.folder(&format!("planned-{}-{}", self.namespace, crate::testbed::sandbox::unique_number()));
+        let folder = self.testbed.folder(&format!(
+            "planned-{}-{}",
+            self.namespace,
+            crate::testbed::sandbox::unique_number()
+        ));
         for (path, text) in files(&manifest) {
             std::fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
             std::fs::write(folder.join(path), text).unwrap();
@@ -65,7 +83,10 @@ impl PxcCluster<'_> {
         let args = [&["plan", "--cluster", CLUSTER, "--format", "json"], args].concat();
         let output = leeward(self.testbed, &folder).args(args).output().unwrap();
         let report = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        PlanResult { code: output.status.code(), report }
+        PlanResult {
+            code: output.status.code(),
+            report,
+        }
     }
 }
 
@@ -82,7 +103,10 @@ impl PlanResult {
 
     /// Returns a finding about the cluster.
     fn finding(&self, id: &str) -> Option<&Value> {
-        self.report["clusters"][0]["findings"].as_array()?.iter().find(|finding| finding["id"] == id)
+        self.report["clusters"][0]["findings"]
+            .as_array()?
+            .iter()
+            .find(|finding| finding["id"] == id)
     }
 }
 
@@ -90,7 +114,10 @@ impl PlanResult {
 pub(crate) fn files(manifest: &Value) -> [(&'static str, String); 3] {
     [
         ("leeward.yaml", TARGETS.to_owned()),
-        ("pxc/kustomization.yaml", "resources: [cluster.yaml]\n".to_owned()),
+        (
+            "pxc/kustomization.yaml",
+            "resources: [cluster.yaml]\n".to_owned(),
+        ),
         ("pxc/cluster.yaml", manifest.to_string()),
     ]
 }
@@ -99,7 +126,9 @@ pub(crate) fn files(manifest: &Value) -> [(&'static str, String); 3] {
 pub(crate) fn leeward(testbed: &Testbed, folder: &Path) -> Command {
     let mut command = testbed.command(env!("CARGO_BIN_EXE_leeward"));
     for role in ["AUTHOR", "COMMITTER"] {
-        command.env(format!("GIT_{role}_NAME"), "t").env(format!("GIT_{role}_EMAIL"), "t@example.test");
+        command
+            .env(format!("GIT_{role}_NAME"), "t")
+            .env(format!("GIT_{role}_EMAIL"), "t@example.test");
     }
     command.current_dir(folder);
     command

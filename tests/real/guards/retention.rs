@@ -20,12 +20,25 @@ pub(super) fn same_name(testbed: &Testbed) {
     });
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
 
-    let plan = pxc.assert_plan_warns(&json!({}), &["--storage", "minio", "--to", "minio-b"], "retention-frozen");
+    let plan = pxc.assert_plan_warns(
+        &json!({}),
+        &["--storage", "minio", "--to", "minio-b"],
+        "retention-frozen",
+    );
     let changes = plan.report["clusters"][0]["changes"].as_array().unwrap();
-    let moves: Vec<&Value> = changes.iter().filter(|change| change["kind"] == "move-schedule").collect();
-    assert!(moves.len() == 2 && moves.iter().all(|change| change["now"] != change["was"]), "{moves:?}");
+    let moves: Vec<&Value> = changes
+        .iter()
+        .filter(|change| change["kind"] == "move-schedule")
+        .collect();
+    assert!(
+        moves.len() == 2 && moves.iter().all(|change| change["now"] != change["was"]),
+        "{moves:?}"
+    );
     let old_backups = ["kept", "moved"].map(|schedule| {
-        let backup = pxc.wait_for_scheduled_backup(schedule, if schedule == "kept" { "minio" } else { "third" });
+        let backup = pxc.wait_for_scheduled_backup(
+            schedule,
+            if schedule == "kept" { "minio" } else { "third" },
+        );
         object_name(&pxc.complete_backup(object_name(&backup))).to_owned()
     });
     pxc.patch_backup_spec(
@@ -33,17 +46,28 @@ pub(super) fn same_name(testbed: &Testbed) {
     );
     pxc.wait_until_reconciled();
     for (schedule, storage) in [("kept", "one"), ("moved-inc", "other")] {
-        pxc.complete_backup(object_name(&pxc.wait_for_scheduled_backup(schedule, storage)));
+        pxc.complete_backup(object_name(
+            &pxc.wait_for_scheduled_backup(schedule, storage),
+        ));
     }
     let is_old_backup_deleted = |backups: &[Value]| {
-        backups.iter().any(|backup| object_name(backup) == old_backups[0] && is_terminating(backup)).then_some(())
+        backups
+            .iter()
+            .any(|backup| object_name(backup) == old_backups[0] && is_terminating(backup))
+            .then_some(())
     };
     pxc.poll_backups(SCHEDULE_TIMEOUT, is_old_backup_deleted);
 
     // That deletion completes once the old storage is back. The renamed schedule keeps its old backup.
     let backups = pxc.backups();
-    let kept = backups.iter().find(|backup| object_name(backup) == old_backups[1]).unwrap();
-    assert!(is_from_schedule(kept, "moved") && !is_terminating(kept), "{kept}");
+    let kept = backups
+        .iter()
+        .find(|backup| object_name(backup) == old_backups[1])
+        .unwrap();
+    assert!(
+        is_from_schedule(kept, "moved") && !is_terminating(kept),
+        "{kept}"
+    );
 }
 
 fn is_terminating(object: &Value) -> bool {

@@ -10,8 +10,11 @@ use crate::testbed::s3_server::S3Server;
 use crate::testbed::wait::wait_until;
 
 /// The objects of a simulated backup: the suffix after its destination, and the size in bytes.
-pub(super) const OBJECTS: [(&str, usize); 3] =
-    [("/ibdata1.00000000000000000000", 70_000), (".sst_info/sst_info.00000000000000000000", 200), (".md5", 30_000)];
+pub(super) const OBJECTS: [(&str, usize); 3] = [
+    ("/ibdata1.00000000000000000000", 70_000),
+    (".sst_info/sst_info.00000000000000000000", 200),
+    (".md5", 30_000),
+];
 
 impl IncidentEnv<'_> {
     /// Simulates a successful backup on A and returns its name.
@@ -42,7 +45,11 @@ impl IncidentEnv<'_> {
                     namespace,
                     pod["metadata"]["name"].as_str().unwrap(),
                 ])?;
-                if log.contains("Probe failed") { Ok(()) } else { Err(log) }
+                if log.contains("Probe failed") {
+                    Ok(())
+                } else {
+                    Err(log)
+                }
             });
             log.unwrap();
             operator.terminate_pod(&pod, PodExit::Failed).unwrap();
@@ -52,7 +59,15 @@ impl IncidentEnv<'_> {
 
     /// Runs `diagnose`, and saves the report for [`Self::open_pull_request`].
     pub(super) fn diagnose(&self) -> Value {
-        let report = self.run_json(&["diagnose", "--cluster", &self.cluster_id(), "--read-secrets"], 0);
+        let report = self.run_json(
+            &[
+                "diagnose",
+                "--cluster",
+                &self.cluster_id(),
+                "--read-secrets",
+            ],
+            0,
+        );
         std::fs::write(self.temp_file("diagnosis.json"), report.to_string()).unwrap();
         report
     }
@@ -65,29 +80,72 @@ impl IncidentEnv<'_> {
     /// Runs `verify --test-backup` and simulates that backup on `minio`. Returns the verdict and the Backup's name.
     ///
     /// The verdict is also saved at [`Self::verdict_path`], for the next stage.
-    pub(super) fn verify_with_backup(&self, minio: &S3Server, extra_args: &[&str]) -> (Value, String) {
+    pub(super) fn verify_with_backup(
+        &self,
+        minio: &S3Server,
+        extra_args: &[&str],
+    ) -> (Value, String) {
         let verdict_path = self.verdict_path();
         let restores = self.temp_file("restores.yaml").display().to_string();
-        let args = ["verify", "--test-backup", "--secrets", "values", "--timeout", "240", "--format", "json"];
+        let args = [
+            "verify",
+            "--test-backup",
+            "--secrets",
+            "values",
+            "--timeout",
+            "240",
+            "--format",
+            "json",
+        ];
         let before = self.pxc.backups();
         let mut verify = self.leeward(
-            &[&args[..], &["--verdict-out", &verdict_path, "--restore-manifest", &restores], extra_args].concat(),
+            &[
+                &args[..],
+                &[
+                    "--verdict-out",
+                    &verdict_path,
+                    "--restore-manifest",
+                    &restores,
+                ],
+                extra_args,
+            ]
+            .concat(),
         );
-        let verify = verify.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let verify = verify
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
         let name = self.pxc.poll_backups(START_TIMEOUT, |backups| {
-            let is_new =
-                |backup: &&Value| !before.iter().any(|known| known["metadata"]["name"] == backup["metadata"]["name"]);
-            let mut names = backups.iter().filter(is_new).filter_map(|backup| backup["metadata"]["name"].as_str());
-            names.find(|name| name.starts_with("leeward-")).map(str::to_owned)
+            let is_new = |backup: &&Value| {
+                !before
+                    .iter()
+                    .any(|known| known["metadata"]["name"] == backup["metadata"]["name"])
+            };
+            let mut names = backups
+                .iter()
+                .filter(is_new)
+                .filter_map(|backup| backup["metadata"]["name"].as_str());
+            names
+                .find(|name| name.starts_with("leeward-"))
+                .map(str::to_owned)
         });
         let destination = self.upload_backup(minio, &name);
         self.pxc.complete_backup(&name);
 
         let output = verify.wait_with_output().unwrap();
-        let printed = format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        let printed = format!(
+            "{}{}",
+            String::from_utf8_lossy(&output.stdout),
+            String::from_utf8_lossy(&output.stderr)
+        );
         assert_eq!(output.status.code(), Some(0), "{printed}");
         assert!(!printed.contains("sesame"), "{printed}");
-        assert!(std::fs::read_to_string(restores).unwrap().contains(&name), "the Restore names the new backup");
+        assert!(
+            std::fs::read_to_string(restores).unwrap().contains(&name),
+            "the Restore names the new backup"
+        );
         assert!(printed.contains(&destination), "{printed}");
         (serde_json::from_slice(&output.stdout).unwrap(), name)
     }
@@ -104,27 +162,55 @@ impl IncidentEnv<'_> {
         let variables = pod["spec"]["containers"][0]["env"].as_array().unwrap();
         let value = |name: &str| {
             let found = variables.iter().find(|variable| variable["name"] == name);
-            found.and_then(|variable| variable["value"].as_str()).unwrap_or_default().to_owned()
+            found
+                .and_then(|variable| variable["value"].as_str())
+                .unwrap_or_default()
+                .to_owned()
         };
-        assert_eq!(value("ENDPOINT"), minio.endpoint(), "the Job goes where the test uploads");
-        let keys = if value("ENDPOINT") == self.storage_b.endpoint() { "minio-b-keys" } else { "minio-a-keys" };
+        assert_eq!(
+            value("ENDPOINT"),
+            minio.endpoint(),
+            "the Job goes where the test uploads"
+        );
+        let keys = if value("ENDPOINT") == self.storage_b.endpoint() {
+            "minio-b-keys"
+        } else {
+            "minio-a-keys"
+        };
         for key in ["ACCESS_KEY_ID", "SECRET_ACCESS_KEY"] {
-            let variable = variables.iter().find(|variable| variable["name"] == key).unwrap();
-            assert_eq!(variable["valueFrom"]["secretKeyRef"]["name"], json!(keys), "{key}");
+            let variable = variables
+                .iter()
+                .find(|variable| variable["name"] == key)
+                .unwrap();
+            assert_eq!(
+                variable["valueFrom"]["secretKeyRef"]["name"],
+                json!(keys),
+                "{key}"
+            );
         }
         let destination = wait_until(START_TIMEOUT, || {
             let backup = operator
                 .wait_for_backup(namespace, name, "Running")
                 .or_else(|_| operator.wait_for_backup(namespace, name, "Starting"))?;
-            backup["status"]["destination"].as_str().map(str::to_owned).ok_or(backup["status"].to_string())
+            backup["status"]["destination"]
+                .as_str()
+                .map(str::to_owned)
+                .ok_or(backup["status"].to_string())
         });
         let destination = destination.unwrap();
-        let path = destination.strip_prefix(&format!("s3://{BUCKET}/")).unwrap();
+        let path = destination
+            .strip_prefix(&format!("s3://{BUCKET}/"))
+            .unwrap();
         assert!(path.contains(&format!("{CLUSTER}-")), "{destination}");
         for (suffix, size) in OBJECTS {
-            minio.put(BUCKET, &format!("{path}{suffix}"), &vec![b'x'; size]).unwrap();
+            minio
+                .put(BUCKET, &format!("{path}{suffix}"), &vec![b'x'; size])
+                .unwrap();
         }
-        assert_eq!(json!(minio.objects(BUCKET, path).unwrap().len()), json!(OBJECTS.len()));
+        assert_eq!(
+            json!(minio.objects(BUCKET, path).unwrap().len()),
+            json!(OBJECTS.len())
+        );
         destination
     }
 }

@@ -42,7 +42,11 @@ impl<'a> IncidentEnv<'a> {
         options_b: S3Options,
         schedules: &[ScheduleSpec],
     ) -> Self {
-        let key_b = if options_b.software == S3Software::Versity { [ROOT_USER, ROOT_SECRET] } else { KEY };
+        let key_b = if options_b.software == S3Software::Versity {
+            [ROOT_USER, ROOT_SECRET]
+        } else {
+            KEY
+        };
         let storage_a = start_storage(testbed, names[0], S3Options::default());
         let storage_b = start_storage(testbed, names[1], options_b);
 
@@ -51,40 +55,89 @@ impl<'a> IncidentEnv<'a> {
             "pitr": {"enabled": true, "storageName": "minio-a-binlogs", "timeBetweenUploads": 60, "timeoutSeconds": 3600}});
         for (name, cron, count) in schedules {
             // Schedules that fire at the same time need separate locations.
-            let suffix = if *name == "daily" { String::new() } else { format!("-{name}") };
+            let suffix = if *name == "daily" {
+                String::new()
+            } else {
+                format!("-{name}")
+            };
             let retention = json!({"type": "count", "count": count, "deleteFromStorage": true});
             let schedule = json!({"name": name, "schedule": cron, "storageName": format!("minio-a{suffix}"), "retention": retention});
-            backup_patch["schedule"].as_array_mut().unwrap().push(schedule);
-            backup_patch["storages"][format!("minio-a{suffix}")] = s3(&storage_a, &suffix.replace('-', "/"));
+            backup_patch["schedule"]
+                .as_array_mut()
+                .unwrap()
+                .push(schedule);
+            backup_patch["storages"][format!("minio-a{suffix}")] =
+                s3(&storage_a, &suffix.replace('-', "/"));
         }
         let flags = json!({"pxcSize": true, "proxySize": true});
-        let mut pxc =
-            PxcCluster::new(testbed, &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": flags}));
+        let mut pxc = PxcCluster::new(
+            testbed,
+            &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": flags}),
+        );
         pxc.manifest["spec"]["backup"]["storages"] = json!({});
-        crate::testbed::merge_patch::merge_patch(&mut pxc.manifest["spec"]["backup"], &backup_patch);
-        pxc.manifest["spec"]["backup"]["storages"].as_object_mut().unwrap().remove("minio");
+        crate::testbed::merge_patch::merge_patch(
+            &mut pxc.manifest["spec"]["backup"],
+            &backup_patch,
+        );
+        pxc.manifest["spec"]["backup"]["storages"]
+            .as_object_mut()
+            .unwrap()
+            .remove("minio");
         for (name, keys) in [("minio-a-keys", KEY), ("minio-b-keys", key_b)] {
-            let [key, secret] = [("AWS_ACCESS_KEY_ID", keys[0]), ("AWS_SECRET_ACCESS_KEY", keys[1])]
-                .map(|(name, value)| format!("--from-literal={name}={value}"));
-            let create = ["create", "secret", "generic", name, "-n", &pxc.namespace, &key, &secret];
+            let [key, secret] = [
+                ("AWS_ACCESS_KEY_ID", keys[0]),
+                ("AWS_SECRET_ACCESS_KEY", keys[1]),
+            ]
+            .map(|(name, value)| format!("--from-literal={name}={value}"));
+            let create = [
+                "create",
+                "secret",
+                "generic",
+                name,
+                "-n",
+                &pxc.namespace,
+                &key,
+                &secret,
+            ];
             pxc.operator.kubernetes.kubectl(&create).unwrap();
         }
-        let repository = testbed.gitea().create_repository(&format!("story-{}", pxc.namespace)).unwrap();
+        let repository = testbed
+            .gitea()
+            .create_repository(&format!("story-{}", pxc.namespace))
+            .unwrap();
         let source = json!({
             "apiVersion": "source.toolkit.fluxcd.io/v1", "kind": "GitRepository",
             "metadata": {"name": repository.name, "namespace": "flux-system"}, "spec": {"url": repository.url()},
         });
         let files: FileTree = [
-            ("flux/pxc.yaml".to_owned(), format!("{}\n---\n{source}\n", kustomization(&repository, "pxc"))),
+            (
+                "flux/pxc.yaml".to_owned(),
+                format!("{}\n---\n{source}\n", kustomization(&repository, "pxc")),
+            ),
             ("leeward.yaml".to_owned(), targets(&storage_b)),
-            ("pxc/kustomization.yaml".to_owned(), "resources: [cluster.yaml]\n".to_owned()),
-            ("pxc/cluster.yaml".to_owned(), serde_yaml::to_string(&pxc.manifest).unwrap()),
+            (
+                "pxc/kustomization.yaml".to_owned(),
+                "resources: [cluster.yaml]\n".to_owned(),
+            ),
+            (
+                "pxc/cluster.yaml".to_owned(),
+                serde_yaml::to_string(&pxc.manifest).unwrap(),
+            ),
         ]
         .into();
         let first = repository.push(&files, "first").unwrap();
 
-        let env = Self { testbed, storage_a, storage_b, pxc, repository };
-        testbed.operator_flux().deploy_folders(&env.repository, &["pxc"], &json!({})).unwrap();
+        let env = Self {
+            testbed,
+            storage_a,
+            storage_b,
+            pxc,
+            repository,
+        };
+        testbed
+            .operator_flux()
+            .deploy_folders(&env.repository, &["pxc"], &json!({}))
+            .unwrap();
         env.reconcile(&first);
         env.pxc.wait_until_reconciled();
         env.fetch();
@@ -98,15 +151,22 @@ impl<'a> IncidentEnv<'a> {
 
     /// Returns the number of Backups, of objects on A, and of objects on B. A stopped storage counts as empty.
     pub(super) fn counts(&self) -> (usize, usize, usize) {
-        let count_objects = |minio: &S3Server| minio.objects(BUCKET, "").map_or(0, |objects| objects.len());
-        (self.pxc.backups().len(), count_objects(&self.storage_a), count_objects(&self.storage_b))
+        let count_objects =
+            |minio: &S3Server| minio.objects(BUCKET, "").map_or(0, |objects| objects.len());
+        (
+            self.pxc.backups().len(),
+            count_objects(&self.storage_a),
+            count_objects(&self.storage_b),
+        )
     }
 
     /// Returns a `leeward` command that runs in the work tree, with access to Gitea and the cluster.
     pub(super) fn leeward(&self, args: &[&str]) -> Command {
         let mut command = self.testbed.command(env!("CARGO_BIN_EXE_leeward"));
         for role in ["AUTHOR", "COMMITTER"] {
-            command.env(format!("GIT_{role}_NAME"), "bot").env(format!("GIT_{role}_EMAIL"), "bot@example.test");
+            command
+                .env(format!("GIT_{role}_NAME"), "bot")
+                .env(format!("GIT_{role}_EMAIL"), "bot@example.test");
         }
         command
             .env("GITEA_TOKEN", self.testbed.gitea().token())
@@ -117,10 +177,20 @@ impl<'a> IncidentEnv<'a> {
 
     /// Runs leeward, asserts its exit code and that it prints no secret, and returns its JSON report.
     pub(super) fn run_json(&self, args: &[&str], code: i32) -> Value {
-        let output = self.leeward(&[args, &["--format", "json"]].concat()).output().unwrap();
-        let printed =
-            format!("{}\n{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-        assert_eq!(output.status.code(), Some(code), "leeward {args:?}: {printed}");
+        let output = self
+            .leeward(&[args, &["--format", "json"]].concat())
+            .output()
+            .unwrap();
+        let printed = format!(
+            "{}\n{}",
+            String::from_utf8_lossy(&output.stdout),
+            String::from_utf8_lossy(&output.stderr)
+        );
+        assert_eq!(
+            output.status.code(),
+            Some(code),
+            "leeward {args:?}: {printed}"
+        );
         assert!(!printed.contains("sesame"), "leeward {args:?}: {printed}");
         serde_json::from_slice(&output.stdout).unwrap()
     }
@@ -143,13 +213,20 @@ impl<'a> IncidentEnv<'a> {
     pub(super) fn assert_preview(&self, stage: &str) -> Value {
         let branch = format!("{}/{stage}", self.branch_prefix());
         let report = self.run_json(&["preview", "--head", &branch], 1);
-        assert_eq!((&report["summary"]["change"], &report["summary"]["delete"]), (&json!(1), &json!(0)), "{report:#}");
+        assert_eq!(
+            (&report["summary"]["change"], &report["summary"]["delete"]),
+            (&json!(1), &json!(0)),
+            "{report:#}"
+        );
         report
     }
 
     /// Runs the `kubectl` lines of a script.
     pub(super) fn run_kubectl_lines(&self, script: &str) {
-        let lines: Vec<&str> = script.lines().filter(|line| line.starts_with("kubectl ")).collect();
+        let lines: Vec<&str> = script
+            .lines()
+            .filter(|line| line.starts_with("kubectl "))
+            .collect();
         assert!(!lines.is_empty(), "{script}");
         for line in lines {
             self.pxc.run_shell(line.trim_end_matches(['&', '|']));
@@ -165,7 +242,11 @@ impl<'a> IncidentEnv<'a> {
     /// Merges a pull request on the forge.
     pub(super) fn merge(&self, number: u64) {
         let path = format!("{}/pulls/{number}/merge", self.repository.api_path());
-        let merge = || self.testbed.gitea().api("POST", &path, Some(&json!({"Do": "merge"})));
+        let merge = || {
+            self.testbed
+                .gitea()
+                .api("POST", &path, Some(&json!({"Do": "merge"})))
+        };
         wait_until(Duration::from_secs(30), merge).unwrap();
         self.fetch();
     }
@@ -173,19 +254,34 @@ impl<'a> IncidentEnv<'a> {
     /// Returns the stage of the only incident, which `status` reads from Git.
     pub(super) fn stage(&self) -> Value {
         let report = self.run_json(&["status"], 0);
-        assert_eq!(report["incidents"].as_array().map(Vec::len), Some(1), "{report:#}");
+        assert_eq!(
+            report["incidents"].as_array().map(Vec::len),
+            Some(1),
+            "{report:#}"
+        );
         report["incidents"][0]["stage"].clone()
     }
 
     /// Returns the path of a temporary file outside the repository.
     pub(super) fn temp_file(&self, name: &str) -> std::path::PathBuf {
-        self.testbed.folder(&format!("story-files-{}", self.pxc.namespace)).join(name)
+        self.testbed
+            .folder(&format!("story-files-{}", self.pxc.namespace))
+            .join(name)
     }
 
     /// Returns the common prefix of the incident's branches.
     pub(super) fn branch_prefix(&self) -> String {
-        let list = self.repository.git(&["branch", "--list", "leeward/*", "--format=%(refname:short)"]).unwrap();
-        list.lines().next().unwrap().rsplit_once('/').unwrap().0.to_owned()
+        let list = self
+            .repository
+            .git(&["branch", "--list", "leeward/*", "--format=%(refname:short)"])
+            .unwrap();
+        list.lines()
+            .next()
+            .unwrap()
+            .rsplit_once('/')
+            .unwrap()
+            .0
+            .to_owned()
     }
 
     fn fetch(&self) {
@@ -194,7 +290,13 @@ impl<'a> IncidentEnv<'a> {
 
     /// Waits until Flux has applied a revision.
     pub(super) fn reconcile(&self, revision: &str) {
-        assert_eq!(self.testbed.operator_flux().reconcile(&self.repository, revision).unwrap()["pxc"], Ok(()));
+        assert_eq!(
+            self.testbed
+                .operator_flux()
+                .reconcile(&self.repository, revision)
+                .unwrap()["pxc"],
+            Ok(())
+        );
     }
 }
 

@@ -16,9 +16,18 @@ use crate::testbed::s3_server::S3Options;
 use environment::{DAILY, IncidentEnv};
 
 pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
-    let mut env = IncidentEnv::start(testbed, ["story-a", "story-b"], S3Options::default(), &DAILY);
+    let mut env = IncidentEnv::start(
+        testbed,
+        ["story-a", "story-b"],
+        S3Options::default(),
+        &DAILY,
+    );
     let first_backup = env.simulate_good_backup("before");
-    assert_eq!(env.counts(), (1, 3, 0), "Backups, objects on A, objects on B");
+    assert_eq!(
+        env.counts(),
+        (1, 3, 0),
+        "Backups, objects on A, objects on B"
+    );
 
     // A fails.
     env.storage_a.stop();
@@ -29,34 +38,86 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         (&json!("EndpointUnreachable"), &json!("failover")),
         "{report:#}"
     );
-    let next = format!("leeward plan --cluster {} --storage minio-a --to minio-b", env.cluster_id());
+    let next = format!(
+        "leeward plan --cluster {} --storage minio-a --to minio-b",
+        env.cluster_id()
+    );
     assert_eq!(report["next"], json!(next));
 
     // Stage `protect` moves the schedules to B.
-    let pull = env.open_pull_request(&["--cluster", &env.cluster_id(), "--storage", "minio-a", "--to", "minio-b"]);
-    assert!(pull_request_body(&env, pull).contains("EndpointUnreachable"), "the pull request names the cause");
+    let pull = env.open_pull_request(&[
+        "--cluster",
+        &env.cluster_id(),
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ]);
+    assert!(
+        pull_request_body(&env, pull).contains("EndpointUnreachable"),
+        "the pull request names the cause"
+    );
     env.assert_preview("protect");
     env.merge_and_reconcile(pull);
     let live = env.pxc.wait_until_reconciled();
     assert_eq!(live["spec"]["backup"]["pitr"]["enabled"], json!(false));
-    assert_eq!(env.counts(), (2, 0, 0), "A is down, and nothing went to B yet");
+    assert_eq!(
+        env.counts(),
+        (2, 0, 0),
+        "A is down, and nothing went to B yet"
+    );
     assert_eq!(env.stage(), json!("protect"), "status, from Git alone");
 
     let (verdict, test_backup) = env.verify_new_storage();
-    assert_eq!((&verdict["verdict"], &verdict["stage"]), (&json!("passed"), &json!("protect")), "{verdict:#}");
+    assert_eq!(
+        (&verdict["verdict"], &verdict["stage"]),
+        (&json!("passed"), &json!("protect")),
+        "{verdict:#}"
+    );
     assert_eq!(env.counts(), (3, 0, 3), "the test backup is on B");
-    let again = env.run_json(&["verify", "--test-backup", "--secrets", "values", "--timeout", "60"], 0);
-    assert_eq!((&again["verdict"], env.counts()), (&json!("passed"), (3, 0, 3)), "it is never made twice: {again:#}");
+    let again = env.run_json(
+        &[
+            "verify",
+            "--test-backup",
+            "--secrets",
+            "values",
+            "--timeout",
+            "60",
+        ],
+        0,
+    );
+    assert_eq!(
+        (&again["verdict"], env.counts()),
+        (&json!("passed"), (3, 0, 3)),
+        "it is never made twice: {again:#}"
+    );
 
     resume_pitr(&env, &test_backup);
 
     // A returns.
     env.storage_a.restart().unwrap();
     assert_eq!(env.counts(), (3, 3, 3), "nothing is lost");
-    let healed =
-        env.run_json(&["diagnose", "--cluster", &env.cluster_id(), "--storage", "minio-a", "--read-secrets"], 0);
-    assert_eq!(healed["contradiction"]["kind"], json!("only-the-logs"), "A is back: {healed:#}");
-    let old = env.pxc.operator.wait_for_backup(&env.pxc.namespace, &first_backup, "Succeeded").unwrap();
+    let healed = env.run_json(
+        &[
+            "diagnose",
+            "--cluster",
+            &env.cluster_id(),
+            "--storage",
+            "minio-a",
+            "--read-secrets",
+        ],
+        0,
+    );
+    assert_eq!(
+        healed["contradiction"]["kind"],
+        json!("only-the-logs"),
+        "A is back: {healed:#}"
+    );
+    let old = env
+        .pxc
+        .operator
+        .wait_for_backup(&env.pxc.namespace, &first_backup, "Succeeded")
+        .unwrap();
     assert_eq!(old["metadata"].get("deletionTimestamp"), None);
 
     fail_back_and_clean_up(&env, &test_backup);
@@ -64,35 +125,109 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
 
 /// Merges and verifies stage `resume`, which enables point-in-time recovery on B.
 fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
-    let pull =
-        env.open_pull_request(&["--cluster", &env.cluster_id(), "--stage", "resume", "--verdict", &env.verdict_path()]);
-    assert!(pull_request_body(env, pull).contains(test_backup), "the pull request names the test backup");
+    let pull = env.open_pull_request(&[
+        "--cluster",
+        &env.cluster_id(),
+        "--stage",
+        "resume",
+        "--verdict",
+        &env.verdict_path(),
+    ]);
+    assert!(
+        pull_request_body(env, pull).contains(test_backup),
+        "the pull request names the test backup"
+    );
     env.assert_preview("resume");
     env.merge_and_reconcile(pull);
     let live = env.pxc.wait_until_reconciled();
     let pitr = &live["spec"]["backup"]["pitr"];
-    assert_eq!((&pitr["enabled"], &pitr["storageName"]), (&json!(true), &json!("minio-b-binlogs")));
+    assert_eq!(
+        (&pitr["enabled"], &pitr["storageName"]),
+        (&json!(true), &json!("minio-b-binlogs"))
+    );
 
-    let collector = env.pxc.operator.wait_for_collector(&env.pxc.namespace).unwrap();
-    env.pxc.operator.set_pod_log(&collector, "no answer yet").unwrap();
-    let early = env.run_json(&["verify", "--stage", "resume", "--secrets", "values", "--timeout", "20"], 1);
-    let check = early["checks"].as_array().unwrap().iter().find(|check| check["name"] == "collector").unwrap();
-    assert_eq!(check["outcome"], json!("waiting"), "a collector that runs may still wait for its storage: {early:#}");
+    let collector = env
+        .pxc
+        .operator
+        .wait_for_collector(&env.pxc.namespace)
+        .unwrap();
+    env.pxc
+        .operator
+        .set_pod_log(&collector, "no answer yet")
+        .unwrap();
+    let early = env.run_json(
+        &[
+            "verify",
+            "--stage",
+            "resume",
+            "--secrets",
+            "values",
+            "--timeout",
+            "20",
+        ],
+        1,
+    );
+    let check = early["checks"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|check| check["name"] == "collector")
+        .unwrap();
+    assert_eq!(
+        check["outcome"],
+        json!("waiting"),
+        "a collector that runs may still wait for its storage: {early:#}"
+    );
 
-    env.pxc.operator.set_pod_log(&collector, "initializing collector").unwrap();
-    let verdict = env.run_json(&["verify", "--stage", "resume", "--secrets", "values", "--timeout", "120"], 0);
-    assert_eq!((&verdict["verdict"], &verdict["stage"]), (&json!("passed"), &json!("resume")), "{verdict:#}");
+    env.pxc
+        .operator
+        .set_pod_log(&collector, "initializing collector")
+        .unwrap();
+    let verdict = env.run_json(
+        &[
+            "verify",
+            "--stage",
+            "resume",
+            "--secrets",
+            "values",
+            "--timeout",
+            "120",
+        ],
+        0,
+    );
+    assert_eq!(
+        (&verdict["verdict"], &verdict["stage"]),
+        (&json!("passed"), &json!("resume")),
+        "{verdict:#}"
+    );
     assert_eq!(env.stage(), json!("resume"), "status, from Git alone");
 }
 
 /// Brings the backups back to A, and leaves the files as they were before the incident.
 fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
-    let kubeconfig = env.pxc.operator.kubernetes.kubeconfig().display().to_string();
+    let kubeconfig = env
+        .pxc
+        .operator
+        .kubernetes
+        .kubeconfig()
+        .display()
+        .to_string();
     let (verdict, _) = env.verify_with_backup(&env.storage_a, &["--storage", "minio-a"]);
-    assert_eq!((&verdict["verdict"], env.counts()), (&json!("passed"), (4, 6, 3)), "{verdict:#}");
+    assert_eq!(
+        (&verdict["verdict"], env.counts()),
+        (&json!("passed"), (4, 6, 3)),
+        "{verdict:#}"
+    );
 
     // Use `--direct`, as if Gitea were down: patch the cluster first, then merge, and resume Flux last.
-    let plan = ["plan", "--stage", "failback", "--verdict", &env.verdict_path(), "--direct"];
+    let plan = [
+        "plan",
+        "--stage",
+        "failback",
+        "--verdict",
+        &env.verdict_path(),
+        "--direct",
+    ];
     let script = String::from_utf8(env.leeward(&plan).output().unwrap().stdout).unwrap();
     let (first_steps, later_steps) = script.split_once("leeward propose").unwrap();
     env.run_kubectl_lines(first_steps);
@@ -106,22 +241,49 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
     assert_eq!(live["spec"], patched_spec, "the merge changes nothing more");
     let manifest = &env.pxc.manifest["spec"]["backup"];
     for part in ["schedule", "pitr"] {
-        assert_eq!(live["spec"]["backup"][part], manifest[part], "as before the incident");
+        assert_eq!(
+            live["spec"]["backup"][part], manifest[part],
+            "as before the incident"
+        );
     }
     assert_eq!(env.stage(), json!("failback"), "status, from Git alone");
     assert_eq!(env.counts(), (4, 6, 3), "the failback loses nothing");
 
     // Cleanup is refused while a Backup still needs the storage B.
-    let early = env.leeward(&["propose", "--stage", "cleanup", "--kubeconfig", &kubeconfig]).output().unwrap();
-    assert!(String::from_utf8_lossy(&early.stderr).contains("backups-held"), "{early:?}");
-    let delete = ["delete", "-n", &env.pxc.namespace, "pxc-backup", backup_on_b, "--timeout=60s"];
+    let early = env
+        .leeward(&["propose", "--stage", "cleanup", "--kubeconfig", &kubeconfig])
+        .output()
+        .unwrap();
+    assert!(
+        String::from_utf8_lossy(&early.stderr).contains("backups-held"),
+        "{early:?}"
+    );
+    let delete = [
+        "delete",
+        "-n",
+        &env.pxc.namespace,
+        "pxc-backup",
+        backup_on_b,
+        "--timeout=60s",
+    ];
     env.pxc.operator.kubernetes.kubectl(&delete).unwrap();
 
     let pull = env.open_pull_request(&["--stage", "cleanup", "--kubeconfig", &kubeconfig]);
     env.merge_and_reconcile(pull);
-    let tree = |revision: &str| env.repository.git(&["rev-parse", &format!("{revision}^{{tree}}")]).unwrap();
-    let first = env.repository.git(&["rev-list", "--max-parents=0", "origin/main"]).unwrap();
-    assert_eq!(tree("origin/main"), tree(&first), "every file is as at the start");
+    let tree = |revision: &str| {
+        env.repository
+            .git(&["rev-parse", &format!("{revision}^{{tree}}")])
+            .unwrap()
+    };
+    let first = env
+        .repository
+        .git(&["rev-list", "--max-parents=0", "origin/main"])
+        .unwrap();
+    assert_eq!(
+        tree("origin/main"),
+        tree(&first),
+        "every file is as at the start"
+    );
     env.pxc.wait_until_reconciled();
 }
 

@@ -12,12 +12,25 @@ use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options};
 use crate::testbed::s3_software::S3Software;
 
 pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
-    let versity = S3Options { software: S3Software::Versity, ..S3Options::default() };
+    let versity = S3Options {
+        software: S3Software::Versity,
+        ..S3Options::default()
+    };
     let env = IncidentEnv::start(testbed, ["move-a", "move-b"], versity, &DAILY);
     env.simulate_good_backup("before");
-    assert!(is_valid_target(&env), "the new storage does all that backups need");
+    assert!(
+        is_valid_target(&env),
+        "the new storage does all that backups need"
+    );
 
-    let pull = env.open_pull_request(&["--action", "move", "--storage", "minio-a", "--to", "minio-b"]);
+    let pull = env.open_pull_request(&[
+        "--action",
+        "move",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+    ]);
     env.assert_preview("protect");
     env.merge_and_reconcile(pull);
     assert_eq!(
@@ -28,7 +41,11 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
 
     env.simulate_good_backup("between");
     let (verdict, test_backup) = env.verify_new_storage();
-    assert_eq!((&verdict["verdict"], env.counts()), (&json!("passed"), (3, 6, 3)), "{verdict:#}");
+    assert_eq!(
+        (&verdict["verdict"], env.counts()),
+        (&json!("passed"), (3, 6, 3)),
+        "{verdict:#}"
+    );
 
     let pull = env.open_pull_request(&["--stage", "resume", "--verdict", &env.verdict_path()]);
     env.assert_preview("resume");
@@ -38,25 +55,72 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
         json!(["daily", "minio-b", true, "minio-b-binlogs"])
     );
 
-    let collector = env.pxc.operator.wait_for_collector(&env.pxc.namespace).unwrap();
-    env.pxc.operator.set_pod_log(&collector, "initializing collector").unwrap();
-    let backup = env.pxc.operator.wait_for_backup(&env.pxc.namespace, &test_backup, "Succeeded").unwrap();
-    let created: Timestamp = backup["metadata"]["creationTimestamp"].as_str().unwrap().parse().unwrap();
+    let collector = env
+        .pxc
+        .operator
+        .wait_for_collector(&env.pxc.namespace)
+        .unwrap();
+    env.pxc
+        .operator
+        .set_pod_log(&collector, "initializing collector")
+        .unwrap();
+    let backup = env
+        .pxc
+        .operator
+        .wait_for_backup(&env.pxc.namespace, &test_backup, "Succeeded")
+        .unwrap();
+    let created: Timestamp = backup["metadata"]["creationTimestamp"]
+        .as_str()
+        .unwrap()
+        .parse()
+        .unwrap();
 
     // If the first binlog is newer than the backup, a restore silently skips the transactions in between.
     let verify = |offset_seconds: i64, code: i32| {
-        let bucket = &env.pxc.wait_until_reconciled()["spec"]["backup"]["storages"]["minio-b-binlogs"]["s3"]["bucket"];
-        let folder = bucket.as_str().unwrap().strip_prefix(&format!("{BUCKET}/")).unwrap().to_owned();
-        let key = format!("{folder}/binlog_{}_000007_0a1b", created.as_second() + offset_seconds);
+        let bucket = &env.pxc.wait_until_reconciled()["spec"]["backup"]["storages"]["minio-b-binlogs"]
+            ["s3"]["bucket"];
+        let folder = bucket
+            .as_str()
+            .unwrap()
+            .strip_prefix(&format!("{BUCKET}/"))
+            .unwrap()
+            .to_owned();
+        let key = format!(
+            "{folder}/binlog_{}_000007_0a1b",
+            created.as_second() + offset_seconds
+        );
         env.storage_b.put(BUCKET, &key, b"binlog").unwrap();
-        let report = env.run_json(&["verify", "--stage", "resume", "--secrets", "values", "--timeout", "60"], code);
+        let report = env.run_json(
+            &[
+                "verify",
+                "--stage",
+                "resume",
+                "--secrets",
+                "values",
+                "--timeout",
+                "60",
+            ],
+            code,
+        );
         let checks = report["checks"].as_array().unwrap();
-        checks.iter().find(|check| check["name"] == "collector").unwrap()["outcome"].clone()
+        checks
+            .iter()
+            .find(|check| check["name"] == "collector")
+            .unwrap()["outcome"]
+            .clone()
     };
-    assert_eq!(verify(60, 1), json!("failed"), "they begin a minute after the backup");
+    assert_eq!(
+        verify(60, 1),
+        json!("failed"),
+        "they begin a minute after the backup"
+    );
     assert_eq!(verify(-60, 0), json!("passed"));
     assert_eq!(env.stage(), json!("resume"), "status, from Git alone");
-    assert_eq!(env.storage_a.objects(BUCKET, "").unwrap().len(), 6, "nothing is lost on the old storage");
+    assert_eq!(
+        env.storage_a.objects(BUCKET, "").unwrap().len(),
+        6,
+        "nothing is lost on the old storage"
+    );
 
     clean_up_move(&env);
 }
@@ -64,37 +128,90 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
 /// Runs stage `cleanup`, which moves the overlay's settings into the manifest. The old storage stays until its last
 /// Backup is deleted.
 fn clean_up_move(env: &IncidentEnv<'_>) {
-    let kubeconfig = env.pxc.operator.kubernetes.kubeconfig().display().to_string();
+    let kubeconfig = env
+        .pxc
+        .operator
+        .kubernetes
+        .kubeconfig()
+        .display()
+        .to_string();
     let clean_up = |extra_args: &[&str]| {
-        env.open_pull_request(&[&["--stage", "cleanup", "--kubeconfig", &kubeconfig], extra_args].concat())
+        env.open_pull_request(
+            &[
+                &["--stage", "cleanup", "--kubeconfig", &kubeconfig],
+                extra_args,
+            ]
+            .concat(),
+        )
     };
     let before = env.pxc.wait_until_reconciled()["spec"].clone();
 
     let pull = clean_up(&[]);
-    env.run_json(&["preview", "--head", &format!("{}/cleanup", env.branch_prefix())], 0);
+    env.run_json(
+        &[
+            "preview",
+            "--head",
+            &format!("{}/cleanup", env.branch_prefix()),
+        ],
+        0,
+    );
     env.merge_and_reconcile(pull);
-    assert_eq!(env.pxc.wait_until_reconciled()["spec"], before, "the controller changes nothing");
-    let grep_old_storage = || env.repository.git(&["grep", "-c", "minio-a", "origin/main", "--", "pxc"]);
+    assert_eq!(
+        env.pxc.wait_until_reconciled()["spec"],
+        before,
+        "the controller changes nothing"
+    );
+    let grep_old_storage = || {
+        env.repository
+            .git(&["grep", "-c", "minio-a", "origin/main", "--", "pxc"])
+    };
     assert!(
-        grep_old_storage().unwrap().starts_with("origin/main:pxc/cluster.yaml:"),
+        grep_old_storage()
+            .unwrap()
+            .starts_with("origin/main:pxc/cluster.yaml:"),
         "two Backups need the old storage"
     );
 
     for name in ["before", "between"] {
-        let delete = ["delete", "-n", &env.pxc.namespace, "pxc-backup", name, "--timeout=60s"];
+        let delete = [
+            "delete",
+            "-n",
+            &env.pxc.namespace,
+            "pxc-backup",
+            name,
+            "--timeout=60s",
+        ];
         env.pxc.operator.kubernetes.kubectl(&delete).unwrap();
     }
     env.merge_and_reconcile(clean_up(&["--storage", "minio-a"]));
-    assert!(grep_old_storage().is_err(), "nothing mentions the old storage");
-    assert!(!env.pxc.wait_until_reconciled()["spec"].to_string().contains("minio-a"));
+    assert!(
+        grep_old_storage().is_err(),
+        "nothing mentions the old storage"
+    );
+    assert!(
+        !env.pxc.wait_until_reconciled()["spec"]
+            .to_string()
+            .contains("minio-a")
+    );
 }
 
 /// Returns whether `diagnose --as-target` accepts the new storage.
 fn is_valid_target(env: &IncidentEnv<'_>) -> bool {
     let keys = env.temp_file("keys.env");
-    std::fs::write(&keys, format!("AWS_ACCESS_KEY_ID={ROOT_USER}\nAWS_SECRET_ACCESS_KEY={ROOT_SECRET}\n")).unwrap();
+    std::fs::write(
+        &keys,
+        format!("AWS_ACCESS_KEY_ID={ROOT_USER}\nAWS_SECRET_ACCESS_KEY={ROOT_SECRET}\n"),
+    )
+    .unwrap();
     let url = format!("{}/{BUCKET}", env.storage_b.endpoint());
-    let args = ["diagnose", "--probe", &url, "--as-target", "--credentials", keys.to_str().unwrap()];
+    let args = [
+        "diagnose",
+        "--probe",
+        &url,
+        "--as-target",
+        "--credentials",
+        keys.to_str().unwrap(),
+    ];
 
     // The server rejects this region, and its response names the right one.
     let report = env.run_json(&[&args[..], &["--region", "eu-lab"]].concat(), 0);
@@ -106,5 +223,10 @@ fn is_valid_target(env: &IncidentEnv<'_>) -> bool {
 fn backup_destinations(cluster: &Value) -> Value {
     let backup = &cluster["spec"]["backup"];
     let schedule = &backup["schedule"][0];
-    json!([schedule["name"], schedule["storageName"], backup["pitr"]["enabled"], backup["pitr"]["storageName"]])
+    json!([
+        schedule["name"],
+        schedule["storageName"],
+        backup["pitr"]["enabled"],
+        backup["pitr"]["storageName"]
+    ])
 }

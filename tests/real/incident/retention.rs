@@ -26,19 +26,31 @@ struct RetentionStep {
     remaining: [&'static str; 4],
 }
 
-const BEFORE: RetentionStep =
-    RetentionStep { stage: "before", runs: 2, remaining: ["before", "", "before before", ""] };
-const PROTECT: RetentionStep =
-    RetentionStep { stage: "protect", runs: 2, remaining: ["before", "protect", "before before", "protect protect"] };
-const RESUME: RetentionStep =
-    RetentionStep { stage: "resume", runs: 1, remaining: ["before", "resume", "before before", "protect resume"] };
+const BEFORE: RetentionStep = RetentionStep {
+    stage: "before",
+    runs: 2,
+    remaining: ["before", "", "before before", ""],
+};
+const PROTECT: RetentionStep = RetentionStep {
+    stage: "protect",
+    runs: 2,
+    remaining: ["before", "protect", "before before", "protect protect"],
+};
+const RESUME: RetentionStep = RetentionStep {
+    stage: "resume",
+    runs: 1,
+    remaining: ["before", "resume", "before before", "protect resume"],
+};
 const FAILBACK: RetentionStep = RetentionStep {
     stage: "failback",
     runs: 1,
     remaining: ["failback", "resume", "before failback", "protect resume"],
 };
-const CLEANUP: RetentionStep =
-    RetentionStep { stage: "cleanup", runs: 1, remaining: ["cleanup", "", "failback cleanup", ""] };
+const CLEANUP: RetentionStep = RetentionStep {
+    stage: "cleanup",
+    runs: 1,
+    remaining: ["cleanup", "", "failback cleanup", ""],
+};
 
 /// A successful backup that a schedule created.
 struct ScheduledBackup {
@@ -51,17 +63,35 @@ struct ScheduledBackup {
 }
 
 pub(crate) fn retention_deletes_only_expired_backups_at_every_stage(testbed: &Testbed) {
-    let env = IncidentEnv::start(testbed, ["pruned-a", "pruned-b"], S3Options::default(), &SCHEDULES);
-    let kubeconfig = env.pxc.operator.kubernetes.kubeconfig().display().to_string();
-    let merge_stage =
-        |stage: &str| env.merge_and_reconcile(env.open_pull_request(&["--stage", stage, "--kubeconfig", &kubeconfig]));
+    let env = IncidentEnv::start(
+        testbed,
+        ["pruned-a", "pruned-b"],
+        S3Options::default(),
+        &SCHEDULES,
+    );
+    let kubeconfig = env
+        .pxc
+        .operator
+        .kubernetes
+        .kubeconfig()
+        .display()
+        .to_string();
+    let merge_stage = |stage: &str| {
+        env.merge_and_reconcile(env.open_pull_request(&[
+            "--stage",
+            stage,
+            "--kubeconfig",
+            &kubeconfig,
+        ]))
+    };
     let mut history = Vec::new();
     let generations = stateful_set_generations(&env);
     run_schedules(&env, &mut history, &BEFORE);
 
     env.merge_and_reconcile(env.open_pull_request(&["--storage", "minio-a", "--to", "minio-b"]));
     run_schedules(&env, &mut history, &PROTECT);
-    env.pxc.wait_until_deployment_deleted(&format!("{CLUSTER}-pitr"));
+    env.pxc
+        .wait_until_deployment_deleted(&format!("{CLUSTER}-pitr"));
 
     merge_stage("resume");
     // Failback needs a new backup on A. This one is on demand, so retention ignores it.
@@ -74,22 +104,36 @@ pub(crate) fn retention_deletes_only_expired_backups_at_every_stage(testbed: &Te
     delete_backups_on_b(&env);
     merge_stage("cleanup");
     run_schedules(&env, &mut history, &CLEANUP);
-    assert_eq!(stateful_set_generations(&env), generations, "no stage may restart the database");
+    assert_eq!(
+        stateful_set_generations(&env),
+        generations,
+        "no stage may restart the database"
+    );
 }
 
 /// Completes the scheduled backups of a stage, and waits until exactly the expected Backups and objects remain.
 fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step: &RetentionStep) {
-    let RetentionStep { stage, runs, remaining } = *step;
+    let RetentionStep {
+        stage,
+        runs,
+        remaining,
+    } = *step;
     let live = env.pxc.wait_until_reconciled();
     let schedules = live["spec"]["backup"]["schedule"].as_array().unwrap();
     for _ in 0..runs {
         // Ignore Backups that started before the previous round.
-        let last = history.iter().map(|item| creation_time(&item.backup)).max().unwrap_or_default().to_owned();
+        let last = history
+            .iter()
+            .map(|item| creation_time(&item.backup))
+            .max()
+            .unwrap_or_default()
+            .to_owned();
         let complete_next = |index: usize| {
             let schedule = schedules[index]["name"].as_str().unwrap();
             let backup = env.pxc.poll_backups(SCHEDULE_TIMEOUT, |items| {
-                let new =
-                    items.iter().filter(|item| is_from_schedule(item, schedule) && creation_time(item) > last.as_str());
+                let new = items.iter().filter(|item| {
+                    is_from_schedule(item, schedule) && creation_time(item) > last.as_str()
+                });
                 new.min_by_key(|item| creation_time(item)).cloned()
             });
             ScheduledBackup {
@@ -100,54 +144,109 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
             }
         };
         let both = std::thread::scope(|scope| {
-            [0, 1].map(|index| scope.spawn(move || complete_next(index))).map(ScopedJoinHandle::join)
+            [0, 1]
+                .map(|index| scope.spawn(move || complete_next(index)))
+                .map(ScopedJoinHandle::join)
         });
         history.extend(both.map(Result::unwrap));
     }
     let settled = wait_until(SCHEDULE_TIMEOUT, || {
         let mut succeeded = env.pxc.backups();
         succeeded.retain(|item| {
-            item["status"]["state"] == "Succeeded" && item["metadata"].get("deletionTimestamp").is_none()
+            item["status"]["state"] == "Succeeded"
+                && item["metadata"].get("deletionTimestamp").is_none()
         });
-        let objects = [env.storage_a.objects(BUCKET, "")?, env.storage_b.objects(BUCKET, "")?].concat();
+        let objects = [
+            env.storage_a.objects(BUCKET, "")?,
+            env.storage_b.objects(BUCKET, "")?,
+        ]
+        .concat();
         let has_all_objects = |item: &ScheduledBackup| {
-            objects.iter().filter(|(key, _)| key.starts_with(&item.path)).count() == OBJECTS.len()
+            objects
+                .iter()
+                .filter(|(key, _)| key.starts_with(&item.path))
+                .count()
+                == OBJECTS.len()
         };
-        let has_backup =
-            |item: &ScheduledBackup| succeeded.iter().any(|other| object_name(other) == object_name(&item.backup));
-        let actual = [summarize(history, has_backup), summarize(history, has_all_objects)];
-        let is_expected =
-            actual.iter().all(|row| *row == remaining) && objects.len() == succeeded.len() * OBJECTS.len();
-        if is_expected { Ok(()) } else { Err(format!("{actual:?}, {} objects of {}", objects.len(), succeeded.len())) }
+        let has_backup = |item: &ScheduledBackup| {
+            succeeded
+                .iter()
+                .any(|other| object_name(other) == object_name(&item.backup))
+        };
+        let actual = [
+            summarize(history, has_backup),
+            summarize(history, has_all_objects),
+        ];
+        let is_expected = actual.iter().all(|row| *row == remaining)
+            && objects.len() == succeeded.len() * OBJECTS.len();
+        if is_expected {
+            Ok(())
+        } else {
+            Err(format!(
+                "{actual:?}, {} objects of {}",
+                objects.len(),
+                succeeded.len()
+            ))
+        }
     });
     assert_eq!(settled, Ok(()), "{stage}: {remaining:?}");
 }
 
 /// Lists the backups that match `is_left`, in the format of [`RetentionStep::remaining`].
-fn summarize(history: &[ScheduledBackup], is_left: impl Fn(&ScheduledBackup) -> bool) -> [String; 4] {
+fn summarize(
+    history: &[ScheduledBackup],
+    is_left: impl Fn(&ScheduledBackup) -> bool,
+) -> [String; 4] {
     [0, 1, 2, 3].map(|column| {
-        let remaining = history.iter().filter(|item| item.column == column && is_left(item));
-        remaining.map(|item| item.stage).collect::<Vec<_>>().join(" ")
+        let remaining = history
+            .iter()
+            .filter(|item| item.column == column && is_left(item));
+        remaining
+            .map(|item| item.stage)
+            .collect::<Vec<_>>()
+            .join(" ")
     })
 }
 
 /// Simulates a Backup's success and returns the key prefix of its objects.
 fn complete_backup(env: &IncidentEnv<'_>, backup: &Value) -> String {
-    let destination =
-        env.upload_backup(if is_on_b(backup) { &env.storage_b } else { &env.storage_a }, object_name(backup));
+    let destination = env.upload_backup(
+        if is_on_b(backup) {
+            &env.storage_b
+        } else {
+            &env.storage_a
+        },
+        object_name(backup),
+    );
     env.pxc.complete_backup(object_name(backup));
-    destination.strip_prefix(&format!("s3://{BUCKET}/")).unwrap().to_owned()
+    destination
+        .strip_prefix(&format!("s3://{BUCKET}/"))
+        .unwrap()
+        .to_owned()
 }
 
 /// Deletes all Backups on B, as a user does before `cleanup`. Running ones are completed first.
 fn delete_backups_on_b(env: &IncidentEnv<'_>) {
     let on_b: Vec<Value> = env.pxc.backups().into_iter().filter(is_on_b).collect();
-    for backup in on_b.iter().filter(|item| item["status"]["state"] != "Succeeded") {
+    for backup in on_b
+        .iter()
+        .filter(|item| item["status"]["state"] != "Succeeded")
+    {
         complete_backup(env, backup);
     }
-    let delete = ["delete", "-n", &env.pxc.namespace, "pxc-backup", "--timeout=120s"];
+    let delete = [
+        "delete",
+        "-n",
+        &env.pxc.namespace,
+        "pxc-backup",
+        "--timeout=120s",
+    ];
     let names: Vec<&str> = on_b.iter().map(object_name).collect();
-    env.pxc.operator.kubernetes.kubectl(&[&delete[..], &names].concat()).unwrap();
+    env.pxc
+        .operator
+        .kubernetes
+        .kubectl(&[&delete[..], &names].concat())
+        .unwrap();
 }
 
 /// Returns the creation time, in a format that sorts chronologically.
@@ -156,15 +255,33 @@ fn creation_time(backup: &Value) -> &str {
 }
 
 fn is_on_b(backup: &Value) -> bool {
-    backup["spec"]["storageName"].as_str().unwrap().starts_with("minio-b")
+    backup["spec"]["storageName"]
+        .as_str()
+        .unwrap()
+        .starts_with("minio-b")
 }
 
 /// Returns the generation of each `StatefulSet`, once the controller has seen it.
 fn stateful_set_generations(env: &IncidentEnv<'_>) -> Vec<(String, Value)> {
     let observed = wait_until(START_TIMEOUT, || {
         let items = env.pxc.list("/apis/apps/v1", "statefulsets")?;
-        let is_seen = items.iter().all(|set| set["status"]["observedGeneration"] == set["metadata"]["generation"]);
-        if is_seen { Ok(items) } else { Err(format!("{items:?}")) }
+        let is_seen = items
+            .iter()
+            .all(|set| set["status"]["observedGeneration"] == set["metadata"]["generation"]);
+        if is_seen {
+            Ok(items)
+        } else {
+            Err(format!("{items:?}"))
+        }
     });
-    observed.unwrap().iter().map(|set| (object_name(set).to_owned(), set["metadata"]["generation"].clone())).collect()
+    observed
+        .unwrap()
+        .iter()
+        .map(|set| {
+            (
+                object_name(set).to_owned(),
+                set["metadata"]["generation"].clone(),
+            )
+        })
+        .collect()
 }

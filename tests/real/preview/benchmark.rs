@@ -32,7 +32,10 @@ pub(crate) fn times_preview_against_kubectl_diff(testbed: &Testbed) {
 
     let (leeward, sizes) = match release_binary() {
         Some(binary) => (binary, &BENCHMARK_SIZES[..]),
-        None => (PathBuf::from(env!("CARGO_BIN_EXE_leeward")), &SMOKE_SIZES[..]),
+        None => (
+            PathBuf::from(env!("CARGO_BIN_EXE_leeward")),
+            &SMOKE_SIZES[..],
+        ),
     };
     for &(clusters, runs) in sizes {
         measure(env, &leeward, clusters, runs);
@@ -40,22 +43,35 @@ pub(crate) fn times_preview_against_kubectl_diff(testbed: &Testbed) {
 }
 
 /// Returns the release build of leeward under `tests/real/run bench`, and `None` in a normal test run.
-#[expect(clippy::disallowed_methods, reason = "the script passes the path through the environment")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the script passes the path through the environment"
+)]
 pub(crate) fn release_binary() -> Option<PathBuf> {
-    std::env::var_os("LEEWARD_BENCH").filter(|path| !path.is_empty()).map(PathBuf::from)
+    std::env::var_os("LEEWARD_BENCH")
+        .filter(|path| !path.is_empty())
+        .map(PathBuf::from)
 }
 
 /// Measures one number of clusters and prints the timings.
 #[expect(clippy::print_stdout, reason = "the report of a benchmark")]
 fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
     let name = format!("bench-{clusters}");
-    let objects =
-        |side: &str| -> Vec<Value> { (0..clusters).flat_map(|index| cluster_objects(&name, index, side)).collect() };
+    let objects = |side: &str| -> Vec<Value> {
+        (0..clusters)
+            .flat_map(|index| cluster_objects(&name, index, side))
+            .collect()
+    };
     env.kubernetes.create_namespace(&name).unwrap();
     env.deploy(&objects("old"));
     let tree = |side: &str| {
         (0..clusters)
-            .flat_map(|index| kustomization_files(&format!("clusters/{index}"), &cluster_objects(&name, index, side)))
+            .flat_map(|index| {
+                kustomization_files(
+                    &format!("clusters/{index}"),
+                    &cluster_objects(&name, index, side),
+                )
+            })
             .collect()
     };
     let change = ChangeRepo::new(env.folder(&name), &tree("old"), &tree("new"));
@@ -70,14 +86,26 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
     for _ in 0..runs {
         commands.iter_mut().for_each(TimedPreview::run);
     }
-    let report: Value = serde_json::from_slice(&(commands[0].command)().output().unwrap().stdout).unwrap();
-    assert_eq!(report["summary"]["change"], clusters, "{}", report["summary"]);
+    let report: Value =
+        serde_json::from_slice(&(commands[0].command)().output().unwrap().stdout).unwrap();
+    assert_eq!(
+        report["summary"]["change"], clusters,
+        "{}",
+        report["summary"]
+    );
     let kubectl_output = env.run((commands[1].command)().arg("-v=6"));
-    assert!(kubectl_output.stdout.matches("+    ").count() >= clusters, "{}", kubectl_output.stdout);
+    assert!(
+        kubectl_output.stdout.matches("+    ").count() >= clusters,
+        "{}",
+        kubectl_output.stdout
+    );
     let requests = report["requests"].clone();
     let kubectl_requests = kubectl_output.stderr.matches("\"Response\"").count();
 
-    println!("{clusters} clusters, {} objects, {runs} runs in turns", clusters * 3);
+    println!(
+        "{clusters} clusters, {} objects, {runs} runs in turns",
+        clusters * 3
+    );
     let baseline = commands[1].min_and_median();
     for timed in &commands {
         let (min, median) = timed.min_and_median();
@@ -99,19 +127,33 @@ impl TimedPreview {
         let output = command.stdin(Stdio::null()).output().unwrap();
         self.runs.push(started.elapsed());
         let stderr = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(self.code), "{}: {stderr}", self.name);
+        assert_eq!(
+            output.status.code(),
+            Some(self.code),
+            "{}: {stderr}",
+            self.name
+        );
     }
 
     /// Returns the minimum and the median in milliseconds.
     fn min_and_median(&self) -> (f64, f64) {
         let mut runs = self.runs.clone();
         runs.sort();
-        (runs[0].as_secs_f64() * 1000.0, runs[runs.len() / 2].as_secs_f64() * 1000.0)
+        (
+            runs[0].as_secs_f64() * 1000.0,
+            runs[runs.len() / 2].as_secs_f64() * 1000.0,
+        )
     }
 }
 
 /// Returns the commands to time: `preview`, `kubectl diff`, and two variants of `preview`.
-fn commands(env: &PreviewEnv, leeward: &Path, change: &ChangeRepo, built: &Path, live: &Path) -> Vec<TimedPreview> {
+fn commands(
+    env: &PreviewEnv,
+    leeward: &Path,
+    change: &ChangeRepo,
+    built: &Path,
+    live: &Path,
+) -> Vec<TimedPreview> {
     let kubeconfig = env.kubernetes.kubeconfig().to_owned();
     let folder = change.folder().to_owned();
     let preview = {
@@ -120,8 +162,21 @@ fn commands(env: &PreviewEnv, leeward: &Path, change: &ChangeRepo, built: &Path,
         let kubeconfig = kubeconfig.clone();
         move |extra_args: &[&str]| {
             let mut command = Command::new(&program);
-            command.current_dir(&folder).env_clear().env("KUBECONFIG", &kubeconfig);
-            command.args(["preview", "--base", "main", "--controller", "flux", "--format", "json"]).args(extra_args);
+            command
+                .current_dir(&folder)
+                .env_clear()
+                .env("KUBECONFIG", &kubeconfig);
+            command
+                .args([
+                    "preview",
+                    "--base",
+                    "main",
+                    "--controller",
+                    "flux",
+                    "--format",
+                    "json",
+                ])
+                .args(extra_args);
             command
         }
     };
@@ -131,21 +186,42 @@ fn commands(env: &PreviewEnv, leeward: &Path, change: &ChangeRepo, built: &Path,
     let path = crate::testbed::process::search_path();
     let diff = move || {
         let mut command = Command::new(&kubectl);
-        command.env_clear().env("PATH", &path).env("KUBECONFIG", &kubeconfig).env("HOME", &folder);
         command
-            .args(["diff", "--server-side", "--force-conflicts", "--field-manager=kustomize-controller", "-f"])
+            .env_clear()
+            .env("PATH", &path)
+            .env("KUBECONFIG", &kubeconfig)
+            .env("HOME", &folder);
+        command
+            .args([
+                "diff",
+                "--server-side",
+                "--force-conflicts",
+                "--field-manager=kustomize-controller",
+                "-f",
+            ])
             .arg(&built);
         command
     };
     let plain = preview.clone();
     let dry = preview.clone();
     let files = preview;
-    let timed = |name, command| TimedPreview { name, command, runs: Vec::new(), code: 1 };
+    let timed = |name, command| TimedPreview {
+        name,
+        command,
+        runs: Vec::new(),
+        code: 1,
+    };
     vec![
         timed("leeward preview", Box::new(move || plain(&[]))),
         timed("kubectl diff --server-side", Box::new(diff)),
-        timed("leeward preview --dry-run server", Box::new(move || dry(&["--dry-run", "server"]))),
-        timed("leeward preview --live (building)", Box::new(move || files(&["--live", &live]))),
+        timed(
+            "leeward preview --dry-run server",
+            Box::new(move || dry(&["--dry-run", "server"])),
+        ),
+        timed(
+            "leeward preview --live (building)",
+            Box::new(move || files(&["--live", &live])),
+        ),
     ]
 }
 
@@ -153,7 +229,8 @@ fn commands(env: &PreviewEnv, leeward: &Path, change: &ChangeRepo, built: &Path,
 fn cluster_objects(namespace: &str, index: usize, side: &str) -> Vec<Value> {
     let mut cluster = pxc_objects::sample_cluster(namespace);
     cluster["metadata"]["name"] = format!("db-{index}").into();
-    cluster["spec"]["backup"]["storages"]["minio"] = pxc_objects::storage(&format!("http://minio-{side}"));
+    cluster["spec"]["backup"]["storages"]["minio"] =
+        pxc_objects::storage(&format!("http://minio-{side}"));
     let map = |name: &str| {
         let metadata = json!({"name": format!("{name}-{index}"), "namespace": namespace});
         json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"my.cnf": "[mysqld]\n"}})
@@ -165,9 +242,20 @@ fn cluster_objects(namespace: &str, index: usize, side: &str) -> Vec<Value> {
 fn build_all(leeward: &Path, folder: &Path, clusters: usize) -> String {
     let build_one = |index: usize| {
         let mut command = Command::new(leeward);
-        let output = command.args(["build", &format!("clusters/{index}")]).current_dir(folder).output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let output = command
+            .args(["build", &format!("clusters/{index}")])
+            .current_dir(folder)
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success(),
+            "{}",
+            String::from_utf8_lossy(&output.stderr)
+        );
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
-    (0..clusters).map(build_one).collect::<Vec<_>>().join("---\n")
+    (0..clusters)
+        .map(build_one)
+        .collect::<Vec<_>>()
+        .join("---\n")
 }

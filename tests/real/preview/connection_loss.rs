@@ -21,8 +21,7 @@ const PARTS: usize = 4;
 
 /// Returns `ConfigMaps` that hold `value`. Each is large enough to span several packets.
 fn objects(value: &str) -> Vec<Value> {
-    let labels =
-        json!({"kustomize.toolkit.fluxcd.io/name": NAMESPACE, "kustomize.toolkit.fluxcd.io/namespace": NAMESPACE});
+    let labels = json!({"kustomize.toolkit.fluxcd.io/name": NAMESPACE, "kustomize.toolkit.fluxcd.io/namespace": NAMESPACE});
     let config_map = |index: usize| {
         json!({
             "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": format!("m{index}"), "namespace": NAMESPACE, "labels": labels},
@@ -40,7 +39,10 @@ struct PreviewBaseline {
 
 impl PreviewBaseline {
     fn from_output(output: &PreviewOutput) -> Self {
-        Self { code: output.code, objects: objects_by_name(&parse_report(output)) }
+        Self {
+            code: output.code,
+            objects: objects_by_name(&parse_report(output)),
+        }
     }
 }
 
@@ -60,8 +62,18 @@ fn preview_through(
     preview(env, &kubeconfig(env, proxy), change, format, dry_run)
 }
 
-fn preview(env: &PreviewEnv, kubeconfig: &Path, change: &ChangeRepo, format: &str, dry_run: &str) -> PreviewOutput {
-    env.preview_as(kubeconfig, change, &["--format", format, "--dry-run", dry_run])
+fn preview(
+    env: &PreviewEnv,
+    kubeconfig: &Path,
+    change: &ChangeRepo,
+    format: &str,
+    dry_run: &str,
+) -> PreviewOutput {
+    env.preview_as(
+        kubeconfig,
+        change,
+        &["--format", format, "--dry-run", dry_run],
+    )
 }
 
 fn parse_report(output: &PreviewOutput) -> Value {
@@ -70,7 +82,14 @@ fn parse_report(output: &PreviewOutput) -> Value {
 
 fn objects_by_name(report: &Value) -> BTreeMap<String, Value> {
     let objects = report["roots"][0]["objects"].as_array().unwrap().iter();
-    objects.map(|object| (object["id"]["name"].as_str().unwrap().to_owned(), object.clone())).collect()
+    objects
+        .map(|object| {
+            (
+                object["id"]["name"].as_str().unwrap().to_owned(),
+                object.clone(),
+            )
+        })
+        .collect()
 }
 
 /// Asserts that each object either matches the baseline or has a connection error. Returns the number of errors.
@@ -80,20 +99,34 @@ fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -
     assert_eq!(reported.len(), OBJECT_COUNT, "{}", output.transcript());
 
     let differs = |(name, object): &(&String, &Value)| **object != baseline.objects[*name];
-    let failed: Vec<&Value> = reported.iter().filter(differs).map(|(_, object)| object).collect();
+    let failed: Vec<&Value> = reported
+        .iter()
+        .filter(differs)
+        .map(|(_, object)| object)
+        .collect();
     for object in &failed {
         assert_eq!(object["trouble"]["reason"], "unreachable", "{object}");
         let message = object["trouble"]["fact"].as_str().unwrap();
-        assert!(message.contains("the connection") && message.contains("https://127.0.0.1:"), "{message}");
+        assert!(
+            message.contains("the connection") && message.contains("https://127.0.0.1:"),
+            "{message}"
+        );
         // If only the dry run failed, the object was read and still has a prediction.
-        let expected =
-            if object["basis"] == "predicted" { &baseline.objects["m0"]["action"] } else { &json!("cannot-tell") };
+        let expected = if object["basis"] == "predicted" {
+            &baseline.objects["m0"]["action"]
+        } else {
+            &json!("cannot-tell")
+        };
         assert_eq!(object["action"], *expected, "{object}");
     }
     let is_owner_unread = !report["roots"][0]["trouble"].is_null();
     assert_eq!(
         output.code,
-        if failed.is_empty() && !is_owner_unread { baseline.code } else { 4 },
+        if failed.is_empty() && !is_owner_unread {
+            baseline.code
+        } else {
+            4
+        },
         "{}",
         output.transcript()
     );
@@ -107,8 +140,17 @@ pub(crate) fn reports_unread_objects_when_the_connection_is_cut(testbed: &Testbe
         env.deploy(&objects(live));
         for dry_run in ["none", "server"] {
             let unlimited = LimitedProxy::start(env.port(), usize::MAX, AtLimit::Cut);
-            let baseline = PreviewBaseline::from_output(&preview_through(env, &unlimited, &change, "json", dry_run));
-            assert!(baseline.objects.values().all(|object| object["action"] == action), "{:?}", baseline.objects);
+            let baseline = PreviewBaseline::from_output(&preview_through(
+                env, &unlimited, &change, "json", dry_run,
+            ));
+            assert!(
+                baseline
+                    .objects
+                    .values()
+                    .all(|object| object["action"] == action),
+                "{:?}",
+                baseline.objects
+            );
             assert_cuts_are_reported(env, &change, dry_run, &baseline, unlimited.response_bytes());
         }
     }
@@ -122,17 +164,29 @@ fn assert_cuts_are_reported(
     baseline: &PreviewBaseline,
     total_bytes: usize,
 ) {
-    let proxy = |part: usize| LimitedProxy::start(env.port(), total_bytes * part / PARTS, AtLimit::Cut);
-    let cut_after =
-        |part: usize| count_connection_errors(&preview_through(env, &proxy(part), change, "json", dry_run), baseline);
+    let proxy =
+        |part: usize| LimitedProxy::start(env.port(), total_bytes * part / PARTS, AtLimit::Cut);
+    let cut_after = |part: usize| {
+        count_connection_errors(
+            &preview_through(env, &proxy(part), change, "json", dry_run),
+            baseline,
+        )
+    };
     let error_counts: Vec<usize> = (0..PARTS).map(cut_after).collect();
 
     let text = preview_through(env, &proxy(PARTS / 2), change, "text", dry_run);
     assert_eq!(text.code, 4, "{}", text.transcript());
-    assert!(!text.stdout.contains("no difference"), "{}", text.transcript());
+    assert!(
+        !text.stdout.contains("no difference"),
+        "{}",
+        text.transcript()
+    );
 
     // The number of TLS handshakes varies between runs, so only the early cuts are certain to lose an object.
-    assert!(error_counts[..=PARTS / 2].iter().all(|count| *count > 0), "{dry_run}: {error_counts:?} of {OBJECT_COUNT}");
+    assert!(
+        error_counts[..=PARTS / 2].iter().all(|count| *count > 0),
+        "{dry_run}: {error_counts:?} of {OBJECT_COUNT}"
+    );
     assert_eq!(error_counts[0], OBJECT_COUNT, "{dry_run}: {error_counts:?}");
 }
 
@@ -141,26 +195,37 @@ pub(crate) fn reports_unread_objects_when_the_server_stops(_: &Testbed) {
     let change = prepare_change(&env);
     env.deploy(&objects("old"));
     let unlimited = LimitedProxy::start(env.port(), usize::MAX, AtLimit::Hold);
-    let baseline = PreviewBaseline::from_output(&preview_through(&env, &unlimited, &change, "json", "none"));
+    let baseline =
+        PreviewBaseline::from_output(&preview_through(&env, &unlimited, &change, "json", "none"));
 
     // Hold back the second half of the responses, and stop the server meanwhile.
     let proxy = LimitedProxy::start(env.port(), unlimited.response_bytes() / 2, AtLimit::Hold);
     let mut command = env.command(&kubeconfig(&env, &proxy), &change, &["--format", "json"]);
     let running = thread::spawn(move || command.output().unwrap());
-    assert!(proxy.wait_until_held(), "the responses did not reach the limit");
+    assert!(
+        proxy.wait_until_held(),
+        "the responses did not reach the limit"
+    );
     env.kubernetes.stop_api_server();
     proxy.discard_held();
 
     let output = running.join().unwrap();
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let code = output.status.code().unwrap();
-    let output = PreviewOutput { code, stdout: text(&output.stdout), stderr: text(&output.stderr) };
+    let output = PreviewOutput {
+        code,
+        stdout: text(&output.stdout),
+        stderr: text(&output.stderr),
+    };
     let count = count_connection_errors(&output, &baseline);
     assert!(count > 0, "{}", output.transcript());
 
     // With the server down from the start, every object has an error.
     let server_down = preview(&env, env.kubernetes.kubeconfig(), &change, "json", "server");
-    assert_eq!(count_connection_errors(&server_down, &baseline), OBJECT_COUNT);
+    assert_eq!(
+        count_connection_errors(&server_down, &baseline),
+        OBJECT_COUNT
+    );
 }
 
 /// Creates the namespace and the Flux objects, and returns a repository that changes every `ConfigMap`.

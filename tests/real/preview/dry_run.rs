@@ -28,17 +28,32 @@ fn preview(env: &PreviewEnv, change: &ChangeRepo, dry_run: &str, format: &str) -
 
 /// Returns the objects of all roots in a JSON report.
 fn reported_objects(output: &PreviewOutput) -> Vec<Value> {
-    let report: Value = serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{}", output.transcript()));
-    report["roots"].as_array().unwrap().iter().flat_map(|root| root["objects"].as_array().unwrap().clone()).collect()
+    let report: Value =
+        serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{}", output.transcript()));
+    report["roots"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .flat_map(|root| root["objects"].as_array().unwrap().clone())
+        .collect()
 }
 
 pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(testbed: &Testbed) {
     let env = testbed.preview_env();
     let server_side = ["apply", "--server-side", "-f", "-", "--field-manager"];
     let cases = [
-        ("flux", [&server_side[..], &["kustomize-controller"]].concat()),
-        ("argocd-ssa", [&server_side[..], &["argocd-controller"]].concat()),
-        ("argocd", vec!["apply", "-f", "-", "--field-manager", "argocd-controller"]),
+        (
+            "flux",
+            [&server_side[..], &["kustomize-controller"]].concat(),
+        ),
+        (
+            "argocd-ssa",
+            [&server_side[..], &["argocd-controller"]].concat(),
+        ),
+        (
+            "argocd",
+            vec!["apply", "-f", "-", "--field-manager", "argocd-controller"],
+        ),
     ];
     for (controller, apply) in cases {
         let namespace = format!("owned-{controller}");
@@ -47,14 +62,22 @@ pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(test
 
         // The controller applies the object, and then the field manager `hand` takes over its field.
         let [old, hand, new] = ["old", "hand", "new"].map(|value| config_map(&namespace, value));
-        env.kubernetes.kubectl_with_input(&apply, &old.to_string()).unwrap();
+        env.kubernetes
+            .kubectl_with_input(&apply, &old.to_string())
+            .unwrap();
         let by_hand = [&server_side[..], &["hand", "--force-conflicts"]].concat();
-        env.kubernetes.kubectl_with_input(&by_hand, &hand.to_string()).unwrap();
+        env.kubernetes
+            .kubectl_with_input(&by_hand, &hand.to_string())
+            .unwrap();
 
-        let tree = |object: &Value| deployed_files(controller, &namespace, std::slice::from_ref(object));
+        let tree =
+            |object: &Value| deployed_files(controller, &namespace, std::slice::from_ref(object));
         let change = ChangeRepo::new(env.folder(&namespace), &tree(&old), &tree(&new));
         let dry_run = preview(env, &change, "server", "text");
-        insta::assert_snapshot!(format!("owned_{controller}"), mask_date(&dry_run.transcript()));
+        insta::assert_snapshot!(
+            format!("owned_{controller}"),
+            mask_date(&dry_run.transcript())
+        );
 
         let new = new.to_string();
         let result = if controller == "argocd" {
@@ -63,30 +86,35 @@ pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(test
         } else {
             let refused = env.kubernetes.kubectl_with_input(&apply, &new).unwrap_err();
             assert!(refused.contains(r#"conflict with "hand""#), "{refused}");
-            env.kubernetes.kubectl_with_input(&[&apply[..], &["--force-conflicts"]].concat(), &new)
+            env.kubernetes
+                .kubectl_with_input(&[&apply[..], &["--force-conflicts"]].concat(), &new)
         };
         assert!(result.is_ok(), "{result:?}");
-        let live = env.kubernetes.get(&["configmap", "owned", "-n", &namespace]).unwrap();
+        let live = env
+            .kubernetes
+            .get(&["configmap", "owned", "-n", &namespace])
+            .unwrap();
         assert_eq!(live["data"], json!({"word": "new"}));
     }
 }
 
 /// Replaces the date of the manual edit by `DAY`.
 fn mask_date(text: &str) -> String {
-    regex::Regex::new(r"\(hand, [0-9-]*").unwrap().replace_all(text, "(hand, DAY").into_owned()
+    regex::Regex::new(r"\(hand, [0-9-]*")
+        .unwrap()
+        .replace_all(text, "(hand, DAY")
+        .into_owned()
 }
 
 /// Returns object metadata with Flux's ownership labels.
 fn flux_metadata(name: &str) -> Value {
-    let labels =
-        json!({"kustomize.toolkit.fluxcd.io/name": NAMESPACE, "kustomize.toolkit.fluxcd.io/namespace": NAMESPACE});
+    let labels = json!({"kustomize.toolkit.fluxcd.io/name": NAMESPACE, "kustomize.toolkit.fluxcd.io/namespace": NAMESPACE});
     json!({"name": name, "namespace": NAMESPACE, "labels": labels})
 }
 
 /// Returns a Service with `spec` and a `HorizontalPodAutoscaler` with `behavior`. The server adds defaults to both.
 fn changed_objects(spec: &Value, behavior: &Value) -> [Value; 2] {
-    let mut service =
-        json!({"apiVersion": "v1", "kind": "Service", "metadata": flux_metadata("reached"), "spec": spec});
+    let mut service = json!({"apiVersion": "v1", "kind": "Service", "metadata": flux_metadata("reached"), "spec": spec});
     service["spec"]["selector"] = json!({"app": "any"});
     let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "any"});
     let scaler = json!({
@@ -120,7 +148,11 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
     let before = changed_objects(&json!({"ports": [port]}), &json!({"scaleUp": up}));
     let mut node_port = json!({"type": "NodePort", "ports": [port]});
     node_port["ports"][0]["nodePort"] = json!(30306);
-    let after = [changed_objects(&node_port, &json!({"scaleDown": down})), added_objects()].concat();
+    let after = [
+        changed_objects(&node_port, &json!({"scaleDown": down})),
+        added_objects(),
+    ]
+    .concat();
 
     env.deploy(&controller_objects("flux", NAMESPACE));
     env.deploy(&before);
@@ -133,21 +165,37 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
     // Pod admission sees the LimitRange and the ServiceAccount a moment later.
     let settled = wait_until(SETTLE_TIMEOUT, || {
         let output = preview(env, &change, "server", "json");
-        if output.code == 1 && output.stdout.contains("limit-ranger") { Ok(output) } else { Err(output.transcript()) }
+        if output.code == 1 && output.stdout.contains("limit-ranger") {
+            Ok(output)
+        } else {
+            Err(output.transcript())
+        }
     });
     let dry_run = settled.unwrap();
-    insta::assert_snapshot!("filled_predicted", preview(env, &change, "none", "text").transcript());
-    insta::assert_snapshot!("filled_asked", preview(env, &change, "server", "text").transcript());
+    insta::assert_snapshot!(
+        "filled_predicted",
+        preview(env, &change, "none", "text").transcript()
+    );
+    insta::assert_snapshot!(
+        "filled_asked",
+        preview(env, &change, "server", "text").transcript()
+    );
 
     env.deploy(&after);
     for object in reported_objects(&dry_run) {
         let kind = object["id"]["kind"].as_str().unwrap();
         let name = object["id"]["name"].as_str().unwrap();
-        let differs = object["findings"].to_string().contains("prediction-differs");
+        let differs = object["findings"]
+            .to_string()
+            .contains("prediction-differs");
         assert_eq!(differs, kind != "HorizontalPodAutoscaler", "{object}");
         let live = env.kubernetes.get(&[kind, name, "-n", NAMESPACE]).unwrap();
         for change in object["effective"].as_array().unwrap() {
-            assert_eq!(live.pointer(change["pointer"].as_str().unwrap()), change.get("after"), "{kind}: {change}");
+            assert_eq!(
+                live.pointer(change["pointer"].as_str().unwrap()),
+                change.get("after"),
+                "{kind}: {change}"
+            );
         }
     }
 }

@@ -50,7 +50,10 @@ impl PreviewEnv {
         let file = sandbox.path().join("definitions.yaml");
         std::fs::write(&file, DEFINITIONS).map_err(|error| error.to_string())?;
         cluster.install_crds(&[&file])?;
-        Ok(Self { kubernetes: cluster, sandbox })
+        Ok(Self {
+            kubernetes: cluster,
+            sandbox,
+        })
     }
 
     /// Creates a temporary folder for one test.
@@ -65,7 +68,10 @@ impl PreviewEnv {
         let args = ["apply", "--server-side", MANAGER, "-f", "-"];
 
         // A CRD is served a moment after it is established.
-        wait_until(SETTLE_TIMEOUT, || self.kubernetes.kubectl_with_input(&args, &stream)).unwrap();
+        wait_until(SETTLE_TIMEOUT, || {
+            self.kubernetes.kubectl_with_input(&args, &stream)
+        })
+        .unwrap();
     }
 
     /// Previews a change as the administrator.
@@ -74,15 +80,24 @@ impl PreviewEnv {
     }
 
     /// Previews a change with a kubeconfig.
-    pub(crate) fn preview_as(&self, kubeconfig: &Path, change: &ChangeRepo, args: &[&str]) -> PreviewOutput {
+    pub(crate) fn preview_as(
+        &self,
+        kubeconfig: &Path,
+        change: &ChangeRepo,
+        args: &[&str],
+    ) -> PreviewOutput {
         self.run(&mut self.command(kubeconfig, change, args))
     }
 
     /// Returns a `preview` command with `--details`, because these tests check the report on each object.
     pub(crate) fn command(&self, kubeconfig: &Path, change: &ChangeRepo, args: &[&str]) -> Command {
         let mut leeward = clean_command(&self.sandbox, env!("CARGO_BIN_EXE_leeward"));
-        leeward.current_dir(change.folder()).env("KUBECONFIG", kubeconfig);
-        leeward.args(["preview", "--details", "--base", "main"]).args(args);
+        leeward
+            .current_dir(change.folder())
+            .env("KUBECONFIG", kubeconfig);
+        leeward
+            .args(["preview", "--details", "--base", "main"])
+            .args(args);
         leeward
     }
 
@@ -90,7 +105,9 @@ impl PreviewEnv {
     pub(crate) fn run(&self, command: &mut Command) -> PreviewOutput {
         let output = command.output().unwrap();
         let address = self.address();
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(&address, "https://127.0.0.1:PORT");
+        let text = |bytes: &[u8]| {
+            String::from_utf8_lossy(bytes).replace(&address, "https://127.0.0.1:PORT")
+        };
         PreviewOutput {
             code: output.status.code().unwrap(),
             stdout: text(&output.stdout),
@@ -102,7 +119,9 @@ impl PreviewEnv {
     pub(crate) fn kubeconfig(&self, name: &str, replaced: &[(&str, Value)]) -> PathBuf {
         let mut config = self.config();
         for (pointer, value) in replaced {
-            *config.pointer_mut(pointer).expect("a kubeconfig has the part") = value.clone();
+            *config
+                .pointer_mut(pointer)
+                .expect("a kubeconfig has the part") = value.clone();
         }
         let path = self.sandbox.path().join(format!("{name}.kubeconfig"));
         std::fs::write(&path, config.to_string()).unwrap();
@@ -111,13 +130,19 @@ impl PreviewEnv {
 
     /// Writes a kubeconfig for a service account and returns its path.
     pub(crate) fn service_account_kubeconfig(&self, namespace: &str, name: &str) -> PathBuf {
-        let token = self.kubernetes.kubectl(&["create", "token", name, "-n", namespace]).unwrap();
+        let token = self
+            .kubernetes
+            .kubectl(&["create", "token", name, "-n", namespace])
+            .unwrap();
         self.kubeconfig(name, &[("/users/0/user", json!({"token": token.trim()}))])
     }
 
     /// Returns the address of the API server.
     pub(crate) fn address(&self) -> String {
-        self.config()["clusters"][0]["cluster"]["server"].as_str().unwrap().to_owned()
+        self.config()["clusters"][0]["cluster"]["server"]
+            .as_str()
+            .unwrap()
+            .to_owned()
     }
 
     pub(super) fn port(&self) -> u16 {
@@ -132,10 +157,17 @@ impl PreviewEnv {
 }
 
 /// Asserts that `read` returns `expected` within [`SETTLE_TIMEOUT`].
-pub(crate) fn assert_eventually<T: std::fmt::Debug + PartialEq>(expected: &T, mut read: impl FnMut() -> T) {
+pub(crate) fn assert_eventually<T: std::fmt::Debug + PartialEq>(
+    expected: &T,
+    mut read: impl FnMut() -> T,
+) {
     let result = wait_until(SETTLE_TIMEOUT, || {
         let actual = read();
-        if actual == *expected { Ok(()) } else { Err(format!("expected {expected:?}, got {actual:?}")) }
+        if actual == *expected {
+            Ok(())
+        } else {
+            Err(format!("expected {expected:?}, got {actual:?}"))
+        }
     });
     result.unwrap();
 }

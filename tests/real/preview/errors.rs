@@ -38,37 +38,72 @@ fn git_repository() -> Value {
 fn change(env: &PreviewEnv, name: &str, objects: impl Fn(&str) -> Vec<Value>) -> ChangeRepo {
     let tree = |value: &str| {
         let mut tree = kustomization_files(NAMESPACE, &objects(value));
-        tree.insert("owners/flux.json".to_owned(), flux_kustomization().to_string());
+        tree.insert(
+            "owners/flux.json".to_owned(),
+            flux_kustomization().to_string(),
+        );
         tree
     };
     ChangeRepo::new(env.folder(name), &tree("old"), &tree("new"))
 }
 
 /// Runs `preview --controller flux`, by default as the administrator.
-fn preview(env: &PreviewEnv, kubeconfig: Option<&Path>, change: &ChangeRepo, args: &[&str]) -> PreviewOutput {
+fn preview(
+    env: &PreviewEnv,
+    kubeconfig: Option<&Path>,
+    change: &ChangeRepo,
+    args: &[&str],
+) -> PreviewOutput {
     let kubeconfig = kubeconfig.unwrap_or_else(|| env.kubernetes.kubeconfig());
-    env.preview_as(kubeconfig, change, &[&["--controller", "flux"], args].concat())
+    env.preview_as(
+        kubeconfig,
+        change,
+        &[&["--controller", "flux"], args].concat(),
+    )
 }
 
 pub(crate) fn reports_an_inaccessible_server_for_each_object(testbed: &Testbed) {
     let env = testbed.preview_env();
-    let change =
-        change(env, "unasked", |value| vec![config_map(NAMESPACE, "a", value), config_map(NAMESPACE, "b", value)]);
+    let change = change(env, "unasked", |value| {
+        vec![
+            config_map(NAMESPACE, "a", value),
+            config_map(NAMESPACE, "b", value),
+        ]
+    });
 
     let port = free_port();
     let other_ca = rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()]).unwrap();
     let authority = env.folder("unasked-pki").join("other.crt");
     std::fs::write(&authority, other_ca.cert.pem()).unwrap();
     let cases = [
-        ("garbage_token", "/users/0/user", json!({"token": "garbage"})),
-        ("nobody_listens", "/clusters/0/cluster/server", json!(format!("https://127.0.0.1:{port}"))),
-        ("unknown_name", "/clusters/0/cluster/server", json!("https://api.invalid:6443")),
-        ("wrong_authority", "/clusters/0/cluster/certificate-authority", json!(authority)),
+        (
+            "garbage_token",
+            "/users/0/user",
+            json!({"token": "garbage"}),
+        ),
+        (
+            "nobody_listens",
+            "/clusters/0/cluster/server",
+            json!(format!("https://127.0.0.1:{port}")),
+        ),
+        (
+            "unknown_name",
+            "/clusters/0/cluster/server",
+            json!("https://api.invalid:6443"),
+        ),
+        (
+            "wrong_authority",
+            "/clusters/0/cluster/certificate-authority",
+            json!(authority),
+        ),
     ];
     for (name, pointer, value) in cases {
         let kubeconfig = env.kubeconfig(name, &[(pointer, value)]);
         let output = preview(env, Some(&kubeconfig), &change, &[]);
-        insta::assert_snapshot!(name, output.transcript().replace(&format!(":{port}"), ":PORT"));
+        insta::assert_snapshot!(
+            name,
+            output.transcript().replace(&format!(":{port}"), ":PORT")
+        );
         assert_eq!(output.code, 4);
     }
 }
@@ -79,11 +114,26 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
         env.kubernetes.create_namespace(name).unwrap();
     }
     env.deploy(&[flux_kustomization(), git_repository()]);
-    env.deploy(&[config_map(NAMESPACE, "fine", "old"), config_map(NAMESPACE, "refused", "old"), with_finalizer("old")]);
+    env.deploy(&[
+        config_map(NAMESPACE, "fine", "old"),
+        config_map(NAMESPACE, "refused", "old"),
+        with_finalizer("old"),
+    ]);
     env.kubernetes.apply(ADMISSION_RULES).unwrap();
-    env.kubernetes.kubectl(&["delete", "namespace", "ending", "--wait=false"]).unwrap();
+    env.kubernetes
+        .kubectl(&["delete", "namespace", "ending", "--wait=false"])
+        .unwrap();
     // The namespace controller would do this a few seconds later, in the middle of the test.
-    env.kubernetes.kubectl(&["delete", "configmap", "held", "-n", "ending", "--wait=false"]).unwrap();
+    env.kubernetes
+        .kubectl(&[
+            "delete",
+            "configmap",
+            "held",
+            "-n",
+            "ending",
+            "--wait=false",
+        ])
+        .unwrap();
 
     let unknown_kind = |value: &str| {
         let metadata = json!({"name": "unserved", "namespace": NAMESPACE});
@@ -97,13 +147,28 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
             config_map("nowhere", "lost", value),
             config_map("ending", "late", value),
         ];
-        [config_maps, vec![unknown_kind(value), with_finalizer(value)]].concat()
+        [
+            config_maps,
+            vec![unknown_kind(value), with_finalizer(value)],
+        ]
+        .concat()
     });
-    let is_policy_active =
-        || preview(env, None, &change, &["--dry-run", "server", "--format", "json"]).stdout.contains("not this one");
+    let is_policy_active = || {
+        preview(
+            env,
+            None,
+            &change,
+            &["--dry-run", "server", "--format", "json"],
+        )
+        .stdout
+        .contains("not this one")
+    };
     assert_eventually(&true, is_policy_active);
 
-    insta::assert_snapshot!("each_its_own", mask_deletion_time(&preview(env, None, &change, &[])));
+    insta::assert_snapshot!(
+        "each_its_own",
+        mask_deletion_time(&preview(env, None, &change, &[]))
+    );
     let output = preview(env, None, &change, &["--dry-run", "server"]);
     insta::assert_snapshot!("each_its_own_dry_run", mask_deletion_time(&output));
     assert_eq!(output.code, 4);
@@ -111,7 +176,8 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
 
 fn mask_deletion_time(output: &PreviewOutput) -> String {
     let time = regex::Regex::new(r"since \S+Z").unwrap();
-    time.replace_all(&output.transcript(), "since TIME").into_owned()
+    time.replace_all(&output.transcript(), "since TIME")
+        .into_owned()
 }
 
 /// Returns an object whose finalizer keeps its namespace in phase `Terminating`.

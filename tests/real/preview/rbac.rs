@@ -22,12 +22,21 @@ const KINDS: [(&str, &str); 5] = [
     ("SealedSecret", "sealedsecrets.bitnami.com"),
     ("ExternalSecret", "externalsecrets.external-secrets.io"),
     ("PersistentVolumeClaim", "persistentvolumeclaims"),
-    ("PerconaXtraDBCluster", "perconaxtradbclusters.pxc.percona.com"),
-    ("PerconaXtraDBClusterBackup", "perconaxtradbclusterbackups.pxc.percona.com"),
+    (
+        "PerconaXtraDBCluster",
+        "perconaxtradbclusters.pxc.percona.com",
+    ),
+    (
+        "PerconaXtraDBClusterBackup",
+        "perconaxtradbclusterbackups.pxc.percona.com",
+    ),
 ];
 /// The resource and the object of each controller.
 const OWNERS: [(&str, &str); 2] = [
-    ("kustomizations.kustomize.toolkit.fluxcd.io", "Kustomization flux-system/flux"),
+    (
+        "kustomizations.kustomize.toolkit.fluxcd.io",
+        "Kustomization flux-system/flux",
+    ),
     ("applications.argoproj.io", "Application argocd/argo"),
 ];
 
@@ -42,20 +51,46 @@ enum ObjectForm {
 /// Returns six objects that contain `value`. Flux deploys the first four, and Argo CD the other two.
 fn objects(value: &str, side: ObjectForm) -> Vec<Value> {
     let mut cluster = pxc_objects::sample_cluster("pxc");
-    cluster["spec"]["backup"]["storages"]["minio"] = pxc_objects::storage(&format!("http://minio-{value}"));
+    cluster["spec"]["backup"]["storages"]["minio"] =
+        pxc_objects::storage(&format!("http://minio-{value}"));
     let object = |version: &str, kind: &str, name: &str, field: &str, content: Value| {
         let metadata = json!({"name": name, "namespace": "pxc", "annotations": {"note": value}});
         json!({"apiVersion": version, "kind": kind, "metadata": metadata, field: content})
     };
     let backup = json!({"pxcCluster": "db", "storageName": value});
-    let claim = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
+    let claim =
+        json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
     let mut objects = vec![
         cluster,
-        object("pxc.percona.com/v1", "PerconaXtraDBClusterBackup", "now", "spec", backup),
+        object(
+            "pxc.percona.com/v1",
+            "PerconaXtraDBClusterBackup",
+            "now",
+            "spec",
+            backup,
+        ),
         object("v1", "PersistentVolumeClaim", "buffer", "spec", claim),
-        object("v1", "Secret", "minio", "stringData", json!({"AWS_ACCESS_KEY_ID": "canary"})),
-        object("external-secrets.io/v1", "ExternalSecret", "keys", "spec", json!({"refreshInterval": value})),
-        object("bitnami.com/v1alpha1", "SealedSecret", "sealed", "spec", json!({"template": {"type": value}})),
+        object(
+            "v1",
+            "Secret",
+            "minio",
+            "stringData",
+            json!({"AWS_ACCESS_KEY_ID": "canary"}),
+        ),
+        object(
+            "external-secrets.io/v1",
+            "ExternalSecret",
+            "keys",
+            "spec",
+            json!({"refreshInterval": value}),
+        ),
+        object(
+            "bitnami.com/v1alpha1",
+            "SealedSecret",
+            "sealed",
+            "spec",
+            json!({"template": {"type": value}}),
+        ),
     ];
     if side == ObjectForm::Git {
         return objects;
@@ -67,7 +102,12 @@ fn objects(value: &str, side: ObjectForm) -> Vec<Value> {
         } else {
             let kind = object["kind"].as_str().unwrap();
             let name = object["metadata"]["name"].as_str().unwrap();
-            let group = object["apiVersion"].as_str().unwrap().split('/').next().unwrap();
+            let group = object["apiVersion"]
+                .as_str()
+                .unwrap()
+                .split('/')
+                .next()
+                .unwrap();
             object["metadata"]["annotations"]["argocd.argoproj.io/tracking-id"] =
                 format!("argo:{group}/{kind}:pxc/{name}").into();
         }
@@ -150,27 +190,44 @@ fn reported_errors(output: &PreviewOutput) -> Vec<ReportedError> {
 /// Returns the RBAC manifests in `text` without the permission for one verb on one resource.
 fn without_permission(text: &str, verb: &str, resource: &str) -> String {
     let mut documents = yaml::parse_documents(text).unwrap();
-    for rules in documents.iter_mut().filter_map(|document| document.get_mut("rules")?.as_array_mut()) {
+    for rules in documents
+        .iter_mut()
+        .filter_map(|document| document.get_mut("rules")?.as_array_mut())
+    {
         let mut kept = Vec::new();
         for mut rule in std::mem::take(rules) {
-            let lists = |rule: &Value, list: &str, value: &str| rule[list].as_array().unwrap().contains(&json!(value));
+            let lists = |rule: &Value, list: &str, value: &str| {
+                rule[list].as_array().unwrap().contains(&json!(value))
+            };
             if lists(&rule, "resources", resource) && lists(&rule, "verbs", verb) {
                 let mut reduced = rule.clone();
                 reduced["resources"] = json!([resource]);
-                reduced["verbs"].as_array_mut().unwrap().retain(|entry| entry != verb);
-                rule["resources"].as_array_mut().unwrap().retain(|entry| entry != resource);
+                reduced["verbs"]
+                    .as_array_mut()
+                    .unwrap()
+                    .retain(|entry| entry != verb);
+                rule["resources"]
+                    .as_array_mut()
+                    .unwrap()
+                    .retain(|entry| entry != resource);
                 kept.push(reduced);
             }
             kept.push(rule);
         }
-        kept.retain(|rule| ["resources", "verbs"].iter().all(|list| !rule[list].as_array().unwrap().is_empty()));
+        kept.retain(|rule| {
+            ["resources", "verbs"]
+                .iter()
+                .all(|list| !rule[list].as_array().unwrap().is_empty())
+        });
         if kept.is_empty() {
             // Server-side apply would keep the old rules for an empty list, so grant something irrelevant.
             kept.push(json!({"apiGroups": [""], "resources": ["bindings"], "verbs": ["get"]}));
         }
         *rules = kept;
     }
-    documents.iter().fold(String::new(), |stream, document| format!("{stream}{document}\n---\n"))
+    documents.iter().fold(String::new(), |stream, document| {
+        format!("{stream}{document}\n---\n")
+    })
 }
 
 /// Returns the expected error for a missing permission.
@@ -178,7 +235,12 @@ fn forbidden(kind: &str, verb: &str, resource: &str, namespace: &str) -> Reporte
     let request = format!("`{verb}` `{resource}` in namespace `{namespace}`");
     let hint = format!("grant verb `{verb}` on `{resource}` in namespace `{namespace}`");
     let message = format!("service account `{ACCOUNT}` may not {request}");
-    ReportedError { kind: kind.to_owned(), reason: "forbidden".to_owned(), message, hint }
+    ReportedError {
+        kind: kind.to_owned(),
+        reason: "forbidden".to_owned(),
+        message,
+        hint,
+    }
 }
 
 pub(crate) fn shipped_roles_suffice_and_each_missing_permission_is_named(testbed: &Testbed) {
@@ -194,7 +256,10 @@ pub(crate) fn shipped_roles_suffice_and_each_missing_permission_is_named(testbed
     let account = env.service_account_kubeconfig("ci", "leeward-preview");
     let change = change(env, "shipped-rights");
 
-    insta::assert_snapshot!("read_only", env.preview_as(&account, &change, &[]).transcript());
+    insta::assert_snapshot!(
+        "read_only",
+        env.preview_as(&account, &change, &[]).transcript()
+    );
     check_read_permissions(env, &account, &change);
     check_secret_permission(env, &account, &change);
     check_dry_run_permissions(env, &account, &change);
@@ -203,22 +268,43 @@ pub(crate) fn shipped_roles_suffice_and_each_missing_permission_is_named(testbed
 /// Removes one read permission at a time.
 fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo) {
     for (kind, resource) in KINDS {
-        env.kubernetes.apply(&without_permission(READ_ONLY_RBAC, "get", resource.split('.').next().unwrap())).unwrap();
+        env.kubernetes
+            .apply(&without_permission(
+                READ_ONLY_RBAC,
+                "get",
+                resource.split('.').next().unwrap(),
+            ))
+            .unwrap();
         let run_preview = || {
             let output = env.preview_as(account, change, &["--format", "json"]);
             assert!(!output.stdout.contains("no difference"), "{output:?}");
-            let errors =
-                reported_errors(&output).into_iter().filter(|error| error.kind != "Secret").collect::<Vec<_>>();
+            let errors = reported_errors(&output)
+                .into_iter()
+                .filter(|error| error.kind != "Secret")
+                .collect::<Vec<_>>();
             (output.code, errors)
         };
-        assert_eventually(&(4, vec![forbidden(kind, "get", resource, "pxc")]), run_preview);
+        assert_eventually(
+            &(4, vec![forbidden(kind, "get", resource, "pxc")]),
+            run_preview,
+        );
     }
     for (resource, owner) in OWNERS {
-        env.kubernetes.apply(&without_permission(READ_ONLY_RBAC, "get", resource.split('.').next().unwrap())).unwrap();
+        env.kubernetes
+            .apply(&without_permission(
+                READ_ONLY_RBAC,
+                "get",
+                resource.split('.').next().unwrap(),
+            ))
+            .unwrap();
         let expected = format!("`{owner}` was not read (");
         let result = wait_until(Duration::from_secs(10), || {
             let output = env.preview_as(account, change, &["--format", "json"]);
-            if output.code == 4 && output.stdout.contains(&expected) { Ok(()) } else { Err(output.transcript()) }
+            if output.code == 4 && output.stdout.contains(&expected) {
+                Ok(())
+            } else {
+                Err(output.transcript())
+            }
         });
         assert!(result.is_ok(), "{}", result.unwrap_err());
         let text = env.preview_as(account, change, &[]);
@@ -226,17 +312,24 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
     }
     // Without these, the report says that the branch or the sync windows are unknown.
     for (resource, message) in [
-        ("gitrepositories", "`GitRepository flux-system/x` was not read ("),
+        (
+            "gitrepositories",
+            "`GitRepository flux-system/x` was not read (",
+        ),
         ("appprojects", "`AppProject argocd/default` was not read ("),
     ] {
-        env.kubernetes.apply(&without_permission(READ_ONLY_RBAC, "get", resource)).unwrap();
+        env.kubernetes
+            .apply(&without_permission(READ_ONLY_RBAC, "get", resource))
+            .unwrap();
         assert_eventually(&(4, true), || {
             let output = env.preview_as(account, change, &["--format", "json"]);
             (output.code, output.stdout.contains(message))
         });
     }
     // The namespace exists, so the preview is complete without the permission to read namespaces.
-    env.kubernetes.apply(&without_permission(READ_ONLY_RBAC, "get", "namespaces")).unwrap();
+    env.kubernetes
+        .apply(&without_permission(READ_ONLY_RBAC, "get", "namespaces"))
+        .unwrap();
     assert_eventually(&1, || env.preview_as(account, change, &[]).code);
     env.kubernetes.apply(READ_ONLY_RBAC).unwrap();
 }
@@ -255,33 +348,73 @@ fn check_secret_permission(env: &PreviewEnv, account: &Path, change: &ChangeRepo
 /// Checks dry runs without their role, with it, and with one permission removed. The role must not allow real writes.
 fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo) {
     let run_preview = || {
-        let output = env.preview_as(account, change, &["--format", "json", "--dry-run", "server"]);
+        let output = env.preview_as(
+            account,
+            change,
+            &["--format", "json", "--dry-run", "server"],
+        );
         assert!(!output.stdout.contains("no difference"), "{output:?}");
-        (output.code, reported_errors(&output).into_iter().filter(|error| error.kind != "Secret").collect::<Vec<_>>())
+        (
+            output.code,
+            reported_errors(&output)
+                .into_iter()
+                .filter(|error| error.kind != "Secret")
+                .collect::<Vec<_>>(),
+        )
     };
     assert_eventually(
-        &(4, KINDS.map(|(kind, resource)| forbidden(kind, "patch", resource, "pxc")).to_vec()),
+        &(
+            4,
+            KINDS
+                .map(|(kind, resource)| forbidden(kind, "patch", resource, "pxc"))
+                .to_vec(),
+        ),
         run_preview,
     );
 
     env.kubernetes.apply(DRY_RUN_RBAC).unwrap();
     assert_eventually(&(1, Vec::new()), run_preview);
-    insta::assert_snapshot!("dry_run", env.preview_as(account, change, &["--dry-run", "server"]).transcript());
+    insta::assert_snapshot!(
+        "dry_run",
+        env.preview_as(account, change, &["--dry-run", "server"])
+            .transcript()
+    );
     for (kind, resource) in KINDS {
-        env.kubernetes.apply(&without_permission(DRY_RUN_RBAC, "patch", resource.split('.').next().unwrap())).unwrap();
-        assert_eventually(&(4, vec![forbidden(kind, "patch", resource, "pxc")]), run_preview);
+        env.kubernetes
+            .apply(&without_permission(
+                DRY_RUN_RBAC,
+                "patch",
+                resource.split('.').next().unwrap(),
+            ))
+            .unwrap();
+        assert_eventually(
+            &(4, vec![forbidden(kind, "patch", resource, "pxc")]),
+            run_preview,
+        );
     }
     env.kubernetes.apply(DRY_RUN_RBAC).unwrap();
     assert_eventually(&(1, Vec::new()), run_preview);
 
     let account = account.display().to_string();
     let annotate = |value: &str, extra_args: &[&str]| {
-        let args = ["annotate", "--overwrite", "pxc", "db", "-n", "pxc", "--kubeconfig", &account];
-        env.kubernetes.kubectl(&[&args, &[value][..], extra_args].concat())
+        let args = [
+            "annotate",
+            "--overwrite",
+            "pxc",
+            "db",
+            "-n",
+            "pxc",
+            "--kubeconfig",
+            &account,
+        ];
+        env.kubernetes
+            .kubectl(&[&args, &[value][..], extra_args].concat())
     };
-    let refused = wait_until(Duration::from_secs(30), || match annotate("written=yes", &[]) {
-        Err(error) if error.contains("this service account may only send dry runs") => Ok(()),
-        other => Err(format!("{other:?}")),
+    let refused = wait_until(Duration::from_secs(30), || {
+        match annotate("written=yes", &[]) {
+            Err(error) if error.contains("this service account may only send dry runs") => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
     });
     assert_eq!(refused, Ok(()));
     let dry = annotate("written=dry", &["--dry-run=server"]);

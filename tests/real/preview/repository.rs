@@ -49,10 +49,19 @@ impl ChangeRepo {
 
 /// Returns the files of a kustomization with one file for each object.
 pub(crate) fn kustomization_files(folder: &str, objects: &[Value]) -> FileTree {
-    let names: Vec<String> = (0..objects.len()).map(|index| format!("object-{index}.json")).collect();
+    let names: Vec<String> = (0..objects.len())
+        .map(|index| format!("object-{index}.json"))
+        .collect();
     let file = |name: &str| format!("{folder}/{name}");
-    let mut tree: FileTree = names.iter().zip(objects).map(|(name, object)| (file(name), object.to_string())).collect();
-    tree.insert(file("kustomization.yaml"), json!({"resources": names}).to_string());
+    let mut tree: FileTree = names
+        .iter()
+        .zip(objects)
+        .map(|(name, object)| (file(name), object.to_string()))
+        .collect();
+    tree.insert(
+        file("kustomization.yaml"),
+        json!({"resources": names}).to_string(),
+    );
     tree
 }
 
@@ -74,18 +83,28 @@ pub(crate) fn controller_objects(controller: &str, folder: &str) -> [Value; 2] {
             object("source.toolkit.fluxcd.io/v1", "GitRepository", source),
         ];
     }
-    let options = if controller == "argocd-ssa" { json!(["ServerSideApply=true"]) } else { json!([]) };
+    let options = if controller == "argocd-ssa" {
+        json!(["ServerSideApply=true"])
+    } else {
+        json!([])
+    };
     let spec = json!({
         "project": folder, "destination": {"namespace": folder, "server": "https://kubernetes.default.svc"},
         "source": {"repoURL": url, "path": folder, "targetRevision": "main"},
         "syncPolicy": {"automated": {"prune": true}, "syncOptions": options},
     });
-    [object("argoproj.io/v1alpha1", "Application", spec), object("argoproj.io/v1alpha1", "AppProject", json!({}))]
+    [
+        object("argoproj.io/v1alpha1", "Application", spec),
+        object("argoproj.io/v1alpha1", "AppProject", json!({})),
+    ]
 }
 
 /// Returns [`kustomization_files`] plus the manifest of the `Kustomization` or `Application` that deploys them.
 pub(crate) fn deployed_files(controller: &str, folder: &str, objects: &[Value]) -> FileTree {
     let mut tree = kustomization_files(folder, objects);
-    tree.insert(format!("owners/{folder}.json"), controller_objects(controller, folder)[0].to_string());
+    tree.insert(
+        format!("owners/{folder}.json"),
+        controller_objects(controller, folder)[0].to_string(),
+    );
     tree
 }

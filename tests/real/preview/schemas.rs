@@ -36,29 +36,49 @@ const BUILT_IN: [(&str, &str); 9] = [
 /// Returns the id of an arbitrary object of this kind.
 fn id(group: &str, version: &str, kind: &str) -> ObjectId {
     let [group, version, kind] = [group, version, kind].map(str::to_owned);
-    ObjectId { group, version, kind, namespace: None, name: "any".to_owned() }
+    ObjectId {
+        group,
+        version,
+        kind,
+        namespace: None,
+        name: "any".to_owned(),
+    }
 }
 
 /// Returns an id for each served version of each of the operator's CRDs.
 fn operator_kinds(cluster: &ControlPlane) -> Vec<ObjectId> {
-    let list = cluster.read("/apis/apiextensions.k8s.io/v1/customresourcedefinitions").unwrap();
-    let crds = list["items"].as_array().unwrap().iter().filter(|crd| crd["spec"]["group"] == GROUP);
+    let list = cluster
+        .read("/apis/apiextensions.k8s.io/v1/customresourcedefinitions")
+        .unwrap();
+    let crds = list["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|crd| crd["spec"]["group"] == GROUP);
     let served = |crd: &Value| {
         let kind = crd["spec"]["names"]["kind"].as_str().unwrap().to_owned();
         let versions = crd["spec"]["versions"].as_array().unwrap().clone();
-        let names = versions.into_iter().filter(|version| version["served"] == true);
-        names.map(|version| id(GROUP, version["name"].as_str().unwrap(), &kind)).collect::<Vec<_>>()
+        let names = versions
+            .into_iter()
+            .filter(|version| version["served"] == true);
+        names
+            .map(|version| id(GROUP, version["name"].as_str().unwrap(), &kind))
+            .collect::<Vec<_>>()
     };
     crds.flat_map(served).collect()
 }
 
 /// Waits until the API server publishes the schema of a kind, and returns it.
 fn fetch_schema(cluster: &ControlPlane, id: &ObjectId) -> KindSchema {
-    let path =
-        if id.group.is_empty() { format!("api/{}", id.version) } else { format!("apis/{}/{}", id.group, id.version) };
+    let path = if id.group.is_empty() {
+        format!("api/{}", id.version)
+    } else {
+        format!("apis/{}/{}", id.group, id.version)
+    };
     let schema = wait_until(SETTLE_TIMEOUT, || {
         let document = cluster.read(&format!("/openapi/v3/{path}"))?;
-        KindSchema::from_openapi(&document, id).ok_or_else(|| format!("no `{}` in `{path}`", id.kind))
+        KindSchema::from_openapi(&document, id)
+            .ok_or_else(|| format!("no `{}` in `{path}`", id.kind))
     });
     schema.unwrap()
 }
@@ -68,7 +88,10 @@ fn assert_schema_matches(cluster: &ControlPlane, id: &ObjectId) {
     let embedded = KindSchema::embedded(id, OPERATOR).unwrap();
 
     let mut compared = 0;
-    assert_eq!(first_schema_difference(&id.kind, &embedded.root, &served.root, &mut compared), None);
+    assert_eq!(
+        first_schema_difference(&id.kind, &embedded.root, &served.root, &mut compared),
+        None
+    );
     assert!(compared > 5, "{id}: only {compared} fields were compared");
 }
 
@@ -99,17 +122,35 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
         let id = id(GROUP, "v1", sample["kind"].as_str().unwrap());
         let schema = KindSchema::embedded(&id, OPERATOR).unwrap();
         let mut predicted = sample.clone();
-        schema.undeclared_fields(&sample).iter().for_each(|path| crate::support::fields::remove(&mut predicted, path));
+        schema
+            .undeclared_fields(&sample)
+            .iter()
+            .for_each(|path| crate::support::fields::remove(&mut predicted, path));
         schema.apply_defaults(&mut predicted);
-        assert_ne!(predicted, sample, "the sample must need defaulting or pruning");
+        assert_ne!(
+            predicted, sample,
+            "the sample must need defaulting or pruning"
+        );
 
-        let args = ["create", "--dry-run=server", "--validate=ignore", "-o", "json", "-f", "-"];
-        let stored =
-            wait_until(SETTLE_TIMEOUT, || env.kubernetes.kubectl_with_input(&args, &sample.to_string())).unwrap();
+        let args = [
+            "create",
+            "--dry-run=server",
+            "--validate=ignore",
+            "-o",
+            "json",
+            "-f",
+            "-",
+        ];
+        let stored = wait_until(SETTLE_TIMEOUT, || {
+            env.kubernetes
+                .kubectl_with_input(&args, &sample.to_string())
+        })
+        .unwrap();
         let mut stored: Value = serde_json::from_str(&stored).unwrap();
         let metadata = stored["metadata"].as_object_mut().unwrap();
-        metadata
-            .retain(|name, _| ["name", "namespace", "finalizers", "annotations", "labels"].contains(&name.as_str()));
+        metadata.retain(|name, _| {
+            ["name", "namespace", "finalizers", "annotations", "labels"].contains(&name.as_str())
+        });
         assert_eq!(stored, predicted);
     }
 }
@@ -118,19 +159,21 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
 /// nulls and unknown fields, and a Restore.
 fn samples() -> [Value; 3] {
     let read_sample = |file: &str| {
-        let mut value = yaml::parse_documents(&pxc_objects::read_release_file(file)).unwrap().remove(0);
+        let mut value = yaml::parse_documents(&pxc_objects::read_release_file(file))
+            .unwrap()
+            .remove(0);
         value["metadata"]["namespace"] = "tables".into();
         value
     };
     let mut irregular = pxc_objects::sample_cluster("tables");
     irregular["spec"]["nobody"] = json!({"knows": [1]});
     irregular["spec"]["pxc"]["sidecars"] = Value::Null;
-    irregular["spec"]["backup"]["pitr"] = json!({"enabled": true, "storageName": "minio", "timeBetweenUploads": null});
+    irregular["spec"]["backup"]["pitr"] =
+        json!({"enabled": true, "storageName": "minio", "timeBetweenUploads": null});
     irregular["spec"]["backup"]["storages"]["minio"]["s3"]["unknown"] = json!("x");
     irregular["spec"]["updateStrategy"] = Value::Null;
 
     let mut restore = read_sample("1.19.0/deploy/backup/restore.yaml");
-    restore["spec"]["pitr"] =
-        json!({"type": "latest", "backupSource": {"storageName": "minio", "unknown": 1}, "date": null});
+    restore["spec"]["pitr"] = json!({"type": "latest", "backupSource": {"storageName": "minio", "unknown": 1}, "date": null});
     [read_sample("1.19.0/deploy/cr.yaml"), irregular, restore]
 }

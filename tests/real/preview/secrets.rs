@@ -53,15 +53,34 @@ fn objects(side: usize) -> Vec<Value> {
 
 /// Returns the encodings in which a secret could leak.
 fn encodings(secret: &str) -> Vec<String> {
-    let hex = secret.bytes().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"));
+    let hex = secret
+        .bytes()
+        .fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"));
     let percent_encode = |safe: fn(u8) -> bool| -> String {
-        let encode = |byte: u8| if safe(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
+        let encode = |byte: u8| {
+            if safe(byte) {
+                char::from(byte).to_string()
+            } else {
+                format!("%{byte:02X}")
+            }
+        };
         secret.bytes().map(encode).collect()
     };
     let quoted = Value::from(secret).to_string();
     let escaped = quoted.trim_matches('"').to_owned();
-    let mut encodings = vec![secret.to_owned(), hex.to_uppercase(), hex, escaped.replace('/', "\\/")];
-    encodings.extend([escaped.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e"), escaped]);
+    let mut encodings = vec![
+        secret.to_owned(),
+        hex.to_uppercase(),
+        hex,
+        escaped.replace('/', "\\/"),
+    ];
+    encodings.extend([
+        escaped
+            .replace('&', "\\u0026")
+            .replace('<', "\\u003c")
+            .replace('>', "\\u003e"),
+        escaped,
+    ]);
     encodings.extend([
         percent_encode(|byte| byte.is_ascii_alphanumeric()),
         percent_encode(|byte| byte.is_ascii_alphanumeric() || byte == b'/'),
@@ -70,7 +89,8 @@ fn encodings(secret: &str) -> Vec<String> {
         let padded = [&b"xxx"[..offset], secret.as_bytes()].concat();
         let complete_length = padded.len() / 3 * 4;
         // Drop the first and last base64 group, which depend on the surrounding bytes.
-        let text = STANDARD.encode(&padded)[..complete_length][if offset == 0 { 0 } else { 4 }..].to_owned();
+        let text = STANDARD.encode(&padded)[..complete_length][if offset == 0 { 0 } else { 4 }..]
+            .to_owned();
         encodings.push(text.replace('+', "-").replace('/', "_"));
         encodings.push(text);
     }
@@ -84,7 +104,9 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
     env.kubernetes.create_namespace(NAMESPACE).unwrap();
     let stream: Vec<String> = objects(0).iter().map(Value::to_string).collect();
     // Client-side apply also copies the secrets into the last-applied annotation.
-    env.kubernetes.kubectl_with_input(&["apply", "-f", "-"], &stream.join("\n---\n")).unwrap();
+    env.kubernetes
+        .kubectl_with_input(&["apply", "-f", "-"], &stream.join("\n---\n"))
+        .unwrap();
     env.kubernetes.apply(LEAKING_POLICY).unwrap();
 
     let change = ChangeRepo::new(
@@ -92,14 +114,33 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
         &kustomization_files("masked", &objects(0)),
         &kustomization_files("masked", &objects(1)),
     );
-    let refused = ["--format", "json", "--dry-run", "server", "--controller", "flux"];
-    assert_eventually(&true, || env.preview(&change, &refused).stdout.contains("refused with"));
+    let refused = [
+        "--format",
+        "json",
+        "--dry-run",
+        "server",
+        "--controller",
+        "flux",
+    ];
+    assert_eventually(&true, || {
+        env.preview(&change, &refused)
+            .stdout
+            .contains("refused with")
+    });
     for controller in ["flux", "argocd", "argocd-ssa"] {
         for format in ["text", "markdown", "json"] {
             for secrets in ["none", "metadata", "keyed-digest"] {
                 for dry_run in ["none", "server"] {
-                    let args =
-                        ["--controller", controller, "--format", format, "--secrets", secrets, "--dry-run", dry_run];
+                    let args = [
+                        "--controller",
+                        controller,
+                        "--format",
+                        format,
+                        "--secrets",
+                        secrets,
+                        "--dry-run",
+                        dry_run,
+                    ];
                     assert_no_secret(env, &change, &args);
                 }
             }
@@ -142,7 +183,10 @@ fn assert_no_secret(env: &PreviewEnv, change: &ChangeRepo, args: &[&str]) {
     let joined: String = text.split_whitespace().collect();
     for secret in SECRETS {
         for encoding in encodings(secret) {
-            assert!(!text.contains(&encoding) && !joined.contains(&encoding), "{args:?} shows `{encoding}`: {text}");
+            assert!(
+                !text.contains(&encoding) && !joined.contains(&encoding),
+                "{args:?} shows `{encoding}`: {text}"
+            );
         }
     }
 }

@@ -49,8 +49,13 @@ impl LimitedProxy {
     pub(super) fn start(server_port: u16, limit: usize, at_limit: AtLimit) -> Self {
         let listener = TcpListener::bind(("127.0.0.1", 0)).unwrap();
         let port = listener.local_addr().unwrap().port();
-        let shared =
-            Arc::new(ProxyShared { server_port, limit, at_limit, state: Mutex::default(), changed: Condvar::new() });
+        let shared = Arc::new(ProxyShared {
+            server_port,
+            limit,
+            at_limit,
+            state: Mutex::default(),
+            changed: Condvar::new(),
+        });
         let accepting = Arc::clone(&shared);
         // The listener closes when the loop ends, so later connections are refused, as if the server had stopped.
         thread::spawn(move || while accepting.accept_one(&listener) {});
@@ -65,7 +70,11 @@ impl LimitedProxy {
     /// Waits until the proxy holds back a response. Returns `false` on a timeout.
     pub(super) fn wait_until_held(&self) -> bool {
         let state = self.shared.state.lock().unwrap();
-        let (state, _) = self.shared.changed.wait_timeout_while(state, HOLD_TIMEOUT, |state| !state.is_held).unwrap();
+        let (state, _) = self
+            .shared
+            .changed
+            .wait_timeout_while(state, HOLD_TIMEOUT, |state| !state.is_held)
+            .unwrap();
         state.is_held
     }
 
@@ -88,10 +97,16 @@ impl Drop for LimitedProxy {
 impl ProxyShared {
     /// Accepts and forwards one connection. Returns whether to accept another.
     fn accept_one(self: &Arc<Self>, listener: &TcpListener) -> bool {
-        let Ok((client, _)) = listener.accept() else { return false };
-        let Ok(server) = TcpStream::connect(("127.0.0.1", self.server_port)) else { return false };
+        let Ok((client, _)) = listener.accept() else {
+            return false;
+        };
+        let Ok(server) = TcpStream::connect(("127.0.0.1", self.server_port)) else {
+            return false;
+        };
         let pair = || Some((client.try_clone().ok()?, server.try_clone().ok()?));
-        let (Some((from_client, to_server)), Some(sockets)) = (pair(), pair()) else { return false };
+        let (Some((from_client, to_server)), Some(sockets)) = (pair(), pair()) else {
+            return false;
+        };
         {
             let mut state = self.state.lock().unwrap();
             if state.is_cut {
@@ -115,7 +130,11 @@ impl ProxyShared {
         if self.at_limit == AtLimit::Hold {
             state.is_held = true;
             self.changed.notify_all();
-            drop(self.changed.wait_while(state, |state| !state.is_discarded).unwrap());
+            drop(
+                self.changed
+                    .wait_while(state, |state| !state.is_discarded)
+                    .unwrap(),
+            );
             return 0;
         }
         let rest = self.limit.saturating_sub(state.response_bytes);

@@ -17,8 +17,17 @@ use crate::testbed::Testbed;
 use crate::testbed::gitea::{FileTree, GiteaRepo, GiteaServer};
 
 const BRANCH: &str = "leeward/minio-a-1122/protect";
-const FAILOVER: [&str; 9] =
-    ["propose", "--all", "--storage", "minio-a", "--to", "minio-b", "--no-sign", "--forge=gitea", "--pr"];
+const FAILOVER: [&str; 9] = [
+    "propose",
+    "--all",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+    "--no-sign",
+    "--forge=gitea",
+    "--pr",
+];
 
 #[derive(Debug)]
 struct ForgeRun {
@@ -45,17 +54,31 @@ fn read_tree(folder: &Path, prefix: &str, tree: &mut FileTree) {
 fn create_repository<'a>(forge: &'a GiteaServer, name: &str) -> GiteaRepo<'a> {
     let repository = forge.create_repository(name).unwrap();
     let mut tree = FileTree::new();
-    read_tree(&Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops"), "", &mut tree);
+    read_tree(
+        &Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops"),
+        "",
+        &mut tree,
+    );
     repository.push(&tree, "first").unwrap();
     repository.git(&["fetch", "-q", "origin"]).unwrap();
     repository
 }
 
-fn leeward(testbed: &Testbed, folder: &Path, token: Option<&str>, args: &[&str]) -> std::process::Command {
+fn leeward(
+    testbed: &Testbed,
+    folder: &Path,
+    token: Option<&str>,
+    args: &[&str],
+) -> std::process::Command {
     let mut command = testbed.command(env!("CARGO_BIN_EXE_leeward"));
-    command.current_dir(folder).args(args).env("LEEWARD_NOW", "2026-11-22T10:00:00Z");
+    command
+        .current_dir(folder)
+        .args(args)
+        .env("LEEWARD_NOW", "2026-11-22T10:00:00Z");
     for role in ["AUTHOR", "COMMITTER"] {
-        command.env(format!("GIT_{role}_NAME"), "bot").env(format!("GIT_{role}_EMAIL"), "bot@example.test");
+        command
+            .env(format!("GIT_{role}_NAME"), "bot")
+            .env(format!("GIT_{role}_EMAIL"), "bot@example.test");
     }
     command.envs(token.map(|token| ("GITEA_TOKEN", token)));
     command
@@ -64,33 +87,67 @@ fn leeward(testbed: &Testbed, folder: &Path, token: Option<&str>, args: &[&str])
 /// Runs [`FAILOVER`] with extra arguments.
 fn propose(testbed: &Testbed, repository: &GiteaRepo<'_>, args: &[&str]) -> ForgeRun {
     let args = [&FAILOVER[..], &["--format=json"], args].concat();
-    parse_output(&leeward(testbed, repository.folder(), Some(testbed.gitea().token()), &args).output().unwrap())
+    parse_output(
+        &leeward(
+            testbed,
+            repository.folder(),
+            Some(testbed.gitea().token()),
+            &args,
+        )
+        .output()
+        .unwrap(),
+    )
 }
 
 fn parse_output(output: &Output) -> ForgeRun {
     let report = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    ForgeRun { code: output.status.code(), report, stderr: String::from_utf8_lossy(&output.stderr).into_owned() }
+    ForgeRun {
+        code: output.status.code(),
+        report,
+        stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
+    }
 }
 
 /// Asserts that the run succeeded. Returns what it did to the pull request, and the pull request's state.
 fn operation(run: &ForgeRun) -> (&str, &str) {
     assert_eq!(run.code, Some(0), "{run:?}");
     let pull = &run.report["proposal"]["pull_request"];
-    (pull["operation"].as_str().unwrap(), pull["state"].as_str().unwrap())
+    (
+        pull["operation"].as_str().unwrap(),
+        pull["state"].as_str().unwrap(),
+    )
 }
 
 /// Lists all pull requests, without the fields that Gitea updates in the background, such as `mergeable`.
 fn list_pulls(testbed: &Testbed, repository: &GiteaRepo<'_>) -> Vec<Value> {
     let path = format!("{}/pulls?state=all", repository.api_path());
-    let fields = ["number", "title", "body", "labels", "state", "draft", "comments", "assignees", "milestone"];
+    let fields = [
+        "number",
+        "title",
+        "body",
+        "labels",
+        "state",
+        "draft",
+        "comments",
+        "assignees",
+        "milestone",
+    ];
     let pulls = testbed.gitea().api("GET", &path, None).unwrap();
     let stable_fields = |pull: &Value| {
-        let mut kept: Value = fields.iter().map(|field| ((*field).to_owned(), pull[*field].clone())).collect();
+        let mut kept: Value = fields
+            .iter()
+            .map(|field| ((*field).to_owned(), pull[*field].clone()))
+            .collect();
         kept["head"] = pull["head"]["sha"].clone();
         kept["base"] = pull["base"]["ref"].clone();
         kept
     };
-    pulls.as_array().unwrap().iter().map(stable_fields).collect()
+    pulls
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(stable_fields)
+        .collect()
 }
 
 pub(crate) fn a_rerun_leaves_the_pull_request_unchanged(testbed: &Testbed) {
@@ -101,13 +158,21 @@ pub(crate) fn a_rerun_leaves_the_pull_request_unchanged(testbed: &Testbed) {
     let before = list_pulls(testbed, &repository);
     let again = propose(testbed, &repository, &[]);
     assert_eq!(operation(&again), ("none", "open"));
-    assert_eq!(again.report["proposal"]["commit"], first.report["proposal"]["commit"]);
+    assert_eq!(
+        again.report["proposal"]["commit"],
+        first.report["proposal"]["commit"]
+    );
     assert_eq!(list_pulls(testbed, &repository), before);
-    let labels: Vec<&str> =
-        before[0]["labels"].as_array().unwrap().iter().filter_map(|label| label["name"].as_str()).collect();
+    let labels: Vec<&str> = before[0]["labels"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter_map(|label| label["name"].as_str())
+        .collect();
     assert_eq!(labels, ["leeward", "leeward/protect"]);
     assert!(
-        !again.stderr.contains(testbed.gitea().token()) && !again.report.to_string().contains(testbed.gitea().token())
+        !again.stderr.contains(testbed.gitea().token())
+            && !again.report.to_string().contains(testbed.gitea().token())
     );
 }
 
@@ -115,34 +180,59 @@ pub(crate) fn a_closed_pull_request_stays_closed_without_reopen(testbed: &Testbe
     let repository = create_repository(testbed.gitea(), "pull-closed");
     propose(testbed, &repository, &[]);
     let path = format!("{}/pulls/1", repository.api_path());
-    testbed.gitea().api("PATCH", &path, Some(&json!({"state": "closed"}))).unwrap();
+    testbed
+        .gitea()
+        .api("PATCH", &path, Some(&json!({"state": "closed"})))
+        .unwrap();
 
     let closed = propose(testbed, &repository, &[]);
     assert_eq!(operation(&closed), ("none", "closed"));
-    assert_eq!(closed.stderr, "note: pull request 1 was closed; --reopen opens it again\n");
-    assert_eq!(operation(&propose(testbed, &repository, &["--reopen"])), ("reopened", "open"));
+    assert_eq!(
+        closed.stderr,
+        "note: pull request 1 was closed; --reopen opens it again\n"
+    );
+    assert_eq!(
+        operation(&propose(testbed, &repository, &["--reopen"])),
+        ("reopened", "open")
+    );
 }
 
 pub(crate) fn keeps_user_commits_and_merges_a_moved_base(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-people");
     propose(testbed, &repository, &[]);
 
-    repository.git(&["switch", "-q", "--detach", BRANCH]).unwrap();
+    repository
+        .git(&["switch", "-q", "--detach", BRANCH])
+        .unwrap();
     std::fs::write(repository.folder().join("NOTE.md"), "by a person\n").unwrap();
     repository.git(&["add", "-A"]).unwrap();
-    repository.git(&["commit", "-q", "-m", "a person's"]).unwrap();
-    repository.git(&["push", "-q", "origin", &format!("HEAD:{BRANCH}")]).unwrap();
+    repository
+        .git(&["commit", "-q", "-m", "a person's"])
+        .unwrap();
+    repository
+        .git(&["push", "-q", "origin", &format!("HEAD:{BRANCH}")])
+        .unwrap();
     let their_commit = repository.git(&["rev-parse", "HEAD"]).unwrap();
-    assert_eq!(propose(testbed, &repository, &[]).report["proposal"]["commit"], json!(their_commit));
+    assert_eq!(
+        propose(testbed, &repository, &[]).report["proposal"]["commit"],
+        json!(their_commit)
+    );
 
     repository.git(&["switch", "-q", "main"]).unwrap();
     let path = "clusters/prod-a/pxc/kustomization.yaml";
     let text = std::fs::read_to_string(repository.folder().join(path)).unwrap();
-    let moved = repository.push(&[(path.to_owned(), format!("{text}# moved\n"))].into(), "moved").unwrap();
+    let moved = repository
+        .push(
+            &[(path.to_owned(), format!("{text}# moved\n"))].into(),
+            "moved",
+        )
+        .unwrap();
 
     let merged = propose(testbed, &repository, &[]);
     let commit = merged.report["proposal"]["commit"].as_str().unwrap();
-    let parents = repository.git(&["log", "-1", "--format=%P", commit]).unwrap();
+    let parents = repository
+        .git(&["log", "-1", "--format=%P", commit])
+        .unwrap();
     assert_eq!(parents, format!("{their_commit} {moved}"), "{merged:?}");
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
 }
@@ -152,7 +242,11 @@ pub(crate) fn a_merged_pull_request_names_the_next_stage(testbed: &Testbed) {
     propose(testbed, &repository, &[]);
     let path = format!("{}/pulls/1/merge", repository.api_path());
     crate::testbed::wait::wait_until(std::time::Duration::from_secs(30), || {
-        testbed.gitea().api("POST", &path, Some(&json!({"Do": "merge", "delete_branch_after_merge": true})))
+        testbed.gitea().api(
+            "POST",
+            &path,
+            Some(&json!({"Do": "merge", "delete_branch_after_merge": true})),
+        )
     })
     .unwrap();
     let after = propose(testbed, &repository, &[]);
@@ -166,48 +260,120 @@ pub(crate) fn a_wrong_token_still_pushes_and_prints_the_compare_url(testbed: &Te
     let repository = create_repository(testbed.gitea(), "pull-token");
     let canary = "canary0123456789";
     let args = [&FAILOVER[..], &["--format=json"]].concat();
-    let run = parse_output(&leeward(testbed, repository.folder(), Some(canary), &args).output().unwrap());
-    assert_eq!((run.code, &run.report["proposal"]["pushed"]), (Some(4), &json!(true)), "{run:?}");
+    let run = parse_output(
+        &leeward(testbed, repository.folder(), Some(canary), &args)
+            .output()
+            .unwrap(),
+    );
+    assert_eq!(
+        (run.code, &run.report["proposal"]["pushed"]),
+        (Some(4), &json!(true)),
+        "{run:?}"
+    );
     let url = run.report["proposal"]["compare_url"].as_str().unwrap();
     assert!(url.ends_with(&format!("/compare/main...{BRANCH}")), "{url}");
-    assert!(!run.stderr.contains(canary) && !run.report.to_string().contains(canary), "{run:?}");
-    assert!(repository.git(&["ls-remote", "origin", BRANCH]).unwrap().contains(BRANCH));
+    assert!(
+        !run.stderr.contains(canary) && !run.report.to_string().contains(canary),
+        "{run:?}"
+    );
+    assert!(
+        repository
+            .git(&["ls-remote", "origin", BRANCH])
+            .unwrap()
+            .contains(BRANCH)
+    );
 }
 
 pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-twenty");
     let clones = testbed.folder("pull-twenty-clones");
-    let folders: Vec<_> = (0..10).map(|index| clones.join(index.to_string())).collect();
+    let folders: Vec<_> = (0..10)
+        .map(|index| clones.join(index.to_string()))
+        .collect();
     for folder in &folders {
-        repository.git(&["clone", "-q", &repository.url(), folder.to_str().unwrap()]).unwrap();
+        repository
+            .git(&["clone", "-q", &repository.url(), folder.to_str().unwrap()])
+            .unwrap();
         let url = repository.git(&["remote", "get-url", "origin"]).unwrap();
-        repository.git(&["-C", folder.to_str().unwrap(), "remote", "set-url", "origin", &url]).unwrap();
+        repository
+            .git(&[
+                "-C",
+                folder.to_str().unwrap(),
+                "remote",
+                "set-url",
+                "origin",
+                &url,
+            ])
+            .unwrap();
     }
     let runs: Vec<Output> = std::thread::scope(|scope| {
         let start = |index: usize| {
             let args = [&FAILOVER[..], &["--format=json"]].concat();
-            let mut command = leeward(testbed, &folders[index / 2], Some(testbed.gitea().token()), &args);
+            let mut command = leeward(
+                testbed,
+                &folders[index / 2],
+                Some(testbed.gitea().token()),
+                &args,
+            );
             scope.spawn(move || command.output().unwrap())
         };
         let threads: Vec<_> = (0..20).map(start).collect();
-        threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+        threads
+            .into_iter()
+            .map(|thread| thread.join().unwrap())
+            .collect()
     });
     // A run either created the pull request or reports that it changed nothing.
-    let operations: Vec<String> = runs.iter().map(|run| operation(&parse_output(run)).0.to_owned()).collect();
-    assert!(operations.iter().any(|action| action == "created"), "{operations:?}");
-    assert!(operations.iter().all(|action| action == "created" || action == "none"), "{operations:?}");
+    let operations: Vec<String> = runs
+        .iter()
+        .map(|run| operation(&parse_output(run)).0.to_owned())
+        .collect();
+    assert!(
+        operations.iter().any(|action| action == "created"),
+        "{operations:?}"
+    );
+    assert!(
+        operations
+            .iter()
+            .all(|action| action == "created" || action == "none"),
+        "{operations:?}"
+    );
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
     repository.git(&["fetch", "-q", "origin"]).unwrap();
-    assert_eq!(repository.git(&["rev-list", "--count", &format!("origin/main..origin/{BRANCH}")]).unwrap(), "1");
+    assert_eq!(
+        repository
+            .git(&[
+                "rev-list",
+                "--count",
+                &format!("origin/main..origin/{BRANCH}")
+            ])
+            .unwrap(),
+        "1"
+    );
 }
 
 pub(crate) fn repeated_previews_keep_one_comment(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-comment");
     propose(testbed, &repository, &[]);
     let live = format!("{}/overlays/live/prod-a.yaml", env!("CARGO_MANIFEST_DIR"));
-    let args = ["preview", "--head", BRANCH, "--live", &live, "--comment", "--forge=gitea"];
+    let args = [
+        "preview",
+        "--head",
+        BRANCH,
+        "--live",
+        &live,
+        "--comment",
+        "--forge=gitea",
+    ];
     let post_preview = || {
-        let output = leeward(testbed, repository.folder(), Some(testbed.gitea().token()), &args).output().unwrap();
+        let output = leeward(
+            testbed,
+            repository.folder(),
+            Some(testbed.gitea().token()),
+            &args,
+        )
+        .output()
+        .unwrap();
         String::from_utf8_lossy(&output.stderr).into_owned()
     };
     assert!(post_preview().contains("note: comments of pull request 1: created\n"));
@@ -219,11 +385,22 @@ pub(crate) fn repeated_previews_keep_one_comment(testbed: &Testbed) {
     assert_eq!(before.as_array().unwrap().len(), 1);
 
     // leeward deletes its own obsolete comment and keeps the user's.
-    for body in ["<!-- leeward:preview part=2 of=2 -->\nof a longer one", "looks good to me"] {
-        testbed.gitea().api("POST", &path, Some(&json!({"body": body}))).unwrap();
+    for body in [
+        "<!-- leeward:preview part=2 of=2 -->\nof a longer one",
+        "looks good to me",
+    ] {
+        testbed
+            .gitea()
+            .api("POST", &path, Some(&json!({"body": body})))
+            .unwrap();
     }
     assert!(post_preview().contains("note: comments of pull request 1: updated\n"));
     let after = testbed.gitea().api("GET", &path, None).unwrap();
-    let bodies: Vec<&Value> = after.as_array().unwrap().iter().map(|comment| &comment["body"]).collect();
+    let bodies: Vec<&Value> = after
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|comment| &comment["body"])
+        .collect();
     assert_eq!(bodies, [&before[0]["body"], &json!("looks good to me")]);
 }

@@ -17,7 +17,8 @@ pub(crate) fn suggests_an_alternative_to_a_protected_branch(testbed: &Testbed) {
     let to_main = propose_without_pr(testbed, repository.folder(), &["--push-to", "main"]);
     assert_eq!(to_main.code, Some(4), "{to_main:?}");
     assert!(
-        to_main.stderr.contains("protected branch") && to_main.stderr.ends_with("\nhint: --push --pr\n"),
+        to_main.stderr.contains("protected branch")
+            && to_main.stderr.ends_with("\nhint: --push --pr\n"),
         "{}",
         to_main.stderr
     );
@@ -26,47 +27,95 @@ pub(crate) fn suggests_an_alternative_to_a_protected_branch(testbed: &Testbed) {
     let to_branch = propose(testbed, &repository, &[]);
     assert_eq!(to_branch.code, Some(4), "{to_branch:?}");
     assert!(
-        to_branch.stderr.contains("protected branch") && to_branch.stderr.ends_with("\nhint: --push-to BRANCH\n"),
+        to_branch.stderr.contains("protected branch")
+            && to_branch.stderr.ends_with("\nhint: --push-to BRANCH\n"),
         "{}",
         to_branch.stderr
     );
 
     // The commit exists locally, and the remote is unchanged.
-    assert_eq!(repository.git(&["ls-remote", "origin", BRANCH]).unwrap(), "");
-    assert_eq!(json!(repository.git(&["rev-parse", BRANCH]).unwrap()), to_branch.report["proposal"]["commit"]);
+    assert_eq!(
+        repository.git(&["ls-remote", "origin", BRANCH]).unwrap(),
+        ""
+    );
+    assert_eq!(
+        json!(repository.git(&["rev-parse", BRANCH]).unwrap()),
+        to_branch.report["proposal"]["commit"]
+    );
     assert_eq!(list_pulls(testbed, &repository).len(), 0);
 }
 
 /// Runs without `--pr`.
 fn propose_without_pr(testbed: &Testbed, folder: &std::path::Path, args: &[&str]) -> ForgeRun {
-    let flags: Vec<&str> = FAILOVER.into_iter().filter(|flag| !["--pr", "--forge=gitea"].contains(flag)).collect();
+    let flags: Vec<&str> = FAILOVER
+        .into_iter()
+        .filter(|flag| !["--pr", "--forge=gitea"].contains(flag))
+        .collect();
     let args = [&flags[..], &["--format=json"], args].concat();
-    parse_output(&leeward(testbed, folder, Some(testbed.gitea().token()), &args).output().unwrap())
+    parse_output(
+        &leeward(testbed, folder, Some(testbed.gitea().token()), &args)
+            .output()
+            .unwrap(),
+    )
 }
 
 pub(crate) fn distinguishes_read_only_foreign_and_invalid_tokens(testbed: &Testbed) {
     let forge = testbed.gitea();
     let repository = create_repository(forge, "pull-rights");
     let private = json!({"private": true});
-    forge.api("PATCH", &repository.api_path(), Some(&private)).unwrap();
+    forge
+        .api("PATCH", &repository.api_path(), Some(&private))
+        .unwrap();
 
-    let read_only = forge.create_token("bot", "reads", &["read:repository", "read:issue", "read:user"]).unwrap();
+    let read_only = forge
+        .create_token(
+            "bot",
+            "reads",
+            &["read:repository", "read:issue", "read:user"],
+        )
+        .unwrap();
     let stranger = forge.create_token("eve", "stranger", &["all"]).unwrap();
     let args = [&FAILOVER[..], &["--format=json"]].concat();
-    for (token, status) in
-        [(read_only.as_str(), "403"), (&stranger, "404"), ("0123456789012345678901234567890123456789", "401")]
-    {
-        let run = parse_output(&leeward(testbed, repository.folder(), Some(token), &args).output().unwrap());
-        assert_eq!((run.code, &run.report["proposal"]["pushed"]), (Some(4), &json!(true)), "{}", run.stderr);
-        assert!(run.stderr.contains(&format!(" returned {status}")), "{}", run.stderr);
-        let hint =
-            if status == "401" { "hint: export GITEA_TOKEN=TOKEN" } else { "hint: give the token of `GITEA_TOKEN`" };
-        assert!(
-            run.stderr.contains(hint) && !run.stderr.contains(token) && !run.report.to_string().contains(token),
+    for (token, status) in [
+        (read_only.as_str(), "403"),
+        (&stranger, "404"),
+        ("0123456789012345678901234567890123456789", "401"),
+    ] {
+        let run = parse_output(
+            &leeward(testbed, repository.folder(), Some(token), &args)
+                .output()
+                .unwrap(),
+        );
+        assert_eq!(
+            (run.code, &run.report["proposal"]["pushed"]),
+            (Some(4), &json!(true)),
             "{}",
             run.stderr
         );
-        assert!(run.report["proposal"]["compare_url"].as_str().unwrap().ends_with(BRANCH), "{run:?}");
+        assert!(
+            run.stderr.contains(&format!(" returned {status}")),
+            "{}",
+            run.stderr
+        );
+        let hint = if status == "401" {
+            "hint: export GITEA_TOKEN=TOKEN"
+        } else {
+            "hint: give the token of `GITEA_TOKEN`"
+        };
+        assert!(
+            run.stderr.contains(hint)
+                && !run.stderr.contains(token)
+                && !run.report.to_string().contains(token),
+            "{}",
+            run.stderr
+        );
+        assert!(
+            run.report["proposal"]["compare_url"]
+                .as_str()
+                .unwrap()
+                .ends_with(BRANCH),
+            "{run:?}"
+        );
     }
     assert_eq!(list_pulls(testbed, &repository).len(), 0);
 }

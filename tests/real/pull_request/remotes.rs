@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use super::{BRANCH, FAILOVER, create_repository, leeward, list_pulls, operation, parse_output, propose};
+use super::{
+    BRANCH, FAILOVER, create_repository, leeward, list_pulls, operation, parse_output, propose,
+};
 use crate::testbed::Testbed;
 use crate::testbed::wait::wait_until;
 
@@ -10,12 +12,21 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
     let mut forge = testbed.start_gitea("gitea-restarted");
     let (folder, token, api) = {
         let repository = create_repository(&forge, "pull-restarted");
-        (repository.folder().to_owned(), forge.token().to_owned(), repository.api_path())
+        (
+            repository.folder().to_owned(),
+            forge.token().to_owned(),
+            repository.api_path(),
+        )
     };
     // This `git` wrapper blocks after a push, until the test removes the file `pushed`.
     let shims = testbed.folder("pull-restarted-shims");
     let pushed = shims.join("pushed");
-    let exec_path = testbed.command("git").arg("--exec-path").output().unwrap().stdout;
+    let exec_path = testbed
+        .command("git")
+        .arg("--exec-path")
+        .output()
+        .unwrap()
+        .stdout;
     let text = format!(
         "'{}/git' \"$@\"; code=$?\ncase \" $* \" in *' push '*) touch '{1}'\n\
          while [ -e '{1}' ]; do sleep 0.05; done;; esac\nexit $code",
@@ -26,13 +37,23 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
 
     let args = [&FAILOVER[..], &["--format=json"]].concat();
     let mut command = leeward(testbed, &folder, Some(&token), &args);
-    command.env("PATH", format!("{}:{}", shims.display(), crate::testbed::process::search_path()));
+    command.env(
+        "PATH",
+        format!(
+            "{}:{}",
+            shims.display(),
+            crate::testbed::process::search_path()
+        ),
+    );
     let first = std::thread::scope(|scope| {
         let runs = scope.spawn(|| command.output().unwrap());
-        wait_until(
-            Duration::from_mins(2),
-            || if pushed.exists() { Ok(()) } else { Err("nothing is pushed".to_owned()) },
-        )
+        wait_until(Duration::from_mins(2), || {
+            if pushed.exists() {
+                Ok(())
+            } else {
+                Err("nothing is pushed".to_owned())
+            }
+        })
         .unwrap();
         forge.stop_server();
         std::fs::remove_file(&pushed).unwrap();
@@ -42,13 +63,25 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
     // Depending on the timing, the run either opened the pull request, or kept the branch and reported the error.
     let code = first.code;
     let pushed = &first.report["proposal"]["pushed"];
-    assert!(code == Some(0) || code == Some(4) && pushed == true && first.stderr.contains("hint: "), "{first:?}");
+    assert!(
+        code == Some(0) || code == Some(4) && pushed == true && first.stderr.contains("hint: "),
+        "{first:?}"
+    );
 
-    let again = parse_output(&leeward(testbed, &folder, Some(&token), &args).output().unwrap());
+    let again = parse_output(
+        &leeward(testbed, &folder, Some(&token), &args)
+            .output()
+            .unwrap(),
+    );
     let expected = if code == Some(0) { "none" } else { "created" };
     assert_eq!(operation(&again), (expected, "open"));
-    assert_eq!(again.report["proposal"]["commit"], first.report["proposal"]["commit"]);
-    let listed = forge.api("GET", &format!("{api}/pulls?state=all"), None).unwrap();
+    assert_eq!(
+        again.report["proposal"]["commit"],
+        first.report["proposal"]["commit"]
+    );
+    let listed = forge
+        .api("GET", &format!("{api}/pulls?state=all"), None)
+        .unwrap();
     assert_eq!(listed.as_array().unwrap().len(), 1);
 }
 
@@ -61,12 +94,31 @@ pub(crate) fn uses_the_selected_remote(testbed: &Testbed) {
     second.wait_until_not_empty().unwrap();
     first.git(&["fetch", "-q", "second"]).unwrap();
 
-    let to_second = propose(testbed, &first, &["--remote", "second", "--base", "second/main"]);
+    let to_second = propose(
+        testbed,
+        &first,
+        &["--remote", "second", "--base", "second/main"],
+    );
     assert_eq!(operation(&to_second), ("created", "open"));
-    assert_eq!((list_pulls(testbed, &first).len(), list_pulls(testbed, &second).len()), (0, 1));
+    assert_eq!(
+        (
+            list_pulls(testbed, &first).len(),
+            list_pulls(testbed, &second).len()
+        ),
+        (0, 1)
+    );
     assert_eq!(first.git(&["ls-remote", "origin", BRANCH]).unwrap(), "");
 
     // Without `--remote`, leeward uses the branch's upstream, or else `origin`.
-    assert_eq!(operation(&propose(testbed, &first, &[])), ("created", "open"));
-    assert_eq!((list_pulls(testbed, &first).len(), list_pulls(testbed, &second).len()), (1, 1));
+    assert_eq!(
+        operation(&propose(testbed, &first, &[])),
+        ("created", "open")
+    );
+    assert_eq!(
+        (
+            list_pulls(testbed, &first).len(),
+            list_pulls(testbed, &second).len()
+        ),
+        (1, 1)
+    );
 }

@@ -10,13 +10,24 @@ use crate::testbed::gitea::GiteaRepo;
 use crate::testbed::wait::wait_until;
 
 /// Commits a file to a remote branch as a user would, and returns the commit id.
-pub(super) fn commit_as_user(repository: &GiteaRepo<'_>, branch: &str, path: &str, text: &str) -> String {
+pub(super) fn commit_as_user(
+    repository: &GiteaRepo<'_>,
+    branch: &str,
+    path: &str,
+    text: &str,
+) -> String {
     repository.git(&["fetch", "-q", "origin"]).unwrap();
-    repository.git(&["switch", "-q", "--detach", &format!("origin/{branch}")]).unwrap();
+    repository
+        .git(&["switch", "-q", "--detach", &format!("origin/{branch}")])
+        .unwrap();
     std::fs::write(repository.folder().join(path), text).unwrap();
     repository.git(&["add", "-A"]).unwrap();
-    repository.git(&["commit", "-q", "-m", "a person's"]).unwrap();
-    repository.git(&["push", "-q", "origin", &format!("HEAD:refs/heads/{branch}")]).unwrap();
+    repository
+        .git(&["commit", "-q", "-m", "a person's"])
+        .unwrap();
+    repository
+        .git(&["push", "-q", "origin", &format!("HEAD:refs/heads/{branch}")])
+        .unwrap();
     let commit = repository.git(&["rev-parse", "HEAD"]).unwrap();
     repository.git(&["switch", "-q", "main"]).unwrap();
     commit
@@ -26,13 +37,27 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-review");
     propose(testbed, &repository, &[]);
     let api = |method: &str, path: &str, body: Option<&Value>| {
-        testbed.gitea().api(method, &format!("{}{path}", repository.api_path()), body).unwrap()
+        testbed
+            .gitea()
+            .api(method, &format!("{}{path}", repository.api_path()), body)
+            .unwrap()
     };
     let path = "clusters/prod-a/pxc/recovery/minio-a-1122/backup-patch.yaml";
     let comment = json!({"path": path, "body": "why this bucket?", "new_position": 1});
-    api("POST", "/pulls/1/reviews", Some(&json!({"event": "COMMENT", "body": "a question", "comments": [comment]})));
-    api("POST", "/issues/1/comments", Some(&json!({"body": "I look at it"})));
-    let text = api("GET", "/pulls/1", None)["body"].as_str().unwrap().to_owned();
+    api(
+        "POST",
+        "/pulls/1/reviews",
+        Some(&json!({"event": "COMMENT", "body": "a question", "comments": [comment]})),
+    );
+    api(
+        "POST",
+        "/issues/1/comments",
+        Some(&json!({"body": "I look at it"})),
+    );
+    let text = api("GET", "/pulls/1", None)["body"]
+        .as_str()
+        .unwrap()
+        .to_owned();
     let edit = json!({"title": "by a person", "body": format!("Seen by ops.\n\n{text}\n\nApproved at the meeting.")});
     api("PATCH", "/pulls/1", Some(&edit));
 
@@ -41,65 +66,131 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
     let pull = &list_pulls(testbed, &repository)[0];
     let body = pull["body"].as_str().unwrap();
     assert_eq!(pull["title"], "by a person");
-    assert!(body.starts_with("Seen by ops.\n\n") && body.ends_with("\n\nApproved at the meeting."), "{body}");
+    assert!(
+        body.starts_with("Seen by ops.\n\n") && body.ends_with("\n\nApproved at the meeting."),
+        "{body}"
+    );
     assert!(body.contains("it burns"), "{body}");
 
-    let review = api("GET", "/pulls/1/reviews", None)[0]["id"].as_u64().unwrap();
-    assert_eq!(api("GET", &format!("/pulls/1/reviews/{review}/comments"), None)[0]["body"], "why this bucket?");
-    assert_eq!(api("GET", "/issues/1/comments", None)[0]["body"], "I look at it");
+    let review = api("GET", "/pulls/1/reviews", None)[0]["id"]
+        .as_u64()
+        .unwrap();
+    assert_eq!(
+        api("GET", &format!("/pulls/1/reviews/{review}/comments"), None)[0]["body"],
+        "why this bucket?"
+    );
+    assert_eq!(
+        api("GET", "/issues/1/comments", None)[0]["body"],
+        "I look at it"
+    );
 
     let before = list_pulls(testbed, &repository);
-    assert_eq!(operation(&propose(testbed, &repository, &["--reason", "it burns"])), ("none", "open"));
+    assert_eq!(
+        operation(&propose(testbed, &repository, &["--reason", "it burns"])),
+        ("none", "open")
+    );
     assert_eq!(list_pulls(testbed, &repository), before);
 }
 
 pub(crate) fn adds_new_labels_and_reviewers_only_once(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-later");
-    testbed.gitea().create_token("ann", "later", &["read:user"]).unwrap();
-    assert_eq!(operation(&propose(testbed, &repository, &["--draft"])), ("created", "draft"));
+    testbed
+        .gitea()
+        .create_token("ann", "later", &["read:user"])
+        .unwrap();
+    assert_eq!(
+        operation(&propose(testbed, &repository, &["--draft"])),
+        ("created", "draft")
+    );
 
     let labelled = propose(testbed, &repository, &["--label", "urgent/a b"]);
     assert_eq!(operation(&labelled), ("updated", "draft"));
-    let with_reviewer = propose(testbed, &repository, &["--label", "urgent/a b", "--reviewer", "ann"]);
-    assert_eq!((operation(&with_reviewer), with_reviewer.stderr.as_str()), (("updated", "draft"), ""));
+    let with_reviewer = propose(
+        testbed,
+        &repository,
+        &["--label", "urgent/a b", "--reviewer", "ann"],
+    );
+    assert_eq!(
+        (operation(&with_reviewer), with_reviewer.stderr.as_str()),
+        (("updated", "draft"), "")
+    );
 
-    let pull = testbed.gitea().api("GET", &format!("{}/pulls/1", repository.api_path()), None).unwrap();
+    let pull = testbed
+        .gitea()
+        .api("GET", &format!("{}/pulls/1", repository.api_path()), None)
+        .unwrap();
     let names = |list: &Value, field: &str| -> Vec<String> {
-        list.as_array().unwrap().iter().map(|item| item[field].as_str().unwrap().to_owned()).collect()
+        list.as_array()
+            .unwrap()
+            .iter()
+            .map(|item| item[field].as_str().unwrap().to_owned())
+            .collect()
     };
-    assert_eq!(names(&pull["labels"], "name"), ["leeward", "leeward/protect", "urgent/a b"]);
+    assert_eq!(
+        names(&pull["labels"], "name"),
+        ["leeward", "leeward/protect", "urgent/a b"]
+    );
     assert_eq!(names(&pull["requested_reviewers"], "login"), ["ann"]);
 
     let before = list_pulls(testbed, &repository);
-    let again = propose(testbed, &repository, &["--label", "urgent/a b", "--reviewer", "ann"]);
-    assert_eq!((operation(&again), list_pulls(testbed, &repository)), (("none", "draft"), before));
+    let again = propose(
+        testbed,
+        &repository,
+        &["--label", "urgent/a b", "--reviewer", "ann"],
+    );
+    assert_eq!(
+        (operation(&again), list_pulls(testbed, &repository)),
+        (("none", "draft"), before)
+    );
 
     // Once a user has marked it as ready, `--draft` does not make it a draft again.
     let title = pull["title"].as_str().unwrap().trim_start_matches("WIP: ");
     let path = format!("{}/pulls/1", repository.api_path());
-    testbed.gitea().api("PATCH", &path, Some(&json!({"title": title}))).unwrap();
-    let ready = propose(testbed, &repository, &["--draft", "--label", "urgent/a b", "--reviewer", "ann"]);
+    testbed
+        .gitea()
+        .api("PATCH", &path, Some(&json!({"title": title})))
+        .unwrap();
+    let ready = propose(
+        testbed,
+        &repository,
+        &["--draft", "--label", "urgent/a b", "--reviewer", "ann"],
+    );
     assert_eq!(operation(&ready), ("none", "open"));
 }
 
 pub(crate) fn restores_a_deleted_branch_without_reopening(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-deleted");
     let first = propose(testbed, &repository, &[]);
-    repository.git(&["push", "-q", "origin", &format!(":refs/heads/{BRANCH}")]).unwrap();
+    repository
+        .git(&["push", "-q", "origin", &format!(":refs/heads/{BRANCH}")])
+        .unwrap();
 
     // Gitea closes the pull request in the background.
-    wait_until(Duration::from_mins(1), || match list_pulls(testbed, &repository)[0]["state"].as_str() {
-        Some("closed") => Ok(()),
-        other => Err(format!("{other:?}")),
+    wait_until(Duration::from_mins(1), || {
+        match list_pulls(testbed, &repository)[0]["state"].as_str() {
+            Some("closed") => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
     })
     .unwrap();
     let again = propose(testbed, &repository, &[]);
     assert_eq!(operation(&again), ("none", "closed"));
-    assert_eq!(again.stderr, "note: pull request 1 was closed; --reopen opens it again\n");
-    let tip = repository.git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")]).unwrap();
-    assert!(tip.starts_with(first.report["proposal"]["commit"].as_str().unwrap()), "{tip}");
+    assert_eq!(
+        again.stderr,
+        "note: pull request 1 was closed; --reopen opens it again\n"
+    );
+    let tip = repository
+        .git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")])
+        .unwrap();
+    assert!(
+        tip.starts_with(first.report["proposal"]["commit"].as_str().unwrap()),
+        "{tip}"
+    );
 
-    assert_eq!(operation(&propose(testbed, &repository, &["--reopen"])), ("reopened", "open"));
+    assert_eq!(
+        operation(&propose(testbed, &repository, &["--reopen"])),
+        ("reopened", "open")
+    );
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
 }
 
@@ -118,7 +209,9 @@ pub(crate) fn refuses_to_resolve_a_conflict_between_user_commits(testbed: &Testb
     let refused = propose(testbed, &repository, &[]);
     assert_eq!(refused.code, Some(3), "{refused:?}");
     assert!(refused.stderr.contains("`NOTE.md`"), "{refused:?}");
-    let tip = repository.git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")]).unwrap();
+    let tip = repository
+        .git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")])
+        .unwrap();
     assert!(tip.starts_with(&their_commit), "{tip}");
     assert_eq!(list_pulls(testbed, &repository), before);
 }

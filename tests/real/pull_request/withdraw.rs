@@ -7,7 +7,9 @@ use crate::testbed::gitea::GiteaRepo;
 
 /// Returns the commit of the remote branch, or an empty string if the branch does not exist.
 fn remote_tip(repository: &GiteaRepo<'_>) -> String {
-    let listed = repository.git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")]).unwrap();
+    let listed = repository
+        .git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")])
+        .unwrap();
     listed.split('\t').next().unwrap_or_default().to_owned()
 }
 
@@ -15,7 +17,16 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
     let repository = create_repository(testbed.gitea(), "pull-withdrawn");
     let withdraw = || {
         let args = ["withdraw", "minio-a-1122", "--forge=gitea", "--format=json"];
-        parse_output(&leeward(testbed, repository.folder(), Some(testbed.gitea().token()), &args).output().unwrap())
+        parse_output(
+            &leeward(
+                testbed,
+                repository.folder(),
+                Some(testbed.gitea().token()),
+                &args,
+            )
+            .output()
+            .unwrap(),
+        )
     };
     propose(testbed, &repository, &[]);
     let commit = remote_tip(&repository);
@@ -28,10 +39,18 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
     );
     assert_eq!(first.report["pull_request"]["state"], "closed", "{first:?}");
     assert_eq!(
-        (list_pulls(testbed, &repository)[0]["state"].as_str(), remote_tip(&repository).as_str()),
+        (
+            list_pulls(testbed, &repository)[0]["state"].as_str(),
+            remote_tip(&repository).as_str()
+        ),
         (Some("closed"), "")
     );
-    assert_eq!(repository.git(&["branch", "--list", "--all", "*leeward/*"]).unwrap(), "");
+    assert_eq!(
+        repository
+            .git(&["branch", "--list", "--all", "*leeward/*"])
+            .unwrap(),
+        ""
+    );
 
     let before = list_pulls(testbed, &repository);
     let again = withdraw();
@@ -42,11 +61,23 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
     );
     assert_eq!(list_pulls(testbed, &repository), before);
 
-    assert_eq!(operation(&propose(testbed, &repository, &["--reopen"])), ("reopened", "open"));
+    assert_eq!(
+        operation(&propose(testbed, &repository, &["--reopen"])),
+        ("reopened", "open")
+    );
     let their_commit = commit_as_user(&repository, BRANCH, "NOTE.md", "by a person\n");
     let before = list_pulls(testbed, &repository);
     let refused = withdraw();
     assert_eq!(refused.code, Some(3), "{refused:?}");
-    assert!(refused.stderr.contains(&format!("somebody else made commit {} ", &their_commit[..7])), "{refused:?}");
-    assert_eq!((list_pulls(testbed, &repository), remote_tip(&repository)), (before, their_commit));
+    assert!(
+        refused.stderr.contains(&format!(
+            "somebody else made commit {} ",
+            &their_commit[..7]
+        )),
+        "{refused:?}"
+    );
+    assert_eq!(
+        (list_pulls(testbed, &repository), remote_tip(&repository)),
+        (before, their_commit)
+    );
 }

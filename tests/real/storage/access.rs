@@ -15,24 +15,42 @@ const OBJECT_ACTIONS: [&str; 3] = ["s3:GetObject", "s3:PutObject", "s3:DeleteObj
 
 /// Returns the statements of a policy that allows everything but one action.
 fn policy_without(denied: &str) -> Value {
-    let allowed =
-        |actions: &[&'static str]| actions.iter().filter(|action| **action != denied).copied().collect::<Vec<_>>();
+    let allowed = |actions: &[&'static str]| {
+        actions
+            .iter()
+            .filter(|action| **action != denied)
+            .copied()
+            .collect::<Vec<_>>()
+    };
     let allow = |actions: Vec<&str>, suffix: &str| json!({"Effect": "Allow", "Action": actions, "Resource": [format!("arn:aws:s3:::{BUCKET}{suffix}")]});
-    json!([allow(allowed(&BUCKET_ACTIONS), ""), allow(allowed(&OBJECT_ACTIONS), "/*")])
+    json!([
+        allow(allowed(&BUCKET_ACTIONS), ""),
+        allow(allowed(&OBJECT_ACTIONS), "/*")
+    ])
 }
 
 pub(crate) fn recommends_rotation_for_a_rejected_key(testbed: &Testbed) {
     let minio = start_minio(testbed, "storage-keys", S3Options::default());
     let case = |description| StorageCase::new(testbed, description, &minio.endpoint());
 
-    case("an unknown key").keys(&["nobody", "sesame-nobody"]).assert_diagnosis("AccessKeyUnknown", "rotate");
-    case("a wrong secret key").keys(&[KEY[0], "sesame-wrong"]).assert_diagnosis("SecretKeyWrong", "rotate");
+    case("an unknown key")
+        .keys(&["nobody", "sesame-nobody"])
+        .assert_diagnosis("AccessKeyUnknown", "rotate");
+    case("a wrong secret key")
+        .keys(&[KEY[0], "sesame-wrong"])
+        .assert_diagnosis("SecretKeyWrong", "rotate");
     // A token that really expires would take 15 minutes, MinIO's minimum lifetime.
-    case("an invalid session token").keys(&[KEY[0], KEY[1], "sesame-token"]).assert_diagnosis("TokenExpired", "rotate");
+    case("an invalid session token")
+        .keys(&[KEY[0], KEY[1], "sesame-token"])
+        .assert_diagnosis("TokenExpired", "rotate");
 
-    minio.mc(&["admin", "user", "disable", "it", KEY[0]]).unwrap();
+    minio
+        .mc(&["admin", "user", "disable", "it", KEY[0]])
+        .unwrap();
     case("a disabled user").assert_diagnosis("AccessKeyUnknown", "rotate");
-    minio.mc(&["admin", "user", "enable", "it", KEY[0]]).unwrap();
+    minio
+        .mc(&["admin", "user", "enable", "it", KEY[0]])
+        .unwrap();
     case("the re-enabled user").assert_diagnosis("Healthy", "nothing");
 }
 
@@ -42,10 +60,18 @@ pub(crate) fn names_the_operation_that_a_policy_denies(testbed: &Testbed) {
     let result = StorageCase::new(testbed, "a policy that allows all", &minio.endpoint())
         .args(&["--write-probe"])
         .assert_diagnosis("Healthy", "nothing");
-    assert!(result.summary().contains("write ok; read ok; removal ok"), "{}", result.summary());
+    assert!(
+        result.summary().contains("write ok; read ok; removal ok"),
+        "{}",
+        result.summary()
+    );
     assert_eq!(leftover_markers(&minio), []);
     for (user, denied, operations) in [
-        ("no-list", "s3:ListBucket", &["HeadBucket", "ListObjectsV2"][..]),
+        (
+            "no-list",
+            "s3:ListBucket",
+            &["HeadBucket", "ListObjectsV2"][..],
+        ),
         ("no-get", "s3:GetObject", &["GetObject"]),
         ("no-put", "s3:PutObject", &["PutObject"]),
         ("no-delete", "s3:DeleteObject", &["DeleteObject"]),
@@ -53,15 +79,26 @@ pub(crate) fn names_the_operation_that_a_policy_denies(testbed: &Testbed) {
         minio.set_policy(user, &policy_without(denied)).unwrap();
         minio.create_user(user, KEY[1], user).unwrap();
         let description = format!("a policy without {denied}");
-        let case =
-            StorageCase::new(testbed, &description, &minio.endpoint()).keys(&[user, KEY[1]]).args(&["--write-probe"]);
+        let case = StorageCase::new(testbed, &description, &minio.endpoint())
+            .keys(&[user, KEY[1]])
+            .args(&["--write-probe"]);
         let result = case.assert_diagnosis("AccessDenied", "fix-policy");
         assert_eq!(result.operations(), operations, "{user}");
 
         let objects = leftover_markers(&minio);
-        assert_eq!(objects.len(), usize::from(user == "no-delete"), "{user}: {objects:?}");
+        assert_eq!(
+            objects.len(),
+            usize::from(user == "no-delete"),
+            "{user}: {objects:?}"
+        );
         for (key, _) in objects {
-            assert!(result.summary().contains(&format!("the marker `{key}` is left behind")), "{}", result.summary());
+            assert!(
+                result
+                    .summary()
+                    .contains(&format!("the marker `{key}` is left behind")),
+                "{}",
+                result.summary()
+            );
             minio.remove(BUCKET, &key).unwrap();
         }
     }
@@ -69,19 +106,45 @@ pub(crate) fn names_the_operation_that_a_policy_denies(testbed: &Testbed) {
 
 pub(crate) fn write_probe_leaves_no_version_unless_objects_are_locked(testbed: &Testbed) {
     let minio = start_minio(testbed, "storage-versions", S3Options::default());
-    minio.mc(&["version", "enable", &format!("it/{BUCKET}")]).unwrap();
-    let case = |description| StorageCase::new(testbed, description, &minio.endpoint()).args(&["--write-probe"]);
+    minio
+        .mc(&["version", "enable", &format!("it/{BUCKET}")])
+        .unwrap();
+    let case = |description| {
+        StorageCase::new(testbed, description, &minio.endpoint()).args(&["--write-probe"])
+    };
     case("a bucket that keeps versions").assert_diagnosis("Healthy", "nothing");
-    let versions =
-        |bucket: &str| minio.mc(&["ls", "--recursive", "--versions", "--json", &format!("it/{bucket}/")]).unwrap();
+    let versions = |bucket: &str| {
+        minio
+            .mc(&[
+                "ls",
+                "--recursive",
+                "--versions",
+                "--json",
+                &format!("it/{bucket}/"),
+            ])
+            .unwrap()
+    };
     assert_eq!(versions(BUCKET), "");
 
     minio.mc(&["mb", "--with-lock", "it/pxc-locked"]).unwrap();
-    minio.mc(&["retention", "set", "--default", "governance", "1d", "it/pxc-locked"]).unwrap();
+    minio
+        .mc(&[
+            "retention",
+            "set",
+            "--default",
+            "governance",
+            "1d",
+            "it/pxc-locked",
+        ])
+        .unwrap();
     let result = case("a bucket that locks objects")
         .s3("bucket", &json!("pxc-locked/c1"))
         .assert_diagnosis("Healthy", "nothing");
-    assert!(result.summary().contains("of the marker `"), "{}", result.summary());
+    assert!(
+        result.summary().contains("of the marker `"),
+        "{}",
+        result.summary()
+    );
     // The locked version and its delete marker remain.
     assert_eq!(versions("pxc-locked").lines().count(), 2, "{}", result.log);
 }
@@ -89,16 +152,30 @@ pub(crate) fn write_probe_leaves_no_version_unless_objects_are_locked(testbed: &
 pub(crate) fn detects_a_wrong_bucket_clock_endpoint_or_region(testbed: &Testbed) {
     let minio = start_minio(testbed, "storage-places", S3Options::default());
     let case = |description| StorageCase::new(testbed, description, &minio.endpoint());
-    case("a missing bucket").s3("bucket", &json!("pxc-gone/c1")).assert_diagnosis("BucketMissing", "fix-wiring");
-    case("a clock that is behind").clock("2026-01-01T00:00:00Z").assert_diagnosis("ClockSkew", "fix-wiring");
-    case("a clock that is ahead").clock("2099-01-01T00:00:00Z").assert_diagnosis("ClockSkew", "fix-wiring");
+    case("a missing bucket")
+        .s3("bucket", &json!("pxc-gone/c1"))
+        .assert_diagnosis("BucketMissing", "fix-wiring");
+    case("a clock that is behind")
+        .clock("2026-01-01T00:00:00Z")
+        .assert_diagnosis("ClockSkew", "fix-wiring");
+    case("a clock that is ahead")
+        .clock("2099-01-01T00:00:00Z")
+        .assert_diagnosis("ClockSkew", "fix-wiring");
     case("an endpoint without a scheme")
         .s3("endpointUrl", &json!(format!("127.0.0.1:{}", minio.port())))
         .assert_diagnosis("ClusterWiring", "fix-wiring");
 
     let region = vec![("MINIO_SITE_REGION", "eu-lee-1".to_owned())];
-    let minio = start_minio(testbed, "storage-region", S3Options { environment: region, ..S3Options::default() });
-    StorageCase::new(testbed, "another region", &minio.endpoint()).assert_diagnosis("RegionMismatch", "fix-wiring");
+    let minio = start_minio(
+        testbed,
+        "storage-region",
+        S3Options {
+            environment: region,
+            ..S3Options::default()
+        },
+    );
+    StorageCase::new(testbed, "another region", &minio.endpoint())
+        .assert_diagnosis("RegionMismatch", "fix-wiring");
     StorageCase::new(testbed, "the server's region", &minio.endpoint())
         .s3("region", &json!("eu-lee-1"))
         .assert_diagnosis("Healthy", "nothing");

@@ -63,8 +63,15 @@ pub(crate) fn times_diagnose_against_the_runbook(testbed: &Testbed) {
     }
     print_timings(&commands, runs);
 
-    let check_health = commands.iter().find(|timed| timed.expected_output.contains("Healthy")).unwrap();
-    assert!(check_health.min_and_median().0 < HEALTHY_LIMIT, "{:?}", check_health.runs);
+    let check_health = commands
+        .iter()
+        .find(|timed| timed.expected_output.contains("Healthy"))
+        .unwrap();
+    assert!(
+        check_health.min_and_median().0 < HEALTHY_LIMIT,
+        "{:?}",
+        check_health.runs
+    );
 }
 
 /// Simulates a backup that fails because of a wrong secret key, and returns the name of its last pod.
@@ -81,29 +88,50 @@ fn fail_backup(pxc: &PxcCluster<'_>) -> String {
     let mut name = String::new();
     for _ in 0..2 {
         let pod = operator.wait_for_backup_pod(namespace, "during").unwrap();
-        pod["metadata"]["name"].as_str().unwrap().clone_into(&mut name);
+        pod["metadata"]["name"]
+            .as_str()
+            .unwrap()
+            .clone_into(&mut name);
         operator.set_pod_log(&pod, POD_LOG).unwrap();
         let logged = wait_until(crate::testbed::operator::START_TIMEOUT, || {
-            let output = operator.kubernetes.kubectl(&["logs", "-n", namespace, &name])?;
-            if output.contains("SignatureDoesNotMatch") { Ok(()) } else { Err(output) }
+            let output = operator
+                .kubernetes
+                .kubectl(&["logs", "-n", namespace, &name])?;
+            if output.contains("SignatureDoesNotMatch") {
+                Ok(())
+            } else {
+                Err(output)
+            }
         });
         logged.unwrap();
         operator.terminate_pod(&pod, PodExit::Failed).unwrap();
     }
-    operator.wait_for_backup(namespace, "during", "Failed").unwrap();
+    operator
+        .wait_for_backup(namespace, "during", "Failed")
+        .unwrap();
     name
 }
 
-fn commands(minio: &S3Server, pxc: &PxcCluster<'_>, pod: &str, leeward: &Path) -> Vec<TimedDiagnosis> {
+fn commands(
+    minio: &S3Server,
+    pxc: &PxcCluster<'_>,
+    pod: &str,
+    leeward: &Path,
+) -> Vec<TimedDiagnosis> {
     let testbed = pxc.testbed;
     let namespace = &pxc.namespace;
-    let folder =
-        |keys: &[&str; 2]| StorageCase::new(testbed, "a benchmark", &minio.endpoint()).keys(keys).prepare_folder();
+    let folder = |keys: &[&str; 2]| {
+        StorageCase::new(testbed, "a benchmark", &minio.endpoint())
+            .keys(keys)
+            .prepare_folder()
+    };
     let wrong_key_folder = folder(&[KEY[0], WRONG_SECRET_KEY]);
     let valid_key_folder = folder(&KEY);
     write_large_log(&valid_key_folder.join("large.log"));
 
-    let host = minio.endpoint().replace("http://", &format!("http://{}:{WRONG_SECRET_KEY}@", KEY[0]));
+    let host = minio
+        .endpoint()
+        .replace("http://", &format!("http://{}:{WRONG_SECRET_KEY}@", KEY[0]));
     let home = testbed.folder("storage-bench-home");
     let path = crate::testbed::process::search_path();
     let kubeconfig = pxc.operator.kubernetes.kubeconfig().to_owned();
@@ -115,11 +143,24 @@ fn commands(minio: &S3Server, pxc: &PxcCluster<'_>, pod: &str, leeward: &Path) -
         let host = host.clone();
         let command = move || {
             let mut shell = Command::new("sh");
-            shell.args(["-c", &line]).current_dir(&folder).env_clear().env("PATH", &path).env("HOME", &home);
-            shell.env("KUBECONFIG", &kubeconfig).env("MC_HOST_it", &host).env("MC_CONFIG_DIR", &home);
+            shell
+                .args(["-c", &line])
+                .current_dir(&folder)
+                .env_clear()
+                .env("PATH", &path)
+                .env("HOME", &home);
+            shell
+                .env("KUBECONFIG", &kubeconfig)
+                .env("MC_HOST_it", &host)
+                .env("MC_CONFIG_DIR", &home);
             shell
         };
-        TimedDiagnosis { name, command: Box::new(command), expected_output, runs: Vec::new() }
+        TimedDiagnosis {
+            name,
+            command: Box::new(command),
+            expected_output,
+            runs: Vec::new(),
+        }
     };
     let kubectl = program::path("kubectl").unwrap();
     let mc = program::path("mc").unwrap();
@@ -130,15 +171,41 @@ fn commands(minio: &S3Server, pxc: &PxcCluster<'_>, pod: &str, leeward: &Path) -
         "{kubectl} logs -n {namespace} {pod}; {mc} --quiet ls it/{BUCKET}/c1/; {kubectl} get secret -n {namespace} keys -o yaml"
     );
     let live = format!("{leeward} diagnose --cluster {namespace}/{CLUSTER} --read-secrets");
-    let probe =
-        format!("KUBECONFIG= {leeward} diagnose --cluster pxc/db --storage minio-a --credentials keys.env --probe");
+    let probe = format!(
+        "KUBECONFIG= {leeward} diagnose --cluster pxc/db --storage minio-a --credentials keys.env --probe"
+    );
     let log = format!("{leeward} diagnose --log large.log");
     vec![
-        timed("the runbook's three commands", &wrong_key_folder, runbook, "signature"),
-        timed("`leeward diagnose`: cluster, logs, storage", &wrong_key_folder, live, "SecretKeyWrong: "),
-        timed("`leeward diagnose`: storage alone", &wrong_key_folder, probe.clone(), "SecretKeyWrong: "),
-        timed("`leeward diagnose`: a healthy storage", &valid_key_folder, probe, "Healthy: "),
-        timed("`leeward diagnose --log` of 50 MB", &valid_key_folder, log, "QuotaExceeded: "),
+        timed(
+            "the runbook's three commands",
+            &wrong_key_folder,
+            runbook,
+            "signature",
+        ),
+        timed(
+            "`leeward diagnose`: cluster, logs, storage",
+            &wrong_key_folder,
+            live,
+            "SecretKeyWrong: ",
+        ),
+        timed(
+            "`leeward diagnose`: storage alone",
+            &wrong_key_folder,
+            probe.clone(),
+            "SecretKeyWrong: ",
+        ),
+        timed(
+            "`leeward diagnose`: a healthy storage",
+            &valid_key_folder,
+            probe,
+            "Healthy: ",
+        ),
+        timed(
+            "`leeward diagnose --log` of 50 MB",
+            &valid_key_folder,
+            log,
+            "QuotaExceeded: ",
+        ),
     ]
 }
 
@@ -160,8 +227,16 @@ impl TimedDiagnosis {
         let started = Instant::now();
         let Output { stdout, stderr, .. } = (self.command)().stdin(Stdio::null()).output().unwrap();
         self.runs.push(started.elapsed());
-        let output = format!("{}{}", String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
-        assert!(output.contains(self.expected_output), "{}: {output}", self.name);
+        let output = format!(
+            "{}{}",
+            String::from_utf8_lossy(&stdout),
+            String::from_utf8_lossy(&stderr)
+        );
+        assert!(
+            output.contains(self.expected_output),
+            "{}: {output}",
+            self.name
+        );
     }
 
     fn min_and_median(&self) -> (Duration, Duration) {

@@ -73,8 +73,16 @@ impl<'a> StorageCase<'a> {
 
     /// Sets the access key, the secret key and, optionally, a session token.
     pub(crate) fn keys(mut self, keys: &[&str]) -> Self {
-        let names = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
-        self.keys = names.iter().zip(keys).map(|(name, key)| format!("{name}={key}")).collect();
+        let names = [
+            "AWS_ACCESS_KEY_ID",
+            "AWS_SECRET_ACCESS_KEY",
+            "AWS_SESSION_TOKEN",
+        ];
+        self.keys = names
+            .iter()
+            .zip(keys)
+            .map(|(name, key)| format!("{name}={key}"))
+            .collect();
         self
     }
 
@@ -97,13 +105,21 @@ impl<'a> StorageCase<'a> {
     }
 
     /// Runs `diagnose` and asserts the cause, the recommended action, the suggested command and the run time.
-    #[expect(clippy::print_stdout, reason = "the run lists each failure with its diagnosis")]
+    #[expect(
+        clippy::print_stdout,
+        reason = "the run lists each failure with its diagnosis"
+    )]
     pub(crate) fn assert_diagnosis(self, cause: &str, calls_for: &str) -> DiagnoseResult {
         let result = self.run();
         let text = |field: &str| result.json[field].as_str().unwrap_or("-").to_owned();
         let elapsed = result.elapsed.as_millis();
         let description = self.description;
-        println!("  {description}: {} ({}), {}, in {elapsed} ms", text("cause"), text("confidence"), text("calls_for"));
+        println!(
+            "  {description}: {} ({}), {}, in {elapsed} ms",
+            text("cause"),
+            text("confidence"),
+            text("calls_for")
+        );
         assert_eq!(
             (text("cause").as_str(), text("calls_for").as_str()),
             (cause, calls_for),
@@ -118,8 +134,12 @@ impl<'a> StorageCase<'a> {
             "rotate" => assert_eq!(next, format!("{plan} --action rotate"), "{description}"),
             // A read-only probe cannot detect a full storage, so leeward suggests a write probe.
             "nothing" if text("confidence") == "possible" => {
-                let diagnose = "leeward diagnose --cluster pxc/db --storage minio-a --credentials keys.env";
-                assert!(next.starts_with(diagnose) && next.ends_with(" --write-probe"), "{description}: {next}");
+                let diagnose =
+                    "leeward diagnose --cluster pxc/db --storage minio-a --credentials keys.env";
+                assert!(
+                    next.starts_with(diagnose) && next.ends_with(" --write-probe"),
+                    "{description}: {next}"
+                );
             }
             "nothing" => assert_eq!(next, "-", "{description}"),
             _ => assert!(
@@ -127,7 +147,11 @@ impl<'a> StorageCase<'a> {
                 "{description}: {next}"
             ),
         }
-        assert!(result.elapsed < self.timeout + SLACK, "{description}: {:?}", result.elapsed);
+        assert!(
+            result.elapsed < self.timeout + SLACK,
+            "{description}: {:?}",
+            result.elapsed
+        );
         result
     }
 
@@ -143,8 +167,17 @@ impl<'a> StorageCase<'a> {
             "--format",
             "json",
         ]);
-        command.args(["--credentials", "keys.env", "--timeout", &self.timeout.as_secs().to_string()]).args(&self.args);
-        command.args(["--save", "bundle"]).envs(self.variables.iter().map(|(name, value)| (name, value)));
+        command
+            .args([
+                "--credentials",
+                "keys.env",
+                "--timeout",
+                &self.timeout.as_secs().to_string(),
+            ])
+            .args(&self.args);
+        command
+            .args(["--save", "bundle"])
+            .envs(self.variables.iter().map(|(name, value)| (name, value)));
 
         let started = Instant::now();
         let output = command.output().unwrap();
@@ -152,7 +185,11 @@ impl<'a> StorageCase<'a> {
 
         let stdout = String::from_utf8(output.stdout).unwrap();
         let stderr = String::from_utf8(output.stderr).unwrap();
-        assert!(!format!("{stdout}{stderr}").contains("sesame"), "{}: {stdout}{stderr}", self.description);
+        assert!(
+            !format!("{stdout}{stderr}").contains("sesame"),
+            "{}: {stdout}{stderr}",
+            self.description
+        );
         let json = serde_json::from_str(&stdout)
             .unwrap_or_else(|error| panic!("{}: {error}: {stdout}{stderr}", self.description));
         let log = std::fs::read_to_string(folder.join("bundle/logs/01.log")).unwrap_or_default();
@@ -167,7 +204,9 @@ impl<'a> StorageCase<'a> {
     }
 
     fn create_repository(&self) -> PathBuf {
-        let folder = self.testbed.folder(&format!("storage-case-{}", unique_number()));
+        let folder = self
+            .testbed
+            .folder(&format!("storage-case-{}", unique_number()));
         let mut storages = json!({"minio-a": self.storage});
         for (number, endpoint) in self.other_endpoints.iter().enumerate() {
             let mut storage = self.storage.clone();
@@ -183,7 +222,11 @@ impl<'a> StorageCase<'a> {
             }},
         });
         std::fs::write(folder.join("cluster.yaml"), cluster.to_string()).unwrap();
-        std::fs::write(folder.join("kustomization.yaml"), "resources: [cluster.yaml]\n").unwrap();
+        std::fs::write(
+            folder.join("kustomization.yaml"),
+            "resources: [cluster.yaml]\n",
+        )
+        .unwrap();
 
         git::run(&folder, &["init", "-q", "-b", "main"]);
         git::run(&folder, &["add", "-A"]);
@@ -195,7 +238,12 @@ impl<'a> StorageCase<'a> {
 impl DiagnoseResult {
     /// Returns the S3 operations that the report lists as failed.
     pub(crate) fn operations(&self) -> Vec<&str> {
-        self.json["operations"].as_array().unwrap().iter().map(|operation| operation.as_str().unwrap()).collect()
+        self.json["operations"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|operation| operation.as_str().unwrap())
+            .collect()
     }
 
     /// Returns the probe's summary for the first location.

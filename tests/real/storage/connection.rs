@@ -15,7 +15,12 @@ const MAX_BACKLOG: usize = 8;
 /// Returns a listener whose backlog is full, so that new connections time out, and the connections that fill it.
 fn black_hole() -> (TcpListener, Vec<TcpStream>) {
     let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-    let socket = rustix::net::socket(rustix::net::AddressFamily::INET, rustix::net::SocketType::STREAM, None).unwrap();
+    let socket = rustix::net::socket(
+        rustix::net::AddressFamily::INET,
+        rustix::net::SocketType::STREAM,
+        None,
+    )
+    .unwrap();
     rustix::net::bind(&socket, &any_port).unwrap();
     rustix::net::listen(&socket, 0).unwrap();
     let listener = TcpListener::from(socket);
@@ -23,15 +28,22 @@ fn black_hole() -> (TcpListener, Vec<TcpStream>) {
     let address = listener.local_addr().unwrap();
     let connect = || TcpStream::connect_timeout(&address, Duration::from_millis(300)).ok();
     let waiting: Vec<TcpStream> = (0..MAX_BACKLOG).map_while(|_| connect()).collect();
-    assert!(waiting.len() < MAX_BACKLOG, "the listener's backlog does not fill up");
+    assert!(
+        waiting.len() < MAX_BACKLOG,
+        "the listener's backlog does not fill up"
+    );
     (listener, waiting)
 }
 
 pub(crate) fn recommends_failover_for_an_unreachable_endpoint(testbed: &Testbed) {
     let mut minio = start_minio(testbed, "storage-reach", S3Options::default());
-    let result =
-        StorageCase::new(testbed, "a healthy server", &minio.endpoint()).assert_diagnosis("Healthy", "nothing");
-    assert!(result.summary().contains("MinIO ok; bucket ok; list ok;"), "{}", result.summary());
+    let result = StorageCase::new(testbed, "a healthy server", &minio.endpoint())
+        .assert_diagnosis("Healthy", "nothing");
+    assert!(
+        result.summary().contains("MinIO ok; bucket ok; list ok;"),
+        "{}",
+        result.summary()
+    );
 
     minio.pause().unwrap();
     StorageCase::new(testbed, "a server that hangs", &minio.endpoint())
@@ -42,26 +54,45 @@ pub(crate) fn recommends_failover_for_an_unreachable_endpoint(testbed: &Testbed)
     minio.stop();
     let result = StorageCase::new(testbed, "a stopped server", &minio.endpoint())
         .assert_diagnosis("EndpointUnreachable", "failover");
-    assert_eq!(result.summary(), "name ok (127.0.0.1); connection refused, 3 times, so nothing more was asked");
+    assert_eq!(
+        result.summary(),
+        "name ok (127.0.0.1); connection refused, 3 times, so nothing more was asked"
+    );
 
     let closed_port = format!("http://127.0.0.1:{}", free_port());
-    StorageCase::new(testbed, "the wrong port", &closed_port).assert_diagnosis("EndpointUnreachable", "failover");
+    StorageCase::new(testbed, "the wrong port", &closed_port)
+        .assert_diagnosis("EndpointUnreachable", "failover");
 
     let (listener, waiting) = black_hole();
     let hole = format!("http://{}", listener.local_addr().unwrap());
     let holes: Vec<_> = (0..5).map(|_| black_hole()).collect();
-    let others: Vec<String> = holes.iter().map(|(hole, _)| format!("http://{}", hole.local_addr().unwrap())).collect();
+    let others: Vec<String> = holes
+        .iter()
+        .map(|(hole, _)| format!("http://{}", hole.local_addr().unwrap()))
+        .collect();
     let result = StorageCase::new(testbed, "a black hole", &hole)
         .timeout_seconds(2)
         .assert_diagnosis("EndpointUnreachable", "failover");
-    assert!(result.summary().contains("timed out"), "{} behind {}", result.summary(), waiting.len());
+    assert!(
+        result.summary().contains("timed out"),
+        "{} behind {}",
+        result.summary(),
+        waiting.len()
+    );
 
     // Six probes in sequence would take 18 seconds, so this shows that they run in parallel.
-    let six = StorageCase::new(testbed, "six black holes", &hole).other_storages(&others).timeout_seconds(3);
+    let six = StorageCase::new(testbed, "six black holes", &hole)
+        .other_storages(&others)
+        .timeout_seconds(3);
     six.assert_diagnosis("EndpointUnreachable", "failover");
-    StorageCase::new(testbed, "an unknown host name", "http://no-such-host.invalid:9000")
-        .timeout_seconds(2)
-        .assert_diagnosis("DnsFailure", "failover");
+    StorageCase::new(
+        testbed,
+        "an unknown host name",
+        "http://no-such-host.invalid:9000",
+    )
+    .timeout_seconds(2)
+    .assert_diagnosis("DnsFailure", "failover");
     minio.restart().unwrap();
-    StorageCase::new(testbed, "the restarted server", &minio.endpoint()).assert_diagnosis("Healthy", "nothing");
+    StorageCase::new(testbed, "the restarted server", &minio.endpoint())
+        .assert_diagnosis("Healthy", "nothing");
 }

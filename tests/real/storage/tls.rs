@@ -15,7 +15,14 @@ fn start_tls_minio(
     name: &'static str,
     certificate: CertificateAndKey,
 ) -> crate::testbed::s3_server::S3Server {
-    start_minio(testbed, name, S3Options { certificate: Some(certificate), ..S3Options::default() })
+    start_minio(
+        testbed,
+        name,
+        S3Options {
+            certificate: Some(certificate),
+            ..S3Options::default()
+        },
+    )
 }
 
 pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
@@ -23,41 +30,78 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
     let authority = TestCa::new(&folder);
     let ca = folder.join("ca.crt").display().to_string();
     let bundle = json!({"name": "minio-ca", "key": "ca.crt"});
-    let valid = start_tls_minio(testbed, "tls-good", authority.issue_server_certificate(LOOPBACK, Validity::Current));
+    let valid = start_tls_minio(
+        testbed,
+        "tls-good",
+        authority.issue_server_certificate(LOOPBACK, Validity::Current),
+    );
     let case_with_ca = |description, endpoint: &str| {
-        StorageCase::new(testbed, description, endpoint).s3("caBundle", &bundle).args(&["--ca-file", &ca])
+        StorageCase::new(testbed, description, endpoint)
+            .s3("caBundle", &bundle)
+            .args(&["--ca-file", &ca])
     };
-    let result =
-        case_with_ca("a certificate of a known authority", &valid.endpoint()).assert_diagnosis("Healthy", "nothing");
-    assert!(result.summary().contains("; certificate until "), "{}", result.summary());
-    StorageCase::new(testbed, "an unknown CA", &valid.endpoint()).assert_diagnosis("TlsUnknownCa", "fix-wiring");
+    let result = case_with_ca("a certificate of a known authority", &valid.endpoint())
+        .assert_diagnosis("Healthy", "nothing");
+    assert!(
+        result.summary().contains("; certificate until "),
+        "{}",
+        result.summary()
+    );
+    StorageCase::new(testbed, "an unknown CA", &valid.endpoint())
+        .assert_diagnosis("TlsUnknownCa", "fix-wiring");
 
-    let without_ca_file = StorageCase::new(testbed, "an authority whose certificate was not read", &valid.endpoint())
-        .s3("caBundle", &bundle);
+    let without_ca_file = StorageCase::new(
+        testbed,
+        "an authority whose certificate was not read",
+        &valid.endpoint(),
+    )
+    .s3("caBundle", &bundle);
     let result = without_ca_file.assert_diagnosis("CannotTell", "look-further");
-    assert!(result.summary().contains("no right tried"), "{}", result.summary());
+    assert!(
+        result.summary().contains("no right tried"),
+        "{}",
+        result.summary()
+    );
 
     let self_signed = start_tls_minio(testbed, "tls-alone", TestCa::self_signed(LOOPBACK));
-    StorageCase::new(testbed, "a self-signed certificate", &self_signed.endpoint())
-        .assert_diagnosis("TlsUnknownCa", "fix-wiring");
+    StorageCase::new(
+        testbed,
+        "a self-signed certificate",
+        &self_signed.endpoint(),
+    )
+    .assert_diagnosis("TlsUnknownCa", "fix-wiring");
     StorageCase::new(testbed, "the same, unverified", &self_signed.endpoint())
         .skip_tls_verification()
         .assert_diagnosis("Healthy", "nothing");
 
-    let expired =
-        start_tls_minio(testbed, "tls-expired", authority.issue_server_certificate(LOOPBACK, Validity::Expired));
-    case_with_ca("an expired certificate", &expired.endpoint()).assert_diagnosis("TlsExpired", "fix-wiring");
-    let without_ca_file = StorageCase::new(testbed, "an expired one, its authority not read", &expired.endpoint())
-        .s3("caBundle", &bundle);
+    let expired = start_tls_minio(
+        testbed,
+        "tls-expired",
+        authority.issue_server_certificate(LOOPBACK, Validity::Expired),
+    );
+    case_with_ca("an expired certificate", &expired.endpoint())
+        .assert_diagnosis("TlsExpired", "fix-wiring");
+    let without_ca_file = StorageCase::new(
+        testbed,
+        "an expired one, its authority not read",
+        &expired.endpoint(),
+    )
+    .s3("caBundle", &bundle);
     without_ca_file.assert_diagnosis("TlsExpired", "fix-wiring");
     StorageCase::new(testbed, "an expired one, unverified", &expired.endpoint())
         .skip_tls_verification()
         .assert_diagnosis("Healthy", "nothing");
 
-    let not_yet_valid =
-        start_tls_minio(testbed, "tls-early", authority.issue_server_certificate(LOOPBACK, Validity::NotYetValid));
-    case_with_ca("a certificate that is not valid yet", &not_yet_valid.endpoint())
-        .assert_diagnosis("ClockSkew", "fix-wiring");
+    let not_yet_valid = start_tls_minio(
+        testbed,
+        "tls-early",
+        authority.issue_server_certificate(LOOPBACK, Validity::NotYetValid),
+    );
+    case_with_ca(
+        "a certificate that is not valid yet",
+        &not_yet_valid.endpoint(),
+    )
+    .assert_diagnosis("ClockSkew", "fix-wiring");
 
     let wrong_name = start_tls_minio(
         testbed,

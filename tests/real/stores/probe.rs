@@ -9,7 +9,11 @@ use crate::testbed::sandbox::unique_number;
 const BUCKET: &str = "pxc";
 const MISSING_BUCKET: &str = "pxc-missing";
 /// The operations that only the binlog collector needs.
-const BINLOG_OPERATIONS: [&str; 3] = ["CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload"];
+const BINLOG_OPERATIONS: [&str; 3] = [
+    "CreateMultipartUpload",
+    "UploadPart",
+    "CompleteMultipartUpload",
+];
 /// The region that a backup's `aws` CLI signs for if the storage sets none.
 const AWS_DEFAULT_REGION: &str = "us-west-2";
 
@@ -27,14 +31,27 @@ impl StoreCapabilities {
         store.create_bucket(BUCKET).unwrap();
         let valid_key = [ROOT_USER, ROOT_SECRET];
         let probe = |bucket: &str, keys, region| {
-            diagnose_target(testbed, &format!("{}/{bucket}", store.endpoint()), keys, region)
+            diagnose_target(
+                testbed,
+                &format!("{}/{bucket}", store.endpoint()),
+                keys,
+                region,
+            )
         };
 
-        let recommended_region =
-            |region| probe(BUCKET, valid_key, region)["target"]["region"].as_str().unwrap().to_owned();
+        let recommended_region = |region| {
+            probe(BUCKET, valid_key, region)["target"]["region"]
+                .as_str()
+                .unwrap()
+                .to_owned()
+        };
         let default_region = recommended_region(None);
         let signed_region = recommended_region(Some(AWS_DEFAULT_REGION));
-        let region = if default_region == signed_region { "its own" } else { "any" };
+        let region = if default_region == signed_region {
+            "its own"
+        } else {
+            "any"
+        };
         assert!(
             region == "its own" || signed_region == AWS_DEFAULT_REGION,
             "{name}: `{default_region}` and `{signed_region}`"
@@ -60,7 +77,8 @@ impl StoreCapabilities {
 
 fn describe_accepted(report: &Value) -> String {
     let operations = report["operations"].as_array().unwrap();
-    let is_binlog_operation = |operation: &Value| BINLOG_OPERATIONS.iter().any(|known| operation == known);
+    let is_binlog_operation =
+        |operation: &Value| BINLOG_OPERATIONS.iter().any(|known| operation == known);
     if report["target"]["works"] == true {
         "backups and binlogs".to_owned()
     } else if !operations.is_empty() && operations.iter().all(is_binlog_operation) {
@@ -71,14 +89,32 @@ fn describe_accepted(report: &Value) -> String {
 }
 
 /// Runs `diagnose --as-target` with an access key and a secret key, and returns the JSON report.
-fn diagnose_target(testbed: &Testbed, url: &str, credentials: [&str; 2], region: Option<&str>) -> Value {
+fn diagnose_target(
+    testbed: &Testbed,
+    url: &str,
+    credentials: [&str; 2],
+    region: Option<&str>,
+) -> Value {
     let [key, secret] = credentials;
     let folder = testbed.folder(&format!("stores-{}", unique_number()));
-    std::fs::write(folder.join("keys.env"), format!("AWS_ACCESS_KEY_ID={key}\nAWS_SECRET_ACCESS_KEY={secret}\n"))
-        .unwrap();
+    std::fs::write(
+        folder.join("keys.env"),
+        format!("AWS_ACCESS_KEY_ID={key}\nAWS_SECRET_ACCESS_KEY={secret}\n"),
+    )
+    .unwrap();
     let mut leeward = testbed.command(env!("CARGO_BIN_EXE_leeward"));
-    leeward.current_dir(folder).args(["diagnose", "--probe", url, "--as-target", "--credentials", "keys.env"]);
-    leeward.args(["--format", "json"]).args(region.iter().flat_map(|region| ["--region", region]));
+    leeward.current_dir(folder).args([
+        "diagnose",
+        "--probe",
+        url,
+        "--as-target",
+        "--credentials",
+        "keys.env",
+    ]);
+    leeward
+        .args(["--format", "json"])
+        .args(region.iter().flat_map(|region| ["--region", region]));
     let output = leeward.output().unwrap();
-    serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{url}: {error}: {output:?}"))
+    serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|error| panic!("{url}: {error}: {output:?}"))
 }

@@ -10,16 +10,32 @@ const MODULE: &str = "mod.github.com/[a-z/]+.v[0-9][^[:space:]]*";
 /// Returns the version of the program's Go module or, without one, the version that the program prints.
 pub(super) fn detect_version(testbed: &Testbed, software: S3Software) -> String {
     let path = program::path(software.program()).unwrap();
-    let version_arg = if software == S3Software::Seaweed { "version" } else { "--version" };
-    let module = testbed.command("grep").args(["-aoEm1", MODULE]).arg(&path).output().unwrap();
-    let printed = testbed.command(&path.display().to_string()).arg(version_arg).output().unwrap();
+    let version_arg = if software == S3Software::Seaweed {
+        "version"
+    } else {
+        "--version"
+    };
+    let module = testbed
+        .command("grep")
+        .args(["-aoEm1", MODULE])
+        .arg(&path)
+        .output()
+        .unwrap();
+    let printed = testbed
+        .command(&path.display().to_string())
+        .arg(version_arg)
+        .output()
+        .unwrap();
 
-    let text = [module.stdout, printed.stdout].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).join(" ");
+    let text = [module.stdout, printed.stdout]
+        .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+        .join(" ");
     let mut args = text
         .split_whitespace()
         .map(|version_arg| version_arg.trim_start_matches(|first: char| !first.is_ascii_digit()));
     let version = args.find(|version_arg| version_arg.contains(['.', '-']));
-    let version = version.unwrap_or_else(|| panic!("{software:?} does not say its release: {text}"));
+    let version =
+        version.unwrap_or_else(|| panic!("{software:?} does not say its release: {text}"));
 
     // MinIO's last commits have no release. Use the date in their Go pseudo-version.
     match version.strip_prefix("0.0.0-") {

@@ -49,7 +49,10 @@ impl ArgoCd {
         mode: ArgoApplyMode,
         policy: ArgoSyncPolicy,
     ) -> Result<(), String> {
-        let applications: Vec<_> = folders.iter().map(|folder| application(repository, folder, mode, policy)).collect();
+        let applications: Vec<_> = folders
+            .iter()
+            .map(|folder| application(repository, folder, mode, policy))
+            .collect();
         self.deploy(&applications)
     }
 
@@ -63,36 +66,58 @@ impl ArgoCd {
     ///
     /// # Errors
     /// Fails on a timeout. A folder that Argo CD cannot apply is reported in the returned map instead.
-    pub(crate) fn sync(&self, repository: &GiteaRepo<'_>, revision: &str) -> Result<ApplyResults, String> {
+    pub(crate) fn sync(
+        &self,
+        repository: &GiteaRepo<'_>,
+        revision: &str,
+    ) -> Result<ApplyResults, String> {
         let request = format!("{revision}-{}", unique_number());
         let list = self.list(repository)?;
         if list.iter().any(is_automated) {
             self.refresh(repository)?;
         }
-        for (options, names) in group_by_sync_options(list.iter().filter(|item| !is_automated(item))) {
+        for (options, names) in
+            group_by_sync_options(list.iter().filter(|item| !is_automated(item)))
+        {
             let options: Value = serde_json::from_str(&options).expect("it was written as JSON");
             let sync = json!({"revision": revision, "prune": true, "syncOptions": options});
             let patch =
                 json!({"operation": {"sync": sync, "info": [{"name": "request", "value": request}]}}).to_string();
-            let mut args = vec!["patch", "-n", NAMESPACE, "application", "--type=merge", "-p", &patch];
+            let mut args = vec![
+                "patch",
+                "-n",
+                NAMESPACE,
+                "application",
+                "--type=merge",
+                "-p",
+                &patch,
+            ];
             args.extend(names.iter().map(String::as_str));
             self.cluster.kubectl(&args)?;
         }
         wait_until(SETTLE_TIMEOUT, || {
             let list = self.list(repository)?;
-            list.iter().map(|item| sync_result(item, &repository.name, revision, &request)).collect()
+            list.iter()
+                .map(|item| sync_result(item, &repository.name, revision, &request))
+                .collect()
         })
     }
 
     /// Refreshes the repository's `Applications` and returns the status of each folder: `Synced` or `OutOfSync`.
-    pub(crate) fn refresh_status(&self, repository: &GiteaRepo<'_>) -> Result<BTreeMap<String, String>, String> {
+    pub(crate) fn refresh_status(
+        &self,
+        repository: &GiteaRepo<'_>,
+    ) -> Result<BTreeMap<String, String>, String> {
         self.refresh(repository)?;
         wait_until(SETTLE_TIMEOUT, || {
             let folder_status = |item: &Value| {
                 let metadata = &item["metadata"];
                 let status = &item["status"]["sync"]["status"];
                 let name = metadata["name"].as_str().unwrap_or_default();
-                let folder = name.strip_prefix(&format!("{}.", repository.name)).unwrap_or(name).to_owned();
+                let folder = name
+                    .strip_prefix(&format!("{}.", repository.name))
+                    .unwrap_or(name)
+                    .to_owned();
                 let is_refreshed = metadata["annotations"].get(REFRESH).is_none();
                 match status.as_str() {
                     Some(status) if is_refreshed => Ok((folder, status.to_owned())),
@@ -104,7 +129,12 @@ impl ArgoCd {
     }
 
     /// Runs `argocd app diff --local` for a folder of `checkout`. The output is empty if nothing differs.
-    pub(crate) fn diff(&self, repository: &GiteaRepo<'_>, folder: &str, checkout: &Path) -> Result<String, String> {
+    pub(crate) fn diff(
+        &self,
+        repository: &GiteaRepo<'_>,
+        folder: &str,
+        checkout: &Path,
+    ) -> Result<String, String> {
         let mut argocd = program_command(&self.sandbox, "argocd")?;
         argocd.env("PATH", argocd_search_path()).args([
             "app",
@@ -113,12 +143,19 @@ impl ArgoCd {
             "--plaintext",
         ]);
         argocd.arg(format!("--server=127.0.0.1:{}", self.port));
-        argocd.arg("--local").arg(checkout.join(folder)).arg("--local-repo-root").arg(checkout);
+        argocd
+            .arg("--local")
+            .arg(checkout.join(folder))
+            .arg("--local-repo-root")
+            .arg(checkout);
         let output = argocd.output().map_err(|error| error.to_string())?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         match output.status.code() {
             Some(0 | 1) => Ok(text),
-            code => Err(format!("{code:?}: {text}{}", String::from_utf8_lossy(&output.stderr))),
+            code => Err(format!(
+                "{code:?}: {text}{}",
+                String::from_utf8_lossy(&output.stderr)
+            )),
         }
     }
 
@@ -126,11 +163,18 @@ impl ArgoCd {
     pub(crate) fn wait_until_healed(&self, repository: &GiteaRepo<'_>) -> Result<(), String> {
         self.refresh(repository)?;
         wait_until(SETTLE_TIMEOUT, || {
-            let is_synced =
-                |item: &Value| item["status"]["sync"]["status"] == "Synced" && item.get("operation").is_none();
-            let is_refreshed = |item: &Value| item["metadata"]["annotations"].get(REFRESH).is_none();
-            let pending = self.list(repository)?.into_iter().find(|item| !is_synced(item) || !is_refreshed(item));
-            pending.map_or(Ok(()), |item| Err(format!("{}: {}", item["metadata"]["name"], item["status"])))
+            let is_synced = |item: &Value| {
+                item["status"]["sync"]["status"] == "Synced" && item.get("operation").is_none()
+            };
+            let is_refreshed =
+                |item: &Value| item["metadata"]["annotations"].get(REFRESH).is_none();
+            let pending = self
+                .list(repository)?
+                .into_iter()
+                .find(|item| !is_synced(item) || !is_refreshed(item));
+            pending.map_or(Ok(()), |item| {
+                Err(format!("{}: {}", item["metadata"]["name"], item["status"]))
+            })
         })
     }
 
@@ -139,13 +183,23 @@ impl ArgoCd {
         let label = format!("{REPOSITORY_LABEL}={}", repository.name);
         let annotation = format!("{REFRESH}=normal");
         self.cluster
-            .kubectl(&["annotate", "--overwrite", "-n", NAMESPACE, "application", "-l", &label, &annotation])
+            .kubectl(&[
+                "annotate",
+                "--overwrite",
+                "-n",
+                NAMESPACE,
+                "application",
+                "-l",
+                &label,
+                &annotation,
+            ])
             .map(drop)
     }
 
     /// Lists the repository's `Applications`.
     fn list(&self, repository: &GiteaRepo<'_>) -> Result<Vec<Value>, String> {
-        self.cluster.list_by_label(APPLICATIONS, REPOSITORY_LABEL, &repository.name)
+        self.cluster
+            .list_by_label(APPLICATIONS, REPOSITORY_LABEL, &repository.name)
     }
 }
 
@@ -176,11 +230,19 @@ pub(crate) fn application(
 }
 
 /// Groups the names of `Applications` by their sync options, serialized as JSON.
-fn group_by_sync_options<'a>(items: impl Iterator<Item = &'a Value>) -> BTreeMap<String, Vec<String>> {
+fn group_by_sync_options<'a>(
+    items: impl Iterator<Item = &'a Value>,
+) -> BTreeMap<String, Vec<String>> {
     let mut groups: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for item in items {
-        let name = item["metadata"]["name"].as_str().unwrap_or_default().to_owned();
-        groups.entry(item["spec"]["syncPolicy"]["syncOptions"].to_string()).or_default().push(name);
+        let name = item["metadata"]["name"]
+            .as_str()
+            .unwrap_or_default()
+            .to_owned();
+        groups
+            .entry(item["spec"]["syncPolicy"]["syncOptions"].to_string())
+            .or_default()
+            .push(name);
     }
     groups
 }
@@ -192,8 +254,11 @@ fn is_automated(item: &Value) -> bool {
 /// Returns whether an `Application` is out of sync only because pruning is disabled.
 fn needs_only_pruning(item: &Value) -> bool {
     let is_pruning_off = item["spec"]["syncPolicy"]["automated"]["prune"] != true;
-    let mut unsynced =
-        item["status"]["resources"].as_array().into_iter().flatten().filter(|resource| resource["status"] != "Synced");
+    let mut unsynced = item["status"]["resources"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|resource| resource["status"] != "Synced");
     is_pruning_off
         && item["status"]["sync"]["status"] == "OutOfSync"
         && unsynced.all(|resource| resource["requiresPruning"] == true)
@@ -212,7 +277,10 @@ fn sync_result(
     let status = &item["status"];
     let sync = &status["sync"];
     let state = &status["operationState"];
-    let folder = name.strip_prefix(&format!("{repository}.")).unwrap_or(name).to_owned();
+    let folder = name
+        .strip_prefix(&format!("{repository}."))
+        .unwrap_or(name)
+        .to_owned();
     let mut infos = state["operation"]["info"].as_array().into_iter().flatten();
     let is_expected_sync = if is_automated(item) {
         state["syncResult"]["revision"] == revision
@@ -225,15 +293,25 @@ fn sync_result(
 
     // Since 3.6, Argo CD uses a server-side diff, and starts no sync if the API server rejects it.
     let message = |condition: &Value| condition["message"].as_str().unwrap_or_default().to_owned();
-    let mut refusals = status["conditions"].as_array().into_iter().flatten().map(message);
-    if let Some(refusal) = refusals.find(|message| is_automated(item) && message.contains("serverSideDiff error")) {
+    let mut refusals = status["conditions"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(message);
+    if let Some(refusal) =
+        refusals.find(|message| is_automated(item) && message.contains("serverSideDiff error"))
+    {
         return Ok((folder, Err(refusal)));
     }
-    match state["phase"].as_str().filter(|_| item.get("operation").is_none()) {
+    match state["phase"]
+        .as_str()
+        .filter(|_| item.get("operation").is_none())
+    {
         Some("Succeeded") if is_expected_sync || needs_no_sync => Ok((folder, Ok(()))),
-        Some("Failed" | "Error") if is_expected_sync => {
-            Ok((folder, Err(state["message"].as_str().unwrap_or_default().to_owned())))
-        }
+        Some("Failed" | "Error") if is_expected_sync => Ok((
+            folder,
+            Err(state["message"].as_str().unwrap_or_default().to_owned()),
+        )),
         _ => Err(format!("{name}: {status}")),
     }
 }

@@ -30,9 +30,18 @@ pub(crate) struct ArgoCd {
 
 impl ArgoCd {
     /// Starts Argo CD on a cluster.
-    pub(crate) fn start(sandbox: &Arc<Sandbox>, cluster: &Arc<ControlPlane>) -> Result<Self, String> {
+    pub(crate) fn start(
+        sandbox: &Arc<Sandbox>,
+        cluster: &Arc<ControlPlane>,
+    ) -> Result<Self, String> {
         configure(cluster)?;
-        let [cache_port, repo_server_port, metrics_port, port, health_port] = [(); 5].map(|()| free_port());
+        let [
+            cache_port,
+            repo_server_port,
+            metrics_port,
+            port,
+            health_port,
+        ] = [(); 5].map(|()| free_port());
 
         let mut cache = program_command(sandbox, "redis")?;
         cache.arg(format!("127.0.0.1:{cache_port}"));
@@ -49,12 +58,23 @@ impl ArgoCd {
             "--loglevel=warn",
             &redis,
         ]);
-        repo_server.args([format!("--port={repo_server_port}"), format!("--metrics-port={health_port}")]);
+        repo_server.args([
+            format!("--port={repo_server_port}"),
+            format!("--metrics-port={health_port}"),
+        ]);
         let mut repo_server = ServerProcess::start(sandbox, "argocd-repo-server", repo_server)?;
-        repo_server.wait_until_ready(START_TIMEOUT, || check_health(health_port, "/healthz?full=true"))?;
-        let client_args =
-            [redis, format!("--repo-server=127.0.0.1:{repo_server_port}"), "--repo-server-plaintext".to_owned()];
-        let cluster_args = [&format!("--kubeconfig={}", cluster.kubeconfig().display()), "--namespace=argocd"];
+        repo_server.wait_until_ready(START_TIMEOUT, || {
+            check_health(health_port, "/healthz?full=true")
+        })?;
+        let client_args = [
+            redis,
+            format!("--repo-server=127.0.0.1:{repo_server_port}"),
+            "--repo-server-plaintext".to_owned(),
+        ];
+        let cluster_args = [
+            &format!("--kubeconfig={}", cluster.kubeconfig().display()),
+            "--namespace=argocd",
+        ];
         let mut controller = component_command(sandbox, cluster, "argocd-application-controller")?;
         controller.args(cluster_args).args(&client_args).args([
             "--app-resync=0",
@@ -62,7 +82,8 @@ impl ArgoCd {
             "--loglevel=info",
         ]);
         controller.arg(format!("--metrics-port={metrics_port}"));
-        let mut controller = ServerProcess::start(sandbox, "argocd-application-controller", controller)?;
+        let mut controller =
+            ServerProcess::start(sandbox, "argocd-application-controller", controller)?;
 
         let mut server = component_command(sandbox, cluster, "argocd-server")?;
         server.args(cluster_args).args(&client_args).args([
@@ -104,15 +125,27 @@ impl ArgoCd {
 
 /// Creates Argo CD's CRDs, its settings, and a project `default` that allows everything.
 fn configure(cluster: &ControlPlane) -> Result<(), String> {
-    let manifests =
-        program::assets("argocd").ok_or("no manifests of `argocd`: `tests/real/run` puts them beside it")?;
+    let manifests = program::assets("argocd")
+        .ok_or("no manifests of `argocd`: `tests/real/run` puts them beside it")?;
     let crds = ["application", "appproject", "applicationset"];
     let crds = crds.map(|name| manifests.join(format!("manifests/crds/{name}-crd.yaml")));
     cluster.install_crds(&[&crds[0], &crds[1], &crds[2]])?;
     cluster.create_namespace(NAMESPACE)?;
 
-    let names = ["cm", "cmd-params-cm", "gpg-keys-cm", "rbac-cm", "ssh-known-hosts-cm", "tls-certs-cm"];
-    let file = |name: &str| format!("--filename={}/manifests/base/config/argocd-{name}.yaml", manifests.display());
+    let names = [
+        "cm",
+        "cmd-params-cm",
+        "gpg-keys-cm",
+        "rbac-cm",
+        "ssh-known-hosts-cm",
+        "tls-certs-cm",
+    ];
+    let file = |name: &str| {
+        format!(
+            "--filename={}/manifests/base/config/argocd-{name}.yaml",
+            manifests.display()
+        )
+    };
     let files: Vec<String> = names.into_iter().map(file).collect();
     let mut args = vec!["apply", "--server-side", "-n", NAMESPACE];
     args.extend(files.iter().map(String::as_str));
@@ -129,16 +162,31 @@ fn configure(cluster: &ControlPlane) -> Result<(), String> {
             "clusterResourceWhitelist": [{"group": "*", "kind": "*"}],
         },
     });
-    cluster.apply(&format!("{secret}\n---\n{project}")).map(drop)
+    cluster
+        .apply(&format!("{secret}\n---\n{project}"))
+        .map(drop)
 }
 
 /// Returns the command for one component. All components are one binary, which selects by `argv[0]`.
-fn component_command(sandbox: &Arc<Sandbox>, cluster: &ControlPlane, name: &str) -> Result<Command, String> {
+fn component_command(
+    sandbox: &Arc<Sandbox>,
+    cluster: &ControlPlane,
+    name: &str,
+) -> Result<Command, String> {
     let mut command = program_command(sandbox, "argocd")?;
-    command.arg0(name).env("PATH", argocd_search_path()).env("KUBECONFIG", cluster.kubeconfig());
-    command.env("ARGOCD_NAMESPACE", NAMESPACE).env("ARGOCD_FAKE_IN_CLUSTER", "true").env("ARGOCD_GPG_ENABLED", "false");
+    command
+        .arg0(name)
+        .env("PATH", argocd_search_path())
+        .env("KUBECONFIG", cluster.kubeconfig());
+    command
+        .env("ARGOCD_NAMESPACE", NAMESPACE)
+        .env("ARGOCD_FAKE_IN_CLUSTER", "true")
+        .env("ARGOCD_GPG_ENABLED", "false");
     // Keep the testbed within the memory of a small machine.
-    command.env("GOMEMLIMIT", "200MiB").env("ARGOCD_SYNC_WAVE_DELAY", "0").env("ARGOCD_K8S_CLIENT_QPS", "500");
+    command
+        .env("GOMEMLIMIT", "200MiB")
+        .env("ARGOCD_SYNC_WAVE_DELAY", "0")
+        .env("ARGOCD_K8S_CLIENT_QPS", "500");
     for (variable, folder) in [
         ("ARGOCD_TLS_DATA_PATH", "argocd/tls"),
         ("ARGOCD_SSH_DATA_PATH", "argocd/ssh"),
@@ -152,9 +200,13 @@ fn component_command(sandbox: &Arc<Sandbox>, cluster: &ControlPlane, name: &str)
 
 /// Returns a `PATH` with `kustomize`, `argocd` and Argo CD's script that verifies Git signatures.
 pub(super) fn argocd_search_path() -> String {
-    let folders = ["kustomize", "argocd"].into_iter().filter_map(program::path);
+    let folders = ["kustomize", "argocd"]
+        .into_iter()
+        .filter_map(program::path);
     let folders = folders.filter_map(|path| Some(path.parent()?.to_owned()));
     let scripts = program::assets("argocd").map(|folder| folder.join("hack"));
-    let folders = folders.chain(scripts).map(|folder| folder.display().to_string());
+    let folders = folders
+        .chain(scripts)
+        .map(|folder| folder.display().to_string());
     folders.chain([search_path()]).collect::<Vec<_>>().join(":")
 }

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, date_time_ymd,
+    BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType,
+    ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, date_time_ymd,
 };
 
 /// A certificate authority (CA) that writes its files to a folder.
@@ -40,34 +40,52 @@ impl TestCa {
         let mut params = CertificateParams::default();
         params.distinguished_name = subject("leeward-testbed", None);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::DigitalSignature];
+        params.key_usages = vec![
+            KeyUsagePurpose::KeyCertSign,
+            KeyUsagePurpose::DigitalSignature,
+        ];
         let issuer = CertifiedIssuer::self_signed(params, generate_key()).unwrap();
         write(folder, "ca.crt", &issuer.pem());
 
         let accounts = generate_key();
         write(folder, "accounts.key", &accounts.serialize_pem());
         write(folder, "accounts.pub", &accounts.public_key_pem());
-        Self { issuer, folder: folder.to_owned() }
+        Self {
+            issuer,
+            folder: folder.to_owned(),
+        }
     }
 
     /// Issues a server certificate for these host names and IP addresses.
-    pub(crate) fn issue_server_certificate(&self, names: &[&str], validity: Validity) -> CertificateAndKey {
+    pub(crate) fn issue_server_certificate(
+        &self,
+        names: &[&str],
+        validity: Validity,
+    ) -> CertificateAndKey {
         let (params, key) = server_params(names, validity);
         let certificate = params.signed_by(&key, &self.issuer).unwrap().pem();
-        CertificateAndKey { certificate, key: key.serialize_pem() }
+        CertificateAndKey {
+            certificate,
+            key: key.serialize_pem(),
+        }
     }
 
     /// Creates a self-signed server certificate.
     pub(crate) fn self_signed(names: &[&str]) -> CertificateAndKey {
         let (params, key) = server_params(names, Validity::Current);
-        CertificateAndKey { certificate: params.self_signed(&key).unwrap().pem(), key: key.serialize_pem() }
+        CertificateAndKey {
+            certificate: params.self_signed(&key).unwrap().pem(),
+            key: key.serialize_pem(),
+        }
     }
 
     /// Issues a certificate with the common name `name`, and writes it to `NAME.crt` and `NAME.key`.
     pub(crate) fn sign(&self, name: &str, purpose: &CertificateUsage<'_>) -> CertificateAndKey {
         let (names, group, usage) = match purpose {
             CertificateUsage::Server(names) => (*names, None, ExtendedKeyUsagePurpose::ServerAuth),
-            CertificateUsage::Client(group) => (&[][..], *group, ExtendedKeyUsagePurpose::ClientAuth),
+            CertificateUsage::Client(group) => {
+                (&[][..], *group, ExtendedKeyUsagePurpose::ClientAuth)
+            }
         };
         let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
         let mut params = CertificateParams::new(names).unwrap();
@@ -76,7 +94,10 @@ impl TestCa {
 
         let key = generate_key();
         let certificate = params.signed_by(&key, &self.issuer).unwrap().pem();
-        let pair = CertificateAndKey { certificate, key: key.serialize_pem() };
+        let pair = CertificateAndKey {
+            certificate,
+            key: key.serialize_pem(),
+        };
 
         let file = name.replace(':', "-");
         write(&self.folder, &format!("{file}.crt"), &pair.certificate);
@@ -87,7 +108,13 @@ impl TestCa {
 
 /// Returns the parameters and a new key for a server certificate.
 fn server_params(names: &[&str], validity: Validity) -> (CertificateParams, KeyPair) {
-    let mut params = CertificateParams::new(names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>()).unwrap();
+    let mut params = CertificateParams::new(
+        names
+            .iter()
+            .map(|name| (*name).to_owned())
+            .collect::<Vec<_>>(),
+    )
+    .unwrap();
     params.distinguished_name = subject("a server of a test", None);
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     let (start_year, end_year) = match validity {

@@ -21,7 +21,10 @@ pub(crate) struct CrashPlan {
 impl CrashingProxy {
     pub(crate) fn start(server_port: u16) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let proxy = Self { port: listener.local_addr().unwrap().port(), plan: Arc::default() };
+        let proxy = Self {
+            port: listener.local_addr().unwrap().port(),
+            plan: Arc::default(),
+        };
         let plan = Arc::clone(&proxy.plan);
 
         thread::spawn(move || {

@@ -40,19 +40,50 @@ pub(crate) type ApplyResults = BTreeMap<String, Result<(), String>>;
 
 impl FluxControllers {
     /// Starts both controllers on a cluster.
-    pub(crate) fn start(sandbox: &Arc<Sandbox>, cluster: &Arc<ControlPlane>) -> Result<Self, String> {
-        let crds = |name: &str| program::assets(name).map(|path| path.join("config/crd/bases")).ok_or(name.to_owned());
+    pub(crate) fn start(
+        sandbox: &Arc<Sandbox>,
+        cluster: &Arc<ControlPlane>,
+    ) -> Result<Self, String> {
+        let crds = |name: &str| {
+            program::assets(name)
+                .map(|path| path.join("config/crd/bases"))
+                .ok_or(name.to_owned())
+        };
         cluster.install_crds(&[&crds("source-controller")?, &crds("kustomize-controller")?])?;
         cluster.create_namespace(NAMESPACE)?;
 
         let storage = format!("127.0.0.1:{}", free_port());
         let store = sandbox.folder("flux").display().to_string();
-        let storage_args = ["--storage-path", &store, "--storage-addr", &storage, "--storage-adv-addr", &storage];
-        let source = start_controller(sandbox, cluster, "source-controller", free_port(), &storage_args)?;
+        let storage_args = [
+            "--storage-path",
+            &store,
+            "--storage-addr",
+            &storage,
+            "--storage-adv-addr",
+            &storage,
+        ];
+        let source = start_controller(
+            sandbox,
+            cluster,
+            "source-controller",
+            free_port(),
+            &storage_args,
+        )?;
 
         let metrics_port = free_port();
-        let kustomize = start_controller(sandbox, cluster, "kustomize-controller", metrics_port, &["--concurrent=8"])?;
-        Ok(Self { kustomize, source, metrics_port, cluster: Arc::clone(cluster) })
+        let kustomize = start_controller(
+            sandbox,
+            cluster,
+            "kustomize-controller",
+            metrics_port,
+            &["--concurrent=8"],
+        )?;
+        Ok(Self {
+            kustomize,
+            source,
+            metrics_port,
+            cluster: Arc::clone(cluster),
+        })
     }
 
     /// Creates a `Kustomization` for each folder of branch `main`. The fields of `spec` override its defaults.
@@ -74,7 +105,11 @@ impl FluxControllers {
     }
 
     /// Applies a `GitRepository` for branch `main`, and the given `Kustomizations`.
-    pub(crate) fn deploy(&self, repository: &GiteaRepo<'_>, kustomizations: &[Value]) -> Result<(), String> {
+    pub(crate) fn deploy(
+        &self,
+        repository: &GiteaRepo<'_>,
+        kustomizations: &[Value],
+    ) -> Result<(), String> {
         let source = json!({
             "apiVersion": "source.toolkit.fluxcd.io/v1", "kind": "GitRepository",
             "metadata": {"name": repository.name, "namespace": NAMESPACE},
@@ -91,30 +126,55 @@ impl FluxControllers {
     ///
     /// # Errors
     /// Fails on a timeout. A folder that Flux cannot apply is reported in the returned map instead.
-    pub(crate) fn reconcile(&self, repository: &GiteaRepo<'_>, revision: &str) -> Result<ApplyResults, String> {
+    pub(crate) fn reconcile(
+        &self,
+        repository: &GiteaRepo<'_>,
+        revision: &str,
+    ) -> Result<ApplyResults, String> {
         let label = format!("{REPOSITORY_LABEL}={}", repository.name);
         let request_reconcile = |selector: &[&str]| {
-            let request = format!("reconcile.fluxcd.io/requestedAt={revision}-{}", unique_number());
+            let request = format!(
+                "reconcile.fluxcd.io/requestedAt={revision}-{}",
+                unique_number()
+            );
             self.cluster
                 .kubectl(
-                    &[&["annotate", "--overwrite", FIELD_MANAGER, "-n", NAMESPACE], selector, &[&request]].concat(),
+                    &[
+                        &["annotate", "--overwrite", FIELD_MANAGER, "-n", NAMESPACE],
+                        selector,
+                        &[&request],
+                    ]
+                    .concat(),
                 )
                 .map(|_| request)
         };
         let source = format!("gitrepository/{}", repository.name);
         request_reconcile(&[&source])?;
-        let path =
-            format!("/apis/source.toolkit.fluxcd.io/v1/namespaces/{NAMESPACE}/gitrepositories/{}", repository.name);
+        let path = format!(
+            "/apis/source.toolkit.fluxcd.io/v1/namespaces/{NAMESPACE}/gitrepositories/{}",
+            repository.name
+        );
         wait_until(SETTLE_TIMEOUT, || {
             let source = self.cluster.read(&path)?;
-            let fetched = source["status"]["artifact"]["revision"].as_str().unwrap_or_default();
-            if fetched.ends_with(revision) { Ok(()) } else { Err(format!("the source: {}", source["status"])) }
+            let fetched = source["status"]["artifact"]["revision"]
+                .as_str()
+                .unwrap_or_default();
+            if fetched.ends_with(revision) {
+                Ok(())
+            } else {
+                Err(format!("the source: {}", source["status"]))
+            }
         })?;
         let request = request_reconcile(&["kustomization", "-l", &label])?;
         let request = request.split_once('=').expect("it is an annotation").1;
         let applied = wait_until(SETTLE_TIMEOUT, || {
-            let items = self.cluster.list_by_label(KUSTOMIZATIONS, REPOSITORY_LABEL, &repository.name)?;
-            items.iter().map(|item| reconcile_result(item, &repository.name, request, revision)).collect()
+            let items =
+                self.cluster
+                    .list_by_label(KUSTOMIZATIONS, REPOSITORY_LABEL, &repository.name)?;
+            items
+                .iter()
+                .map(|item| reconcile_result(item, &repository.name, request, revision))
+                .collect()
         })?;
         wait_until(SETTLE_TIMEOUT, || self.check_idle())?;
         Ok(applied)
@@ -122,11 +182,15 @@ impl FluxControllers {
 
     /// Checks that the work queue is empty. The new revision and the request each queue one reconciliation.
     fn check_idle(&self) -> Result<(), String> {
-        let text = crate::testbed::http_client::request(self.metrics_port, "GET", "/metrics", None, None)?.body;
-        let samples = text.lines().filter(|line| !line.starts_with('#') && line.contains("\"kustomization\""));
+        let text =
+            crate::testbed::http_client::request(self.metrics_port, "GET", "/metrics", None, None)?
+                .body;
+        let samples = text
+            .lines()
+            .filter(|line| !line.starts_with('#') && line.contains("\"kustomization\""));
         let mut busy = samples.filter(|line| {
-            let is_work_gauge =
-                line.starts_with("workqueue_depth{") || line.starts_with("controller_runtime_active_workers{");
+            let is_work_gauge = line.starts_with("workqueue_depth{")
+                || line.starts_with("controller_runtime_active_workers{");
             is_work_gauge && !line.ends_with(" 0")
         });
         busy.next().map_or(Ok(()), |line| Err(line.to_owned()))
@@ -165,18 +229,34 @@ fn reconcile_result(
 ) -> Result<(String, Result<(), String>), String> {
     let name = item["metadata"]["name"].as_str().unwrap_or_default();
     let status = &item["status"];
-    let has_revision = |field: &str| status[field].as_str().is_some_and(|value| value.ends_with(revision));
-    let ready = status["conditions"].as_array().into_iter().flatten().find(|condition| condition["type"] == "Ready");
+    let has_revision = |field: &str| {
+        status[field]
+            .as_str()
+            .is_some_and(|value| value.ends_with(revision))
+    };
+    let ready = status["conditions"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|condition| condition["type"] == "Ready");
     let ready = ready.unwrap_or(&Value::Null);
 
-    let folder = name.strip_prefix(repository).and_then(|name| name.strip_prefix('.')).unwrap_or(name).to_owned();
+    let folder = name
+        .strip_prefix(repository)
+        .and_then(|name| name.strip_prefix('.'))
+        .unwrap_or(name)
+        .to_owned();
     if item["spec"]["suspend"] == true {
         return Ok((folder, Err("suspended".to_owned())));
     }
-    let is_handled = status["lastHandledReconcileAt"] == request && has_revision("lastAttemptedRevision");
+    let is_handled =
+        status["lastHandledReconcileAt"] == request && has_revision("lastAttemptedRevision");
     match (is_handled, ready["status"].as_str()) {
         (true, Some("True")) if has_revision("lastAppliedRevision") => Ok((folder, Ok(()))),
-        (true, Some("False")) => Ok((folder, Err(ready["message"].as_str().unwrap_or_default().to_owned()))),
+        (true, Some("False")) => Ok((
+            folder,
+            Err(ready["message"].as_str().unwrap_or_default().to_owned()),
+        )),
         _ => Err(format!("{name}: {status}")),
     }
 }
@@ -195,10 +275,16 @@ fn start_controller(
         .env("KUBECONFIG", cluster.kubeconfig())
         .env("RUNTIME_NAMESPACE", NAMESPACE)
         .env("TUF_ROOT", sandbox.folder("tuf"));
-    controller.args(["--watch-all-namespaces", "--enable-leader-election=false", "--events-addr="]);
+    controller.args([
+        "--watch-all-namespaces",
+        "--enable-leader-election=false",
+        "--events-addr=",
+    ]);
     controller.args(["--kube-api-qps=500", "--kube-api-burst=1000"]);
     controller.arg(format!("--health-addr=127.0.0.1:{health_port}"));
-    controller.arg(format!("--metrics-addr=127.0.0.1:{metrics_port}")).args(args);
+    controller
+        .arg(format!("--metrics-addr=127.0.0.1:{metrics_port}"))
+        .args(args);
     let mut controller = ServerProcess::start(sandbox, name, controller)?;
     controller.wait_until_ready(START_TIMEOUT, || check_health(health_port, "/readyz"))?;
     Ok(controller)

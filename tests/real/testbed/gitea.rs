@@ -48,23 +48,58 @@ impl GiteaServer {
         let port = free_port();
         // The pinned build reads its templates from a folder. The prebuilt program embeds them.
         let assets = program::assets("gitea").unwrap_or_else(|| folder.clone());
-        let user = clean_command(sandbox, "id").arg("-un").output().map_err(|error| error.to_string())?;
+        let user = clean_command(sandbox, "id")
+            .arg("-un")
+            .output()
+            .map_err(|error| error.to_string())?;
         let user = String::from_utf8_lossy(&user.stdout).trim().to_owned();
-        let text = render_config(&folder.display().to_string(), &assets.display().to_string(), &user, port);
+        let text = render_config(
+            &folder.display().to_string(),
+            &assets.display().to_string(),
+            &user,
+            port,
+        );
         std::fs::write(folder.join("app.ini"), text).map_err(|error| error.to_string())?;
 
-        let mut forge = Self { process: None, name, port, token: String::new(), sandbox: Arc::clone(sandbox) };
+        let mut forge = Self {
+            process: None,
+            name,
+            port,
+            token: String::new(),
+            sandbox: Arc::clone(sandbox),
+        };
         forge.start_server()?;
 
         let mut create = forge.command()?;
-        create.args(["admin", "user", "create", "-c"]).arg(folder.join("app.ini")).args(["--username", USER]);
-        create.args(["--password", PASSWORD, "--email", "bot@example.test", "--admin", "--must-change-password=false"]);
-        create.args(["--access-token", "--access-token-scopes", "all", "--access-token-name", "tests"]);
+        create
+            .args(["admin", "user", "create", "-c"])
+            .arg(folder.join("app.ini"))
+            .args(["--username", USER]);
+        create.args([
+            "--password",
+            PASSWORD,
+            "--email",
+            "bot@example.test",
+            "--admin",
+            "--must-change-password=false",
+        ]);
+        create.args([
+            "--access-token",
+            "--access-token-scopes",
+            "all",
+            "--access-token-name",
+            "tests",
+        ]);
         let stdout = capture_stdout(&mut create)?;
 
-        let is_token = |word: &&str| word.len() == 40 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let token = stdout.split(|c: char| !c.is_ascii_alphanumeric()).find(is_token);
-        token.ok_or(format!("gitea printed no token: {stdout}"))?.clone_into(&mut forge.token);
+        let is_token =
+            |word: &&str| word.len() == 40 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let token = stdout
+            .split(|c: char| !c.is_ascii_alphanumeric())
+            .find(is_token);
+        token
+            .ok_or(format!("gitea printed no token: {stdout}"))?
+            .clone_into(&mut forge.token);
         Ok(forge)
     }
 
@@ -72,7 +107,8 @@ impl GiteaServer {
     pub(crate) fn start_server(&mut self) -> Result<(), String> {
         let mut web = self.command()?;
         let port = self.port;
-        web.args(["web", "-c"]).arg(self.sandbox.folder(self.name).join("app.ini"));
+        web.args(["web", "-c"])
+            .arg(self.sandbox.folder(self.name).join("app.ini"));
         let mut process = ServerProcess::start(&self.sandbox, self.name, web)?;
         process.wait_until_ready(START_TIMEOUT, || check_health(port, "/api/healthz"))?;
         self.process = Some(process);
@@ -86,24 +122,42 @@ impl GiteaServer {
     fn command(&self) -> Result<Command, String> {
         let folder = self.sandbox.folder(self.name);
         let mut gitea = program_command(&self.sandbox, "gitea")?;
-        gitea.env("GITEA_WORK_DIR", &folder).env("HOME", folder.join("home"));
+        gitea
+            .env("GITEA_WORK_DIR", &folder)
+            .env("HOME", folder.join("home"));
         std::fs::create_dir_all(folder.join("home")).map_err(|error| error.to_string())?;
         Ok(gitea)
     }
 
     /// Creates a token with `scopes` for the user `name`. Creates the user first if necessary.
-    pub(crate) fn create_token(&self, name: &str, token_name: &str, scopes: &[&str]) -> Result<String, String> {
+    pub(crate) fn create_token(
+        &self,
+        name: &str,
+        token_name: &str,
+        scopes: &[&str],
+    ) -> Result<String, String> {
         let email = format!("{name}@example.test");
         let user = json!({"username": name, "email": email, "password": PASSWORD, "must_change_password": false});
         if self.api("GET", &format!("/users/{name}"), None).is_err() {
             self.api("POST", "/admin/users", Some(&user))?;
         }
-        let basic_auth = base64::engine::general_purpose::STANDARD.encode(format!("{name}:{PASSWORD}"));
+        let basic_auth =
+            base64::engine::general_purpose::STANDARD.encode(format!("{name}:{PASSWORD}"));
         let path = format!("/api/v1/users/{name}/tokens");
         let body = json!({"name": token_name, "scopes": scopes});
-        let response = request(self.port, "POST", &path, Some(&format!("Basic {basic_auth}")), Some(&body))?;
-        let created: Value = serde_json::from_str(&response.body).map_err(|error| error.to_string())?;
-        Ok(created["sha1"].as_str().ok_or(format!("no token: {}", response.body))?.to_owned())
+        let response = request(
+            self.port,
+            "POST",
+            &path,
+            Some(&format!("Basic {basic_auth}")),
+            Some(&body),
+        )?;
+        let created: Value =
+            serde_json::from_str(&response.body).map_err(|error| error.to_string())?;
+        Ok(created["sha1"]
+            .as_str()
+            .ok_or(format!("no token: {}", response.body))?
+            .to_owned())
     }
 
     /// Returns the base URL.
@@ -115,11 +169,24 @@ impl GiteaServer {
     ///
     /// # Errors
     /// Fails with the status and the body if the status is not 2xx.
-    pub(crate) fn api(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Value, String> {
-        let response =
-            request(self.port, method, &format!("/api/v1{path}"), Some(&format!("token {}", self.token)), body)?;
+    pub(crate) fn api(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Value, String> {
+        let response = request(
+            self.port,
+            method,
+            &format!("/api/v1{path}"),
+            Some(&format!("token {}", self.token)),
+            body,
+        )?;
         if !(200..300).contains(&response.status) {
-            return Err(format!("{method} {path}: {} {}", response.status, response.body));
+            return Err(format!(
+                "{method} {path}: {} {}",
+                response.status, response.body
+            ));
         }
         if response.body.is_empty() {
             Ok(Value::Null)
@@ -130,9 +197,17 @@ impl GiteaServer {
 
     /// Creates an empty public repository, and a work tree that has it as `origin`.
     pub(crate) fn create_repository(&self, name: &str) -> Result<GiteaRepo<'_>, String> {
-        self.api("POST", "/user/repos", Some(&json!({"name": name, "default_branch": "main"})))?;
+        self.api(
+            "POST",
+            "/user/repos",
+            Some(&json!({"name": name, "default_branch": "main"})),
+        )?;
         let folder = self.sandbox.folder(&format!("repositories/{name}"));
-        let repository = GiteaRepo { name: name.to_owned(), forge: self, folder };
+        let repository = GiteaRepo {
+            name: name.to_owned(),
+            forge: self,
+            folder,
+        };
         repository.git(&["init", "-q", "-b", "main"])?;
 
         let token = &self.token;
@@ -149,14 +224,19 @@ impl GiteaServer {
 
     /// Returns the server's name and its memory in MiB.
     pub(crate) fn memory_usage(&self) -> (&'static str, u64) {
-        self.process.as_ref().map_or((self.name, 0), ServerProcess::memory_usage)
+        self.process
+            .as_ref()
+            .map_or((self.name, 0), ServerProcess::memory_usage)
     }
 }
 
 impl GiteaRepo<'_> {
     /// Returns the clone URL, without credentials.
     pub(crate) fn url(&self) -> String {
-        format!("http://127.0.0.1:{}/{USER}/{}.git", self.forge.port, self.name)
+        format!(
+            "http://127.0.0.1:{}/{USER}/{}.git",
+            self.forge.port, self.name
+        )
     }
 
     /// Returns the path of the repository in the API.
@@ -173,7 +253,8 @@ impl GiteaRepo<'_> {
         let mut git = git::command(&self.folder);
         git.args(args);
         for role in ["AUTHOR", "COMMITTER"] {
-            git.env(format!("GIT_{role}_NAME"), USER).env(format!("GIT_{role}_EMAIL"), "bot@example.test");
+            git.env(format!("GIT_{role}_NAME"), USER)
+                .env(format!("GIT_{role}_EMAIL"), "bot@example.test");
             // Use the real time, because leeward compares commit times with those of live Backups.
             git.env_remove(format!("GIT_{role}_DATE"));
         }
@@ -184,7 +265,8 @@ impl GiteaRepo<'_> {
     pub(crate) fn push(&self, files: &FileTree, message: &str) -> Result<String, String> {
         for (path, text) in files {
             let path = self.folder.join(path);
-            std::fs::create_dir_all(path.parent().expect("a file has a folder")).map_err(|error| error.to_string())?;
+            std::fs::create_dir_all(path.parent().expect("a file has a folder"))
+                .map_err(|error| error.to_string())?;
             std::fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))?;
         }
         self.git(&["add", "-A"])?;
@@ -196,20 +278,28 @@ impl GiteaRepo<'_> {
 
     /// Waits until Gitea has processed the first push. Until then its API knows no branches or pull requests.
     pub(crate) fn wait_until_not_empty(&self) -> Result<(), String> {
-        wait_until(Duration::from_secs(30), || match self.forge.api("GET", &self.api_path(), None)? {
-            repository if repository["empty"] == json!(false) => Ok(()),
-            other => Err(format!("still empty: {other}")),
+        wait_until(Duration::from_secs(30), || {
+            match self.forge.api("GET", &self.api_path(), None)? {
+                repository if repository["empty"] == json!(false) => Ok(()),
+                other => Err(format!("still empty: {other}")),
+            }
         })
     }
 
     /// Opens a pull request from `branch` into `main`, merges it, and returns its number.
     pub(crate) fn merge(&self, branch: &str, title: &str) -> Result<u64, String> {
         let body = json!({"title": title, "head": branch, "base": "main"});
-        let pull = self.forge.api("POST", &format!("{}/pulls", self.api_path()), Some(&body))?;
-        let number = pull["number"].as_u64().ok_or(format!("no number: {pull}"))?;
+        let pull = self
+            .forge
+            .api("POST", &format!("{}/pulls", self.api_path()), Some(&body))?;
+        let number = pull["number"]
+            .as_u64()
+            .ok_or(format!("no number: {pull}"))?;
         let path = format!("{}/pulls/{number}/merge", self.api_path());
         // Gitea checks for conflicts in the background, and refuses to merge until it has finished.
-        wait_until(Duration::from_secs(30), || self.forge.api("POST", &path, Some(&json!({"Do": "merge"}))))?;
+        wait_until(Duration::from_secs(30), || {
+            self.forge.api("POST", &path, Some(&json!({"Do": "merge"})))
+        })?;
         Ok(number)
     }
 }
@@ -232,8 +322,18 @@ fn render_config(folder: &str, assets: &str, user: &str, port: u16) -> String {
 
 /// Runs a command and returns its stdout, or all its output as the error.
 fn capture_stdout(command: &mut Command) -> Result<String, String> {
-    let Output { status, stdout, stderr } = command.output().map_err(|error| format!("{command:?}: {error}"))?;
+    let Output {
+        status,
+        stdout,
+        stderr,
+    } = command
+        .output()
+        .map_err(|error| format!("{command:?}: {error}"))?;
     let stdout = String::from_utf8_lossy(&stdout);
     let stderr = String::from_utf8_lossy(&stderr);
-    if status.success() { Ok(stdout.into_owned()) } else { Err(format!("{command:?}: {status}: {stdout}{stderr}")) }
+    if status.success() {
+        Ok(stdout.into_owned())
+    } else {
+        Err(format!("{command:?}: {status}: {stdout}{stderr}"))
+    }
 }

@@ -23,20 +23,37 @@ pub(crate) fn request(
     body: Option<&Value>,
 ) -> Result<ClientResponse, String> {
     let body = body.map(Value::to_string).unwrap_or_default();
-    let credentials = authorization.map(|value| format!("Authorization: {value}\r\n")).unwrap_or_default();
+    let credentials = authorization
+        .map(|value| format!("Authorization: {value}\r\n"))
+        .unwrap_or_default();
     let head = format!("{method} {path} HTTP/1.0\r\nHost: 127.0.0.1:{port}\r\n{credentials}");
-    let text = format!("{head}Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+    let text = format!(
+        "{head}Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
 
     let response = exchange(port, &text).map_err(|error| format!("{method} {path}: {error}"))?;
-    let (head, body) = response.split_once("\r\n\r\n").ok_or(format!("{method} {path}: no answer"))?;
-    let status = head.split(' ').nth(1).and_then(|status| status.parse().ok());
-    Ok(ClientResponse { status: status.ok_or(format!("{method} {path}: {head}"))?, body: body.to_owned() })
+    let (head, body) = response
+        .split_once("\r\n\r\n")
+        .ok_or(format!("{method} {path}: no answer"))?;
+    let status = head
+        .split(' ')
+        .nth(1)
+        .and_then(|status| status.parse().ok());
+    Ok(ClientResponse {
+        status: status.ok_or(format!("{method} {path}: {head}"))?,
+        body: body.to_owned(),
+    })
 }
 
 /// Checks that a GET of `path` returns a 2xx status.
 pub(crate) fn check_health(port: u16, path: &str) -> Result<(), String> {
     let response = request(port, "GET", path, None, None)?;
-    if (200..300).contains(&response.status) { Ok(()) } else { Err(format!("{path}: {response:?}")) }
+    if (200..300).contains(&response.status) {
+        Ok(())
+    } else {
+        Err(format!("{path}: {response:?}"))
+    }
 }
 
 /// Sends `text` and reads until the server closes the connection.

@@ -40,7 +40,12 @@ impl ControlPlane {
         let authority = TestCa::new(&pki);
         authority.sign(
             "server",
-            &CertificateUsage::Server(&["127.0.0.1", "localhost", "kubernetes.default.svc", "10.96.0.1"]),
+            &CertificateUsage::Server(&[
+                "127.0.0.1",
+                "localhost",
+                "kubernetes.default.svc",
+                "10.96.0.1",
+            ]),
         );
         let admin = authority.sign("admin", &CertificateUsage::Client(Some("system:masters")));
 
@@ -52,7 +57,10 @@ impl ControlPlane {
         let (proxy, proxy_port) = start_proxy(sandbox, &kubeconfig)?;
         let manager = match program::path("kube-controller-manager") {
             Some(_) => {
-                let pair = authority.sign("system:kube-controller-manager", &CertificateUsage::Client(None));
+                let pair = authority.sign(
+                    "system:kube-controller-manager",
+                    &CertificateUsage::Client(None),
+                );
                 let config = sandbox.path().join("manager.kubeconfig");
                 write_kubeconfig(&config, &pki, port, &pair);
                 Some(ServerProcess::start(
@@ -65,13 +73,31 @@ impl ControlPlane {
         };
         let server = RwLock::new(Some(server));
         let sandbox = Arc::clone(sandbox);
-        Ok(Self { manager, proxy, server, etcd, kubeconfig, api_port: port, etcd_url, proxy_port, sandbox })
+        Ok(Self {
+            manager,
+            proxy,
+            server,
+            etcd,
+            kubeconfig,
+            api_port: port,
+            etcd_url,
+            proxy_port,
+            sandbox,
+        })
     }
 
     /// Waits until the controller manager has created the default service account.
     pub(crate) fn wait_for_controllers(&self) -> Result<(), String> {
-        wait_until(START_TIMEOUT, || self.kubectl(&["get", "serviceaccount", "default"])).map(drop).map_err(|error| {
-            let log = self.manager.as_ref().map(ServerProcess::log_tail).unwrap_or_default();
+        wait_until(START_TIMEOUT, || {
+            self.kubectl(&["get", "serviceaccount", "default"])
+        })
+        .map(drop)
+        .map_err(|error| {
+            let log = self
+                .manager
+                .as_ref()
+                .map(ServerProcess::log_tail)
+                .unwrap_or_default();
             format!("{error}\n{log}")
         })
     }
@@ -113,10 +139,20 @@ impl ControlPlane {
     }
 
     /// Lists the objects with a label. `collection` has the form `GROUP/VERSION/namespaces/NAMESPACE/PLURAL`.
-    pub(crate) fn list_by_label(&self, collection: &str, label: &str, value: &str) -> Result<Vec<Value>, String> {
+    pub(crate) fn list_by_label(
+        &self,
+        collection: &str,
+        label: &str,
+        value: &str,
+    ) -> Result<Vec<Value>, String> {
         let label = label.replace('/', "%2F");
-        let list = self.read(&format!("/apis/{collection}?labelSelector={label}%3D{value}"))?;
-        list["items"].as_array().cloned().ok_or(format!("no list: {list}"))
+        let list = self.read(&format!(
+            "/apis/{collection}?labelSelector={label}%3D{value}"
+        ))?;
+        list["items"]
+            .as_array()
+            .cloned()
+            .ok_or(format!("no list: {list}"))
     }
 
     /// Like [`Self::kubectl`], with `input` on stdin.
@@ -132,7 +168,10 @@ impl ControlPlane {
 
     /// Applies the CRDs in the given files or folders, and waits until they are established.
     pub(crate) fn install_crds(&self, paths: &[&Path]) -> Result<(), String> {
-        let paths: Vec<String> = paths.iter().map(|path| format!("--filename={}", path.display())).collect();
+        let paths: Vec<String> = paths
+            .iter()
+            .map(|path| format!("--filename={}", path.display()))
+            .collect();
         let mut args = vec!["apply", "--server-side", "-o", "name"];
         args.extend(paths.iter().map(String::as_str));
         let names = self.kubectl(&args)?;
@@ -144,7 +183,11 @@ impl ControlPlane {
     }
 
     pub(crate) fn create_namespace(&self, name: &str) -> Result<(), String> {
-        self.apply(&json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}).to_string()).map(drop)
+        self.apply(
+            &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
+                .to_string(),
+        )
+        .map(drop)
     }
 
     /// Stops the API server and leaves the other processes running.
@@ -156,7 +199,12 @@ impl ControlPlane {
     pub(crate) fn restart_api_server(&self) -> Result<(), String> {
         let mut server = self.server.write().unwrap();
         *server = None;
-        *server = Some(start_api_server(&self.sandbox, &self.kubeconfig, self.api_port, &self.etcd_url)?);
+        *server = Some(start_api_server(
+            &self.sandbox,
+            &self.kubeconfig,
+            self.api_port,
+            &self.etcd_url,
+        )?);
         Ok(())
     }
 
@@ -185,9 +233,21 @@ fn start_etcd(sandbox: &Arc<Sandbox>) -> Result<(ServerProcess, String), String>
     let peer_url = format!("http://127.0.0.1:{peer}");
 
     let mut etcd = program_command(sandbox, "etcd")?;
-    etcd.arg("--data-dir").arg(sandbox.folder("etcd")).args(["--unsafe-no-fsync", "--log-level=warn"]);
-    etcd.args(["--listen-client-urls", &client_url, "--advertise-client-urls", &client_url]);
-    etcd.args(["--listen-peer-urls", &peer_url, "--initial-advertise-peer-urls", &peer_url]);
+    etcd.arg("--data-dir")
+        .arg(sandbox.folder("etcd"))
+        .args(["--unsafe-no-fsync", "--log-level=warn"]);
+    etcd.args([
+        "--listen-client-urls",
+        &client_url,
+        "--advertise-client-urls",
+        &client_url,
+    ]);
+    etcd.args([
+        "--listen-peer-urls",
+        &peer_url,
+        "--initial-advertise-peer-urls",
+        &peer_url,
+    ]);
     etcd.arg(format!("--initial-cluster=default={peer_url}"));
 
     let mut etcd = ServerProcess::start(sandbox, "etcd", etcd)?;
@@ -199,7 +259,9 @@ fn start_etcd(sandbox: &Arc<Sandbox>) -> Result<(ServerProcess, String), String>
 fn start_proxy(sandbox: &Arc<Sandbox>, kubeconfig: &Path) -> Result<(ServerProcess, u16), String> {
     let port = free_port();
     let mut proxy = program_command(sandbox, "kubectl")?;
-    proxy.env("KUBECONFIG", kubeconfig).args(["proxy", &format!("--port={port}")]);
+    proxy
+        .env("KUBECONFIG", kubeconfig)
+        .args(["proxy", &format!("--port={port}")]);
     let mut proxy = ServerProcess::start(sandbox, "kubectl-proxy", proxy)?;
     proxy.wait_until_ready(START_TIMEOUT, || check_health(port, "/readyz"))?;
     Ok((proxy, port))
@@ -219,7 +281,12 @@ fn start_api_server(
     Ok(server)
 }
 
-fn api_server_command(sandbox: &Arc<Sandbox>, pki: &Path, etcd_url: &str, port: u16) -> Result<Command, String> {
+fn api_server_command(
+    sandbox: &Arc<Sandbox>,
+    pki: &Path,
+    etcd_url: &str,
+    port: u16,
+) -> Result<Command, String> {
     let file = |name: &str| pki.join(name).display().to_string();
     let mut server = program_command(sandbox, "kube-apiserver")?;
     // Keep the testbed within the memory of a small machine.
@@ -235,7 +302,10 @@ fn api_server_command(sandbox: &Arc<Sandbox>, pki: &Path, etcd_url: &str, port: 
         "--allow-privileged=true",
         "--service-account-issuer=https://kubernetes.default.svc",
         &format!("--service-account-key-file={}", file("accounts.pub")),
-        &format!("--service-account-signing-key-file={}", file("accounts.key")),
+        &format!(
+            "--service-account-signing-key-file={}",
+            file("accounts.key")
+        ),
         &format!("--client-ca-file={}", file("ca.crt")),
         &format!("--tls-cert-file={}", file("server.crt")),
         &format!("--tls-private-key-file={}", file("server.key")),
@@ -244,7 +314,11 @@ fn api_server_command(sandbox: &Arc<Sandbox>, pki: &Path, etcd_url: &str, port: 
     Ok(server)
 }
 
-fn controller_manager_command(sandbox: &Arc<Sandbox>, pki: &Path, kubeconfig: &Path) -> Result<Command, String> {
+fn controller_manager_command(
+    sandbox: &Arc<Sandbox>,
+    pki: &Path,
+    kubeconfig: &Path,
+) -> Result<Command, String> {
     let file = |name: &str| pki.join(name).display().to_string();
     let config = kubeconfig.display();
     let mut manager = program_command(sandbox, "kube-controller-manager")?;
@@ -259,7 +333,10 @@ fn controller_manager_command(sandbox: &Arc<Sandbox>, pki: &Path, kubeconfig: &P
         "--node-monitor-grace-period=1h",
         "--use-service-account-credentials",
         &format!("--root-ca-file={}", file("ca.crt")),
-        &format!("--service-account-private-key-file={}", file("accounts.key")),
+        &format!(
+            "--service-account-private-key-file={}",
+            file("accounts.key")
+        ),
         &format!("--cert-dir={}", sandbox.folder("manager").display()),
     ]);
     Ok(manager)
@@ -267,7 +344,11 @@ fn controller_manager_command(sandbox: &Arc<Sandbox>, pki: &Path, kubeconfig: &P
 
 /// Writes a kubeconfig whose only context, `bed`, authenticates with a client certificate.
 fn write_kubeconfig(path: &Path, pki: &Path, port: u16, pair: &CertificateAndKey) {
-    let name = path.file_stem().expect("a file has a name").to_string_lossy().into_owned();
+    let name = path
+        .file_stem()
+        .expect("a file has a name")
+        .to_string_lossy()
+        .into_owned();
     let certificate = pki.join(format!("{name}-client.crt"));
     let key = pki.join(format!("{name}-client.key"));
     std::fs::write(&certificate, &pair.certificate).unwrap();
@@ -283,14 +364,26 @@ fn write_kubeconfig(path: &Path, pki: &Path, port: u16, pair: &CertificateAndKey
     std::fs::write(path, config.to_string()).unwrap();
 }
 
-fn run_kubectl(sandbox: &Sandbox, kubeconfig: &Path, args: &[&str], input: Option<&str>) -> Result<String, String> {
+fn run_kubectl(
+    sandbox: &Sandbox,
+    kubeconfig: &Path,
+    args: &[&str],
+    input: Option<&str>,
+) -> Result<String, String> {
     let mut kubectl = program_command(sandbox, "kubectl")?;
-    kubectl.args(args).env("KUBECONFIG", kubeconfig).env("HOME", sandbox.folder("home"));
+    kubectl
+        .args(args)
+        .env("KUBECONFIG", kubeconfig)
+        .env("HOME", sandbox.folder("home"));
     let output = output_with_input(&mut kubectl, input.unwrap_or_default().as_bytes());
 
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     if output.status.success() {
         return Ok(text(&output.stdout));
     }
-    Err(format!("`kubectl {}`: {}", args.join(" "), text(&output.stderr).trim()))
+    Err(format!(
+        "`kubectl {}`: {}",
+        args.join(" "),
+        text(&output.stderr).trim()
+    ))
 }

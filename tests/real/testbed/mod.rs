@@ -69,12 +69,18 @@ impl Testbed {
 
     /// Returns the general API server.
     pub(crate) fn kubernetes(&self) -> &Arc<ControlPlane> {
-        get_or_start("Kubernetes", &self.kubernetes, || ControlPlane::start(&self.sandbox).map(Arc::new))
+        get_or_start("Kubernetes", &self.kubernetes, || {
+            ControlPlane::start(&self.sandbox).map(Arc::new)
+        })
     }
 
     /// Returns the API server of the `preview` tests.
     pub(crate) fn preview_env(&self) -> &PreviewEnv {
-        get_or_start("the preview's Kubernetes", &self.preview_env, PreviewEnv::start)
+        get_or_start(
+            "the preview's Kubernetes",
+            &self.preview_env,
+            PreviewEnv::start,
+        )
     }
 
     /// Returns the PXC operator, which has its own API server.
@@ -99,25 +105,33 @@ impl Testbed {
     }
 
     pub(crate) fn gitea(&self) -> &GiteaServer {
-        get_or_start("Gitea", &self.gitea, || GiteaServer::start(&self.sandbox, "gitea"))
+        get_or_start("Gitea", &self.gitea, || {
+            GiteaServer::start(&self.sandbox, "gitea")
+        })
     }
 
     /// Returns Flux on the general API server.
     pub(crate) fn flux(&self) -> &FluxControllers {
         let cluster = self.kubernetes();
-        get_or_start("Flux", &self.flux, || FluxControllers::start(&self.sandbox, cluster))
+        get_or_start("Flux", &self.flux, || {
+            FluxControllers::start(&self.sandbox, cluster)
+        })
     }
 
     /// Returns Argo CD on the general API server.
     pub(crate) fn argo(&self) -> &ArgoCd {
         let cluster = self.kubernetes();
-        get_or_start("Argo CD", &self.argo, || ArgoCd::start(&self.sandbox, cluster))
+        get_or_start("Argo CD", &self.argo, || {
+            ArgoCd::start(&self.sandbox, cluster)
+        })
     }
 
     /// Returns a `leeward` command that runs in `folder` as administrator of the general API server.
     pub(crate) fn leeward(&self, folder: &Path) -> Command {
         let mut command = clean_command(&self.sandbox, env!("CARGO_BIN_EXE_leeward"));
-        command.current_dir(folder).env("KUBECONFIG", self.kubernetes().kubeconfig());
+        command
+            .current_dir(folder)
+            .env("KUBECONFIG", self.kubernetes().kubeconfig());
         command
     }
 
@@ -127,7 +141,11 @@ impl Testbed {
     }
 
     /// Starts a server for one test.
-    pub(crate) fn start_process(&self, name: &'static str, command: Command) -> Result<ServerProcess, String> {
+    pub(crate) fn start_process(
+        &self,
+        name: &'static str,
+        command: Command,
+    ) -> Result<ServerProcess, String> {
         ServerProcess::start(&self.sandbox, name, command)
     }
 
@@ -148,14 +166,40 @@ impl Testbed {
 
     /// Returns the name and the memory in MiB of each shared process.
     pub(crate) fn memory_usage(&self) -> Vec<(&'static str, u64)> {
-        let mut usage = if_running(&self.kubernetes).map(|cluster| cluster.memory_usage()).unwrap_or_default();
-        usage.extend(if_running(&self.preview_env).map(|stage| stage.kubernetes.memory_usage()).unwrap_or_default());
-        usage.extend(if_running(&self.operator).map(RunningOperator::memory_usage).unwrap_or_default());
-        usage.extend(if_running(&self.operator_argo).into_iter().flat_map(ArgoCd::memory_usage));
-        usage.extend(if_running(&self.operator_flux).into_iter().flat_map(FluxControllers::memory_usage));
+        let mut usage = if_running(&self.kubernetes)
+            .map(|cluster| cluster.memory_usage())
+            .unwrap_or_default();
+        usage.extend(
+            if_running(&self.preview_env)
+                .map(|stage| stage.kubernetes.memory_usage())
+                .unwrap_or_default(),
+        );
+        usage.extend(
+            if_running(&self.operator)
+                .map(RunningOperator::memory_usage)
+                .unwrap_or_default(),
+        );
+        usage.extend(
+            if_running(&self.operator_argo)
+                .into_iter()
+                .flat_map(ArgoCd::memory_usage),
+        );
+        usage.extend(
+            if_running(&self.operator_flux)
+                .into_iter()
+                .flat_map(FluxControllers::memory_usage),
+        );
         usage.extend(if_running(&self.gitea).map(GiteaServer::memory_usage));
-        usage.extend(if_running(&self.flux).into_iter().flat_map(FluxControllers::memory_usage));
-        usage.extend(if_running(&self.argo).into_iter().flat_map(ArgoCd::memory_usage));
+        usage.extend(
+            if_running(&self.flux)
+                .into_iter()
+                .flat_map(FluxControllers::memory_usage),
+        );
+        usage.extend(
+            if_running(&self.argo)
+                .into_iter()
+                .flat_map(ArgoCd::memory_usage),
+        );
         usage
     }
 }
@@ -171,7 +215,10 @@ impl Drop for Testbed {
 }
 
 /// Returns a component, and starts it on first use. If the start failed, every test that uses the component fails.
-#[expect(clippy::print_stdout, reason = "the run reports how long each start took")]
+#[expect(
+    clippy::print_stdout,
+    reason = "the run reports how long each start took"
+)]
 fn get_or_start<'a, T>(
     name: &str,
     slot: &'a OnceLock<Result<T, String>>,
@@ -180,10 +227,16 @@ fn get_or_start<'a, T>(
     let component = slot.get_or_init(|| {
         let started = Instant::now();
         let component = start();
-        println!("{name}: {} after {:.1?}", if component.is_ok() { "up" } else { "down" }, started.elapsed());
+        println!(
+            "{name}: {} after {:.1?}",
+            if component.is_ok() { "up" } else { "down" },
+            started.elapsed()
+        );
         component
     });
-    component.as_ref().unwrap_or_else(|error| panic!("{name}: {error}"))
+    component
+        .as_ref()
+        .unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
 /// Returns the component if it has started successfully.

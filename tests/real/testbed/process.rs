@@ -32,7 +32,9 @@ pub(crate) struct ServerProcess {
 
 /// Returns a [`clean_command`] for one of the programs that `tests/real/run` installs.
 pub(crate) fn program_command(sandbox: &Sandbox, program: &str) -> Result<Command, String> {
-    let path = program::path(program).ok_or(format!("no program `{program}`: `tests/real/run` installs it"))?;
+    let path = program::path(program).ok_or(format!(
+        "no program `{program}`: `tests/real/run` installs it"
+    ))?;
     Ok(clean_command(sandbox, path))
 }
 
@@ -40,8 +42,14 @@ pub(crate) fn program_command(sandbox: &Sandbox, program: &str) -> Result<Comman
 pub(crate) fn clean_command(sandbox: &Sandbox, program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     command.env_clear().current_dir(sandbox.path());
-    command.env("PATH", search_path()).env("LC_ALL", "C.UTF-8").env("GIT_CONFIG_NOSYSTEM", "1");
-    command.env("HOME", sandbox.folder("home")).env("TMPDIR", sandbox.folder("tmp")).env("GIT_TERMINAL_PROMPT", "0");
+    command
+        .env("PATH", search_path())
+        .env("LC_ALL", "C.UTF-8")
+        .env("GIT_CONFIG_NOSYSTEM", "1");
+    command
+        .env("HOME", sandbox.folder("home"))
+        .env("TMPDIR", sandbox.folder("tmp"))
+        .env("GIT_TERMINAL_PROMPT", "0");
     command
 }
 
@@ -53,22 +61,42 @@ pub(crate) fn run_checked(command: &mut Command) -> String {
 }
 
 /// Returns the `PATH` of the test binary.
-#[expect(clippy::disallowed_methods, reason = "tests find programs such as `git` through the environment")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "tests find programs such as `git` through the environment"
+)]
 pub(crate) fn search_path() -> String {
     std::env::var("PATH").unwrap_or_default()
 }
 
 impl ServerProcess {
     /// Starts a server. `name` names its log file and must be unique in the sandbox.
-    pub(crate) fn start(sandbox: &Arc<Sandbox>, name: &'static str, mut command: Command) -> Result<Self, String> {
+    pub(crate) fn start(
+        sandbox: &Arc<Sandbox>,
+        name: &'static str,
+        mut command: Command,
+    ) -> Result<Self, String> {
         let log = sandbox.folder("log").join(format!("{name}.log"));
         let stdout = File::create(&log).map_err(|error| format!("no log for `{name}`: {error}"))?;
-        let stderr = stdout.try_clone().map_err(|error| format!("no log for `{name}`: {error}"))?;
+        let stderr = stdout
+            .try_clone()
+            .map_err(|error| format!("no log for `{name}`: {error}"))?;
 
-        command.stdin(Stdio::null()).stdout(stdout).stderr(stderr).process_group(0);
-        let child = command.spawn().map_err(|error| format!("`{name}` does not start: {error}"))?;
+        command
+            .stdin(Stdio::null())
+            .stdout(stdout)
+            .stderr(stderr)
+            .process_group(0);
+        let child = command
+            .spawn()
+            .map_err(|error| format!("`{name}` does not start: {error}"))?;
         sandbox.register(Pid::from_child(&child));
-        Ok(Self { name, child, log, sandbox: Arc::clone(sandbox) })
+        Ok(Self {
+            name,
+            child,
+            log,
+            sandbox: Arc::clone(sandbox),
+        })
     }
 
     /// Waits until `probe` succeeds.
@@ -84,14 +112,22 @@ impl ServerProcess {
         let child = &mut self.child;
         let result = wait_until(timeout, || {
             exit_status = child.try_wait().map_err(|error| error.to_string())?;
-            if exit_status.is_some() { Ok(()) } else { probe() }
+            if exit_status.is_some() {
+                Ok(())
+            } else {
+                probe()
+            }
         });
         let error = match (exit_status, result) {
             (None, Ok(())) => return Ok(()),
             (Some(status), _) => format!("ended: {status}"),
             (None, Err(error)) => error,
         };
-        Err(format!("`{}` is not ready: {error}\n--- the end of its log ---\n{}", self.name, read_tail(&self.log)))
+        Err(format!(
+            "`{}` is not ready: {error}\n--- the end of its log ---\n{}",
+            self.name,
+            read_tail(&self.log)
+        ))
     }
 
     pub(crate) fn has_exited(&mut self) -> bool {
@@ -111,19 +147,26 @@ impl ServerProcess {
             log.read_to_end(&mut bytes).map(|_| bytes)
         };
         let mut bytes = read().map_err(|error| format!("{}: {error}", self.log.display()))?;
-        bytes.truncate(bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |newline| newline + 1));
+        bytes.truncate(
+            bytes
+                .iter()
+                .rposition(|byte| *byte == b'\n')
+                .map_or(0, |newline| newline + 1),
+        );
         *offset += bytes.len() as u64;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
     /// Sends a signal to the server's process group.
     pub(crate) fn signal(&self, signal: Signal) -> Result<(), String> {
-        kill_process_group(Pid::from_child(&self.child), signal).map_err(|error| format!("`{}`: {error}", self.name))
+        kill_process_group(Pid::from_child(&self.child), signal)
+            .map_err(|error| format!("`{}`: {error}", self.name))
     }
 
     /// Returns the server's name and its proportional set size (PSS) in MiB.
     pub(crate) fn memory_usage(&self) -> (&'static str, u64) {
-        let rollup = std::fs::read_to_string(format!("/proc/{}/smaps_rollup", self.child.id())).unwrap_or_default();
+        let rollup = std::fs::read_to_string(format!("/proc/{}/smaps_rollup", self.child.id()))
+            .unwrap_or_default();
         let line = rollup.lines().find_map(|line| line.strip_prefix("Pss:"));
         let kib = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
         (self.name, kib.unwrap_or_default() / 1024)
@@ -147,7 +190,9 @@ impl Drop for ServerProcess {
 
 /// Returns the complete lines within the last [`LOG_TAIL_BYTES`] of a file.
 fn read_tail(path: &Path) -> String {
-    let text = std::fs::read(path).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default();
+    let text = std::fs::read(path)
+        .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+        .unwrap_or_default();
     let cut = text.len().saturating_sub(LOG_TAIL_BYTES);
 
     match text.bytes().skip(cut).position(|byte| byte == b'\n') {

@@ -17,13 +17,17 @@ pub(crate) fn path(name: &str) -> Option<PathBuf> {
     folders.extend(folder_from_env("LEEWARD_TESTBED_BIN"));
 
     let mut candidates = folders.iter().map(|folder| folder.join(name));
-    candidates.find(|path| path.is_file()).or_else(|| find_installed(name))
+    candidates
+        .find(|path| path.is_file())
+        .or_else(|| find_installed(name))
 }
 
 /// Returns the folder with the CRDs or templates that `tools/build.sh` copied from a program's source.
 pub(crate) fn assets(name: &str) -> Option<PathBuf> {
     let programs = [path(name), find_installed(name)].into_iter().flatten();
-    programs.map(|program| program.with_file_name("beside")).find(|folder| folder.is_dir())
+    programs
+        .map(|program| program.with_file_name("beside"))
+        .find(|folder| folder.is_dir())
 }
 
 fn find_installed(name: &str) -> Option<PathBuf> {
@@ -33,12 +37,25 @@ fn find_installed(name: &str) -> Option<PathBuf> {
     let run_script = || {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/tools/install.sh");
         let output = Command::new(script).args(["--find", name]).output().ok()?;
-        output.status.success().then(|| PathBuf::from(String::from_utf8_lossy(&output.stdout).trim()))
+        output
+            .status
+            .success()
+            .then(|| PathBuf::from(String::from_utf8_lossy(&output.stdout).trim()))
     };
-    CACHE.lock().unwrap().entry(name.to_owned()).or_insert_with(run_script).clone()
+    CACHE
+        .lock()
+        .unwrap()
+        .entry(name.to_owned())
+        .or_insert_with(run_script)
+        .clone()
 }
 
-#[expect(clippy::disallowed_methods, reason = "tests find programs through the environment")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "tests find programs through the environment"
+)]
 fn folder_from_env(variable: &str) -> Option<PathBuf> {
-    std::env::var_os(variable).filter(|value| !value.is_empty()).map(PathBuf::from)
+    std::env::var_os(variable)
+        .filter(|value| !value.is_empty())
+        .map(PathBuf::from)
 }

@@ -8,7 +8,9 @@ use serde_json::{Value, json};
 
 use crate::testbed::Testbed;
 use crate::testbed::merge_patch::merge_patch;
-use crate::testbed::operator::{CLUSTER, PodExit, RunningOperator, START_TIMEOUT, SharedAccess, cluster_manifest};
+use crate::testbed::operator::{
+    CLUSTER, PodExit, RunningOperator, START_TIMEOUT, SharedAccess, cluster_manifest,
+};
 use crate::testbed::process::{run_checked, search_path};
 use crate::testbed::program;
 use crate::testbed::wait::wait_until;
@@ -32,12 +34,26 @@ impl<'a> PxcCluster<'a> {
         let (access, namespace) = operator.create_namespace().unwrap();
         for name in ["keys", "other-keys"] {
             let secret = ["create", "secret", "generic", name, "-n", &namespace];
-            let keys = ["--from-literal=AWS_ACCESS_KEY_ID=a", "--from-literal=AWS_SECRET_ACCESS_KEY=b"];
-            operator.kubernetes.kubectl(&[&secret[..], &keys].concat()).unwrap();
+            let keys = [
+                "--from-literal=AWS_ACCESS_KEY_ID=a",
+                "--from-literal=AWS_SECRET_ACCESS_KEY=b",
+            ];
+            operator
+                .kubernetes
+                .kubectl(&[&secret[..], &keys].concat())
+                .unwrap();
         }
-        let mut manifest = yaml::parse_documents(&cluster_manifest(&namespace)).unwrap().remove(0);
+        let mut manifest = yaml::parse_documents(&cluster_manifest(&namespace))
+            .unwrap()
+            .remove(0);
         merge_patch(&mut manifest["spec"], spec_patch);
-        Self { testbed, operator, namespace, manifest, access: Some(access) }
+        Self {
+            testbed,
+            operator,
+            namespace,
+            manifest,
+            access: Some(access),
+        }
     }
 
     /// Creates a one-node cluster with `backup_patch` merged into `spec.backup`, and waits until it is ready.
@@ -47,8 +63,13 @@ impl<'a> PxcCluster<'a> {
             testbed,
             &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": {"pxcSize": true, "proxySize": true}, "backup": backup_patch}),
         );
-        pxc.operator.kubernetes.apply(&pxc.manifest.to_string()).unwrap();
-        pxc.operator.wait_for_cluster(&pxc.namespace, "ready").unwrap();
+        pxc.operator
+            .kubernetes
+            .apply(&pxc.manifest.to_string())
+            .unwrap();
+        pxc.operator
+            .wait_for_cluster(&pxc.namespace, "ready")
+            .unwrap();
         pxc
     }
 
@@ -61,21 +82,37 @@ impl<'a> PxcCluster<'a> {
     /// Merges a patch into `spec.backup` of the live cluster.
     pub(crate) fn patch_backup_spec(&self, backup_patch: &Value) {
         let patch = json!({"spec": {"backup": backup_patch}}).to_string();
-        let args = ["patch", "pxc", CLUSTER, "-n", &self.namespace, "--type=merge", "-p", &patch];
+        let args = [
+            "patch",
+            "pxc",
+            CLUSTER,
+            "-n",
+            &self.namespace,
+            "--type=merge",
+            "-p",
+            &patch,
+        ];
         self.operator.kubernetes.kubectl(&args).unwrap();
     }
 
     /// Waits until the cluster has this `status.state`, and returns it.
     pub(crate) fn wait_for_state(&self, state: &str) -> Value {
-        self.operator.wait_for_cluster(&self.namespace, state).unwrap()
+        self.operator
+            .wait_for_cluster(&self.namespace, state)
+            .unwrap()
     }
 
     /// Waits until the cluster is ready and the operator has observed its latest generation. Returns the cluster.
     pub(crate) fn wait_until_reconciled(&self) -> Value {
         let result = wait_until(START_TIMEOUT, || {
             let live = self.operator.wait_for_cluster(&self.namespace, "ready")?;
-            let is_observed = live["status"]["observedGeneration"] == live["metadata"]["generation"];
-            if is_observed { Ok(live) } else { Err(live["status"].to_string()) }
+            let is_observed =
+                live["status"]["observedGeneration"] == live["metadata"]["generation"];
+            if is_observed {
+                Ok(live)
+            } else {
+                Err(live["status"].to_string())
+            }
         });
         result.unwrap()
     }
@@ -83,7 +120,10 @@ impl<'a> PxcCluster<'a> {
     pub(crate) fn wait_until_deployment_deleted(&self, name: &str) {
         let result = wait_until(START_TIMEOUT, || {
             let deployments = self.list("/apis/apps/v1", "deployments")?;
-            if deployments.iter().any(|deployment| deployment["metadata"]["name"] == name) {
+            if deployments
+                .iter()
+                .any(|deployment| deployment["metadata"]["name"] == name)
+            {
                 Err(format!("`{name}` is there"))
             } else {
                 Ok(())
@@ -94,47 +134,82 @@ impl<'a> PxcCluster<'a> {
 
     /// Lists the namespace's objects of one resource. `group` is an API path such as `/apis/apps/v1`.
     pub(crate) fn list(&self, group: &str, plural: &str) -> Result<Vec<Value>, String> {
-        let list = self.operator.kubernetes.read(&format!("{group}/namespaces/{}/{plural}", self.namespace))?;
-        list["items"].as_array().cloned().ok_or(format!("no list: {list}"))
+        let list = self
+            .operator
+            .kubernetes
+            .read(&format!("{group}/namespaces/{}/{plural}", self.namespace))?;
+        list["items"]
+            .as_array()
+            .cloned()
+            .ok_or(format!("no list: {list}"))
     }
 
     pub(crate) fn backups(&self) -> Vec<Value> {
-        self.list("/apis/pxc.percona.com/v1", "perconaxtradbclusterbackups").unwrap()
+        self.list("/apis/pxc.percona.com/v1", "perconaxtradbclusterbackups")
+            .unwrap()
     }
 
     /// Polls the list of Backups until `find` returns a value.
-    pub(crate) fn poll_backups<T>(&self, timeout: Duration, find: impl Fn(&[Value]) -> Option<T>) -> T {
+    pub(crate) fn poll_backups<T>(
+        &self,
+        timeout: Duration,
+        find: impl Fn(&[Value]) -> Option<T>,
+    ) -> T {
         let found = wait_until(timeout, || {
             let backups = self.backups();
             find(&backups).ok_or_else(|| format!("Backups: {}", json!(backups)))
         });
-        found.map_err(|error| format!("{error}\n--- the operator's log ---\n{}", self.operator.log_tail())).unwrap()
+        found
+            .map_err(|error| {
+                format!(
+                    "{error}\n--- the operator's log ---\n{}",
+                    self.operator.log_tail()
+                )
+            })
+            .unwrap()
     }
 
     /// Waits until a schedule has created a Backup on `storage`, and returns it.
     pub(crate) fn wait_for_scheduled_backup(&self, schedule: &str, storage: &str) -> Value {
         self.poll_backups(SCHEDULE_TIMEOUT, |backups| {
-            let is_wanted =
-                |backup: &&Value| is_from_schedule(backup, schedule) && backup["spec"]["storageName"] == storage;
+            let is_wanted = |backup: &&Value| {
+                is_from_schedule(backup, schedule) && backup["spec"]["storageName"] == storage
+            };
             backups.iter().find(is_wanted).cloned()
         })
     }
 
     /// Ends a Backup's pod successfully, and returns the Backup once it has succeeded. Nothing is uploaded.
     pub(crate) fn complete_backup(&self, name: &str) -> Value {
-        let pod = self.operator.wait_for_backup_pod(&self.namespace, name).unwrap();
-        self.operator.terminate_pod(&pod, PodExit::Succeeded).unwrap();
-        self.operator.wait_for_backup(&self.namespace, name, "Succeeded").unwrap()
+        let pod = self
+            .operator
+            .wait_for_backup_pod(&self.namespace, name)
+            .unwrap();
+        self.operator
+            .terminate_pod(&pod, PodExit::Succeeded)
+            .unwrap();
+        self.operator
+            .wait_for_backup(&self.namespace, name, "Succeeded")
+            .unwrap()
     }
 
     /// Creates an on-demand Backup.
     pub(crate) fn create_backup(&self, name: &str, storage: &str) {
-        self.operator.create_backup(&self.namespace, name, storage).unwrap();
+        self.operator
+            .create_backup(&self.namespace, name, storage)
+            .unwrap();
     }
 
     /// Deletes a Backup, and does not wait until it is gone.
     pub(crate) fn delete_backup(&self, backup: &str) {
-        let args = ["delete", "pxc-backup", backup, "-n", &self.namespace, "--wait=false"];
+        let args = [
+            "delete",
+            "pxc-backup",
+            backup,
+            "-n",
+            &self.namespace,
+            "--wait=false",
+        ];
         self.operator.kubernetes.kubectl(&args).unwrap();
     }
 
@@ -148,7 +223,10 @@ impl<'a> PxcCluster<'a> {
         let kubectl = program::path("kubectl").unwrap();
         let path = format!("{}:{}", kubectl.parent().unwrap().display(), search_path());
         let mut shell = self.testbed.command("sh");
-        shell.args(["-c", command]).env("PATH", path).env("KUBECONFIG", self.operator.kubernetes.kubeconfig());
+        shell
+            .args(["-c", command])
+            .env("PATH", path)
+            .env("KUBECONFIG", self.operator.kubernetes.kubeconfig());
         run_checked(&mut shell);
     }
 
@@ -157,8 +235,14 @@ impl<'a> PxcCluster<'a> {
         let mut offset = 0;
         let logged = wait_until(SCHEDULE_TIMEOUT, || {
             let lines = self.operator.read_log_from(&mut offset)?;
-            let is_logged = lines.lines().any(|line| parts.iter().all(|part| line.contains(part)));
-            if is_logged { Ok(()) } else { Err(format!("{parts:?} is not in\n{}", self.operator.log_tail())) }
+            let is_logged = lines
+                .lines()
+                .any(|line| parts.iter().all(|part| line.contains(part)));
+            if is_logged {
+                Ok(())
+            } else {
+                Err(format!("{parts:?} is not in\n{}", self.operator.log_tail()))
+            }
         });
         logged.unwrap();
     }
@@ -167,8 +251,14 @@ impl<'a> PxcCluster<'a> {
 impl Drop for PxcCluster<'_> {
     fn drop(&mut self) {
         // The operator reconciles one cluster at a time, so leftover clusters would slow down other tests.
-        let _ignored =
-            self.operator.kubernetes.kubectl(&["delete", "pxc", CLUSTER, "-n", &self.namespace, "--wait=false"]);
+        let _ignored = self.operator.kubernetes.kubectl(&[
+            "delete",
+            "pxc",
+            CLUSTER,
+            "-n",
+            &self.namespace,
+            "--wait=false",
+        ]);
     }
 }
 

@@ -8,7 +8,9 @@ use crate::testbed::kubernetes::ControlPlane;
 /// Installs the CRDs of operator 1.20.0 from the shared test data.
 pub(crate) fn install_crds(cluster: &ControlPlane) {
     let crds = data::operator_files().join("1.20.0/charts/pxc-operator/crds/crd.yaml");
-    cluster.install_crds(&[&crds]).expect("the API server accepts the CRDs");
+    cluster
+        .install_crds(&[&crds])
+        .expect("the API server accepts the CRDs");
 }
 
 /// Reads a file of an operator release, such as `1.19.0/deploy/cr.yaml`.
@@ -35,7 +37,18 @@ pub(crate) fn create_backup(cluster: &ControlPlane, backup: &Value) {
 
     let status = json!({"status": backup["status"]}).to_string();
     cluster
-        .kubectl_with_input(&["patch", "-f", "-", "--subresource=status", "--type=merge", "-p", &status], &manifest)
+        .kubectl_with_input(
+            &[
+                "patch",
+                "-f",
+                "-",
+                "--subresource=status",
+                "--type=merge",
+                "-p",
+                &status,
+            ],
+            &manifest,
+        )
         .unwrap();
 }
 

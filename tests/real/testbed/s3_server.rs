@@ -63,8 +63,18 @@ pub(crate) type KeyAndSize = (String, u64);
 
 impl S3Server {
     /// Starts a server. `name` must be unique in the sandbox.
-    pub(crate) fn start(sandbox: &Arc<Sandbox>, name: &'static str, options: S3Options) -> Result<Self, String> {
-        let mut minio = Self { process: None, name, port: free_port(), options, sandbox: Arc::clone(sandbox) };
+    pub(crate) fn start(
+        sandbox: &Arc<Sandbox>,
+        name: &'static str,
+        options: S3Options,
+    ) -> Result<Self, String> {
+        let mut minio = Self {
+            process: None,
+            name,
+            port: free_port(),
+            options,
+            sandbox: Arc::clone(sandbox),
+        };
         minio.restart()?;
         Ok(minio)
     }
@@ -78,11 +88,14 @@ impl S3Server {
             _ if self.options.software != S3Software::Minio => {
                 process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?
             }
-            (_, Drives::Missing) => {
-                process.wait_until_ready(START_TIMEOUT, || check_health(port, "/minio/health/live"))?
+            (_, Drives::Missing) => process
+                .wait_until_ready(START_TIMEOUT, || check_health(port, "/minio/health/live"))?,
+            (None, _) => process.wait_until_ready(START_TIMEOUT, || {
+                check_health(port, "/minio/health/cluster")
+            })?,
+            (Some(_), _) => {
+                process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?
             }
-            (None, _) => process.wait_until_ready(START_TIMEOUT, || check_health(port, "/minio/health/cluster"))?,
-            (Some(_), _) => process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?,
         }
         self.process = Some(process);
         Ok(())
@@ -95,17 +108,27 @@ impl S3Server {
 
     /// Freezes the server, so that connections are accepted but get no response.
     pub(crate) fn pause(&self) -> Result<(), String> {
-        self.process.as_ref().ok_or("it is down")?.signal(rustix::process::Signal::STOP)
+        self.process
+            .as_ref()
+            .ok_or("it is down")?
+            .signal(rustix::process::Signal::STOP)
     }
 
     /// Undoes [`Self::pause`].
     pub(crate) fn unpause(&self) -> Result<(), String> {
-        self.process.as_ref().ok_or("it is down")?.signal(rustix::process::Signal::CONT)
+        self.process
+            .as_ref()
+            .ok_or("it is down")?
+            .signal(rustix::process::Signal::CONT)
     }
 
     /// Returns the server's URL.
     pub(crate) fn endpoint(&self) -> String {
-        let scheme = if self.options.certificate.is_some() { "https" } else { "http" };
+        let scheme = if self.options.certificate.is_some() {
+            "https"
+        } else {
+            "http"
+        };
         format!("{scheme}://127.0.0.1:{}", self.port)
     }
 
@@ -115,11 +138,13 @@ impl S3Server {
 
     /// Creates a bucket unless it exists.
     pub(crate) fn create_bucket(&self, name: &str) -> Result<(), String> {
-        self.mc(&["mb", "--ignore-existing", &format!("it/{name}")]).map(drop)
+        self.mc(&["mb", "--ignore-existing", &format!("it/{name}")])
+            .map(drop)
     }
 
     pub(crate) fn put(&self, bucket: &str, key: &str, bytes: &[u8]) -> Result<(), String> {
-        self.mc_with_input(&["pipe", &format!("it/{bucket}/{key}")], bytes).map(drop)
+        self.mc_with_input(&["pipe", &format!("it/{bucket}/{key}")], bytes)
+            .map(drop)
     }
 
     pub(crate) fn remove(&self, bucket: &str, key: &str) -> Result<(), String> {
@@ -130,11 +155,21 @@ impl S3Server {
     pub(crate) fn objects(&self, bucket: &str, prefix: &str) -> Result<Vec<KeyAndSize>, String> {
         let listing = self.mc(&["ls", "--recursive", "--json", &format!("it/{bucket}/")])?;
         let parse_line = |line: &str| {
-            let value: Value = serde_json::from_str(line).map_err(|error| format!("{line}: {error}"))?;
-            let key = value["key"].as_str().ok_or(format!("no key: {line}"))?.to_owned();
-            Ok((key, value["size"].as_u64().ok_or(format!("no size: {line}"))?))
+            let value: Value =
+                serde_json::from_str(line).map_err(|error| format!("{line}: {error}"))?;
+            let key = value["key"]
+                .as_str()
+                .ok_or(format!("no key: {line}"))?
+                .to_owned();
+            Ok((
+                key,
+                value["size"].as_u64().ok_or(format!("no size: {line}"))?,
+            ))
         };
-        let mut objects = listing.lines().map(parse_line).collect::<Result<Vec<KeyAndSize>, String>>()?;
+        let mut objects = listing
+            .lines()
+            .map(parse_line)
+            .collect::<Result<Vec<KeyAndSize>, String>>()?;
         objects.retain(|(key, _)| key.starts_with(prefix));
         objects.sort();
         Ok(objects)
@@ -143,15 +178,25 @@ impl S3Server {
     /// Creates or replaces a policy.
     pub(crate) fn set_policy(&self, name: &str, statements: &Value) -> Result<(), String> {
         let file = self.folder("policies").join(format!("{name}.json"));
-        let text = serde_json::json!({"Version": "2012-10-17", "Statement": statements}).to_string();
+        let text =
+            serde_json::json!({"Version": "2012-10-17", "Statement": statements}).to_string();
         std::fs::write(&file, text).map_err(|error| error.to_string())?;
-        self.mc(&["admin", "policy", "create", "it", name, &file.display().to_string()]).map(drop)
+        self.mc(&[
+            "admin",
+            "policy",
+            "create",
+            "it",
+            name,
+            &file.display().to_string(),
+        ])
+        .map(drop)
     }
 
     /// Creates a user and attaches a policy, such as `readwrite`.
     pub(crate) fn create_user(&self, key: &str, secret: &str, policy: &str) -> Result<(), String> {
         self.mc(&["admin", "user", "add", "it", key, secret])?;
-        self.mc(&["admin", "policy", "attach", "it", policy, "--user", key]).map(drop)
+        self.mc(&["admin", "policy", "attach", "it", policy, "--user", key])
+            .map(drop)
     }
 
     /// Runs `mc` as the administrator and returns its stdout.
@@ -165,7 +210,8 @@ impl S3Server {
         let (scheme, host) = endpoint.split_once("://").unwrap();
 
         let mut mc = program_command(&self.sandbox, "mc")?;
-        mc.env("MC_HOST_it", format!("{scheme}://{key}:{secret}@{host}")).env("MC_CONFIG_DIR", self.folder("mc"));
+        mc.env("MC_HOST_it", format!("{scheme}://{key}:{secret}@{host}"))
+            .env("MC_CONFIG_DIR", self.folder("mc"));
         mc.args(["--quiet", "--disable-pager", "--insecure"]);
         Ok(mc)
     }
@@ -173,15 +219,23 @@ impl S3Server {
     /// Like [`Self::mc`], with `input` on stdin.
     fn mc_with_input(&self, args: &[&str], input: &[u8]) -> Result<String, String> {
         let mut mc = self.client(ROOT_USER, ROOT_SECRET)?;
-        mc.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        mc.args(args)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         let describe = |error: String| format!("mc {}: {error}", args.join(" "));
         let mut child = mc.spawn().map_err(|error| describe(error.to_string()))?;
         let written = child.stdin.take().expect("it is piped").write_all(input);
-        let output = child.wait_with_output().map_err(|error| describe(error.to_string()))?;
+        let output = child
+            .wait_with_output()
+            .map_err(|error| describe(error.to_string()))?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         match (output.status.success(), written) {
             (true, Ok(())) => Ok(text),
-            (_, written) => Err(describe(format!("{text}{} {written:?}", String::from_utf8_lossy(&output.stderr)))),
+            (_, written) => Err(describe(format!(
+                "{text}{} {written:?}",
+                String::from_utf8_lossy(&output.stderr)
+            ))),
         }
     }
 
@@ -196,9 +250,16 @@ impl S3Server {
     }
 
     fn server_command(&self) -> Result<Command, String> {
-        let environment = self.options.environment.iter().map(|(name, value)| (name, value));
+        let environment = self
+            .options
+            .environment
+            .iter()
+            .map(|(name, value)| (name, value));
         if self.options.software != S3Software::Minio {
-            let mut other = self.options.software.server_command(&self.sandbox, self.port, &self.drive(1))?;
+            let mut other =
+                self.options
+                    .software
+                    .server_command(&self.sandbox, self.port, &self.drive(1))?;
             other.envs(environment);
             return Ok(other);
         }
@@ -214,13 +275,18 @@ impl S3Server {
             minio
         };
         let address = format!("127.0.0.1:{}", self.port);
-        server.args(["server", "--quiet", "--address", &address, "--certs-dir"]).arg(self.write_certificates()?);
+        server
+            .args(["server", "--quiet", "--address", &address, "--certs-dir"])
+            .arg(self.write_certificates()?);
         server
             .env("HOME", self.folder("home"))
             .env("MINIO_ROOT_USER", ROOT_USER)
             .env("MINIO_ROOT_PASSWORD", ROOT_SECRET);
         // Only in CI mode does MinIO accept folders on one filesystem as separate drives.
-        server.env("MINIO_CI_CD", "1").env("MINIO_BROWSER", "off").env("MINIO_UPDATE", "off");
+        server
+            .env("MINIO_CI_CD", "1")
+            .env("MINIO_BROWSER", "off")
+            .env("MINIO_UPDATE", "off");
         server.envs(environment);
         match self.options.drives {
             Drives::One | Drives::Small => server.arg(self.drive(1)),
@@ -229,8 +295,15 @@ impl S3Server {
                 let peer = free_port();
                 // Without this, MinIO in a container waits for a non-loopback address.
                 server.env("_MINIO_SERVER_LOCAL", &address);
-                let drive_url = |port: u16, number| format!("http://127.0.0.1:{port}{}", self.drive(number).display());
-                server.args([drive_url(self.port, 1), drive_url(self.port, 2), drive_url(peer, 3), drive_url(peer, 4)])
+                let drive_url = |port: u16, number| {
+                    format!("http://127.0.0.1:{port}{}", self.drive(number).display())
+                };
+                server.args([
+                    drive_url(self.port, 1),
+                    drive_url(self.port, 2),
+                    drive_url(peer, 3),
+                    drive_url(peer, 4),
+                ])
             }
         };
         Ok(server)
@@ -250,8 +323,10 @@ impl S3Server {
 
 /// Waits until MinIO's health check reports that the write quorum is present (`true`) or lost (`false`).
 pub(crate) fn wait_for_quorum(minio: &S3Server, wanted: bool) -> Result<(), String> {
-    wait_until(START_TIMEOUT, || match (check_health(minio.port(), "/minio/health/cluster"), wanted) {
-        (Ok(()), true) | (Err(_), false) => Ok(()),
-        (other, _) => Err(format!("{other:?}")),
+    wait_until(START_TIMEOUT, || {
+        match (check_health(minio.port(), "/minio/health/cluster"), wanted) {
+            (Ok(()), true) | (Err(_), false) => Ok(()),
+            (other, _) => Err(format!("{other:?}")),
+        }
     })
 }

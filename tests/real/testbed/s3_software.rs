@@ -49,7 +49,12 @@ impl S3Software {
     }
 
     /// Returns the command for a server that listens on `port` and stores its objects in `folder`.
-    pub(crate) fn server_command(self, sandbox: &Sandbox, port: u16, folder: &Path) -> Result<Command, String> {
+    pub(crate) fn server_command(
+        self,
+        sandbox: &Sandbox,
+        port: u16,
+        folder: &Path,
+    ) -> Result<Command, String> {
         let program = program_command(sandbox, self.program())?;
         match self {
             Self::Minio => Err("MinIO is started with its drives".to_owned()),
@@ -61,28 +66,42 @@ impl S3Software {
 }
 
 fn versity_command(mut server: Command, port: u16, folder: &Path) -> Command {
-    server.env("ROOT_ACCESS_KEY", ROOT_USER).env("ROOT_SECRET_KEY", ROOT_SECRET).env("VGW_REGION", REGION);
-    server.args(["--port", &format!("127.0.0.1:{port}"), "posix"]).arg(folder);
+    server
+        .env("ROOT_ACCESS_KEY", ROOT_USER)
+        .env("ROOT_SECRET_KEY", ROOT_SECRET)
+        .env("VGW_REGION", REGION);
+    server
+        .args(["--port", &format!("127.0.0.1:{port}"), "posix"])
+        .arg(folder);
     server
 }
 
 fn seaweed_command(sandbox: &Sandbox, program: &Command, port: u16, folder: &Path) -> Command {
     let mut server = clean_command(sandbox, "sh");
-    server.args(["-c", SEAWEED_WRAPPER, "sh"]).arg(program.get_program()).args([
-        "-logtostderr",
-        "server",
-        "-filer",
-        "-s3",
+    server
+        .args(["-c", SEAWEED_WRAPPER, "sh"])
+        .arg(program.get_program())
+        .args(["-logtostderr", "server", "-filer", "-s3"]);
+    server
+        .env("AWS_ACCESS_KEY_ID", ROOT_USER)
+        .env("AWS_SECRET_ACCESS_KEY", ROOT_SECRET);
+    server.args([
+        "-ip=127.0.0.1",
+        "-ip.bind=127.0.0.1",
+        "-master.telemetry=false",
+        "-s3.port.iceberg=0",
     ]);
-    server.env("AWS_ACCESS_KEY_ID", ROOT_USER).env("AWS_SECRET_ACCESS_KEY", ROOT_SECRET);
-    server.args(["-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-s3.port.iceberg=0"]);
     let mut ports = vec![port.to_string()];
     for flag in SEAWEED_PORT_FLAGS {
         let port = free_port().to_string();
         server.arg(format!("-{flag}={port}"));
         ports.push(port);
     }
-    server.arg(format!("-s3.port={port}")).arg("-dir").arg(folder).env("PORTS", ports.join(" "));
+    server
+        .arg(format!("-s3.port={port}"))
+        .arg("-dir")
+        .arg(folder)
+        .env("PORTS", ports.join(" "));
     server
 }
 
@@ -96,7 +115,12 @@ fn garage_command(mut server: Command, port: u16, folder: &Path) -> Result<Comma
         free_port()
     );
     std::fs::write(&file, text).map_err(|error| format!("{}: {error}", file.display()))?;
-    server.env("GARAGE_DEFAULT_ACCESS_KEY", ROOT_USER).env("GARAGE_DEFAULT_SECRET_KEY", ROOT_SECRET);
-    server.arg("-c").arg(file).args(["server", "--single-node", "--default-access-key"]);
+    server
+        .env("GARAGE_DEFAULT_ACCESS_KEY", ROOT_USER)
+        .env("GARAGE_DEFAULT_SECRET_KEY", ROOT_SECRET);
+    server
+        .arg("-c")
+        .arg(file)
+        .args(["server", "--single-node", "--default-access-key"]);
     Ok(server)
 }

@@ -37,12 +37,24 @@ pub(crate) struct Sandbox {
 
 impl Sandbox {
     pub(crate) fn new() -> Self {
-        let folder = tempfile::Builder::new().prefix("leeward-bed-").tempdir().unwrap();
+        let folder = tempfile::Builder::new()
+            .prefix("leeward-bed-")
+            .tempdir()
+            .unwrap();
         let mut watchdog = Command::new("sh");
-        watchdog.args(["-c", WATCHDOG, "watchdog"]).arg(folder.path()).stdin(Stdio::piped()).process_group(0);
+        watchdog
+            .args(["-c", WATCHDOG, "watchdog"])
+            .arg(folder.path())
+            .stdin(Stdio::piped())
+            .process_group(0);
         let mut watchdog = watchdog.spawn().unwrap();
         let pipe = Mutex::new(watchdog.stdin.take());
-        Self { groups: Mutex::default(), pipe, watchdog: Mutex::new(watchdog), folder }
+        Self {
+            groups: Mutex::default(),
+            pipe,
+            watchdog: Mutex::new(watchdog),
+            folder,
+        }
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -78,7 +90,10 @@ impl Sandbox {
 
     fn notify_watchdog(&self, line: &str) {
         let mut pipe = self.pipe.lock().unwrap();
-        pipe.as_mut().expect("open until the end").write_all(line.as_bytes()).expect("the watchdog listens");
+        pipe.as_mut()
+            .expect("open until the end")
+            .write_all(line.as_bytes())
+            .expect("the watchdog listens");
     }
 }
 

@@ -5,7 +5,9 @@
 use leeward::verify::{ArgoApplication, ControllerState, Outcome};
 use serde_json::{Value, json};
 
-use super::{ExpectedCheck, NEW_SIZE, OLD_SIZE, check_commit_applied, endless_hook, expect_result, files};
+use super::{
+    ExpectedCheck, NEW_SIZE, OLD_SIZE, check_commit_applied, endless_hook, expect_result, files,
+};
 use crate::controllers::config_map;
 use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
@@ -34,10 +36,15 @@ const FOLDERS: [&str; 10] = [
 /// The folder of a multi-source `Application`, whose first source is another repository.
 const MULTI_SOURCE: &str = "several";
 /// Expected before Argo CD has seen our commit.
-const BEFORE_REFRESH: ExpectedCheck<'_> = ("normal", Outcome::Waiting, "which does not have the change");
+const BEFORE_REFRESH: ExpectedCheck<'_> =
+    ("normal", Outcome::Waiting, "which does not have the change");
 /// Expected after a refresh without a sync.
 const AFTER_REFRESH: [ExpectedCheck<'_>; 2] = [
-    ("unsynced", Outcome::Failed, "and it does not sync by itself"),
+    (
+        "unsynced",
+        Outcome::Failed,
+        "and it does not sync by itself",
+    ),
     ("skipped", Outcome::Failed, "is skipped (`skip-reconcile`)"),
 ];
 /// Expected after a sync of our commit.
@@ -57,19 +64,30 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
     let argo = testbed.argo();
     let repository = testbed.gitea().create_repository(NAME).unwrap();
     for folder in FOLDERS.into_iter().chain([MULTI_SOURCE]) {
-        testbed.kubernetes().create_namespace(&format!("{NAME}-{folder}")).unwrap();
+        testbed
+            .kubernetes()
+            .create_namespace(&format!("{NAME}-{folder}"))
+            .unwrap();
     }
-    let first = repository.push(&repository_files(OLD_SIZE), "first").unwrap();
-    argo.deploy(&FOLDERS.map(|folder| folder_application(&repository, folder))).unwrap();
+    let first = repository
+        .push(&repository_files(OLD_SIZE), "first")
+        .unwrap();
+    argo.deploy(&FOLDERS.map(|folder| folder_application(&repository, folder)))
+        .unwrap();
     argo.sync(&repository, &first).unwrap();
 
     // Without its label, the testbed no longer waits for this Application.
     let skipped = json!({"metadata": {"annotations": {SKIP_RECONCILE: "true"}, "labels": null}});
     patch_application(testbed, "skipped", &skipped);
 
-    let our_commit = repository.push(&repository_files(NEW_SIZE), "ours").unwrap();
-    let expect =
-        |case: ExpectedCheck<'_>| expect_result(case, || check_folder(testbed, &repository, &our_commit, case.0));
+    let our_commit = repository
+        .push(&repository_files(NEW_SIZE), "ours")
+        .unwrap();
+    let expect = |case: ExpectedCheck<'_>| {
+        expect_result(case, || {
+            check_folder(testbed, &repository, &our_commit, case.0)
+        })
+    };
     expect(BEFORE_REFRESH);
 
     argo.refresh_status(&repository).unwrap();
@@ -97,15 +115,27 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
     expect((MULTI_SOURCE, Outcome::Passed, &our_commit[..7]));
 
     // Add an unrelated commit. All Applications see it, and one that skipped our commit syncs it.
-    let later_commit = repository.push(&[("README.md".to_owned(), "theirs".to_owned())].into(), "theirs").unwrap();
+    let later_commit = repository
+        .push(
+            &[("README.md".to_owned(), "theirs".to_owned())].into(),
+            "theirs",
+        )
+        .unwrap();
     argo.refresh_status(&repository).unwrap();
     sync(testbed, "later", &later_commit);
     expect(("later", Outcome::Passed, &later_commit[..7]));
     for folder in ["normal", "paths"] {
         expect((folder, Outcome::Passed, " synced "));
         let status = &live_application(testbed, folder).unwrap()["status"];
-        let revisions = [&status["sync"]["revision"], &status["operationState"]["syncResult"]["revision"]];
-        assert_eq!(revisions, [&json!(later_commit), &json!(our_commit)], "{folder}");
+        let revisions = [
+            &status["sync"]["revision"],
+            &status["operationState"]["syncResult"]["revision"],
+        ];
+        assert_eq!(
+            revisions,
+            [&json!(later_commit), &json!(our_commit)],
+            "{folder}"
+        );
     }
 }
 
@@ -114,30 +144,69 @@ fn repository_files(size: u8) -> FileTree {
     let folder_files = |folder: &str| {
         let namespace = format!("{NAME}-{folder}");
         let is_ours = size == NEW_SIZE;
-        let size = if folder == "refused" && is_ours { json!("many") } else { json!(size) };
+        let size = if folder == "refused" && is_ours {
+            json!("many")
+        } else {
+            json!(size)
+        };
         let hook = (folder == "running" && is_ours).then(|| endless_hook(&namespace));
-        files(folder, &namespace, &size, &hook.into_iter().collect::<Vec<_>>())
+        files(
+            folder,
+            &namespace,
+            &size,
+            &hook.into_iter().collect::<Vec<_>>(),
+        )
     };
-    FOLDERS.into_iter().chain([MULTI_SOURCE]).flat_map(folder_files).collect()
+    FOLDERS
+        .into_iter()
+        .chain([MULTI_SOURCE])
+        .flat_map(folder_files)
+        .collect()
 }
 
 fn folder_application(repository: &GiteaRepo<'_>, folder: &str) -> Value {
-    let mode = if folder == "server" { ArgoApplyMode::ServerSide } else { ArgoApplyMode::ClientSide };
+    let mode = if folder == "server" {
+        ArgoApplyMode::ServerSide
+    } else {
+        ArgoApplyMode::ClientSide
+    };
     let mut application = application(repository, folder, mode, ArgoSyncPolicy::Manual);
-    application["metadata"]["annotations"] = if folder == "paths" { json!({GENERATE_PATHS: "."}) } else { json!({}) };
+    application["metadata"]["annotations"] = if folder == "paths" {
+        json!({GENERATE_PATHS: "."})
+    } else {
+        json!({})
+    };
     application
 }
 
 /// Creates and syncs the multi-source `Application`. Its status has one revision for each source.
 fn sync_multi_source(testbed: &Testbed, repository: &GiteaRepo<'_>, our_commit: &str) {
-    let other_repository = testbed.gitea().create_repository(&format!("{NAME}-beside")).unwrap();
-    let their_commit =
-        other_repository.push(&config_map("beside", &format!("{NAME}-{MULTI_SOURCE}"), "one"), "theirs").unwrap();
-    let mut application = application(repository, MULTI_SOURCE, ArgoApplyMode::ClientSide, ArgoSyncPolicy::Manual);
-    let source = |url: String, path: &str| json!({"repoURL": url, "path": path, "targetRevision": "main"});
-    application["spec"]["sources"] =
-        json!([source(other_repository.url(), "beside"), source(repository.url(), MULTI_SOURCE)]);
-    application["spec"].as_object_mut().unwrap().remove("source");
+    let other_repository = testbed
+        .gitea()
+        .create_repository(&format!("{NAME}-beside"))
+        .unwrap();
+    let their_commit = other_repository
+        .push(
+            &config_map("beside", &format!("{NAME}-{MULTI_SOURCE}"), "one"),
+            "theirs",
+        )
+        .unwrap();
+    let mut application = application(
+        repository,
+        MULTI_SOURCE,
+        ArgoApplyMode::ClientSide,
+        ArgoSyncPolicy::Manual,
+    );
+    let source =
+        |url: String, path: &str| json!({"repoURL": url, "path": path, "targetRevision": "main"});
+    application["spec"]["sources"] = json!([
+        source(other_repository.url(), "beside"),
+        source(repository.url(), MULTI_SOURCE)
+    ]);
+    application["spec"]
+        .as_object_mut()
+        .unwrap()
+        .remove("source");
     application["metadata"]["labels"] = json!({});
     testbed.argo().deploy(&[application]).unwrap();
     patch_application(
@@ -149,11 +218,14 @@ fn sync_multi_source(testbed: &Testbed, repository: &GiteaRepo<'_>, our_commit: 
 
 /// Starts a sync without waiting for it. Two of the folders sync only one object.
 fn sync(testbed: &Testbed, folder: &str, revision: &str) {
-    let resource = |group: &str, kind: &str, name: &str| json!([{"group": group, "kind": kind, "name": name}]);
+    let resource =
+        |group: &str, kind: &str, name: &str| json!([{"group": group, "kind": kind, "name": name}]);
     let mut sync = json!({"revision": revision, "syncOptions": [format!("ServerSideApply={}", folder == "server")]});
     match folder {
         "only-configmap" => sync["resources"] = resource("", "ConfigMap", "beside"),
-        "only-cluster" => sync["resources"] = resource("pxc.percona.com", "PerconaXtraDBCluster", "db"),
+        "only-cluster" => {
+            sync["resources"] = resource("pxc.percona.com", "PerconaXtraDBCluster", "db")
+        }
         _ => {}
     }
     patch_application(testbed, folder, &json!({"operation": {"sync": sync}}));
@@ -163,7 +235,16 @@ fn sync(testbed: &Testbed, folder: &str, revision: &str) {
 fn patch_application(testbed: &Testbed, folder: &str, patch: &Value) {
     let name = deployer_name(NAME, folder);
     let patch = patch.to_string();
-    let args = ["patch", "-n", "argocd", "application", &name, "--type=merge", "-p", &patch];
+    let args = [
+        "patch",
+        "-n",
+        "argocd",
+        "application",
+        &name,
+        "--type=merge",
+        "-p",
+        &patch,
+    ];
     testbed.kubernetes().kubectl(&args).unwrap();
 }
 
@@ -174,11 +255,21 @@ fn check_folder(
     folder: &str,
 ) -> Result<leeward::verify::Check, String> {
     let object = live_application(testbed, folder)?;
-    let argo = ArgoApplication { object: &object, root: folder, cluster: "db" };
-    Ok(check_commit_applied(repository, our_commit, &ControllerState::Argo(argo)))
+    let argo = ArgoApplication {
+        object: &object,
+        root: folder,
+        cluster: "db",
+    };
+    Ok(check_commit_applied(
+        repository,
+        our_commit,
+        &ControllerState::Argo(argo),
+    ))
 }
 
 fn live_application(testbed: &Testbed, folder: &str) -> Result<Value, String> {
     let name = deployer_name(NAME, folder);
-    testbed.kubernetes().read(&format!("/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/{name}"))
+    testbed.kubernetes().read(&format!(
+        "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/{name}"
+    ))
 }

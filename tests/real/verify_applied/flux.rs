@@ -15,7 +15,11 @@ use crate::testbed::pxc_objects;
 const NAME: &str = "applied-flux";
 const FOLDERS: [&str; 5] = ["normal", "suspended", "broken", "refused", "unhealthy"];
 /// Expected before Flux has fetched our commit.
-const BEFORE_FETCH: ExpectedCheck<'_> = ("normal", Outcome::Waiting, "which does not have the change; its source");
+const BEFORE_FETCH: ExpectedCheck<'_> = (
+    "normal",
+    Outcome::Waiting,
+    "which does not have the change; its source",
+);
 /// Expected while the `GitRepository` is suspended.
 const SOURCE_SUSPENDED: ExpectedCheck<'_> = ("normal", Outcome::Failed, "is suspended");
 /// Expected after Flux has reconciled our commit.
@@ -33,19 +37,43 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
     let flux = testbed.flux();
     let repository = testbed.gitea().create_repository(NAME).unwrap();
     for folder in FOLDERS {
-        testbed.kubernetes().create_namespace(&format!("{NAME}-{folder}")).unwrap();
+        testbed
+            .kubernetes()
+            .create_namespace(&format!("{NAME}-{folder}"))
+            .unwrap();
     }
-    let first = repository.push(&repository_files(OLD_SIZE), "first").unwrap();
-    flux.deploy(&repository, &FOLDERS.map(|folder| kustomization(&repository, folder))).unwrap();
+    let first = repository
+        .push(&repository_files(OLD_SIZE), "first")
+        .unwrap();
+    flux.deploy(
+        &repository,
+        &FOLDERS.map(|folder| kustomization(&repository, folder)),
+    )
+    .unwrap();
     flux.reconcile(&repository, &first).unwrap();
 
-    patch(testbed, "kustomization", &deployer_name(NAME, "suspended"), &json!({"suspend": true}));
+    patch(
+        testbed,
+        "kustomization",
+        &deployer_name(NAME, "suspended"),
+        &json!({"suspend": true}),
+    );
     // This folder gets a Deployment that is applied but never becomes healthy, because there are no nodes.
-    patch(testbed, "kustomization", &deployer_name(NAME, "unhealthy"), &json!({"wait": true}));
+    patch(
+        testbed,
+        "kustomization",
+        &deployer_name(NAME, "unhealthy"),
+        &json!({"wait": true}),
+    );
 
-    let our_commit = repository.push(&repository_files(NEW_SIZE), "ours").unwrap();
-    let expect =
-        |case: ExpectedCheck<'_>| expect_result(case, || check_folder(testbed, &repository, &our_commit, case.0));
+    let our_commit = repository
+        .push(&repository_files(NEW_SIZE), "ours")
+        .unwrap();
+    let expect = |case: ExpectedCheck<'_>| {
+        expect_result(case, || {
+            check_folder(testbed, &repository, &our_commit, case.0)
+        })
+    };
     expect(BEFORE_FETCH);
 
     patch(testbed, "gitrepository", NAME, &json!({"suspend": true}));
@@ -54,10 +82,20 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
     patch(testbed, "gitrepository", NAME, &json!({"suspend": false}));
     flux.reconcile(&repository, &our_commit).unwrap();
     AFTER_RECONCILE.into_iter().for_each(expect);
-    patch(testbed, "kustomization", &deployer_name(NAME, "unhealthy"), &json!({"suspend": true}));
+    patch(
+        testbed,
+        "kustomization",
+        &deployer_name(NAME, "unhealthy"),
+        &json!({"suspend": true}),
+    );
 
     // Add an unrelated commit, so that ours is an ancestor of the applied revision.
-    let later_commit = repository.push(&[("README.md".to_owned(), "theirs".to_owned())].into(), "theirs").unwrap();
+    let later_commit = repository
+        .push(
+            &[("README.md".to_owned(), "theirs".to_owned())].into(),
+            "theirs",
+        )
+        .unwrap();
     flux.reconcile(&repository, &later_commit).unwrap();
     expect(("normal", Outcome::Passed, &later_commit[..7]));
 }
@@ -67,11 +105,23 @@ fn repository_files(size: u8) -> FileTree {
     let folder_files = |folder: &str| {
         let namespace = format!("{NAME}-{folder}");
         let is_ours = size == NEW_SIZE;
-        let size = if folder == "refused" && is_ours { json!("many") } else { json!(size) };
+        let size = if folder == "refused" && is_ours {
+            json!("many")
+        } else {
+            json!(size)
+        };
         let unhealthy = (folder == "unhealthy" && is_ours).then(|| deployment(&namespace));
-        let mut files = files(folder, &namespace, &size, &unhealthy.into_iter().collect::<Vec<_>>());
+        let mut files = files(
+            folder,
+            &namespace,
+            &size,
+            &unhealthy.into_iter().collect::<Vec<_>>(),
+        );
         if folder == "broken" && is_ours {
-            files.insert("broken/kustomization.yaml".to_owned(), "resources: [gone.yaml]\n".to_owned());
+            files.insert(
+                "broken/kustomization.yaml".to_owned(),
+                "resources: [gone.yaml]\n".to_owned(),
+            );
         }
         files
     };
@@ -80,8 +130,7 @@ fn repository_files(size: u8) -> FileTree {
 
 fn deployment(namespace: &str) -> Value {
     let labels = json!({"app": "never"});
-    let template =
-        json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "never", "image": "never"}]}});
+    let template = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "never", "image": "never"}]}});
     json!({
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "never", "namespace": namespace},
         "spec": {"selector": {"matchLabels": labels}, "template": template, "progressDeadlineSeconds": 1},
@@ -91,7 +140,19 @@ fn deployment(namespace: &str) -> Value {
 /// Merges a patch into the `spec` of a Flux object.
 fn patch(testbed: &Testbed, kind: &str, name: &str, spec: &Value) {
     let patch = json!({"spec": spec}).to_string();
-    testbed.kubernetes().kubectl(&["patch", "-n", "flux-system", kind, name, "--type=merge", "-p", &patch]).unwrap();
+    testbed
+        .kubernetes()
+        .kubectl(&[
+            "patch",
+            "-n",
+            "flux-system",
+            kind,
+            name,
+            "--type=merge",
+            "-p",
+            &patch,
+        ])
+        .unwrap();
 }
 
 fn check_folder(
@@ -100,13 +161,22 @@ fn check_folder(
     our_commit: &str,
     folder: &str,
 ) -> Result<Check, String> {
-    let read = |group: &str, name: &str| testbed.kubernetes().read(&format!("/apis/{group}/{name}"));
-    let object =
-        read("kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations", &deployer_name(NAME, folder))?;
-    let source = read("source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories", NAME)?;
+    let read =
+        |group: &str, name: &str| testbed.kubernetes().read(&format!("/apis/{group}/{name}"));
+    let object = read(
+        "kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations",
+        &deployer_name(NAME, folder),
+    )?;
+    let source = read(
+        "source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories",
+        NAME,
+    )?;
     Ok(check_commit_applied(
         repository,
         our_commit,
-        &ControllerState::Flux(FluxKustomization { object: &object, source: Some(&source) }),
+        &ControllerState::Flux(FluxKustomization {
+            object: &object,
+            source: Some(&source),
+        }),
     ))
 }

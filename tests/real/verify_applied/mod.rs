@@ -40,12 +40,18 @@ fn files(folder: &str, namespace: &str, size: &Value, extra: &[Value]) -> FileTr
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "beside", "namespace": namespace},
         "data": {"size": size.to_string()},
     });
-    let objects: Vec<Value> = [cluster, map].into_iter().chain(extra.iter().cloned()).collect();
+    let objects: Vec<Value> = [cluster, map]
+        .into_iter()
+        .chain(extra.iter().cloned())
+        .collect();
     let stream: Vec<String> = objects.iter().map(Value::to_string).collect();
     let kustomization = json!({"resources": ["all.yaml"]});
-    [("all.yaml", stream.join("\n---\n")), ("kustomization.yaml", kustomization.to_string())]
-        .map(|(name, text)| (format!("{folder}/{name}"), text))
-        .into()
+    [
+        ("all.yaml", stream.join("\n---\n")),
+        ("kustomization.yaml", kustomization.to_string()),
+    ]
+    .map(|(name, text)| (format!("{folder}/{name}"), text))
+    .into()
 }
 
 /// Returns a `PreSync` hook Job. It never finishes, because the cluster has no nodes.
@@ -81,14 +87,30 @@ fn expect_result(expected: ExpectedCheck<'_>, run_check: impl Fn() -> Result<Che
     let (folder, outcome, message) = expected;
     let result = wait_until(STATUS_TIMEOUT, || {
         let check = run_check()?;
-        assert!(outcome == Outcome::Passed || check.outcome != Outcome::Passed, "{folder}: {check:?}");
+        assert!(
+            outcome == Outcome::Passed || check.outcome != Outcome::Passed,
+            "{folder}: {check:?}"
+        );
         let is_expected = check.outcome == outcome && check.message.contains(message);
-        if is_expected { Ok(()) } else { Err(format!("{check:?}")) }
+        if is_expected {
+            Ok(())
+        } else {
+            Err(format!("{check:?}"))
+        }
     });
-    result.map_err(|error| format!("{folder}: {outcome:?}, {message}: {error}")).unwrap();
+    result
+        .map_err(|error| format!("{folder}: {outcome:?}, {message}: {error}"))
+        .unwrap();
 }
 
 /// Runs leeward's `applied` check.
-fn check_commit_applied(repository: &GiteaRepo<'_>, our_commit: &str, applier: &ControllerState<'_>) -> Check {
-    check_applied(applier, &find_ancestry(repository, our_commit, applier.commits()))
+fn check_commit_applied(
+    repository: &GiteaRepo<'_>,
+    our_commit: &str,
+    applier: &ControllerState<'_>,
+) -> Check {
+    check_applied(
+        applier,
+        &find_ancestry(repository, our_commit, applier.commits()),
+    )
 }

@@ -46,15 +46,17 @@ fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
     let second = env.spawn_verify(&TEST_BACKUP);
     env.wait_for_test_pod(1);
     second.kill();
-    env.verify(&[&TEST_BACKUP[..], &["--timeout", "2"]].concat()).assert_check(
-        1,
-        "backup",
-        "waiting",
-        &test_backup_name(1),
-    );
+    env.verify(&[&TEST_BACKUP[..], &["--timeout", "2"]].concat())
+        .assert_check(1, "backup", "waiting", &test_backup_name(1));
 
     let third = env.spawn_verify(&TEST_BACKUP);
-    let their_commit = env.repository.push(&[("README.md".to_owned(), "theirs".to_owned())].into(), "theirs").unwrap();
+    let their_commit = env
+        .repository
+        .push(
+            &[("README.md".to_owned(), "theirs".to_owned())].into(),
+            "theirs",
+        )
+        .unwrap();
     env.reconcile(&their_commit);
     env.complete_test_backup(1);
     third.wait().assert_passed();
@@ -62,7 +64,10 @@ fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
     env.spawn_verify(&TEST_BACKUP).kill();
     let again = env.verify(&TEST_BACKUP);
     again.assert_passed();
-    assert!(again.check("applied").1.contains(&their_commit[..7]), "{again:?}");
+    assert!(
+        again.check("applied").1.contains(&their_commit[..7]),
+        "{again:?}"
+    );
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
 }
 
@@ -71,7 +76,8 @@ fn flux_is_suspended(testbed: &Testbed, minio: &S3Server) {
     let env = FailoverEnv::deploy(testbed, minio, GitOpsController::Flux, TARGET_SECRET);
     env.patch_kustomization(&json!({"suspend": true}));
     let merged = env.merge_protect();
-    env.verify(&TEST_BACKUP).assert_check(1, "applied", "failed", "is suspended");
+    env.verify(&TEST_BACKUP)
+        .assert_check(1, "applied", "failed", "is suspended");
     assert_eq!(env.test_backups(), [""; 0]);
 
     env.patch_kustomization(&json!({"suspend": false}));
@@ -89,16 +95,24 @@ fn merge_is_reverted(testbed: &Testbed, minio: &S3Server) {
     let run = env.spawn_verify(&TEST_BACKUP);
     env.wait_for_test_pod(1);
     let revert = |flags: &[&str]| {
-        env.repository.git(&[&["revert", "--no-edit"], flags, &["HEAD"]].concat()).unwrap();
-        env.repository.git(&["push", "-q", "origin", "HEAD"]).unwrap();
+        env.repository
+            .git(&[&["revert", "--no-edit"], flags, &["HEAD"]].concat())
+            .unwrap();
+        env.repository
+            .git(&["push", "-q", "origin", "HEAD"])
+            .unwrap();
         env.reconcile(&env.pull_main());
     };
     // `-m 1` is needed to revert a merge commit.
     revert(&["-m", "1"]);
     run.wait().assert_check(1, "merged", "failed", "removed it");
     // The operator fails a running Backup whose storage was removed.
-    env.pxc.operator.wait_for_backup(&env.pxc.namespace, &test_backup_name(1), "Failed").unwrap();
-    env.verify(&TEST_BACKUP).assert_check(1, "merged", "failed", "removed it");
+    env.pxc
+        .operator
+        .wait_for_backup(&env.pxc.namespace, &test_backup_name(1), "Failed")
+        .unwrap();
+    env.verify(&TEST_BACKUP)
+        .assert_check(1, "merged", "failed", "removed it");
 
     // Revert the revert.
     revert(&[]);
@@ -114,11 +128,13 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
     env.reconcile(&env.merge_protect());
 
     // With access to Secrets, `verify` fails before it creates a Backup.
-    env.verify(&TEST_BACKUP).assert_check(1, "secret", "failed", MISSING_SECRET);
+    env.verify(&TEST_BACKUP)
+        .assert_check(1, "secret", "failed", MISSING_SECRET);
     assert_eq!(env.test_backups(), [""; 0]);
 
     let without_secrets = ["--test-backup", "--fetch", "--timeout", "45"];
-    env.verify(&without_secrets).assert_check(1, "backup", "waiting", "CreateContainerConfigError");
+    env.verify(&without_secrets)
+        .assert_check(1, "backup", "waiting", "CreateContainerConfigError");
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
 
     // A manual Backup exceeds the operator's own deadline.
@@ -127,7 +143,11 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
         "metadata": {"name": "late", "namespace": env.pxc.namespace},
         "spec": {"pxcCluster": "db", "storageName": "minio-b", "runningDeadlineSeconds": 5},
     });
-    env.pxc.operator.kubernetes.apply(&late.to_string()).unwrap();
+    env.pxc
+        .operator
+        .kubernetes
+        .apply(&late.to_string())
+        .unwrap();
     env.verify(&["--backup", "late", "--fetch"]).assert_check(
         1,
         "backup",
@@ -141,20 +161,35 @@ fn job_fails(testbed: &Testbed, minio: &S3Server) {
     let env = FailoverEnv::deploy(testbed, minio, GitOpsController::Flux, TARGET_SECRET);
     env.reconcile(&env.merge_protect());
     let causes = [
-        ("AccessKeyUnknown", include_str!("../../fixtures/logs/seen/AccessKeyUnknown/aws-1.17.txt")),
-        ("BucketMissing", include_str!("../../fixtures/logs/seen/BucketMissing/aws.txt")),
+        (
+            "AccessKeyUnknown",
+            include_str!("../../fixtures/logs/seen/AccessKeyUnknown/aws-1.17.txt"),
+        ),
+        (
+            "BucketMissing",
+            include_str!("../../fixtures/logs/seen/BucketMissing/aws.txt"),
+        ),
     ];
     for (number, (cause, log)) in (1..).zip(causes) {
         let run = env.spawn_verify(&TEST_BACKUP);
         let first = env.wait_for_test_pod(number);
         env.pxc.operator.set_pod_log(&first, log).unwrap();
-        env.pxc.operator.terminate_pod(&first, PodExit::Failed).unwrap();
+        env.pxc
+            .operator
+            .terminate_pod(&first, PodExit::Failed)
+            .unwrap();
         run.wait().assert_check(1, "backup", "failed", cause);
 
         let last = env.wait_for_test_pod(number);
         env.pxc.operator.set_pod_log(&last, log).unwrap();
-        env.pxc.operator.terminate_pod(&last, PodExit::Failed).unwrap();
-        env.pxc.operator.wait_for_backup(&env.pxc.namespace, &test_backup_name(number), "Failed").unwrap();
+        env.pxc
+            .operator
+            .terminate_pod(&last, PodExit::Failed)
+            .unwrap();
+        env.pxc
+            .operator
+            .wait_for_backup(&env.pxc.namespace, &test_backup_name(number), "Failed")
+            .unwrap();
     }
     let run = env.spawn_verify(&TEST_BACKUP);
     env.complete_test_backup(3);

@@ -62,30 +62,56 @@ impl<'a> FailoverEnv<'a> {
     ) -> Self {
         let single_node = json!({"size": 1});
         let unsafe_flags = json!({"pxcSize": true, "proxySize": true});
-        let pxc =
-            PxcCluster::new(testbed, &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": unsafe_flags}));
+        let pxc = PxcCluster::new(
+            testbed,
+            &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": unsafe_flags}),
+        );
 
         let keys =
             json!({"stringData": {"AWS_ACCESS_KEY_ID": ROOT_USER, "AWS_SECRET_ACCESS_KEY": ROOT_SECRET}}).to_string();
         let cluster = &pxc.operator.kubernetes;
         cluster
-            .kubectl(&["patch", "secret", TARGET_SECRET, "-n", &pxc.namespace, "--type=merge", "-p", &keys])
+            .kubectl(&[
+                "patch",
+                "secret",
+                TARGET_SECRET,
+                "-n",
+                &pxc.namespace,
+                "--type=merge",
+                "-p",
+                &keys,
+            ])
             .unwrap();
         minio.create_bucket(&pxc.namespace).unwrap();
 
         let repository = testbed.gitea().create_repository(&pxc.namespace).unwrap();
-        let mut tree: FileTree = files(&pxc.manifest).map(|(path, text)| (path.to_owned(), text)).into();
+        let mut tree: FileTree = files(&pxc.manifest)
+            .map(|(path, text)| (path.to_owned(), text))
+            .into();
         let target = json!({
             "type": "s3", "endpoint": minio.endpoint(), "bucket": pxc.namespace, "region": "us-east-1",
             "credentialsSecret": secret,
         });
-        tree.insert("leeward.yaml".to_owned(), json!({"version": 1, "targets": {"minio-b": target}}).to_string());
+        tree.insert(
+            "leeward.yaml".to_owned(),
+            json!({"version": 1, "targets": {"minio-b": target}}).to_string(),
+        );
         let first = repository.push(&tree, "first").unwrap();
 
-        let env = Self { pxc, repository, minio, controller, testbed };
+        let env = Self {
+            pxc,
+            repository,
+            minio,
+            controller,
+            testbed,
+        };
         let folders = [FOLDER];
         match controller {
-            GitOpsController::Flux => testbed.operator_flux().deploy_folders(&env.repository, &folders, &json!({})),
+            GitOpsController::Flux => {
+                testbed
+                    .operator_flux()
+                    .deploy_folders(&env.repository, &folders, &json!({}))
+            }
             GitOpsController::Argo => testbed.operator_argo().deploy_folders(
                 &env.repository,
                 &folders,
@@ -106,30 +132,55 @@ impl<'a> FailoverEnv<'a> {
 
     /// Proposes and merges stage `resume`, based on the Backup `confirmed`. The controller is not notified.
     pub(crate) fn merge_resume(&self, confirmed: &str) -> String {
-        self.propose("resume", &["--stage", "resume", "--confirmed-backup", confirmed])
+        self.propose(
+            "resume",
+            &["--stage", "resume", "--confirmed-backup", confirmed],
+        )
     }
 
     /// Proposes a stage, merges it, and returns the new tip of `main`.
     fn propose(&self, stage: &str, extra_args: &[&str]) -> String {
         self.repository.git(&["fetch", "-q", "origin"]).unwrap();
-        let propose = ["propose", "--cluster", CLUSTER, "--incident", INCIDENT, "--no-sign", "--push"];
-        run_checked(leeward(self.testbed, self.repository.folder()).args(propose).args(extra_args));
-        self.repository.merge(&format!("leeward/{INCIDENT}/{stage}"), stage).unwrap();
+        let propose = [
+            "propose",
+            "--cluster",
+            CLUSTER,
+            "--incident",
+            INCIDENT,
+            "--no-sign",
+            "--push",
+        ];
+        run_checked(
+            leeward(self.testbed, self.repository.folder())
+                .args(propose)
+                .args(extra_args),
+        );
+        self.repository
+            .merge(&format!("leeward/{INCIDENT}/{stage}"), stage)
+            .unwrap();
         self.pull_main()
     }
 
     /// Resets the work tree to the remote `main` and returns the commit id.
     pub(crate) fn pull_main(&self) -> String {
         self.repository.git(&["fetch", "-q", "origin"]).unwrap();
-        self.repository.git(&["reset", "-q", "--hard", "origin/main"]).unwrap();
+        self.repository
+            .git(&["reset", "-q", "--hard", "origin/main"])
+            .unwrap();
         self.repository.git(&["rev-parse", "HEAD"]).unwrap()
     }
 
     /// Makes the controller apply a revision, and waits for it.
     pub(crate) fn reconcile(&self, revision: &str) {
         let applied = match self.controller {
-            GitOpsController::Flux => self.testbed.operator_flux().reconcile(&self.repository, revision),
-            GitOpsController::Argo => self.testbed.operator_argo().sync(&self.repository, revision),
+            GitOpsController::Flux => self
+                .testbed
+                .operator_flux()
+                .reconcile(&self.repository, revision),
+            GitOpsController::Argo => self
+                .testbed
+                .operator_argo()
+                .sync(&self.repository, revision),
         };
         assert_eq!(applied.unwrap()[FOLDER], Ok(()));
     }
@@ -138,13 +189,24 @@ impl<'a> FailoverEnv<'a> {
     pub(crate) fn patch_kustomization(&self, spec: &Value) {
         let patch = json!({"spec": spec}).to_string();
         let deployer_name = crate::testbed::flux::deployer_name(&self.repository.name, FOLDER);
-        let args = ["patch", "-n", "flux-system", "kustomization", &deployer_name, "--type=merge", "-p", &patch];
+        let args = [
+            "patch",
+            "-n",
+            "flux-system",
+            "kustomization",
+            &deployer_name,
+            "--type=merge",
+            "-p",
+            &patch,
+        ];
         self.pxc.operator.kubernetes.kubectl(&args).unwrap();
     }
 
     fn verify_command(&self, extra_args: &[&str]) -> Command {
         let mut command = leeward(self.testbed, self.repository.folder());
-        command.args(["verify", "--incident", INCIDENT, "--format", "json"]).args(extra_args);
+        command
+            .args(["verify", "--incident", INCIDENT, "--format", "json"])
+            .args(extra_args);
         command.env("KUBECONFIG", self.pxc.operator.kubernetes.kubeconfig());
         command
     }
@@ -157,7 +219,10 @@ impl<'a> FailoverEnv<'a> {
     /// Starts `verify` in the background.
     pub(crate) fn spawn_verify(&self, extra_args: &[&str]) -> RunningVerify {
         let mut command = self.verify_command(extra_args);
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         RunningVerify(command.spawn().unwrap())
     }
 
@@ -173,20 +238,42 @@ impl<'a> FailoverEnv<'a> {
 
     /// Waits until the test backup with this number has a running pod, and returns the pod.
     pub(crate) fn wait_for_test_pod(&self, number: u8) -> Value {
-        self.pxc.operator.wait_for_backup_pod(&self.pxc.namespace, &test_backup_name(number)).unwrap()
+        self.pxc
+            .operator
+            .wait_for_backup_pod(&self.pxc.namespace, &test_backup_name(number))
+            .unwrap()
     }
 
     /// Uploads the objects of a test backup and ends its pod successfully.
     pub(crate) fn complete_test_backup(&self, number: u8) {
-        let path = format!("/apis/pxc.percona.com/v1/namespaces/{}/perconaxtradbclusterbackups", self.pxc.namespace);
+        let path = format!(
+            "/apis/pxc.percona.com/v1/namespaces/{}/perconaxtradbclusterbackups",
+            self.pxc.namespace
+        );
         let destination = wait_until(START_TIMEOUT, || {
-            let object = self.pxc.operator.kubernetes.read(&format!("{path}/{}", test_backup_name(number)))?;
-            object["status"]["destination"].as_str().map(str::to_owned).ok_or(object.to_string())
+            let object = self
+                .pxc
+                .operator
+                .kubernetes
+                .read(&format!("{path}/{}", test_backup_name(number)))?;
+            object["status"]["destination"]
+                .as_str()
+                .map(str::to_owned)
+                .ok_or(object.to_string())
         });
         let destination = destination.unwrap();
-        let (bucket, key) = destination.strip_prefix("s3://").unwrap().split_once('/').unwrap();
-        for (part, size) in [("/xtrabackup_info.00000000000000000000", 100), (".md5", 30_000)] {
-            self.minio.put(bucket, &format!("{key}{part}"), &vec![b'x'; size]).unwrap();
+        let (bucket, key) = destination
+            .strip_prefix("s3://")
+            .unwrap()
+            .split_once('/')
+            .unwrap();
+        for (part, size) in [
+            ("/xtrabackup_info.00000000000000000000", 100),
+            (".md5", 30_000),
+        ] {
+            self.minio
+                .put(bucket, &format!("{key}{part}"), &vec![b'x'; size])
+                .unwrap();
         }
         self.pxc.complete_backup(&test_backup_name(number));
     }
@@ -197,7 +284,11 @@ impl RunningVerify {
     pub(crate) fn kill(mut self) {
         self.0.kill().unwrap();
         let verdict = VerifyResult::from_output(&self.0.wait_with_output().unwrap());
-        assert_eq!((verdict.signal, &verdict.report), (Some(9), &Value::Null), "{verdict:?}");
+        assert_eq!(
+            (verdict.signal, &verdict.report),
+            (Some(9), &Value::Null),
+            "{verdict:?}"
+        );
     }
 
     pub(crate) fn wait(self) -> VerifyResult {
@@ -212,22 +303,41 @@ impl VerifyResult {
         assert!(!stderr.contains(ROOT_SECRET));
         assert!(!String::from_utf8_lossy(&output.stdout).contains(ROOT_SECRET));
 
-        Self { code: output.status.code(), signal: output.status.signal(), report, stderr }
+        Self {
+            code: output.status.code(),
+            signal: output.status.signal(),
+            report,
+            stderr,
+        }
     }
 
     /// Returns the outcome and the message of a check.
     pub(crate) fn check(&self, name: &str) -> (&str, &str) {
-        let checks = self.report["checks"].as_array().map(Vec::as_slice).unwrap_or_default();
+        let checks = self.report["checks"]
+            .as_array()
+            .map(Vec::as_slice)
+            .unwrap_or_default();
         let check = checks.iter().find(|check| check["name"] == name);
-        let text = |field: &str| check.and_then(|check| check[field].as_str()).unwrap_or_default();
+        let text = |field: &str| {
+            check
+                .and_then(|check| check[field].as_str())
+                .unwrap_or_default()
+        };
         (text("outcome"), text("fact"))
     }
 
     /// Asserts the exit code, the outcome of one check, and a part of its message.
     pub(crate) fn assert_check(&self, code: i32, check: &str, outcome: &str, message: &str) {
         let (actual_outcome, actual_message) = self.check(check);
-        assert_eq!((self.code, actual_outcome), (Some(code), outcome), "{check}: {self:#?}");
-        assert!(actual_message.contains(message), "{check} should say `{message}`: {self:#?}");
+        assert_eq!(
+            (self.code, actual_outcome),
+            (Some(code), outcome),
+            "{check}: {self:#?}"
+        );
+        assert!(
+            actual_message.contains(message),
+            "{check} should say `{message}`: {self:#?}"
+        );
     }
 
     /// Asserts exit code 0 and the verdict `passed`.

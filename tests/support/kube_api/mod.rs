@@ -59,11 +59,13 @@ impl ServerState {
             hook(&line, &mut self.store.objects);
         }
 
-        let response = self.routed_response(request).unwrap_or_else(|| match self.fallback {
-            Fallback::ObjectStore => self.store.handle(request),
-            Fallback::ObjectNotFound => responses::object_not_found(&request.path),
-            Fallback::PageNotFound => responses::page_not_found(),
-        });
+        let response = self
+            .routed_response(request)
+            .unwrap_or_else(|| match self.fallback {
+                Fallback::ObjectStore => self.store.handle(request),
+                Fallback::ObjectNotFound => responses::object_not_found(&request.path),
+                Fallback::PageNotFound => responses::page_not_found(),
+            });
 
         if self.drop_response_to == Some(line) {
             self.drop_response_to = None;
@@ -103,7 +105,11 @@ impl FakeKubeApi {
 
     /// Starts a server that serves only these routes. If several have the same URL, the first one applies.
     pub(crate) fn with_routes(routes: Vec<Route>) -> Self {
-        Self::listen(ServerState { routes, fallback: Fallback::PageNotFound, ..ServerState::default() })
+        Self::listen(ServerState {
+            routes,
+            fallback: Fallback::PageNotFound,
+            ..ServerState::default()
+        })
     }
 
     fn listen(state: ServerState) -> Self {
@@ -111,7 +117,12 @@ impl FakeKubeApi {
         let shared_state = Arc::clone(&state);
         let server = Server::start(move |request| shared_state.lock().unwrap().handle(request));
 
-        let api = Self { port: server.port, server, state, folder: TempDir::new().unwrap() };
+        let api = Self {
+            port: server.port,
+            server,
+            state,
+            folder: TempDir::new().unwrap(),
+        };
         std::fs::write(api.kubeconfig_path(), api.kubeconfig()).unwrap();
         api
     }
@@ -128,12 +139,17 @@ impl FakeKubeApi {
 
     /// Returns whether any route stalls or sends its response slowly.
     pub(crate) fn has_slow_route(&self) -> bool {
-        self.state().routes.iter().any(|(_, response)| matches!(response, Response::Stall | Response::Streamed { .. }))
+        self.state()
+            .routes
+            .iter()
+            .any(|(_, response)| matches!(response, Response::Stall | Response::Streamed { .. }))
     }
 
     /// Overrides the response to the next request for this path and query.
     pub(crate) fn respond_once(&self, target: &str, response: Response) {
-        self.state().one_time_routes.insert(target.to_owned(), response);
+        self.state()
+            .one_time_routes
+            .insert(target.to_owned(), response);
     }
 
     /// Sets a hook that runs before each request, to simulate a controller or a user who changes objects.
@@ -144,21 +160,36 @@ impl FakeKubeApi {
 
     /// Forbids an RBAC verb on a resource, for example `list` on `pods`.
     pub(crate) fn deny(&self, verb: &str, resource: &str) {
-        self.state().store.denied.push((verb.to_owned(), resource.to_owned()));
+        self.state()
+            .store
+            .denied
+            .push((verb.to_owned(), resource.to_owned()));
     }
 
     /// Creates or replaces an object.
     pub(crate) fn put(&self, object: Value) {
-        self.state().store.objects.insert(object_path(&object), object);
+        self.state()
+            .store
+            .objects
+            .insert(object_path(&object), object);
     }
 
     /// Edits an existing object.
     pub(crate) fn change(&self, path: &str, edit: impl FnOnce(&mut Value)) {
-        edit(self.state().store.objects.get_mut(path).unwrap_or_else(|| panic!("no object at {path}")));
+        edit(
+            self.state()
+                .store
+                .objects
+                .get_mut(path)
+                .unwrap_or_else(|| panic!("no object at {path}")),
+        );
     }
 
     pub(crate) fn set_pod_log(&self, pod: &str, text: &str) {
-        self.state().store.pod_logs.insert(pod.to_owned(), text.to_owned());
+        self.state()
+            .store
+            .pod_logs
+            .insert(pod.to_owned(), text.to_owned());
     }
 
     /// While the server is down, it closes each connection without a response.
@@ -189,8 +220,11 @@ impl FakeKubeApi {
 
     /// Returns `METHOD /path?query` for each request. The lines are sorted because requests run concurrently.
     pub(crate) fn sorted_requests(&self) -> Vec<String> {
-        let mut lines: Vec<String> =
-            self.requests().iter().map(|request| format!("{} {}", request.method, request.target)).collect();
+        let mut lines: Vec<String> = self
+            .requests()
+            .iter()
+            .map(|request| format!("{} {}", request.method, request.target))
+            .collect();
         lines.sort();
         lines
     }
@@ -226,7 +260,11 @@ impl FakeKubeApi {
 }
 
 fn request_line(request: &Request) -> String {
-    if request.parameter("watch").is_some() { format!("WATCH {}", request.path) } else { request.line() }
+    if request.parameter("watch").is_some() {
+        format!("WATCH {}", request.path)
+    } else {
+        request.line()
+    }
 }
 
 /// Returns a kubeconfig whose context `here` points to a loopback port. `user` is a YAML mapping.
@@ -241,10 +279,17 @@ pub(crate) fn kubeconfig_for(port: u16, user: &str) -> String {
 
 /// Starts a server with a fixed JSON body for each path. A `Status` body also sets the HTTP status, and other objects
 /// do not exist. Writes a kubeconfig with the context `prod-a` next to the repository, and returns its path.
-pub(crate) fn serve_json(repo: &TestRepo, bodies: impl IntoIterator<Item = (String, Value)>) -> PathBuf {
+pub(crate) fn serve_json(
+    repo: &TestRepo,
+    bodies: impl IntoIterator<Item = (String, Value)>,
+) -> PathBuf {
     let mut routes = BTreeMap::from([responses::pxc_discovery_route()]);
     for (path, body) in bodies {
-        let code = if body["kind"] == "Status" { body["code"].as_u64().unwrap() } else { 200 };
+        let code = if body["kind"] == "Status" {
+            body["code"].as_u64().unwrap()
+        } else {
+            200
+        };
         routes.insert(path, Response::json(code.try_into().unwrap(), &body));
     }
 
@@ -266,16 +311,29 @@ pub(crate) fn serve_json(repo: &TestRepo, bodies: impl IntoIterator<Item = (Stri
 
 /// Returns the API path of a namespaced object.
 pub(crate) fn object_path(object: &Value) -> String {
-    let field = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
+    let field = |pointer: &str| {
+        object
+            .pointer(pointer)
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+    };
     let prefix = responses::api_prefix(field("/apiVersion"));
     let resource = store::resource_name(field("/apiVersion"), field("/kind"));
-    format!("{prefix}/namespaces/{}/{resource}/{}", field("/metadata/namespace"), field("/metadata/name"))
+    format!(
+        "{prefix}/namespaces/{}/{resource}/{}",
+        field("/metadata/namespace"),
+        field("/metadata/name")
+    )
 }
 
 /// Returns the API path of a Percona object, or of the whole collection if `name` is empty.
 pub(crate) fn pxc_path(namespace: &str, resource: &str, name: &str) -> String {
     let collection = format!("/apis/pxc.percona.com/v1/namespaces/{namespace}/{resource}");
-    if name.is_empty() { collection } else { format!("{collection}/{name}") }
+    if name.is_empty() {
+        collection
+    } else {
+        format!("{collection}/{name}")
+    }
 }
 
 pub(crate) fn backup_list(items: &[Value]) -> Value {

@@ -10,7 +10,12 @@ pub(crate) fn failure(code: u16, reason: &str, message: &str) -> Response {
     failure_with_details(code, reason, message, json!({}))
 }
 
-pub(crate) fn failure_with_details(code: u16, reason: &str, message: &str, details: Value) -> Response {
+pub(crate) fn failure_with_details(
+    code: u16,
+    reason: &str,
+    message: &str,
+    details: Value,
+) -> Response {
     let mut body = json!({
         "kind": "Status",
         "apiVersion": "v1",
@@ -31,7 +36,12 @@ pub(crate) fn object_not_found(path: &str) -> Response {
     let resource = segments.next().unwrap_or_default();
 
     let details = json!({"name": name, "group": api_group(path), "kind": resource});
-    failure_with_details(404, "NotFound", &format!("{resource} \"{name}\" not found"), details)
+    failure_with_details(
+        404,
+        "NotFound",
+        &format!("{resource} \"{name}\" not found"),
+        details,
+    )
 }
 
 /// Returns the response to an unknown URL, such as an API version that is not served.
@@ -78,7 +88,10 @@ pub(crate) fn group_list(names: &[&str], version: &str) -> Response {
         })
     };
     let groups: Vec<Value> = names.iter().map(group).collect();
-    Response::json(200, &json!({"kind": "APIGroupList", "apiVersion": "v1", "groups": groups}))
+    Response::json(
+        200,
+        &json!({"kind": "APIGroupList", "apiVersion": "v1", "groups": groups}),
+    )
 }
 
 pub(super) fn pxc_discovery_route() -> Route {
@@ -87,7 +100,10 @@ pub(super) fn pxc_discovery_route() -> Route {
         api_resource("perconaxtradbclusters/status", "PerconaXtraDBCluster"),
         api_resource("perconaxtradbclusterbackups", "PerconaXtraDBClusterBackup"),
     ];
-    ("/apis/pxc.percona.com/v1".to_owned(), resource_list("pxc.percona.com/v1", &resources))
+    (
+        "/apis/pxc.percona.com/v1".to_owned(),
+        resource_list("pxc.percona.com/v1", &resources),
+    )
 }
 
 /// Returns the routes of a server that has the Percona CRDs and the namespace `pxc`.
@@ -103,22 +119,37 @@ pub(crate) fn discovery_routes() -> Vec<Route> {
     vec![
         pxc_discovery_route(),
         ("/api/v1".to_owned(), resource_list("v1", &core_resources)),
-        ("/apis/batch/v1".to_owned(), resource_list("batch/v1", &[api_resource("jobs", "Job")])),
-        ("/apis".to_owned(), group_list(&["pxc.percona.com", "batch"], "v1")),
+        (
+            "/apis/batch/v1".to_owned(),
+            resource_list("batch/v1", &[api_resource("jobs", "Job")]),
+        ),
+        (
+            "/apis".to_owned(),
+            group_list(&["pxc.percona.com", "batch"], "v1"),
+        ),
         ("/api/v1/namespaces/pxc".to_owned(), namespace("pxc")),
     ]
 }
 
 pub(super) fn namespace(name: &str) -> Response {
-    Response::json(200, &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}))
+    Response::json(
+        200,
+        &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}),
+    )
 }
 
 /// Returns the path under which an API version is served.
 pub(super) fn api_prefix(api_version: &str) -> String {
-    if api_version == "v1" { "/api/v1".to_owned() } else { format!("/apis/{api_version}") }
+    if api_version == "v1" {
+        "/api/v1".to_owned()
+    } else {
+        format!("/apis/{api_version}")
+    }
 }
 
 /// Returns the API group of a path. The name of the core group is empty.
 pub(crate) fn api_group(path: &str) -> &str {
-    path.strip_prefix("/apis/").and_then(|rest| rest.split('/').next()).unwrap_or_default()
+    path.strip_prefix("/apis/")
+        .and_then(|rest| rest.split('/').next())
+        .unwrap_or_default()
 }

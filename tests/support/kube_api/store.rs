@@ -12,11 +12,31 @@ use crate::support::repo::NOW;
 
 /// The API version, resource name and kind of each type that the store serves.
 const KINDS: [(&str, &str, &str); 11] = [
-    ("pxc.percona.com/v1", "perconaxtradbclusters", "PerconaXtraDBCluster"),
-    ("pxc.percona.com/v1", "perconaxtradbclusterbackups", "PerconaXtraDBClusterBackup"),
-    ("pxc.percona.com/v1", "perconaxtradbclusterrestores", "PerconaXtraDBClusterRestore"),
-    ("kustomize.toolkit.fluxcd.io/v1", "kustomizations", "Kustomization"),
-    ("source.toolkit.fluxcd.io/v1", "gitrepositories", "GitRepository"),
+    (
+        "pxc.percona.com/v1",
+        "perconaxtradbclusters",
+        "PerconaXtraDBCluster",
+    ),
+    (
+        "pxc.percona.com/v1",
+        "perconaxtradbclusterbackups",
+        "PerconaXtraDBClusterBackup",
+    ),
+    (
+        "pxc.percona.com/v1",
+        "perconaxtradbclusterrestores",
+        "PerconaXtraDBClusterRestore",
+    ),
+    (
+        "kustomize.toolkit.fluxcd.io/v1",
+        "kustomizations",
+        "Kustomization",
+    ),
+    (
+        "source.toolkit.fluxcd.io/v1",
+        "gitrepositories",
+        "GitRepository",
+    ),
     ("argoproj.io/v1alpha1", "applications", "Application"),
     ("apps/v1", "deployments", "Deployment"),
     ("batch/v1", "jobs", "Job"),
@@ -64,7 +84,11 @@ impl ObjectStore {
     fn create(&mut self, mut object: Value) -> Response {
         let path = object_path(&object);
         if self.objects.contains_key(&path) {
-            return failure(409, "AlreadyExists", &format!("\"{}\" already exists", last_segment(&path)));
+            return failure(
+                409,
+                "AlreadyExists",
+                &format!("\"{}\" already exists", last_segment(&path)),
+            );
         }
 
         // The initial objects count as version 1.
@@ -79,7 +103,9 @@ impl ObjectStore {
     }
 
     fn patch(&mut self, path: &str, patch: &Value) -> Response {
-        let Some(object) = self.objects.get_mut(path) else { return object_not_found(path) };
+        let Some(object) = self.objects.get_mut(path) else {
+            return object_not_found(path);
+        };
         merge_patch(object, patch);
         Response::json(200, object)
     }
@@ -107,17 +133,24 @@ impl ObjectStore {
             return responses::namespace(name);
         }
 
-        if path.contains("/namespaces/") { object_not_found(path) } else { responses::page_not_found() }
+        if path.contains("/namespaces/") {
+            object_not_found(path)
+        } else {
+            responses::page_not_found()
+        }
     }
 
     /// Returns the selected objects of one namespace. A list across all namespaces is always empty.
     fn list(&self, request: &Request) -> Vec<Value> {
         let prefix = format!("{}/", request.path);
-        let selector = percent_decode_str(request.parameter("labelSelector").unwrap_or_default()).decode_utf8_lossy();
+        let selector = percent_decode_str(request.parameter("labelSelector").unwrap_or_default())
+            .decode_utf8_lossy();
 
         self.objects
             .iter()
-            .filter(|(path, object)| path.starts_with(&prefix) && matches_selector(object, &selector))
+            .filter(|(path, object)| {
+                path.starts_with(&prefix) && matches_selector(object, &selector)
+            })
             .map(|(_, object)| object.clone())
             .collect()
     }
@@ -137,7 +170,10 @@ impl ObjectStore {
             _ if request.parameter("watch").is_some() => "watch",
             _ => "list",
         };
-        if !self.denied.contains(&(verb.to_owned(), resource.to_owned())) {
+        if !self
+            .denied
+            .contains(&(verb.to_owned(), resource.to_owned()))
+        {
             return None;
         }
 
@@ -161,7 +197,9 @@ pub(super) fn resource_name(api_version: &str, kind: &str) -> &'static str {
 
 fn discovery_document(api_version: &str) -> Response {
     let kinds = KINDS.iter().filter(|(version, ..)| *version == api_version);
-    let resources: Vec<Value> = kinds.map(|(_, resource, kind)| api_resource(resource, kind)).collect();
+    let resources: Vec<Value> = kinds
+        .map(|(_, resource, kind)| api_resource(resource, kind))
+        .collect();
     responses::resource_list(api_version, &resources)
 }
 

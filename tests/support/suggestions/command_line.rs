@@ -5,7 +5,9 @@ use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
 /// Commands other than leeward that suggestions use. They are replaced by empty functions while a line is parsed.
-pub(super) const OTHER_PROGRAMS: [&str; 9] = ["cd", "git", "kubectl", "flux", "argocd", "gzip", "zstd", "xz", "bzip2"];
+pub(super) const OTHER_PROGRAMS: [&str; 9] = [
+    "cd", "git", "kubectl", "flux", "argocd", "gzip", "zstd", "xz", "bzip2",
+];
 
 /// Example values for the placeholders that clap would reject.
 const PLACEHOLDER_VALUES: [(&str, &str); 6] = [
@@ -57,11 +59,20 @@ pub(crate) fn parse_leeward_args(line: &str) -> Result<Vec<String>, String> {
         return Ok(args.clone());
     }
 
-    let stubs = OTHER_PROGRAMS.map(|name| format!("{name}() {{ :; }}; ")).concat();
+    let stubs = OTHER_PROGRAMS
+        .map(|name| format!("{name}() {{ :; }}; "))
+        .concat();
     let script = format!("leeward() {{ printf '%s\\0' \"$@\"; }}; {stubs}{line}");
-    let output = Command::new("/bin/sh").args(["-c", &script]).stdin(Stdio::null()).output().unwrap();
+    let output = Command::new("/bin/sh")
+        .args(["-c", &script])
+        .stdin(Stdio::null())
+        .output()
+        .unwrap();
     if !output.stderr.is_empty() || !output.status.success() {
-        return Err(format!("the shell rejects it: {}", String::from_utf8_lossy(&output.stderr)));
+        return Err(format!(
+            "the shell rejects it: {}",
+            String::from_utf8_lossy(&output.stderr)
+        ));
     }
 
     let mut text = String::from_utf8(output.stdout).unwrap();

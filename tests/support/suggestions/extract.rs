@@ -27,7 +27,11 @@ pub(super) struct Suggestion {
 pub(super) fn extract_suggestions(run: &Run) -> BTreeSet<Suggestion> {
     let mut collector = SuggestionCollector::default();
 
-    for hint in run.stderr.lines().filter_map(|line| line.strip_prefix("hint: ")) {
+    for hint in run
+        .stderr
+        .lines()
+        .filter_map(|line| line.strip_prefix("hint: "))
+    {
         collector.add(SuggestionKind::ErrorHint, hint);
     }
     collector.scan_backticks(&run.stderr);
@@ -41,7 +45,8 @@ pub(super) fn extract_suggestions(run: &Run) -> BTreeSet<Suggestion> {
 
 /// Tells a command from the output of `--version`, and from a sentence that starts with "leeward" and quotes a name.
 fn is_leeward_command(line: &str) -> bool {
-    line.strip_prefix("leeward ").is_some_and(|rest| rest.starts_with(char::is_alphabetic) && !rest.contains('`'))
+    line.strip_prefix("leeward ")
+        .is_some_and(|rest| rest.starts_with(char::is_alphabetic) && !rest.contains('`'))
 }
 
 #[derive(Default)]
@@ -51,14 +56,19 @@ struct SuggestionCollector {
 
 impl SuggestionCollector {
     fn add(&mut self, kind: SuggestionKind, text: &str) {
-        self.suggestions.insert(Suggestion { kind, text: text.to_owned() });
+        self.suggestions.insert(Suggestion {
+            kind,
+            text: text.to_owned(),
+        });
     }
 
     fn scan_text(&mut self, stdout: &str) {
         for line in stdout.lines().map(str::trim) {
             if let Some(hint) = line.strip_prefix("hint: ") {
                 self.add(SuggestionKind::FindingHint, hint);
-            } else if let Some(command) = line.strip_prefix("Next: ").or(line.strip_prefix("next  ")) {
+            } else if let Some(command) =
+                line.strip_prefix("Next: ").or(line.strip_prefix("next  "))
+            {
                 self.add(SuggestionKind::NextCommand, command.trim());
             } else if is_leeward_command(line) {
                 self.add(SuggestionKind::NextCommand, line);
@@ -67,7 +77,11 @@ impl SuggestionCollector {
 
         // Long commands, and lists of commands, are printed below the label.
         if let Some((_, commands)) = stdout.split_once("Next:\n") {
-            for command in commands.lines().map(str::trim).filter(|line| line.starts_with(char::is_alphabetic)) {
+            for command in commands
+                .lines()
+                .map(str::trim)
+                .filter(|line| line.starts_with(char::is_alphabetic))
+            {
                 self.add(SuggestionKind::NextCommand, command);
             }
         }
@@ -80,9 +94,13 @@ impl SuggestionCollector {
             Value::Object(fields) => {
                 for (name, field) in fields {
                     match (name.as_str(), field.as_str()) {
-                        ("hint", Some(text)) if value["kind"] == "Failure" => self.add(SuggestionKind::ErrorHint, text),
+                        ("hint", Some(text)) if value["kind"] == "Failure" => {
+                            self.add(SuggestionKind::ErrorHint, text)
+                        }
                         ("hint", Some(text)) => self.add(SuggestionKind::FindingHint, text),
-                        ("next", Some(text)) if text.contains(' ') => self.add(SuggestionKind::NextCommand, text),
+                        ("next", Some(text)) if text.contains(' ') => {
+                            self.add(SuggestionKind::NextCommand, text)
+                        }
                         _ => self.scan_json(field),
                     }
                 }
@@ -94,8 +112,9 @@ impl SuggestionCollector {
     }
 
     fn scan_backticks(&mut self, text: &str) {
-        static QUOTED_COMMAND: LazyLock<Regex> =
-            LazyLock::new(|| Regex::new(r"(hint: |Next: )?`((?:leeward|git|kubectl|--)[ a-z][^`]+)`").unwrap());
+        static QUOTED_COMMAND: LazyLock<Regex> = LazyLock::new(|| {
+            Regex::new(r"(hint: |Next: )?`((?:leeward|git|kubectl|--)[ a-z][^`]+)`").unwrap()
+        });
 
         if !text.contains('`') {
             return;
@@ -111,7 +130,11 @@ impl SuggestionCollector {
             if command.starts_with("--") && label != "hint: " {
                 continue;
             }
-            let kind = if label == "Next: " { SuggestionKind::NextCommand } else { SuggestionKind::FindingHint };
+            let kind = if label == "Next: " {
+                SuggestionKind::NextCommand
+            } else {
+                SuggestionKind::FindingHint
+            };
             self.add(kind, &command);
         }
     }

@@ -49,7 +49,10 @@ const ROUTINE_HINTS: [&str; 2] = ["binlogsEmpty: true", "--operator-version "];
 
 /// Panics if a suggestion in the output does not work. Ignores commands other than leeward.
 pub(crate) fn check(command: &Command, run: &Run) {
-    let mut args: Vec<String> = command.get_args().map(|arg| arg.to_string_lossy().into_owned()).collect();
+    let mut args: Vec<String> = command
+        .get_args()
+        .map(|arg| arg.to_string_lossy().into_owned())
+        .collect();
     // The demo prints commands that it has already run in another directory.
     if command.get_program() != LEEWARD || args.first().is_some_and(|arg| arg == "demo") {
         return;
@@ -65,7 +68,11 @@ pub(crate) fn check(command: &Command, run: &Run) {
     let original = OriginalRun { command, args, run };
     for suggestion in extract_suggestions(run) {
         if let Err(problem) = original.check_suggestion(&suggestion) {
-            panic!("`leeward {}` printed\n  {}\nand {problem}\n{run:#?}", original.args.join(" "), suggestion.text);
+            panic!(
+                "`leeward {}` printed\n  {}\nand {problem}\n{run:#?}",
+                original.args.join(" "),
+                suggestion.text
+            );
         }
     }
 }
@@ -87,10 +94,16 @@ impl OriginalRun<'_> {
 
         if let Some(snippet) = text.strip_prefix("leeward.yaml: ") {
             let line = self.line_with_config(snippet)?;
-            return if self.uses_network(&self.args) { Ok(()) } else { self.execute(suggestion, &line) };
+            return if self.uses_network(&self.args) {
+                Ok(())
+            } else {
+                self.execute(suggestion, &line)
+            };
         }
 
-        let starts_with_program = text.split_once(' ').is_some_and(|(first, _)| OTHER_PROGRAMS.contains(&first));
+        let starts_with_program = text
+            .split_once(' ')
+            .is_some_and(|(first, _)| OTHER_PROGRAMS.contains(&first));
         let line = if text.starts_with("--") || text.starts_with("leave out --") {
             leeward_line(&apply_flag_hint(&self.args, text)?)
         } else if text.contains("leeward ") || starts_with_program {
@@ -100,14 +113,20 @@ impl OriginalRun<'_> {
             return Ok(());
         };
 
-        if self.can_execute(&line)? { self.execute(suggestion, &line) } else { Ok(()) }
+        if self.can_execute(&line)? {
+            self.execute(suggestion, &line)
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns whether a line can run inside the test's directory. Fails if the shell or clap rejects it.
     fn can_execute(&self, line: &str) -> Result<bool, String> {
         let args = parse_leeward_args(line)?;
         if args.is_empty() {
-            let is_local_git = line.contains("git ") && !line.contains("push") && !line.contains("config --global");
+            let is_local_git = line.contains("git ")
+                && !line.contains("push")
+                && !line.contains("config --global");
             return Ok(is_local_git && !has_placeholder(line));
         }
         if only_prints_help(&args)? {
@@ -121,7 +140,9 @@ impl OriginalRun<'_> {
 
     /// Returns a line that repeats the original command with `snippet` merged into `leeward.yaml`.
     fn line_with_config(&self, snippet: &str) -> Result<String, String> {
-        let parse = |text: &str| yaml::parse_documents(text).map_err(|error| format!("it is not YAML: {error}"));
+        let parse = |text: &str| {
+            yaml::parse_documents(text).map_err(|error| format!("it is not YAML: {error}"))
+        };
         let repo = self.command.get_current_dir().unwrap_or(Path::new("."));
         let existing = std::fs::read_to_string(repo.join("leeward.yaml")).unwrap_or_default();
 
@@ -129,14 +150,20 @@ impl OriginalRun<'_> {
         merge_json(&mut config, &parse(snippet)?.pop().unwrap_or_default());
 
         let rerun = leeward_line(&apply_flag_hint(&self.args, "--config suggested.yaml")?);
-        Ok(format!("printf %s {} > suggested.yaml; {rerun}", quote(&config.to_string())))
+        Ok(format!(
+            "printf %s {} > suggested.yaml; {rerun}",
+            quote(&config.to_string())
+        ))
     }
 
     /// Returns whether one of [`NETWORK_FLAGS`] is in `args` or is set by the environment of the original run.
     fn uses_network(&self, args: &[String]) -> bool {
         NETWORK_FLAGS.iter().any(|flag| {
             let variable = format!("LEEWARD_{}", flag[2..].replace('-', "_").to_uppercase());
-            let is_in_env = self.command.get_envs().any(|(name, value)| name == variable.as_str() && value.is_some());
+            let is_in_env = self
+                .command
+                .get_envs()
+                .any(|(name, value)| name == variable.as_str() && value.is_some());
             is_in_env || args.iter().any(|arg| arg.split('=').next() == Some(flag))
         })
     }
@@ -158,7 +185,9 @@ impl OriginalRun<'_> {
         if result.code != 0 && !result.stderr.contains("not allowed") {
             return Err(format!("it fails: {result:#?}"));
         }
-        let is_read_only = ["git log", "git show", " log -"].iter().any(|command| line.contains(command));
+        let is_read_only = ["git log", "git show", " log -"]
+            .iter()
+            .any(|command| line.contains(command));
         if is_read_only || suggestion.kind != SuggestionKind::ErrorHint {
             return Ok(());
         }
@@ -167,23 +196,35 @@ impl OriginalRun<'_> {
         self.check_result(suggestion, line, &sandbox.run(&leeward_line(&self.args)))
     }
 
-    fn check_result(&self, suggestion: &Suggestion, line: &str, result: &Run) -> Result<(), String> {
+    fn check_result(
+        &self,
+        suggestion: &Suggestion,
+        line: &str,
+        result: &Run,
+    ) -> Result<(), String> {
         use SuggestionKind::{ErrorHint, FindingHint, NextCommand};
 
-        if MISSING_SETUP_ERRORS.iter().any(|error| result.stderr.contains(error)) {
+        if MISSING_SETUP_ERRORS
+            .iter()
+            .any(|error| result.stderr.contains(error))
+        {
             return Ok(());
         }
 
         let problem = match suggestion.kind {
             // A failing build and a refused plan are suggested because they explain the problem.
             NextCommand if line.starts_with("leeward build ") => return Ok(()),
-            NextCommand if line.starts_with("leeward plan ") && !result.stdout.is_empty() => return Ok(()),
+            NextCommand if line.starts_with("leeward plan ") && !result.stdout.is_empty() => {
+                return Ok(());
+            }
             NextCommand if result.code > 1 => "it is refused",
             ErrorHint if result.code != 0 && root_cause(result) == root_cause(self.run) => {
                 "it fails with the same error"
             }
             FindingHint if result.code > 1 && self.run.code <= 1 => "it is refused",
-            ErrorHint | FindingHint if extract_suggestions(result).contains(suggestion) => "it leads to itself",
+            ErrorHint | FindingHint if extract_suggestions(result).contains(suggestion) => {
+                "it leads to itself"
+            }
             _ => return Ok(()),
         };
         Err(format!("{problem}: {result:#?}"))
@@ -195,8 +236,13 @@ fn is_repeated_routine_hint(suggestion: &Suggestion) -> bool {
     // Each test runs in its own thread.
     thread_local!(static SEEN: RefCell<BTreeSet<&'static str>> = const { RefCell::new(BTreeSet::new()) });
 
-    match ROUTINE_HINTS.into_iter().find(|hint| suggestion.text.contains(hint)) {
-        Some(hint) if suggestion.kind == SuggestionKind::FindingHint => !SEEN.with_borrow_mut(|seen| seen.insert(hint)),
+    match ROUTINE_HINTS
+        .into_iter()
+        .find(|hint| suggestion.text.contains(hint))
+    {
+        Some(hint) if suggestion.kind == SuggestionKind::FindingHint => {
+            !SEEN.with_borrow_mut(|seen| seen.insert(hint))
+        }
         _ => false,
     }
 }
@@ -209,16 +255,19 @@ fn only_prints_help(args: &[String]) -> Result<bool, String> {
         return Ok(is_help);
     }
 
-    let is_help = match Cli::parse_args(std::iter::once("leeward").chain(args.iter().map(String::as_str))) {
-        Ok(_) => false,
-        Err(error) if error.use_stderr() => return Err(format!("clap rejects it: {error}")),
-        Err(_) => true,
-    };
+    let is_help =
+        match Cli::parse_args(std::iter::once("leeward").chain(args.iter().map(String::as_str))) {
+            Ok(_) => false,
+            Err(error) if error.use_stderr() => return Err(format!("clap rejects it: {error}")),
+            Err(_) => true,
+        };
     CACHE.lock().unwrap().insert(args.to_vec(), is_help);
     Ok(is_help)
 }
 
 /// Returns the last line of the error chain.
 fn root_cause(run: &Run) -> Option<&str> {
-    run.stderr.lines().rfind(|line| line.starts_with("error: ") || line.starts_with("caused by: "))
+    run.stderr
+        .lines()
+        .rfind(|line| line.starts_with("error: ") || line.starts_with("caused by: "))
 }

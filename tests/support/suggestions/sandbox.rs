@@ -30,43 +30,90 @@ impl<'a> Sandbox<'a> {
 
         let (_, original_home) = original.get_envs().find(|(name, _)| *name == "HOME")?;
         let original_home = original_home?.to_str()?;
-        let relative_dir = original.get_current_dir()?.strip_prefix(original_home).ok()?;
+        let relative_dir = original
+            .get_current_dir()?
+            .strip_prefix(original_home)
+            .ok()?;
 
-        let mut scan = HomeScan { home: original_home, hasher: DefaultHasher::new(), files_naming_home: Vec::new() };
+        let mut scan = HomeScan {
+            home: original_home,
+            hasher: DefaultHasher::new(),
+            files_naming_home: Vec::new(),
+        };
         scan.visit(Path::new(original_home));
-        if !ALREADY_RUN.lock().unwrap().insert((scan.hasher.finish(), line.replace(original_home, "HOME"))) {
+        if !ALREADY_RUN
+            .lock()
+            .unwrap()
+            .insert((scan.hasher.finish(), line.replace(original_home, "HOME")))
+        {
             return None;
         }
 
         // Child processes write the files, because some are executables: see `support::script`.
         let home = TempDir::new().unwrap();
-        Command::new("cp").args(["-a", &format!("{original_home}/.")]).arg(home.path()).output().unwrap();
+        Command::new("cp")
+            .args(["-a", &format!("{original_home}/.")])
+            .arg(home.path())
+            .output()
+            .unwrap();
         if !scan.files_naming_home.is_empty() {
             let expression = format!("s|{original_home}|{}|g", home.path().display());
-            let files = scan.files_naming_home.iter().map(|file| home.path().join(file));
-            Command::new("sed").args(["-i", &expression]).args(files).output().unwrap();
+            let files = scan
+                .files_naming_home
+                .iter()
+                .map(|file| home.path().join(file));
+            Command::new("sed")
+                .args(["-i", &expression])
+                .args(files)
+                .output()
+                .unwrap();
         }
 
         let working_dir = home.path().join(relative_dir);
-        Some(Self { original, original_home, home, working_dir })
+        Some(Self {
+            original,
+            original_home,
+            home,
+            working_dir,
+        })
     }
 
     /// Runs a shell line. Git can reach only local remotes. Paths in the output are those of the original directory.
     pub(super) fn run(&self, line: &str) -> Run {
         let home = self.home.path().to_str().unwrap();
-        let script = format!("leeward() {{ {} \"$@\"; }}; {}", quote(LEEWARD), line.replace(self.original_home, home));
+        let script = format!(
+            "leeward() {{ {} \"$@\"; }}; {}",
+            quote(LEEWARD),
+            line.replace(self.original_home, home)
+        );
 
         let mut shell = Command::new("/bin/sh");
-        shell.env_clear().args(["-c", &script]).current_dir(&self.working_dir).stdin(Stdio::null());
+        shell
+            .env_clear()
+            .args(["-c", &script])
+            .current_dir(&self.working_dir)
+            .stdin(Stdio::null());
         for (name, value) in self.original.get_envs() {
             if let Some(value) = value {
-                shell.env(name, value.to_string_lossy().replace(self.original_home, home));
+                shell.env(
+                    name,
+                    value.to_string_lossy().replace(self.original_home, home),
+                );
             }
         }
-        let output = shell.env("GIT_ALLOW_PROTOCOL", "file").env("GIT_PAGER", "cat").output().unwrap();
+        let output = shell
+            .env("GIT_ALLOW_PROTOCOL", "file")
+            .env("GIT_PAGER", "cat")
+            .output()
+            .unwrap();
 
-        let decode = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(home, self.original_home);
-        Run { code: output.status.code().unwrap_or(-1), stdout: decode(&output.stdout), stderr: decode(&output.stderr) }
+        let decode =
+            |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(home, self.original_home);
+        Run {
+            code: output.status.code().unwrap_or(-1),
+            stdout: decode(&output.stdout),
+            stderr: decode(&output.stderr),
+        }
     }
 }
 
@@ -81,14 +128,20 @@ struct HomeScan<'a> {
 impl HomeScan<'_> {
     fn visit(&mut self, directory: &Path) {
         // Some tests make directories and files unreadable.
-        let Ok(entries) = fs::read_dir(directory) else { return };
+        let Ok(entries) = fs::read_dir(directory) else {
+            return;
+        };
         let mut entries: Vec<fs::DirEntry> = entries.flatten().collect();
         entries.sort_by_cached_key(fs::DirEntry::file_name);
         let is_git_dir = entries.iter().any(|entry| entry.file_name() == "HEAD");
 
         for entry in entries {
             // The refs already identify the objects. The index and the reflogs contain timestamps.
-            if is_git_dir && ["objects", "index", "logs"].iter().any(|name| entry.file_name() == *name) {
+            if is_git_dir
+                && ["objects", "index", "logs"]
+                    .iter()
+                    .any(|name| entry.file_name() == *name)
+            {
                 continue;
             }
 
@@ -98,7 +151,9 @@ impl HomeScan<'_> {
 
             match entry.file_type() {
                 Ok(file_type) if file_type.is_dir() => self.visit(&path),
-                Ok(file_type) if file_type.is_file() => self.add_file(relative, &fs::read(&path).unwrap_or_default()),
+                Ok(file_type) if file_type.is_file() => {
+                    self.add_file(relative, &fs::read(&path).unwrap_or_default())
+                }
                 _ => {}
             }
         }
@@ -107,7 +162,9 @@ impl HomeScan<'_> {
     fn add_file(&mut self, relative: &Path, bytes: &[u8]) {
         if memchr::memmem::find(bytes, self.home.as_bytes()).is_some() {
             self.files_naming_home.push(relative.to_owned());
-            String::from_utf8_lossy(bytes).replace(self.home, "HOME").hash(&mut self.hasher);
+            String::from_utf8_lossy(bytes)
+                .replace(self.home, "HOME")
+                .hash(&mut self.hasher);
         } else {
             bytes.hash(&mut self.hasher);
         }

@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::model::incident::Action;
 
 /// The part of the system that a cause belongs to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum Side {
     /// The storage or the network path to it.
@@ -147,13 +149,27 @@ causes! {
 impl Cause {
     /// Returns whether the client failed to connect (DNS, TCP or TLS).
     pub(super) fn is_connection_failure(self) -> bool {
-        use Cause::{DnsFailure, EndpointUnreachable, TlsExpired, TlsNameMismatch, TlsPlainHttp, TlsUnknownCa};
-        matches!(self, EndpointUnreachable | DnsFailure | TlsUnknownCa | TlsExpired | TlsNameMismatch | TlsPlainHttp)
+        use Cause::{
+            DnsFailure, EndpointUnreachable, TlsExpired, TlsNameMismatch, TlsPlainHttp,
+            TlsUnknownCa,
+        };
+        matches!(
+            self,
+            EndpointUnreachable
+                | DnsFailure
+                | TlsUnknownCa
+                | TlsExpired
+                | TlsNameMismatch
+                | TlsPlainHttp
+        )
     }
 
     /// Returns whether the failure depends on the key, so that another key might work.
     pub(super) fn is_credential_failure(self) -> bool {
-        matches!(self, Self::AccessKeyUnknown | Self::SecretKeyWrong | Self::TokenExpired | Self::AccessDenied)
+        matches!(
+            self,
+            Self::AccessKeyUnknown | Self::SecretKeyWrong | Self::TokenExpired | Self::AccessDenied
+        )
     }
 
     /// Returns whether the cause is an error response from an S3 server.
@@ -163,7 +179,9 @@ impl Cause {
 }
 
 /// The kind of fix that a cause needs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum Remedy {
     /// Wait for the problem to pass.
@@ -207,7 +225,9 @@ impl_as_str! { Remedy:
 }
 
 /// How strongly the evidence supports a cause.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum Confidence {
     /// One of several explanations.
@@ -233,14 +253,26 @@ mod tests {
 
     #[test]
     fn key_errors_lead_to_rotation_and_capacity_errors_do_not() {
-        for cause in [Cause::AccessKeyUnknown, Cause::SecretKeyWrong, Cause::TokenExpired] {
+        for cause in [
+            Cause::AccessKeyUnknown,
+            Cause::SecretKeyWrong,
+            Cause::TokenExpired,
+        ] {
             assert_eq!(cause.remedy().action(), Some(Action::Rotate), "{cause:?}");
         }
-        for cause in [Cause::StorageFull, Cause::QuotaExceeded, Cause::BufferFull, Cause::QuorumLost] {
+        for cause in [
+            Cause::StorageFull,
+            Cause::QuotaExceeded,
+            Cause::BufferFull,
+            Cause::QuorumLost,
+        ] {
             assert_ne!(cause.remedy().action(), Some(Action::Rotate), "{cause:?}");
         }
         for &cause in Cause::ALL {
-            assert!(!cause.advice().is_empty() && !cause.advice().ends_with('.'), "{cause:?}");
+            assert!(
+                !cause.advice().is_empty() && !cause.advice().ends_with('.'),
+                "{cause:?}"
+            );
         }
     }
 }

@@ -39,7 +39,14 @@ impl Log {
 
         let [last_binlog, last_chunk] = uploads.map(|upload| {
             let (first, last) = upload?;
-            Some(if is_newest_first { LinePosition { number: reverse(first.number), ..first } } else { last })
+            Some(if is_newest_first {
+                LinePosition {
+                    number: reverse(first.number),
+                    ..first
+                }
+            } else {
+                last
+            })
         });
         self.last_binlog_line = last_binlog.map_or(0, |line| line.number);
         self.last_chunk_line = last_chunk.as_ref().map_or(0, |line| line.number);
@@ -57,7 +64,10 @@ impl Log {
     fn is_newest_first(&self, uploads: &[Option<(LinePosition, LinePosition)>]) -> bool {
         let mut lines = Vec::new();
         for sighting in &self.sightings {
-            lines.extend([(sighting.first, sighting.first_time), (sighting.last, sighting.last_time)]);
+            lines.extend([
+                (sighting.first, sighting.first_time),
+                (sighting.last, sighting.last_time),
+            ]);
         }
         for (first, last) in uploads.iter().flatten() {
             lines.extend([(first.number, first.at), (last.number, last.at)]);
@@ -65,15 +75,23 @@ impl Log {
         lines.sort_by_key(|(number, _)| *number);
 
         let times: Vec<LogTime> = lines.into_iter().filter_map(|(_, time)| time).collect();
-        let comparable = times.windows(2).filter(|pair| pair[0].is_zoned == pair[1].is_zoned);
-        let backwards = comparable.clone().filter(|pair| pair[0].at > pair[1].at).count();
+        let comparable = times
+            .windows(2)
+            .filter(|pair| pair[0].is_zoned == pair[1].is_zoned);
+        let backwards = comparable
+            .clone()
+            .filter(|pair| pair[0].at > pair[1].at)
+            .count();
         let forwards = comparable.filter(|pair| pair[0].at < pair[1].at).count();
         backwards > forwards
     }
 }
 
 /// Marks the logs that a later Backup or a later successful log supersedes. Returns the logs and notes for the user.
-pub(super) fn mark_outdated<'a>(logs: &[DatedLog<'a>], hosts: &StorageHosts) -> (Vec<DatedLog<'a>>, Vec<String>) {
+pub(super) fn mark_outdated<'a>(
+    logs: &[DatedLog<'a>],
+    hosts: &StorageHosts,
+) -> (Vec<DatedLog<'a>>, Vec<String>) {
     let mut logs = logs.to_vec();
     mark_earlier_backups(&mut logs, hosts);
 
@@ -91,7 +109,11 @@ pub(super) fn mark_outdated<'a>(logs: &[DatedLog<'a>], hosts: &StorageHosts) -> 
             ));
             dated.has_later_success = true;
             // A successful backup does not show that the binlog collector works.
-            dated.is_outdated |= !dated.log.sightings.iter().any(|sighting| sighting.is_from_collector);
+            dated.is_outdated |= !dated
+                .log
+                .sightings
+                .iter()
+                .any(|sighting| sighting.is_from_collector);
         }
     }
     (logs, notes)
@@ -131,20 +153,36 @@ fn mark_earlier_backups<'a>(logs: &mut [DatedLog<'a>], hosts: &StorageHosts) {
 
 /// Returns the user-supplied log with the most recent successful backup, and the time of that success.
 fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
-    let successful = logs.iter().map(|dated| dated.log).filter(|log| is_user_supplied(log) && ends_in_success(log));
+    let successful = logs
+        .iter()
+        .map(|dated| dated.log)
+        .filter(|log| is_user_supplied(log) && ends_in_success(log));
     let with_times = successful.filter_map(|log| {
-        let succeeded = log.sightings.iter().filter(|sighting| sighting.signature.says == Says::Succeeded);
-        Some((log, succeeded.max_by_key(|sighting| sighting.last)?.last_time?))
+        let succeeded = log
+            .sightings
+            .iter()
+            .filter(|sighting| sighting.signature.says == Says::Succeeded);
+        Some((
+            log,
+            succeeded.max_by_key(|sighting| sighting.last)?.last_time?,
+        ))
     });
     with_times.max_by_key(|(_, time)| time.at)
 }
 
 /// Returns whether `log` is user-supplied and its last matching line, ignoring commands, is older than `time`.
 fn ends_before(log: &Log, time: LogTime) -> bool {
-    let is_command = |sighting: &&Sighting| matches!(sighting.signature.says, Says::Typed | Says::Scripted);
-    let last = log.sightings.iter().filter(|sighting| !is_command(sighting)).max_by_key(|sighting| sighting.last);
+    let is_command =
+        |sighting: &&Sighting| matches!(sighting.signature.says, Says::Typed | Says::Scripted);
+    let last = log
+        .sightings
+        .iter()
+        .filter(|sighting| !is_command(sighting))
+        .max_by_key(|sighting| sighting.last);
     is_user_supplied(log)
-        && last.and_then(|last| last.last_time).is_some_and(|last| time.is_after(last, SignedDuration::ZERO))
+        && last
+            .and_then(|last| last.last_time)
+            .is_some_and(|last| time.is_after(last, SignedDuration::ZERO))
 }
 
 fn is_user_supplied(log: &Log) -> bool {
@@ -153,5 +191,9 @@ fn is_user_supplied(log: &Log) -> bool {
 
 /// Returns the suffix for a note that relies on `time`. Empty if the time has a zone.
 pub(super) fn time_zone_caveat(time: LogTime) -> &'static str {
-    if time.is_zoned { "" } else { " (assuming UTC for times without a time zone)" }
+    if time.is_zoned {
+        ""
+    } else {
+        " (assuming UTC for times without a time zone)"
+    }
 }

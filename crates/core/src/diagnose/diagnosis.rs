@@ -12,8 +12,12 @@ use super::history::{LastSuccesses, LocationHistory, all_locations, is_collector
 use super::judge::{Judgement, judge_logs};
 use super::line_subject::StorageHosts;
 use super::observed::Observed;
-use super::probe::{is_failed_storage_ambiguous, is_probe_of_other_storage, is_storage_probe, probe_notes};
-use super::probe_comparison::{Contradiction, Mismatch, ProbeSummary, find_contradiction, summarize_probes};
+use super::probe::{
+    is_failed_storage_ambiguous, is_probe_of_other_storage, is_storage_probe, probe_notes,
+};
+use super::probe_comparison::{
+    Contradiction, Mismatch, ProbeSummary, find_contradiction, summarize_probes,
+};
 use super::suspect::Suspect;
 
 /// The result of [`diagnose`].
@@ -58,10 +62,16 @@ pub fn diagnose(evidence: &Evidence) -> Diagnosis {
 fn diagnose_logs(evidence: &Evidence) -> Diagnosis {
     let failed_storage = evidence.storage.as_deref();
     let is_ambiguous = is_failed_storage_ambiguous(&evidence.logs, failed_storage);
-    let is_unrelated =
-        |log: &Log| is_probe_of_other_storage(log, failed_storage) || (is_ambiguous && is_storage_probe(log));
+    let is_unrelated = |log: &Log| {
+        is_probe_of_other_storage(log, failed_storage) || (is_ambiguous && is_storage_probe(log))
+    };
 
-    let logs: Vec<_> = evidence.logs.iter().filter(|log| !is_unrelated(log)).map(DatedLog::current).collect();
+    let logs: Vec<_> = evidence
+        .logs
+        .iter()
+        .filter(|log| !is_unrelated(log))
+        .map(DatedLog::current)
+        .collect();
     build_diagnosis(evidence, &logs, None, Vec::new())
 }
 
@@ -88,16 +98,23 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
         }
         // Only use logs from the cluster that are known to belong to that location.
         let mut logs = logs_for(Some(&other));
-        logs.retain(|dated| dated.log.context.source != LogOrigin::Supplied && dated.log.context.storage.is_some());
-        other_failures
-            .push(OtherFailure { storages: storages_at(observed, &other), suspect: judge_logs(&logs, &hosts).leading });
+        logs.retain(|dated| {
+            dated.log.context.source != LogOrigin::Supplied && dated.log.context.storage.is_some()
+        });
+        other_failures.push(OtherFailure {
+            storages: storages_at(observed, &other),
+            suspect: judge_logs(&logs, &hosts).leading,
+        });
     }
 
     let mut logs = logs_for(location.as_deref());
     // If every read failed there is no location. Continue anyway, to report the failed reads.
     let location = location.unwrap_or_default();
     let storages = storages_at(observed, &location);
-    let failed_storage = evidence.storage.as_deref().or(storages.first().map(String::as_str));
+    let failed_storage = evidence
+        .storage
+        .as_deref()
+        .or(storages.first().map(String::as_str));
     logs.retain(|dated| !is_probe_of_other_storage(dated.log, failed_storage));
 
     let leading = judge_logs(&logs, &hosts).leading;
@@ -113,7 +130,12 @@ fn build_diagnosis(
     mut elsewhere: Vec<OtherFailure>,
 ) -> Diagnosis {
     let hosts = StorageHosts::new(&evidence.endpoints, evidence.observed.as_ref());
-    let Judgement { mut leading, others, resolved, mut notes } = judge_logs(logs, &hosts);
+    let Judgement {
+        mut leading,
+        others,
+        resolved,
+        mut notes,
+    } = judge_logs(logs, &hosts);
     notes.extend(probe_notes(&evidence.logs));
 
     let contradiction = find_contradiction(logs, &hosts);
@@ -127,14 +149,29 @@ fn build_diagnosis(
     elsewhere.sort_by_key(|other| Reverse(other.suspect.confidence));
 
     let probes = summarize_probes(&evidence.logs);
-    Diagnosis { leading, others, resolved, contradiction, probes, notes, context, elsewhere }
+    Diagnosis {
+        leading,
+        others,
+        resolved,
+        contradiction,
+        probes,
+        notes,
+        context,
+        elsewhere,
+    }
 }
 
 /// Weakens a `Healthy` result if the cluster is paused or has no schedule: earlier successes then do not show that
 /// another backup will run.
 fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
-    let is_paused = observed.cluster.as_ref().is_some_and(|cluster| cluster.is_paused);
-    let has_no_schedule = observed.backup_spec.as_ref().is_some_and(|spec| spec.schedules.is_empty());
+    let is_paused = observed
+        .cluster
+        .as_ref()
+        .is_some_and(|cluster| cluster.is_paused);
+    let has_no_schedule = observed
+        .backup_spec
+        .as_ref()
+        .is_some_and(|spec| spec.schedules.is_empty());
     if leading.cause == Cause::Healthy && (is_paused || has_no_schedule) {
         leading.confidence = Confidence::Possible;
     }
@@ -151,25 +188,44 @@ pub fn failing_storage(observed: &Observed) -> Option<String> {
 
 /// Returns whether `log` belongs to a storage at `location`. Also true if the storage or the location is unknown.
 fn may_concern_location(observed: &Observed, log: &Log, location: Option<&str>) -> bool {
-    let Some(location) = location else { return true };
-    log.context.storage.as_deref().is_none_or(|storage| observed.storage_location(storage) == location)
+    let Some(location) = location else {
+        return true;
+    };
+    log.context
+        .storage
+        .as_deref()
+        .is_none_or(|storage| observed.storage_location(storage) == location)
 }
 
 /// Returns the names of the storages at `location`: failing ones first, then those that a schedule uses.
 fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
-    let configured = observed.backup_spec.iter().flat_map(|spec| spec.storages.values());
-    let mut storages: Vec<&str> =
-        configured.filter(|storage| storage.endpoint() == location).map(|storage| storage.name.as_str()).collect();
-    let backup_storages = observed.backups.iter().rev().map(|backup| backup.storage.as_str());
-    for storage in backup_storages.filter(|storage| observed.storage_location(storage) == location) {
+    let configured = observed
+        .backup_spec
+        .iter()
+        .flat_map(|spec| spec.storages.values());
+    let mut storages: Vec<&str> = configured
+        .filter(|storage| storage.endpoint() == location)
+        .map(|storage| storage.name.as_str())
+        .collect();
+    let backup_storages = observed
+        .backups
+        .iter()
+        .rev()
+        .map(|backup| backup.storage.as_str());
+    for storage in backup_storages.filter(|storage| observed.storage_location(storage) == location)
+    {
         if !storages.contains(&storage) {
             storages.push(storage);
         }
     }
     let history = LocationHistory::new(observed, location);
     let is_failing = |name: &str| history.failing.iter().any(|backup| backup.storage == name);
-    let is_scheduled =
-        |name: &str| observed.backup_spec.as_ref().is_some_and(|spec| spec.schedules_on(name).next().is_some());
+    let is_scheduled = |name: &str| {
+        observed
+            .backup_spec
+            .as_ref()
+            .is_some_and(|spec| spec.schedules_on(name).next().is_some())
+    };
     storages.sort_by_key(|name| (!is_failing(name), !is_scheduled(name), (*name).to_owned()));
     storages.into_iter().map(str::to_owned).collect()
 }
@@ -183,7 +239,10 @@ fn location_to_diagnose(observed: &Observed, requested_storage: Option<&str>) ->
         return Some(location);
     }
     if let Some(spec) = &observed.backup_spec {
-        let scheduled = spec.schedules.first().map(|schedule| schedule.storage.as_str());
+        let scheduled = spec
+            .schedules
+            .first()
+            .map(|schedule| schedule.storage.as_str());
         if let Some(storage) = scheduled.or(spec.active_pitr_storage()) {
             return Some(observed.storage_location(storage));
         }
@@ -200,14 +259,21 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
         .map(|storage| observed.storage_location(storage));
     let is_collector_down = is_collector_failing(observed);
     let last_missed_run = |location: &str| {
-        let schedules =
-            observed.missed_runs.iter().filter(|schedule| observed.storage_location(&schedule.storage) == location);
-        schedules.filter_map(|schedule| schedule.missed.as_ref()?.last_without).max()
+        let schedules = observed
+            .missed_runs
+            .iter()
+            .filter(|schedule| observed.storage_location(&schedule.storage) == location);
+        schedules
+            .filter_map(|schedule| schedule.missed.as_ref()?.last_without)
+            .max()
     };
     let mut failing = Vec::new();
     for location in all_locations(observed) {
         let history = LocationHistory::new(observed, &location);
-        let last_failed_backup = history.failing.last().and_then(|backup| backup.meta.created);
+        let last_failed_backup = history
+            .failing
+            .last()
+            .and_then(|backup| backup.meta.created);
         let mut last_failure = last_failed_backup.max(last_missed_run(&location));
         if is_collector_down && collector_location.as_ref() == Some(&location) {
             last_failure = last_failure.max(Some(observed.read_at));

@@ -116,7 +116,11 @@ pub(super) struct DatedLog<'a> {
 impl<'a> DatedLog<'a> {
     /// Wraps a log that describes the current state.
     pub(super) fn current(log: &'a Log) -> Self {
-        Self { log, is_outdated: false, has_later_success: false }
+        Self {
+            log,
+            is_outdated: false,
+            has_later_success: false,
+        }
     }
 }
 
@@ -184,12 +188,19 @@ const MAX_SAMPLE_LINES: usize = 4;
 /// Bounds memory use: beyond this limit, matches are no longer grouped by host and pod.
 const MAX_SIGHTINGS_PER_SIGNATURE: usize = 32;
 /// Phrases that identify a line of the binlog collector.
-const COLLECTOR_PHRASES: [&str; 4] = ["collect binlog files", "new collector:", "new controller:", "last-binlog-set"];
+const COLLECTOR_PHRASES: [&str; 4] = [
+    "collect binlog files",
+    "new collector:",
+    "new controller:",
+    "last-binlog-set",
+];
 
 impl Log {
     /// Returns whether any line has the `wanted` meaning.
     pub(super) fn says(&self, wanted: Says) -> bool {
-        self.sightings.iter().any(|sighting| sighting.signature.says == wanted)
+        self.sightings
+            .iter()
+            .any(|sighting| sighting.signature.says == wanted)
     }
 
     /// Records that line `number` matches `signature`. `text` must already be masked.
@@ -201,47 +212,69 @@ impl Log {
         time: Option<LogTime>,
     ) {
         let has_signature = |sighting: &&Sighting| sighting.signature.id == signature.id;
-        let is_at_limit = self.sightings.iter().filter(has_signature).count() >= MAX_SIGHTINGS_PER_SIGNATURE;
+        let is_at_limit =
+            self.sightings.iter().filter(has_signature).count() >= MAX_SIGHTINGS_PER_SIGNATURE;
         let (subject, writer) = if is_at_limit {
             (LineSubject::Unknown, None)
         } else {
-            (LineSubject::from_line(text), pod_prefix(text).map(str::to_owned))
+            (
+                LineSubject::from_line(text),
+                pod_prefix(text).map(str::to_owned),
+            )
         };
-        let is_from_collector =
-            self.context.is_from_collector || COLLECTOR_PHRASES.iter().any(|phrase| text.contains(phrase));
+        let is_from_collector = self.context.is_from_collector
+            || COLLECTOR_PHRASES.iter().any(|phrase| text.contains(phrase));
         let is_same_group = |sighting: &Sighting| {
-            let group = (&sighting.subject, sighting.is_from_collector, &sighting.writer);
+            let group = (
+                &sighting.subject,
+                sighting.is_from_collector,
+                &sighting.writer,
+            );
             has_signature(&sighting) && group == (&subject, is_from_collector, &writer)
         };
-        let index = self.sightings.iter().position(is_same_group).unwrap_or_else(|| {
-            self.sightings.push(Sighting {
-                signature,
-                subject,
-                is_from_collector,
-                writer,
-                count: 0,
-                first: number,
-                last: number,
-                first_time: time,
-                last_time: time,
-                lines: Vec::new(),
+        let index = self
+            .sightings
+            .iter()
+            .position(is_same_group)
+            .unwrap_or_else(|| {
+                self.sightings.push(Sighting {
+                    signature,
+                    subject,
+                    is_from_collector,
+                    writer,
+                    count: 0,
+                    first: number,
+                    last: number,
+                    first_time: time,
+                    last_time: time,
+                    lines: Vec::new(),
+                });
+                self.sightings.len() - 1
             });
-            self.sightings.len() - 1
-        });
         let sighting = &mut self.sightings[index];
         sighting.count += 1;
         sighting.last = number;
         sighting.last_time = time;
         let is_new = sighting.lines.len() < MAX_SAMPLE_LINES
-            && !sighting.lines.iter().any(|line| differ_only_in_digits(&line.text, text));
+            && !sighting
+                .lines
+                .iter()
+                .any(|line| differ_only_in_digits(&line.text, text));
         if is_new {
-            sighting.lines.push(MatchedLine { number, text: text.to_owned() });
+            sighting.lines.push(MatchedLine {
+                number,
+                text: text.to_owned(),
+            });
         }
     }
 }
 
 /// Returns whether two lines differ only in digits, such as timestamps, retry counts or chunk numbers.
 pub(super) fn differ_only_in_digits(left: &str, right: &str) -> bool {
-    let without_digits = |text: &str| text.chars().filter(|c| !c.is_ascii_digit()).collect::<String>();
+    let without_digits = |text: &str| {
+        text.chars()
+            .filter(|c| !c.is_ascii_digit())
+            .collect::<String>()
+    };
     without_digits(left) == without_digits(right)
 }

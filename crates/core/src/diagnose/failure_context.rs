@@ -87,11 +87,18 @@ pub struct PendingDeletion {
 
 impl FailureContext {
     /// Collects the context for `location`, where `leading` is the most likely cause.
-    pub(super) fn new(observed: &Observed, location: &str, storages: Vec<String>, leading: &Suspect) -> Self {
+    pub(super) fn new(
+        observed: &Observed,
+        location: &str,
+        storages: Vec<String>,
+        leading: &Suspect,
+    ) -> Self {
         let history = LocationHistory::new(observed, location);
         // The location of a volume or of an unknown storage is a placeholder, not an endpoint.
         let has_endpoint = history.location.contains(':')
-            && !["storage ", "filesystem:"].iter().any(|prefix| history.location.starts_with(prefix));
+            && !["storage ", "filesystem:"]
+                .iter()
+                .any(|prefix| history.location.starts_with(prefix));
         let since = failure_period(observed, &history);
         let is_healthy = leading.cause == Cause::Healthy;
         Self {
@@ -99,7 +106,11 @@ impl FailureContext {
             namespace: observed.namespace.clone(),
             endpoint: has_endpoint.then(|| history.location.clone()),
             last_good: last_good(observed, location),
-            pending_deletions: pending_deletions(observed, location, since.is_some() && !is_healthy),
+            pending_deletions: pending_deletions(
+                observed,
+                location,
+                since.is_some() && !is_healthy,
+            ),
             findings: find_obstacles(observed, &history, leading),
             ruled_out: ruled_out_components(observed, location, leading, since.as_ref()),
             failed_reads: observed.failed_reads.clone(),
@@ -111,13 +122,26 @@ impl FailureContext {
 
 /// Counts the failures since the last success. Returns `None` if there are none.
 fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<FailurePeriod> {
-    let schedules =
-        observed.missed_runs.iter().filter(|schedule| observed.storage_location(&schedule.storage) == history.location);
-    let missed: Vec<_> = schedules.filter_map(|schedule| schedule.missed.as_ref()).collect();
-    let failure_times = history.failing.iter().filter_map(|backup| backup.meta.created);
-    let failed = history.failing.iter().filter(|backup| backup.state == BackupState::Failed).count();
+    let schedules = observed
+        .missed_runs
+        .iter()
+        .filter(|schedule| observed.storage_location(&schedule.storage) == history.location);
+    let missed: Vec<_> = schedules
+        .filter_map(|schedule| schedule.missed.as_ref())
+        .collect();
+    let failure_times = history
+        .failing
+        .iter()
+        .filter_map(|backup| backup.meta.created);
+    let failed = history
+        .failing
+        .iter()
+        .filter(|backup| backup.state == BackupState::Failed)
+        .count();
     Some(FailurePeriod {
-        at: failure_times.chain(missed.iter().filter_map(|runs| runs.first_without)).min()?,
+        at: failure_times
+            .chain(missed.iter().filter_map(|runs| runs.first_without))
+            .min()?,
         failed,
         unfinished: history.failing.len() - failed,
         missed: missed.iter().map(|runs| runs.without_backup).sum(),
@@ -126,20 +150,31 @@ fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<
 
 /// Returns the last successful backup at `location` that is not being deleted.
 fn last_good(observed: &Observed, location: &str) -> Option<LastGoodBackup> {
-    let is_good = |backup: &&BackupObject| backup.state == BackupState::Succeeded && backup.meta.deleted.is_none();
-    let good =
-        observed.backups_at(location).filter(is_good).max_by_key(|backup| backup.completed.or(backup.meta.created))?;
+    let is_good = |backup: &&BackupObject| {
+        backup.state == BackupState::Succeeded && backup.meta.deleted.is_none()
+    };
+    let good = observed
+        .backups_at(location)
+        .filter(is_good)
+        .max_by_key(|backup| backup.completed.or(backup.meta.created))?;
     let schedule = good.schedule.as_deref().map(str::to_owned);
-    Some(LastGoodBackup { name: good.meta.name.clone(), at: good.completed.or(good.meta.created)?, schedule })
+    Some(LastGoodBackup {
+        name: good.meta.name.clone(),
+        at: good.completed.or(good.meta.created)?,
+        schedule,
+    })
 }
 
 /// Returns the Backups at `location` whose data will be deleted as soon as the storage works again.
-fn pending_deletions(observed: &Observed, location: &str, is_failing: bool) -> Vec<PendingDeletion> {
+fn pending_deletions(
+    observed: &Observed,
+    location: &str,
+    is_failing: bool,
+) -> Vec<PendingDeletion> {
     let is_overdue = |backup: &&BackupObject| {
-        backup
-            .meta
-            .deleted
-            .is_some_and(|deleted| is_failing || observed.read_at.duration_since(deleted) > DELETION_GRACE)
+        backup.meta.deleted.is_some_and(|deleted| {
+            is_failing || observed.read_at.duration_since(deleted) > DELETION_GRACE
+        })
     };
     let to_pending_deletion = |backup: &BackupObject| {
         let index = backup.data_finalizer(None)?;
@@ -151,7 +186,10 @@ fn pending_deletions(observed: &Observed, location: &str, is_failing: bool) -> V
             index,
         })
     };
-    let overdue = observed.backups_at(location).filter(is_overdue).filter(|backup| !backup.destination.is_empty());
+    let overdue = observed
+        .backups_at(location)
+        .filter(is_overdue)
+        .filter(|backup| !backup.destination.is_empty());
     overdue.filter_map(to_pending_deletion).collect()
 }
 
@@ -166,7 +204,11 @@ fn ruled_out_components(
         return Vec::new();
     }
     let mut components = Vec::new();
-    if observed.cluster.as_ref().is_some_and(ClusterState::is_ready) {
+    if observed
+        .cluster
+        .as_ref()
+        .is_some_and(ClusterState::is_ready)
+    {
         components.push("the database: the cluster is ready, according to the operator".to_owned());
     }
     for other in all_locations(observed) {
@@ -175,7 +217,10 @@ fn ruled_out_components(
             && failures.is_some_and(|failures| success.at > failures.at)
             && let Some(backup) = observed.backup(&success.name)
         {
-            components.push(format!("storage `{}`: a backup succeeded there at {}", backup.storage, success.at));
+            components.push(format!(
+                "storage `{}`: a backup succeeded there at {}",
+                backup.storage, success.at
+            ));
         }
     }
     if !observed.collectors.is_empty() && !is_collector_failing(observed) {

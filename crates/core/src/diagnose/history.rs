@@ -37,18 +37,33 @@ impl<'a> LocationHistory<'a> {
     pub(super) fn new(observed: &'a Observed, location: &str) -> Self {
         let backups = || observed.backups_at(location);
         let last_good = backups().rfind(|backup| backup.state == BackupState::Succeeded);
-        let is_newer = |backup: &&BackupObject| last_good.is_none_or(|good| good.meta.created < backup.meta.created);
-        let failing = backups().filter(is_newer).filter(|backup| is_failing(observed, backup)).collect();
-        Self { location: location.to_owned(), last_good, failing }
+        let is_newer = |backup: &&BackupObject| {
+            last_good.is_none_or(|good| good.meta.created < backup.meta.created)
+        };
+        let failing = backups()
+            .filter(is_newer)
+            .filter(|backup| is_failing(observed, backup))
+            .collect();
+        Self {
+            location: location.to_owned(),
+            last_good,
+            failing,
+        }
     }
 }
 
 /// Returns the locations of the configured storages, followed by those that only Backups refer to.
 pub(super) fn all_locations(observed: &Observed) -> Vec<String> {
-    let configured = observed.backup_spec.iter().flat_map(|spec| spec.storages.keys());
+    let configured = observed
+        .backup_spec
+        .iter()
+        .flat_map(|spec| spec.storages.keys());
     let used = observed.backups.iter().map(|backup| &backup.storage);
     let mut locations: Vec<String> = Vec::new();
-    for location in configured.chain(used).map(|storage| observed.storage_location(storage)) {
+    for location in configured
+        .chain(used)
+        .map(|storage| observed.storage_location(storage))
+    {
         if !locations.contains(&location) {
             locations.push(location);
         }
@@ -63,15 +78,20 @@ pub(super) fn is_failing(observed: &Observed, backup: &BackupObject) -> bool {
 
 /// Returns whether a Backup has failed or cannot make progress.
 pub(super) fn is_failed_or_stuck(observed: &Observed, backup: &BackupObject) -> bool {
-    let is_past_grace =
-        || backup.meta.created.is_some_and(|created| observed.read_at.duration_since(created) > STARTUP_GRACE);
+    let is_past_grace = || {
+        backup
+            .meta
+            .created
+            .is_some_and(|created| observed.read_at.duration_since(created) > STARTUP_GRACE)
+    };
     match backup.state {
         BackupState::Failed => true,
         BackupState::Succeeded => false,
         BackupState::New | BackupState::Suspended => is_past_grace(),
         BackupState::Starting | BackupState::Running | BackupState::Other => {
             let mut pods = observed.pods_of(&backup.meta.name).peekable();
-            let has_no_pods = pods.peek().is_none() && !observed.failed_to_read(PodRole::Backup.pods_label());
+            let has_no_pods =
+                pods.peek().is_none() && !observed.failed_to_read(PodRole::Backup.pods_label());
             (has_no_pods && is_past_grace()) || pods.any(|pod| is_stuck(pod, observed.read_at))
         }
     }
@@ -89,20 +109,36 @@ pub(super) fn find_overrun(observed: &Observed, backup: &BackupObject) -> Option
     if backup.state.is_finished() {
         return None;
     }
-    let duration = |backup: &BackupObject| Some(backup.completed?.duration_since(backup.meta.created?));
-    let good = observed.backups.iter().filter(|backup| backup.state == BackupState::Succeeded);
+    let duration =
+        |backup: &BackupObject| Some(backup.completed?.duration_since(backup.meta.created?));
+    let good = observed
+        .backups
+        .iter()
+        .filter(|backup| backup.state == BackupState::Succeeded);
     let longest = good.filter_map(duration).max();
 
     let elapsed = observed.read_at.duration_since(backup.meta.created?);
-    let limit = longest
-        .map_or(DEFAULT_RUNTIME_LIMIT, |longest| longest.saturating_mul(RUNTIME_LIMIT_FACTOR).max(MIN_RUNTIME_LIMIT));
-    (elapsed > limit).then_some(Overrun { elapsed, longest_success: longest })
+    let limit = longest.map_or(DEFAULT_RUNTIME_LIMIT, |longest| {
+        longest
+            .saturating_mul(RUNTIME_LIMIT_FACTOR)
+            .max(MIN_RUNTIME_LIMIT)
+    });
+    (elapsed > limit).then_some(Overrun {
+        elapsed,
+        longest_success: longest,
+    })
 }
 
 /// Returns whether a pod has failed or cannot start.
 pub(super) fn is_stuck(pod: &PodState, now: Timestamp) -> bool {
-    let is_past_grace = pod.meta.created.is_some_and(|created| now.duration_since(created) > STARTUP_GRACE);
-    let has_blocked_container = pod.containers.iter().any(|container| is_blocked(container, is_past_grace));
+    let is_past_grace = pod
+        .meta
+        .created
+        .is_some_and(|created| now.duration_since(created) > STARTUP_GRACE);
+    let has_blocked_container = pod
+        .containers
+        .iter()
+        .any(|container| is_blocked(container, is_past_grace));
     pod.phase == "Failed" || !pod.scheduling_error.is_empty() || has_blocked_container
 }
 
@@ -116,7 +152,10 @@ fn is_blocked(container: &ContainerState, is_past_grace: bool) -> bool {
 
 /// Returns whether a pod of the binlog collector is stuck or has restarted recently.
 pub(super) fn is_collector_failing(observed: &Observed) -> bool {
-    observed.collectors.iter().any(|pod| is_stuck(pod, observed.read_at) || !is_stable(pod, observed.read_at))
+    observed
+        .collectors
+        .iter()
+        .any(|pod| is_stuck(pod, observed.read_at) || !is_stable(pod, observed.read_at))
 }
 
 /// Returns whether the cluster is in state `error` and its binlog collector is enabled but has no pod.
@@ -124,8 +163,14 @@ pub(super) fn is_collector_failing(observed: &Observed) -> bool {
 /// An unreachable storage causes this state, and the operator creates no new collector while it lasts
 /// (docs/operator.md 9).
 pub(super) fn lacks_collector(observed: &Observed) -> bool {
-    let is_pitr_enabled = observed.backup_spec.as_ref().is_some_and(|spec| spec.active_pitr_storage().is_some());
-    let is_error = observed.cluster.as_ref().is_some_and(|cluster| cluster.state == "error");
+    let is_pitr_enabled = observed
+        .backup_spec
+        .as_ref()
+        .is_some_and(|spec| spec.active_pitr_storage().is_some());
+    let is_error = observed
+        .cluster
+        .as_ref()
+        .is_some_and(|cluster| cluster.state == "error");
     is_pitr_enabled
         && is_error
         && observed.collectors.is_empty()
@@ -137,7 +182,9 @@ fn is_stable(pod: &PodState, now: Timestamp) -> bool {
     let is_stable = |container: &ContainerState| {
         container.restarts == 0
             || container.is_running
-                && container.terminated_at.is_some_and(|time| now.duration_since(time) > STABLE_UPTIME)
+                && container
+                    .terminated_at
+                    .is_some_and(|time| now.duration_since(time) > STABLE_UPTIME)
     };
     pod.containers.iter().all(is_stable)
 }
@@ -151,31 +198,58 @@ pub(super) struct LastSuccesses<'a> {
 
 impl<'a> LastSuccesses<'a> {
     pub(super) fn new(observed: &'a Observed) -> Self {
-        let used = observed.backups.iter().map(|backup| backup.storage.as_str());
-        let listed = observed.backup_spec.iter().flat_map(|spec| spec.storages.keys().map(String::as_str));
+        let used = observed
+            .backups
+            .iter()
+            .map(|backup| backup.storage.as_str());
+        let listed = observed
+            .backup_spec
+            .iter()
+            .flat_map(|spec| spec.storages.keys().map(String::as_str));
         let storages: BTreeSet<&str> = used.chain(listed).collect();
-        let locations: BTreeMap<&str, String> =
-            storages.into_iter().map(|storage| (storage, observed.storage_location(storage))).collect();
+        let locations: BTreeMap<&str, String> = storages
+            .into_iter()
+            .map(|storage| (storage, observed.storage_location(storage)))
+            .collect();
         let mut newest: BTreeMap<&str, &BackupObject> = BTreeMap::new();
-        for backup in observed.backups.iter().filter(|backup| backup.state == BackupState::Succeeded) {
+        for backup in observed
+            .backups
+            .iter()
+            .filter(|backup| backup.state == BackupState::Succeeded)
+        {
             newest.insert(&locations[backup.storage.as_str()], backup);
         }
-        let good = locations.iter().filter_map(|(storage, location)| Some((*storage, *newest.get(location.as_str())?)));
-        Self { observed, by_storage: good.collect() }
+        let good = locations
+            .iter()
+            .filter_map(|(storage, location)| Some((*storage, *newest.get(location.as_str())?)));
+        Self {
+            observed,
+            by_storage: good.collect(),
+        }
     }
 
     /// Determines whether `log` is outdated.
     pub(super) fn date_log(&self, log: &'a Log) -> DatedLog<'a> {
         let predates_success = self.predates_success(&log.context);
         // A successful backup does not show that the collector works, so check the collector's own pods.
-        let is_outdated =
-            if log.context.is_from_collector { !is_collector_failing(self.observed) } else { predates_success };
-        DatedLog { log, is_outdated, has_later_success: predates_success }
+        let is_outdated = if log.context.is_from_collector {
+            !is_collector_failing(self.observed)
+        } else {
+            predates_success
+        };
+        DatedLog {
+            log,
+            is_outdated,
+            has_later_success: predates_success,
+        }
     }
 
     /// Returns whether the log's own Backup, or a later one at the same location, has succeeded.
     fn predates_success(&self, context: &LogContext) -> bool {
-        let backup = context.backup.as_deref().and_then(|name| self.observed.backup(name));
+        let backup = context
+            .backup
+            .as_deref()
+            .and_then(|name| self.observed.backup(name));
         match (backup, &context.storage, context.time) {
             (Some(backup), ..) => {
                 let good = self.by_storage.get(backup.storage.as_str());

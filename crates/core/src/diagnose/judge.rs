@@ -33,9 +33,19 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     let mut active = CluesByCause::default();
     let mut resolved = CluesByCause::default();
     let mut has_undated_error = false;
-    for (index, DatedLog { log, is_outdated, has_later_success }) in logs.iter().enumerate() {
+    for (
+        index,
+        DatedLog {
+            log,
+            is_outdated,
+            has_later_success,
+        },
+    ) in logs.iter().enumerate()
+    {
         for sighting in &log.sightings {
-            let Some(mut meaning) = interpret(log, sighting, hosts) else { continue };
+            let Some(mut meaning) = interpret(log, sighting, hosts) else {
+                continue;
+            };
             let is_refuted = *has_later_success && meaning.cause.is_connection_failure();
             let status = if *is_outdated || is_refuted {
                 Resolution::Resolved
@@ -45,19 +55,45 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
             if status == Resolution::Unknown {
                 // The error may already be resolved. Give it the lowest rank, so that it cannot be the leading cause.
                 has_undated_error = true;
-                meaning = Meaning { confidence: Confidence::Possible, relevance: Relevance::Unrelated, ..meaning };
+                meaning = Meaning {
+                    confidence: Confidence::Possible,
+                    relevance: Relevance::Unrelated,
+                    ..meaning
+                };
             }
-            let clues = if status == Resolution::Resolved { &mut resolved } else { &mut active };
-            clues.add(Clue { index, log, sighting, meaning });
+            let clues = if status == Resolution::Resolved {
+                &mut resolved
+            } else {
+                &mut active
+            };
+            clues.add(Clue {
+                index,
+                log,
+                sighting,
+                meaning,
+            });
         }
     }
     let mut resolved = resolved.rank().suspects;
     resolved.retain(|suspect: &Suspect| !active.has(suspect.cause));
-    let Ranking { mut suspects, has_relevant_cause, notes: ranking_notes } = active.rank();
+    let Ranking {
+        mut suspects,
+        has_relevant_cause,
+        notes: ranking_notes,
+    } = active.rank();
 
-    let current_logs: Vec<&Log> = logs.iter().filter(|dated| !dated.is_outdated).map(|dated| dated.log).collect();
+    let current_logs: Vec<&Log> = logs
+        .iter()
+        .filter(|dated| !dated.is_outdated)
+        .map(|dated| dated.log)
+        .collect();
     let mut notes = log_caveats(&current_logs, &suspects);
-    notes.extend(chronology_notes.into_iter().chain(ranking_notes).chain(other_host_notes(&current_logs, hosts)));
+    notes.extend(
+        chronology_notes
+            .into_iter()
+            .chain(ranking_notes)
+            .chain(other_host_notes(&current_logs, hosts)),
+    );
     let leading = if has_relevant_cause {
         suspects.remove(0)
     } else {
@@ -66,12 +102,18 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     if leading.cause == Cause::CannotTell {
         notes.extend(investigation_notes(&current_logs));
     }
-    Judgement { leading, others: suspects, resolved, notes }
+    Judgement {
+        leading,
+        others: suspects,
+        resolved,
+        notes,
+    }
 }
 
 /// Returns every sighting (group of matching lines) with its log.
 fn sightings<'a>(logs: &[&'a Log]) -> impl Iterator<Item = (&'a Log, &'a Sighting)> {
-    logs.iter().flat_map(|log| log.sightings.iter().map(|sighting| (*log, sighting)))
+    logs.iter()
+        .flat_map(|log| log.sightings.iter().map(|sighting| (*log, sighting)))
 }
 
 /// Returns the advice of the matched signatures on where to investigate, without duplicates.
@@ -79,9 +121,16 @@ fn investigation_notes(logs: &[&Log]) -> Vec<String> {
     let mut seen: Vec<&str> = Vec::new();
     let mut notes = Vec::new();
     for (log, sighting) in sightings(logs) {
-        if let Some(advice) = sighting.signature.look.filter(|advice| !seen.contains(advice)) {
+        if let Some(advice) = sighting
+            .signature
+            .look
+            .filter(|advice| !seen.contains(advice))
+        {
             seen.push(advice);
-            notes.push(format!("`{}`, line {}: {advice}", log.name, sighting.lines[0].number));
+            notes.push(format!(
+                "`{}`, line {}: {advice}",
+                log.name, sighting.lines[0].number
+            ));
         }
     }
     notes
@@ -98,10 +147,17 @@ fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
                 let host = host.map(|host| format!(" at `{host}`")).unwrap_or_default();
                 format!("{}{host}, which is not a backup storage", service.name)
             }
-            Relevance::Unrelated => format!("`{}`, which is not a storage of the cluster", host.unwrap_or_default()),
+            Relevance::Unrelated => format!(
+                "`{}`, which is not a storage of the cluster",
+                host.unwrap_or_default()
+            ),
         };
         let has_numbers = log.context.source != LogOrigin::ObjectStatus;
-        let line = if has_numbers { format!(", line {},", sighting.lines[0].number) } else { String::new() };
+        let line = if has_numbers {
+            format!(", line {},", sighting.lines[0].number)
+        } else {
+            String::new()
+        };
         let note = format!("`{}`{line} is about {subject}: ignored", log.name);
         if notes.len() < MAX_OTHER_HOST_NOTES && !notes.contains(&note) {
             notes.push(note);

@@ -41,7 +41,13 @@ pub(super) struct LineDecoder {
 
 impl LineDecoder {
     pub(super) fn new(may_be_pasted: bool) -> Self {
-        Self { encoding: Encoding::Unknown, raw: Vec::new(), rest: Vec::new(), may_be_pasted, has_long: false }
+        Self {
+            encoding: Encoding::Unknown,
+            raw: Vec::new(),
+            rest: Vec::new(),
+            may_be_pasted,
+            has_long: false,
+        }
     }
 
     /// Consumes a block and returns the lines that it completes.
@@ -51,7 +57,11 @@ impl LineDecoder {
         if self.may_be_pasted && self.rest.len() <= PASTE_MAX {
             return Vec::new();
         }
-        let from = if std::mem::take(&mut self.may_be_pasted) { 0 } else { read };
+        let from = if std::mem::take(&mut self.may_be_pasted) {
+            0
+        } else {
+            read
+        };
         self.has_long |= memchr(b'\n', &self.rest).unwrap_or(self.rest.len()) > LINE_MAX;
         if let Some(end) = memrchr(b'\n', &self.rest[from..]) {
             let rest = self.rest.split_off(from + end + 1);
@@ -65,7 +75,11 @@ impl LineDecoder {
     /// Returns the buffered input at the end of the log.
     pub(super) fn finish(mut self) -> Vec<u8> {
         self.rest.append(&mut self.raw);
-        if self.may_be_pasted { unpasted(&String::from_utf8_lossy(&self.rest)).into_bytes() } else { self.rest }
+        if self.may_be_pasted {
+            unpasted(&String::from_utf8_lossy(&self.rest)).into_bytes()
+        } else {
+            self.rest
+        }
     }
 
     /// Decodes a block and appends it to `rest`.
@@ -79,17 +93,31 @@ impl LineDecoder {
             self.encoding = match self.raw[..] {
                 [] | [_] | [_, _] | [_, _, _] => return,
                 // Without a byte order mark, detect UTF-16 by its zero bytes: logs start with ASCII characters.
-                [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => Encoding::Utf16(u16::from_le_bytes),
-                [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => Encoding::Utf16(u16::from_be_bytes),
+                [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => {
+                    Encoding::Utf16(u16::from_le_bytes)
+                }
+                [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => {
+                    Encoding::Utf16(u16::from_be_bytes)
+                }
                 _ => Encoding::Bytes,
             };
         }
-        let Encoding::Utf16(unit) = self.encoding else { return self.rest.append(&mut self.raw) };
-        let mut units: Vec<u16> = self.raw.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
+        let Encoding::Utf16(unit) = self.encoding else {
+            return self.rest.append(&mut self.raw);
+        };
+        let mut units: Vec<u16> = self
+            .raw
+            .chunks_exact(2)
+            .map(|pair| unit([pair[0], pair[1]]))
+            .collect();
         // The second half of a character may come with the next block.
         units.pop_if(|last| (0xd800..0xdc00).contains(last));
         self.raw.drain(..units.len() * 2);
-        self.rest.extend(String::from_utf16_lossy(&units).trim_start_matches('\u{feff}').bytes());
+        self.rest.extend(
+            String::from_utf16_lossy(&units)
+                .trim_start_matches('\u{feff}')
+                .bytes(),
+        );
     }
 }
 
@@ -109,7 +137,10 @@ mod tests {
     /// Decodes `bytes`, feeding them in blocks of `size`.
     fn decoded(bytes: &[u8], size: usize) -> Vec<u8> {
         let mut lines = LineDecoder::new(false);
-        let mut out: Vec<u8> = bytes.chunks(size).flat_map(|block| lines.feed(block)).collect();
+        let mut out: Vec<u8> = bytes
+            .chunks(size)
+            .flat_map(|block| lines.feed(block))
+            .collect();
         out.extend(lines.finish());
         out
     }
@@ -118,7 +149,10 @@ mod tests {
     fn decodes_utf_16_for_any_block_size() {
         let text = "error: ä💥\nnext\n";
         for (mark, bytes) in [
-            (0xfeff_u16.to_le_bytes(), u16::to_le_bytes as fn(u16) -> [u8; 2]),
+            (
+                0xfeff_u16.to_le_bytes(),
+                u16::to_le_bytes as fn(u16) -> [u8; 2],
+            ),
             (0xfeff_u16.to_be_bytes(), u16::to_be_bytes),
         ] {
             let bare: Vec<u8> = text.encode_utf16().flat_map(bytes).collect();
@@ -132,7 +166,15 @@ mod tests {
 
     #[test]
     fn leaves_other_bytes_as_they_are() {
-        for bytes in [&b"plain\n"[..], b"\xff", b"\xe9t\xe9\n", b"", b"x", b"x\0", b"x\0y"] {
+        for bytes in [
+            &b"plain\n"[..],
+            b"\xff",
+            b"\xe9t\xe9\n",
+            b"",
+            b"x",
+            b"x\0",
+            b"x\0y",
+        ] {
             for size in 1..3 {
                 assert_eq!(decoded(bytes, size), bytes);
             }

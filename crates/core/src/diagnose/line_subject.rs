@@ -21,7 +21,13 @@ const MAX_HOSTS: usize = 4;
 const AWS_DOMAINS: [&str; 2] = [".amazonaws.com", ".amazonaws.com.cn"];
 
 /// A cheap prefilter for `HOST_PATTERN`.
-const HOST_MARKERS: [&str; 5] = ["lookup ", "onnect to ", "dial tcp", "resolve host", "host='"];
+const HOST_MARKERS: [&str; 5] = [
+    "lookup ",
+    "onnect to ",
+    "dial tcp",
+    "resolve host",
+    "host='",
+];
 
 /// Matches hosts outside URLs, in DNS errors and in the connection errors of curl, urllib3 and Go.
 static HOST_PATTERN: LazyLock<Regex> = LazyLock::new(|| {
@@ -34,16 +40,26 @@ static HOST_PATTERN: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 /// Matches the IP address and port in a Go connection error.
-static DIALLED: LazyLock<Regex> = LazyLock::new(|| regex(r"dial tcp (\[[0-9a-f:.]+\]|\d+\.\d+\.\d+\.\d+):(\d+)"));
+static DIALLED: LazyLock<Regex> =
+    LazyLock::new(|| regex(r"dial tcp (\[[0-9a-f:.]+\]|\d+\.\d+\.\d+\.\d+):(\d+)"));
 /// An automaton for the phrases of all services, and the index of the service that each phrase belongs to.
 static WORDS: LazyLock<(AhoCorasick, Vec<usize>)> = LazyLock::new(|| {
     let words = || {
-        SERVICES.iter().enumerate().flat_map(|(index, service)| service.words.split('|').map(move |word| (index, word)))
+        SERVICES
+            .iter()
+            .enumerate()
+            .flat_map(|(index, service)| service.words.split('|').map(move |word| (index, word)))
     };
     // Only a few lines are searched, so a DFA is not worth building.
     let kind = Some(AhoCorasickKind::NoncontiguousNFA);
-    let automaton = AhoCorasick::builder().kind(kind).ascii_case_insensitive(true).build(words().map(|(_, word)| word));
-    (automaton.expect("the table is small"), words().map(|(index, _)| index).collect())
+    let automaton = AhoCorasick::builder()
+        .kind(kind)
+        .ascii_case_insensitive(true)
+        .build(words().map(|(_, word)| word));
+    (
+        automaton.expect("the table is small"),
+        words().map(|(index, _)| index).collect(),
+    )
 });
 
 /// A service other than a storage whose errors can appear in backup logs.
@@ -139,18 +155,25 @@ impl LineSubject {
         let urls: Vec<String> = authorities(line).collect();
         let mut hosts: Vec<String> = urls.clone();
         for found in HOST_PATTERN.captures_iter(if has_host_marker { line } else { "" }) {
-            let mut parts =
-                found.iter().skip(1).flatten().map(|part| part.as_str().trim_end_matches('.').to_lowercase());
-            hosts.extend(parts.next().map(|host| parts.next().map_or(host.clone(), |port| format!("{host}:{port}"))));
+            let mut parts = found
+                .iter()
+                .skip(1)
+                .flatten()
+                .map(|part| part.as_str().trim_end_matches('.').to_lowercase());
+            hosts.extend(parts.next().map(|host| {
+                parts
+                    .next()
+                    .map_or(host.clone(), |port| format!("{host}:{port}"))
+            }));
         }
         let mut known = BTreeSet::new();
         hosts.retain(|host| !host.is_empty() && known.insert(strip_port(host).to_owned()));
         hosts.truncate(MAX_HOSTS);
         match find_service(line, &hosts, !urls.is_empty()) {
             Some(service) => Self::Service(service, hosts),
-            None if hosts.is_empty() => DIALLED
-                .captures(line)
-                .map_or(Self::Unknown, |found| Self::Address(found[1].to_owned(), found[2].to_owned())),
+            None if hosts.is_empty() => DIALLED.captures(line).map_or(Self::Unknown, |found| {
+                Self::Address(found[1].to_owned(), found[2].to_owned())
+            }),
             None => Self::Hosts(hosts),
         }
     }
@@ -170,18 +193,37 @@ impl LineSubject {
 fn find_service(line: &str, hosts: &[String], has_url: bool) -> Option<&'static Service> {
     let (words, owners) = &*WORDS;
     // A phrase inside a user-chosen name does not count. Removing names is slow, so check for any match first.
-    let text = words.is_match(line).then(|| without_names(&strip_metadata(line)));
-    let by_phrase = text.and_then(|text| words.find_iter(&text).map(|found| owners[found.pattern().as_usize()]).min());
-    let matches_host =
-        |service: &Service| service.hosts.split('|').any(|known| hosts.iter().any(|host| strip_port(host) == known));
+    let text = words
+        .is_match(line)
+        .then(|| without_names(&strip_metadata(line)));
+    let by_phrase = text.and_then(|text| {
+        words
+            .find_iter(&text)
+            .map(|found| owners[found.pattern().as_usize()])
+            .min()
+    });
+    let matches_host = |service: &Service| {
+        service
+            .hosts
+            .split('|')
+            .any(|known| hosts.iter().any(|host| strip_port(host) == known))
+    };
     let matches_suffix = |service: &Service| {
-        let first = hosts.first().and_then(|host| strip_port(host).split('.').next()).unwrap_or_default();
-        let mut endings = service.endings.split('|').filter(|ending| !ending.is_empty());
+        let first = hosts
+            .first()
+            .and_then(|host| strip_port(host).split('.').next())
+            .unwrap_or_default();
+        let mut endings = service
+            .endings
+            .split('|')
+            .filter(|ending| !ending.is_empty());
         !has_url && endings.any(|ending| first.ends_with(ending))
     };
-    by_phrase
-        .map(|index| &SERVICES[index])
-        .or_else(|| SERVICES.iter().find(|service| matches_host(service) || matches_suffix(service)))
+    by_phrase.map(|index| &SERVICES[index]).or_else(|| {
+        SERVICES
+            .iter()
+            .find(|service| matches_host(service) || matches_suffix(service))
+    })
 }
 
 /// The hosts and ports of a cluster's storages.
@@ -196,9 +238,15 @@ impl StorageHosts {
     /// Combines `endpoints` with those in the cluster's `spec.backup` and its Backups.
     pub(super) fn new(endpoints: &[String], observed: Option<&Observed>) -> Self {
         let spec = observed.and_then(|observed| observed.backup_spec.as_ref());
-        let configured = spec.into_iter().flat_map(|spec| spec.storages.values()).map(Storage::endpoint);
+        let configured = spec
+            .into_iter()
+            .flat_map(|spec| spec.storages.values())
+            .map(Storage::endpoint);
         // Backups record past endpoints only. Without the spec, they would make a current storage look unrelated.
-        let backups = observed.into_iter().filter(|_| spec.is_some()).flat_map(|observed| &observed.backups);
+        let backups = observed
+            .into_iter()
+            .filter(|_| spec.is_some())
+            .flat_map(|observed| &observed.backups);
         let recorded = backups.filter_map(BackupObject::endpoint);
         let all = endpoints.iter().cloned().chain(configured).chain(recorded);
         let mut hosts = BTreeSet::new();
@@ -206,7 +254,10 @@ impl StorageHosts {
         for endpoint in all {
             hosts.insert(strip_port(&endpoint).to_owned());
             ports.extend(
-                endpoint.strip_prefix(strip_port(&endpoint)).and_then(|port| port.strip_prefix(':')).map(str::to_owned),
+                endpoint
+                    .strip_prefix(strip_port(&endpoint))
+                    .and_then(|port| port.strip_prefix(':'))
+                    .map(str::to_owned),
             );
         }
         Self { hosts, ports }
@@ -221,7 +272,11 @@ impl StorageHosts {
             LineSubject::Unknown | LineSubject::Service(..) => Relevance::Storage,
             _ if self.hosts.is_empty() => Relevance::Storage,
             LineSubject::Hosts(hosts) if is_known(hosts) => Relevance::Storage,
-            LineSubject::Address(host, port) if self.contains(host) || self.ports.contains(port) => Relevance::Storage,
+            LineSubject::Address(host, port)
+                if self.contains(host) || self.ports.contains(port) =>
+            {
+                Relevance::Storage
+            }
             LineSubject::Hosts(_) | LineSubject::Address(..) => Relevance::Unrelated,
         }
     }
@@ -231,8 +286,12 @@ impl StorageHosts {
     fn contains(&self, host: &str) -> bool {
         let is_amazon = |host: &str| AWS_DOMAINS.iter().any(|end| host.ends_with(end));
         let extends = |long: &str, short: &str| {
-            let ends = long.strip_suffix(short).is_some_and(|rest| rest.ends_with('.'));
-            ends || long.strip_prefix(short).is_some_and(|rest| rest.starts_with('.'))
+            let ends = long
+                .strip_suffix(short)
+                .is_some_and(|rest| rest.ends_with('.'));
+            ends || long
+                .strip_prefix(short)
+                .is_some_and(|rest| rest.starts_with('.'))
         };
         self.hosts.iter().any(|endpoint| {
             endpoint == host
@@ -257,7 +316,12 @@ mod tests {
 
     /// Classifies a line for a cluster with three storages.
     fn relevance(line: &str) -> Relevance {
-        let endpoints = ["minio.a.example:9000", "s3.eu-central-1.amazonaws.com:443", "minio:9000"].map(str::to_owned);
+        let endpoints = [
+            "minio.a.example:9000",
+            "s3.eu-central-1.amazonaws.com:443",
+            "minio:9000",
+        ]
+        .map(str::to_owned);
         StorageHosts::new(&endpoints, None).relevance(&LineSubject::from_line(line))
     }
 
@@ -287,17 +351,39 @@ mod tests {
     fn host_is_unrelated_only_if_the_storages_are_known() {
         let line = "Could not connect to the endpoint URL: \"https://old.example:9000/b\"";
         assert_eq!(relevance(line), Relevance::Unrelated);
-        assert_eq!(LineSubject::from_line(line).host().as_deref(), Some("old.example:9000"));
-        assert_eq!(StorageHosts::default().relevance(&LineSubject::from_line(line)), Relevance::Storage);
-        assert_eq!(relevance("curl: (6) Could not resolve host: repo.example.org"), Relevance::Unrelated);
-        assert_eq!(relevance("Failed to connect to cache.corp port 6379: Connection refused"), Relevance::Unrelated);
+        assert_eq!(
+            LineSubject::from_line(line).host().as_deref(),
+            Some("old.example:9000")
+        );
+        assert_eq!(
+            StorageHosts::default().relevance(&LineSubject::from_line(line)),
+            Relevance::Storage
+        );
+        assert_eq!(
+            relevance("curl: (6) Could not resolve host: repo.example.org"),
+            Relevance::Unrelated
+        );
+        assert_eq!(
+            relevance("Failed to connect to cache.corp port 6379: Connection refused"),
+            Relevance::Unrelated
+        );
     }
 
     #[test]
     fn ip_address_is_unrelated_if_no_storage_uses_its_port() {
-        let to = |end: &str| relevance(&format!("new db connection: dial tcp {end}: connect: connection refused"));
-        assert_eq!(["10.0.0.1:9000", "10.0.0.1:443"].map(to), [Relevance::Storage; 2]);
-        assert_eq!(["10.0.0.1:5432", "[fd00::1]:8200"].map(to), [Relevance::Unrelated; 2]);
+        let to = |end: &str| {
+            relevance(&format!(
+                "new db connection: dial tcp {end}: connect: connection refused"
+            ))
+        };
+        assert_eq!(
+            ["10.0.0.1:9000", "10.0.0.1:443"].map(to),
+            [Relevance::Storage; 2]
+        );
+        assert_eq!(
+            ["10.0.0.1:5432", "[fd00::1]:8200"].map(to),
+            [Relevance::Unrelated; 2]
+        );
     }
 
     #[test]
@@ -307,26 +393,57 @@ mod tests {
                 r#"Head "https://minio.a.example:9000/": proxyconnect tcp: dial tcp: lookup p.corp: no such host"#,
                 "the proxy of the pod",
             ),
-            ("Plugin keyring_vault reported: Failed to connect to v.corp port 8200", "the keyring of the database"),
-            (r#"Get "http://169.254.169.254/latest/": connection refused"#, "the identity service of the node"),
-            (r#"Post "https://check.percona.com/versions/v1/x": i/o timeout"#, "the version service of the operator"),
-            ("Unable to connect to the server: dial tcp: lookup api.corp: no such host", "kubectl and its API server"),
-            ("failed to get host: lookup cluster1-pxc.pxc.svc on 10.96.0.10:53: no such host", "the database"),
+            (
+                "Plugin keyring_vault reported: Failed to connect to v.corp port 8200",
+                "the keyring of the database",
+            ),
+            (
+                r#"Get "http://169.254.169.254/latest/": connection refused"#,
+                "the identity service of the node",
+            ),
+            (
+                r#"Post "https://check.percona.com/versions/v1/x": i/o timeout"#,
+                "the version service of the operator",
+            ),
+            (
+                "Unable to connect to the server: dial tcp: lookup api.corp: no such host",
+                "kubectl and its API server",
+            ),
+            (
+                "failed to get host: lookup cluster1-pxc.pxc.svc on 10.96.0.10:53: no such host",
+                "the database",
+            ),
         ] {
             assert_eq!(service_name(line), Some(name), "{line}");
         }
         // Phrases inside URLs do not count, and a storage may be named like a database.
-        assert_eq!(service_name(r#"Head "https://telemetry-pxc:9000/keyring_vault": connection refused"#), None);
-        assert_eq!(service_name(r#"Head "https://minio-pxc:9000/": dial tcp: lookup minio-pxc: no such host"#), None);
+        assert_eq!(
+            service_name(r#"Head "https://telemetry-pxc:9000/keyring_vault": connection refused"#),
+            None
+        );
+        assert_eq!(
+            service_name(
+                r#"Head "https://minio-pxc:9000/": dial tcp: lookup minio-pxc: no such host"#
+            ),
+            None
+        );
     }
 
     #[test]
     fn every_service_has_lower_case_patterns() {
         for service in SERVICES {
-            assert!(!service.words.is_empty() && !service.name.is_empty(), "{service:?}");
-            let given = [service.words, service.hosts, service.endings].into_iter().filter(|texts| !texts.is_empty());
+            assert!(
+                !service.words.is_empty() && !service.name.is_empty(),
+                "{service:?}"
+            );
+            let given = [service.words, service.hosts, service.endings]
+                .into_iter()
+                .filter(|texts| !texts.is_empty());
             let mut known = given.flat_map(|texts| texts.split('|'));
-            assert!(known.all(|text| !text.is_empty() && text == text.to_lowercase()), "{service:?}");
+            assert!(
+                known.all(|text| !text.is_empty() && text == text.to_lowercase()),
+                "{service:?}"
+            );
         }
     }
 }

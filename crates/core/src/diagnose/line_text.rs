@@ -17,8 +17,12 @@ static OPERATION: LazyLock<Regex> =
 /// A URL up to its path.
 static URL: LazyLock<Regex> = LazyLock::new(|| regex(r#"(?i)https?://[^\s"'/\\<>,;)]+"#));
 /// Matches a URL (capturing its scheme) and the host of a DNS lookup.
-static NAMES: LazyLock<[Regex; 2]> =
-    LazyLock::new(|| [regex(r#"(?i)\b((?:https?|s3)://)[^\s"'\\<>,;)]+"#), regex(r"(\blookup )\S+")]);
+static NAMES: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+    [
+        regex(r#"(?i)\b((?:https?|s3)://)[^\s"'\\<>,;)]+"#),
+        regex(r"(\blookup )\S+"),
+    ]
+});
 /// Maps phrases of Go clients, `mc` and xbcloud to S3 operations.
 const OPERATIONS: [(&str, &str); 7] = [
     ("failed to upload object", "PutObject"),
@@ -47,10 +51,20 @@ pub(super) fn around(line: &str, offset: usize) -> &str {
 pub(super) fn without_names(line: &str) -> String {
     let [url, lookup] = &*NAMES;
     let bare = url.replace_all(line, |found: &Captures<'_>| {
-        let is_kubernetes = ["/api/v1", "/apis/"].iter().any(|path| found[0].contains(path));
-        if is_kubernetes { found[0].to_owned() } else { format!("{}url", &found[1]) }
+        let is_kubernetes = ["/api/v1", "/apis/"]
+            .iter()
+            .any(|path| found[0].contains(path));
+        if is_kubernetes {
+            found[0].to_owned()
+        } else {
+            format!("{}url", &found[1])
+        }
     });
-    if bare.contains("://url") { lookup.replace_all(&bare, "${1}host").into_owned() } else { bare.into_owned() }
+    if bare.contains("://url") {
+        lookup.replace_all(&bare, "${1}host").into_owned()
+    } else {
+        bare.into_owned()
+    }
 }
 
 /// Returns the start and end of a range of at most `WINDOW` bytes around an offset.
@@ -68,17 +82,23 @@ pub(super) fn operation(line: &str) -> Option<String> {
         return Some(found[1].to_owned());
     }
     let lower = line.to_ascii_lowercase();
-    OPERATIONS.iter().find(|(words, _)| lower.contains(words)).map(|(_, operation)| (*operation).to_owned())
+    OPERATIONS
+        .iter()
+        .find(|(words, _)| lower.contains(words))
+        .map(|(_, operation)| (*operation).to_owned())
 }
 
 /// Returns the host and port of the first URL in a line.
 pub(super) fn endpoint(line: &str) -> Option<String> {
-    authorities(line).next().filter(|authority| !authority.is_empty())
+    authorities(line)
+        .next()
+        .filter(|authority| !authority.is_empty())
 }
 
 /// Returns the hosts and ports of the URLs in a line.
 pub(super) fn authorities(line: &str) -> impl Iterator<Item = String> {
-    URL.find_iter(line).map(|found| canonical_endpoint(found.as_str().trim_end_matches([':', '.'])))
+    URL.find_iter(line)
+        .map(|found| canonical_endpoint(found.as_str().trim_end_matches([':', '.'])))
 }
 
 /// Trims a line and truncates it for display.
@@ -93,7 +113,9 @@ pub(super) fn truncate_for_display(line: &str) -> String {
 
 /// Compiles a constant pattern with ASCII-only `\d` and `\w`. The Unicode classes take several times as long to compile.
 pub(super) fn regex(pattern: &str) -> Regex {
-    let pattern = pattern.replace(r"\d", "[0-9]").replace(r"\w", "[0-9A-Za-z_]");
+    let pattern = pattern
+        .replace(r"\d", "[0-9]")
+        .replace(r"\w", "[0-9A-Za-z_]");
     Regex::new(&pattern).expect("the pattern is a constant that the tests compile")
 }
 
@@ -107,19 +129,36 @@ mod tests {
         let line = decode_log_line(b"\x1b[31merror\x1b[0m: secret \\\"x\\\" not found\r");
         assert_eq!(unquoted(&line), "error: secret \"x\" not found");
         assert_eq!(decode_log_line(b"caf\xe9 \xff"), "caf\u{fffd} \u{fffd}");
-        let long = format!("{}AccessDenied{}", "\u{e4}".repeat(5_000), "b".repeat(10_000));
+        let long = format!(
+            "{}AccessDenied{}",
+            "\u{e4}".repeat(5_000),
+            "b".repeat(10_000)
+        );
         let excerpt = around(&long, 10_000);
-        assert!(excerpt.contains("AccessDenied") && excerpt.len() <= WINDOW, "{}", excerpt.len());
+        assert!(
+            excerpt.contains("AccessDenied") && excerpt.len() <= WINDOW,
+            "{}",
+            excerpt.len()
+        );
     }
 
     #[test]
     fn reads_operation_and_endpoint() {
-        assert_eq!(operation("when calling the PutObject operation: x").as_deref(), Some("PutObject"));
-        assert_eq!(operation("mc: <ERROR> Unable to list folder. Access Denied.").as_deref(), Some("ListObjectsV2"));
+        assert_eq!(
+            operation("when calling the PutObject operation: x").as_deref(),
+            Some("PutObject")
+        );
+        assert_eq!(
+            operation("mc: <ERROR> Unable to list folder. Access Denied.").as_deref(),
+            Some("ListObjectsV2")
+        );
         assert_eq!(operation("nothing"), None);
         let line = r#"Head "https://u:p@MinIO.a.example:9000/pxc/": dial tcp"#;
         assert_eq!(endpoint(line).as_deref(), Some("minio.a.example:9000"));
-        assert_eq!(endpoint("list: https://minio:9000: no answer").as_deref(), Some("minio:9000"));
+        assert_eq!(
+            endpoint("list: https://minio:9000: no answer").as_deref(),
+            Some("minio:9000")
+        );
         assert_eq!(endpoint("no url"), None);
     }
 }

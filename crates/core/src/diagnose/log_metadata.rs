@@ -37,8 +37,16 @@ pub(super) fn pod_prefix(line: &str) -> Option<&str> {
 /// Returns the line without its metadata.
 pub(super) fn strip_metadata(line: &str) -> Cow<'_, str> {
     let message = PREFIX.find(line).map_or(line, |found| &line[found.end()..]);
-    let stripped = if message.contains("\":") { FIELDS.replace_all(message, "\"\"") } else { Cow::Borrowed(message) };
-    if stripped.contains("->") { Cow::Owned(CLIENT_ADDRESS.replace_all(&stripped, "").into_owned()) } else { stripped }
+    let stripped = if message.contains("\":") {
+        FIELDS.replace_all(message, "\"\"")
+    } else {
+        Cow::Borrowed(message)
+    };
+    if stripped.contains("->") {
+        Cow::Owned(CLIENT_ADDRESS.replace_all(&stripped, "").into_owned())
+    } else {
+        stripped
+    }
 }
 
 #[cfg(test)]
@@ -60,8 +68,14 @@ mod tests {
                 r#"ERROR x {"", "name": "c", "error": "y"}"#,
             ),
             ("cluster1-pxc-0 refused", "cluster1-pxc-0 refused"),
-            ("read tcp 10.1.2.3:33062->10.0.0.1:9000: reset", "read tcp 10.0.0.1:9000: reset"),
-            ("read tcp [fd00::1]:44441->[fd00::2]:9000: reset", "read tcp [fd00::2]:9000: reset"),
+            (
+                "read tcp 10.1.2.3:33062->10.0.0.1:9000: reset",
+                "read tcp 10.0.0.1:9000: reset",
+            ),
+            (
+                "read tcp [fd00::1]:44441->[fd00::2]:9000: reset",
+                "read tcp [fd00::2]:9000: reset",
+            ),
         ] {
             assert_eq!(strip_metadata(line), message);
         }

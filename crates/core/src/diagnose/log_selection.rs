@@ -20,18 +20,31 @@ impl Observed {
     pub fn logs_to_read(&self) -> Vec<ContainerLogId> {
         let backups = self.backups_to_inspect();
         let mut logs = Vec::new();
-        for pod in self.pods.iter().filter(|pod| backups.contains(&pod.backup.as_str())) {
+        for pod in self
+            .pods
+            .iter()
+            .filter(|pod| backups.contains(&pod.backup.as_str()))
+        {
             for container in &pod.containers {
-                if has_started(container) && (container.name == BACKUP_CONTAINER || has_failed(container)) {
+                if has_started(container)
+                    && (container.name == BACKUP_CONTAINER || has_failed(container))
+                {
                     logs.push(log_id(PodRole::Backup, pod, container));
                 }
             }
         }
         for pod in &self.collectors {
-            for container in pod.containers.iter().filter(|container| has_started(container)) {
+            for container in pod
+                .containers
+                .iter()
+                .filter(|container| has_started(container))
+            {
                 let current = log_id(PodRole::Collector, pod, container);
                 if container.restarts > 0 {
-                    logs.push(ContainerLogId { is_previous: true, ..current.clone() });
+                    logs.push(ContainerLogId {
+                        is_previous: true,
+                        ..current.clone()
+                    });
                 }
                 logs.push(current);
             }
@@ -48,19 +61,32 @@ impl Observed {
     pub fn log_context(&self, log_id: &ContainerLogId) -> LogContext {
         let find = |pods: &[PodState]| pods.iter().find(|pod| pod.meta.name == log_id.pod).cloned();
         let context = match log_id.role {
-            PodRole::Backup => find(&self.pods).map(|pod| self.backup_context(&pod.backup, pod.meta.created)),
+            PodRole::Backup => {
+                find(&self.pods).map(|pod| self.backup_context(&pod.backup, pod.meta.created))
+            }
             PodRole::Collector => find(&self.collectors).map(|pod| self.collector_context(&pod)),
             // The operator may only be repeating an error from the storage or the database.
-            PodRole::Operator => Some(LogContext { max_confidence: Some(Confidence::Likely), ..LogContext::default() }),
+            PodRole::Operator => Some(LogContext {
+                max_confidence: Some(Confidence::Likely),
+                ..LogContext::default()
+            }),
         };
-        LogContext { source: LogOrigin::Container, ..context.unwrap_or_default() }
+        LogContext {
+            source: LogOrigin::Container,
+            ..context.unwrap_or_default()
+        }
     }
 
     /// Returns the names of the newest failing Backups at each location, and of the last failed one even if a success
     /// followed it. If Backups could not be read, the names come from the newest pods.
     fn backups_to_inspect(&self) -> Vec<&str> {
         if self.failed_to_read(BACKUPS_LABEL) {
-            let mut names: Vec<&str> = self.pods.iter().rev().map(|pod| pod.backup.as_str()).collect();
+            let mut names: Vec<&str> = self
+                .pods
+                .iter()
+                .rev()
+                .map(|pod| pod.backup.as_str())
+                .collect();
             names.dedup();
             names.truncate(MAX_FAILING_BACKUPS);
             return names;
@@ -70,9 +96,15 @@ impl Observed {
             let failing = LocationHistory::new(self, &location).failing;
             let excess = failing.len().saturating_sub(MAX_FAILING_BACKUPS);
             backups.extend(failing.into_iter().skip(excess));
-            backups.extend(self.backups_at(&location).rfind(|backup| backup.state == BackupState::Failed));
+            backups.extend(
+                self.backups_at(&location)
+                    .rfind(|backup| backup.state == BackupState::Failed),
+            );
         }
-        backups.into_iter().map(|backup| backup.meta.name.as_str()).collect()
+        backups
+            .into_iter()
+            .map(|backup| backup.meta.name.as_str())
+            .collect()
     }
 }
 
@@ -88,7 +120,10 @@ fn log_id(role: PodRole, pod: &PodState, container: &ContainerState) -> Containe
 }
 
 fn has_failed(container: &ContainerState) -> bool {
-    container.terminated.as_ref().is_some_and(|(code, _)| *code != 0)
+    container
+        .terminated
+        .as_ref()
+        .is_some_and(|(code, _)| *code != 0)
 }
 
 /// Returns whether a container ever ran.
@@ -109,9 +144,16 @@ pub struct OperatorLogFilter {
 impl OperatorLogFilter {
     /// Creates a filter for the observed cluster and its Backups.
     pub fn new(observed: &Observed) -> Self {
-        let cluster_fields = ["name", "cluster"].map(|field| format!("\"{field}\":\"{}\"", observed.name));
-        let backups = observed.backups.iter().map(|backup| format!("\"name\":\"{}\"", backup.meta.name));
-        let successful = observed.backups.iter().filter(|backup| backup.state == BackupState::Succeeded);
+        let cluster_fields =
+            ["name", "cluster"].map(|field| format!("\"{field}\":\"{}\"", observed.name));
+        let backups = observed
+            .backups
+            .iter()
+            .map(|backup| format!("\"name\":\"{}\"", backup.meta.name));
+        let successful = observed
+            .backups
+            .iter()
+            .filter(|backup| backup.state == BackupState::Succeeded);
         Self {
             names: cluster_fields.into_iter().chain(backups).collect(),
             namespace: format!("\"namespace\":\"{}\"", observed.namespace),
@@ -122,8 +164,13 @@ impl OperatorLogFilter {
     /// Returns whether `line` passes the filter.
     pub fn matches(&self, line: &str) -> bool {
         let compact = line.replace("\": \"", "\":\"");
-        let is_old = self.since.zip(LogTime::from_line(line)).is_some_and(|(since, time)| time.at < since);
-        compact.contains(&self.namespace) && self.names.iter().any(|name| compact.contains(name)) && !is_old
+        let is_old = self
+            .since
+            .zip(LogTime::from_line(line))
+            .is_some_and(|(since, time)| time.at < since);
+        compact.contains(&self.namespace)
+            && self.names.iter().any(|name| compact.contains(name))
+            && !is_old
     }
 }
 
@@ -139,10 +186,22 @@ mod tests {
             since: "2026-11-22T03:00:00Z".parse().ok(),
         };
         for (line, expected) in [
-            (r#"2026-11-22T03:00:01.000Z ERROR x {"namespace": "pxc", "name": "db", "error": "y"}"#, true),
-            (r#"2026-11-22T02:59:59.000Z ERROR x {"namespace": "pxc", "name": "db", "error": "y"}"#, false),
-            (r#"{"level":"error","ts":"2026-11-22T03:00:01.000Z","namespace":"pxc","name":"db"}"#, true),
-            (r#"{"level":"error","ts":1763780399.9,"namespace":"pxc","name":"db"}"#, false),
+            (
+                r#"2026-11-22T03:00:01.000Z ERROR x {"namespace": "pxc", "name": "db", "error": "y"}"#,
+                true,
+            ),
+            (
+                r#"2026-11-22T02:59:59.000Z ERROR x {"namespace": "pxc", "name": "db", "error": "y"}"#,
+                false,
+            ),
+            (
+                r#"{"level":"error","ts":"2026-11-22T03:00:01.000Z","namespace":"pxc","name":"db"}"#,
+                true,
+            ),
+            (
+                r#"{"level":"error","ts":1763780399.9,"namespace":"pxc","name":"db"}"#,
+                false,
+            ),
             (r#"{"level":"error","namespace":"pxc","name":"db"}"#, true),
             (r#"{"namespace":"pxc","name":"other"}"#, false),
             (r#"{"namespace":"other","name":"db"}"#, false),

@@ -41,24 +41,46 @@ impl LogTime {
         let found = START.captures(message.trim_start())?;
         let part = |name: &str| found.name(name).map(|part| part.as_str());
         if let Some(epoch) = part("epoch") {
-            return Some(Self { at: Timestamp::from_second(epoch.parse().ok()?).ok()?, is_zoned: true });
+            return Some(Self {
+                at: Timestamp::from_second(epoch.parse().ok()?).ok()?,
+                is_zoned: true,
+            });
         }
         if let Some(hms) = part("hms") {
             let year = part("yy")?;
             let month = part("mm")?;
             let day = part("dd")?;
-            return Some(Self { at: utc(&format!("20{year}-{month}-{day}T{hms:0>8}"))?, is_zoned: false });
+            return Some(Self {
+                at: utc(&format!("20{year}-{month}-{day}T{hms:0>8}"))?,
+                is_zoned: false,
+            });
         }
-        let local = format!("{}-{}-{}T{}", part("year")?, part("month")?, part("day")?, part("time")?);
+        let local = format!(
+            "{}-{}-{}T{}",
+            part("year")?,
+            part("month")?,
+            part("day")?,
+            part("time")?
+        );
         match part("zone") {
-            Some(zone) => Some(Self { at: format!("{local}{zone}").parse().ok()?, is_zoned: true }),
-            None => Some(Self { at: utc(&local)?, is_zoned: false }),
+            Some(zone) => Some(Self {
+                at: format!("{local}{zone}").parse().ok()?,
+                is_zoned: true,
+            }),
+            None => Some(Self {
+                at: utc(&local)?,
+                is_zoned: false,
+            }),
         }
     }
 
     /// Returns whether this time is more than `span` after `other`. If only one has a zone, allows for any zone offset.
     pub(super) fn is_after(self, other: Self, span: SignedDuration) -> bool {
-        let margin = if self.is_zoned == other.is_zoned { SignedDuration::ZERO } else { MAX_ZONE_OFFSET };
+        let margin = if self.is_zoned == other.is_zoned {
+            SignedDuration::ZERO
+        } else {
+            MAX_ZONE_OFFSET
+        };
         self.at.duration_since(other.at) > span + margin
     }
 }
@@ -66,7 +88,10 @@ impl LogTime {
 /// Parses a date and time as UTC.
 fn utc(text: &str) -> Option<Timestamp> {
     let local: DateTime = text.parse().ok()?;
-    local.to_zoned(TimeZone::UTC).ok().map(|zoned| zoned.timestamp())
+    local
+        .to_zoned(TimeZone::UTC)
+        .ok()
+        .map(|zoned| zoned.timestamp())
 }
 
 #[cfg(test)]
@@ -75,7 +100,9 @@ mod tests {
 
     #[test]
     fn reads_the_times_that_programs_write() {
-        let at = |line: &str| LogTime::from_line(line).map(|stamp| (stamp.at.to_string(), stamp.is_zoned));
+        let at = |line: &str| {
+            LogTime::from_line(line).map(|stamp| (stamp.at.to_string(), stamp.is_zoned))
+        };
         let day = |is_zoned| Some(("2026-11-22T03:00:30Z".to_owned(), is_zoned));
         for (line, is_zoned) in [
             ("2026-11-22T03:00:30Z Could not connect", true),
@@ -84,14 +111,25 @@ mod tests {
             ("2026/11/22 03:00:30 ERROR: new collector", false),
             ("261122 03:00:30 xbcloud: x", false),
             ("261122  3:00:30 xbcloud: x", false),
-            ("[pod/xb-1/xtrabackup] 2026-11-22T03:00:30.1Z 261122 02:00:00 x", true),
-            (r#"{"level":"error","ts":"2026-11-22T03:00:30.000Z","msg":"x"}"#, true),
+            (
+                "[pod/xb-1/xtrabackup] 2026-11-22T03:00:30.1Z 261122 02:00:00 x",
+                true,
+            ),
+            (
+                r#"{"level":"error","ts":"2026-11-22T03:00:30.000Z","msg":"x"}"#,
+                true,
+            ),
             (r#"{"level":"error","ts":1795316430.25,"msg":"x"}"#, true),
             (r#"time="2026-11-22T03:00:30.123+00:00" level=error"#, true),
         ] {
             assert_eq!(at(line), day(is_zoned), "{line}");
         }
-        for line in ["x509: current time 2026-11-22T03:00:00Z is after", "Total Objects: 0", "991399 99:99:99 x", ""] {
+        for line in [
+            "x509: current time 2026-11-22T03:00:00Z is after",
+            "Total Objects: 0",
+            "991399 99:99:99 x",
+            "",
+        ] {
             assert_eq!(at(line), None, "{line}");
         }
     }
@@ -101,7 +139,10 @@ mod tests {
         let from_line = |line: &str| LogTime::from_line(line).unwrap();
         let zoned = from_line("2026-11-22T03:00:00Z x");
         let bare = from_line("2026-11-22 13:00:00 x");
-        assert!(!bare.is_after(zoned, SignedDuration::ZERO) && !zoned.is_after(bare, SignedDuration::ZERO));
+        assert!(
+            !bare.is_after(zoned, SignedDuration::ZERO)
+                && !zoned.is_after(bare, SignedDuration::ZERO)
+        );
         assert!(from_line("2026-11-22T13:00:00Z x").is_after(zoned, SignedDuration::from_hours(9)));
         assert!(from_line("2026-11-23 13:00:00 x").is_after(zoned, SignedDuration::from_hours(1)));
     }

@@ -25,13 +25,19 @@ impl Default for Masker {
 impl Masker {
     /// Creates a masker for a new log.
     pub fn new() -> Self {
-        Self { lines: LineDecoder::new(false), redactor: MultilineRedactor::default() }
+        Self {
+            lines: LineDecoder::new(false),
+            redactor: MultilineRedactor::default(),
+        }
     }
 
     /// Also undoes copy-and-paste damage, such as wrapped lines.
     #[must_use]
     pub fn pasted(self) -> Self {
-        Self { lines: LineDecoder::new(true), ..self }
+        Self {
+            lines: LineDecoder::new(true),
+            ..self
+        }
     }
 
     /// Consumes the next block of the log and returns the lines that it completes, masked.
@@ -50,7 +56,11 @@ impl Masker {
         let mut out = Vec::with_capacity(lines.len());
         for line in lines.split_inclusive(|byte| *byte == b'\n') {
             let text = line.strip_suffix(b"\n").unwrap_or(line);
-            out.extend(self.redactor.redact_next(&decode_log_line(&truncate_overlong(text))).into_bytes());
+            out.extend(
+                self.redactor
+                    .redact_next(&decode_log_line(&truncate_overlong(text)))
+                    .into_bytes(),
+            );
             out.extend(&line[text.len()..]);
         }
         out
@@ -65,7 +75,10 @@ mod tests {
     /// Masks `log`, feeding it in blocks of `size` bytes.
     fn mask_in_blocks(log: &[u8], size: usize) -> String {
         let mut masker = Masker::new();
-        let mut out: Vec<u8> = log.chunks(size).flat_map(|block| masker.feed(block)).collect();
+        let mut out: Vec<u8> = log
+            .chunks(size)
+            .flat_map(|block| masker.feed(block))
+            .collect();
         out.extend(masker.finish());
         String::from_utf8(out).unwrap()
     }
@@ -76,14 +89,20 @@ mod tests {
         for size in [1, 2, 5, 1000] {
             let text = mask_in_blocks(log, size);
             assert!(!text.contains("sesame"), "{text}");
-            assert_eq!((text.lines().count(), text.lines().last()), (5, Some("last")), "{text}");
+            assert_eq!(
+                (text.lines().count(), text.lines().last()),
+                (5, Some("last")),
+                "{text}"
+            );
         }
     }
 
     #[test]
     fn masks_a_multiline_private_key_but_not_the_text_after_it() {
-        let log = b"one\n-----BEGIN EC PRIVATE KEY-----\nsesame\nse==\n-----END EC PRIVATE KEY-----\ntwo";
-        let text = "one\n-----BEGIN EC PRIVATE KEY-----\n***\n***\n-----END EC PRIVATE KEY-----\ntwo";
+        let log =
+            b"one\n-----BEGIN EC PRIVATE KEY-----\nsesame\nse==\n-----END EC PRIVATE KEY-----\ntwo";
+        let text =
+            "one\n-----BEGIN EC PRIVATE KEY-----\n***\n***\n-----END EC PRIVATE KEY-----\ntwo";
         for size in [1, 7, 1000] {
             assert_eq!(mask_in_blocks(log, size), text);
         }
@@ -91,7 +110,11 @@ mod tests {
 
     #[test]
     fn keeps_a_long_line_that_spans_many_blocks() {
-        let log = [b"a ".repeat(100_000), b"MYSQL_PWD=sesame x\nnext\n".to_vec()].concat();
+        let log = [
+            b"a ".repeat(100_000),
+            b"MYSQL_PWD=sesame x\nnext\n".to_vec(),
+        ]
+        .concat();
         let expected = format!("{}MYSQL_PWD=*** x\nnext\n", "a ".repeat(100_000));
         for size in [999, 70_000, 1 << 20] {
             assert!(mask_in_blocks(&log, size) == expected, "{size}");
@@ -100,7 +123,12 @@ mod tests {
 
     #[test]
     fn truncates_an_overlong_line_before_its_secret() {
-        let log = [b"a b password=".to_vec(), b"x".repeat(LINE_MAX), b" y\nnext".to_vec()].concat();
+        let log = [
+            b"a b password=".to_vec(),
+            b"x".repeat(LINE_MAX),
+            b" y\nnext".to_vec(),
+        ]
+        .concat();
         for size in [4096, 1 << 20] {
             assert_eq!(mask_in_blocks(&log, size), "a b \u{2026}\nnext");
         }

@@ -15,7 +15,11 @@ use super::signature_table::SIGNATURES;
 
 /// Phrases that report a successful upload: the first for binlogs, the others for backups.
 /// They have their own automaton, because a log may consist almost entirely of them.
-const PROGRESS: [&str; 3] = ["successfully wrote binlog file", "successfully uploaded chunk", "upload completed"];
+const PROGRESS: [&str; 3] = [
+    "successfully wrote binlog file",
+    "successfully uploaded chunk",
+    "upload completed",
+];
 /// The text before an error code in AWS CLI output.
 const BEFORE_CODE: &str = "error occurred (";
 /// The minimum length at which a truncated error code is recognized.
@@ -42,14 +46,20 @@ impl Matcher {
 
     /// Compiles the table.
     fn compile() -> Self {
-        let of_rows = SIGNATURES.iter().flat_map(|row| [row.any, row.with, row.without]).flat_map(texts);
+        let of_rows = SIGNATURES
+            .iter()
+            .flat_map(|row| [row.any, row.with, row.without])
+            .flat_map(texts);
         // Include the phrases that identify other services, so that `crosses` can rejoin them in wrapped lines.
         let of_parties = SERVICES.iter().flat_map(|service| service.words.split('|'));
         let mut all: Vec<&str> = of_rows.chain(of_parties).collect();
         all.sort_unstable();
         all.dedup();
         // Signatures that only suppress other matches do not make a line a candidate.
-        let triggers = SIGNATURES.iter().filter(|row| row.says != Says::Nothing).flat_map(|row| texts(row.any));
+        let triggers = SIGNATURES
+            .iter()
+            .filter(|row| row.says != Says::Nothing)
+            .flat_map(|row| texts(row.any));
         Self {
             triggers: automaton(triggers, AhoCorasickKind::DFA),
             progress: automaton(PROGRESS.into_iter(), AhoCorasickKind::DFA),
@@ -60,7 +70,9 @@ impl Matcher {
 
     /// Returns the offset of the next trigger phrase at or after `from`.
     pub(super) fn next(&self, block: &[u8], from: usize) -> Option<usize> {
-        self.triggers.find(Input::new(block).span(from..block.len())).map(|found| found.start())
+        self.triggers
+            .find(Input::new(block).span(from..block.len()))
+            .map(|found| found.start())
     }
 
     /// Returns the offsets of the first and last upload message, for binlogs and then for backup chunks.
@@ -83,20 +95,36 @@ impl Matcher {
     /// Returns the signatures that a line matches, or none if the line is a known false alarm.
     pub(super) fn rows(&self, line: &str) -> Vec<&'static Signature> {
         let found = without_names(&strip_metadata(line));
-        let has: Vec<&str> =
-            self.all.find_overlapping_iter(&found).map(|found| self.texts[found.pattern().as_usize()]).collect();
+        let has: Vec<&str> = self
+            .all
+            .find_overlapping_iter(&found)
+            .map(|found| self.texts[found.pattern().as_usize()])
+            .collect();
         let one_of = |list| texts(list).any(|text| has.contains(&text));
-        let is_met =
-            |row: &&Signature| one_of(row.any) && (row.with.is_empty() || one_of(row.with)) && !one_of(row.without);
+        let is_met = |row: &&Signature| {
+            one_of(row.any) && (row.with.is_empty() || one_of(row.with)) && !one_of(row.without)
+        };
         let matching: Vec<&Signature> = SIGNATURES.iter().filter(is_met).collect();
-        if matching.iter().any(|signature| signature.says == Says::Nothing) {
+        if matching
+            .iter()
+            .any(|signature| signature.says == Says::Nothing)
+        {
             return Vec::new();
         }
-        let tells = |signature: &Signature| matches!(signature.says, Says::Cause(..)) || signature.look.is_some();
-        let is_told = matching.iter().any(|signature| tells(signature) && !signature.is_general);
-        let names_cause = matching.iter().any(|signature| matches!(signature.says, Says::Cause(..)));
-        let told = matching.into_iter().filter(|signature| !is_told || !signature.is_general);
-        told.chain(cut_code(line).filter(|_| !names_cause)).collect()
+        let tells = |signature: &Signature| {
+            matches!(signature.says, Says::Cause(..)) || signature.look.is_some()
+        };
+        let is_told = matching
+            .iter()
+            .any(|signature| tells(signature) && !signature.is_general);
+        let names_cause = matching
+            .iter()
+            .any(|signature| matches!(signature.says, Says::Cause(..)));
+        let told = matching
+            .into_iter()
+            .filter(|signature| !is_told || !signature.is_general);
+        told.chain(cut_code(line).filter(|_| !names_cause))
+            .collect()
     }
 }
 
@@ -133,10 +161,21 @@ mod tests {
     fn every_row_has_texts_in_lower_case_a_name_of_its_own_and_a_source() {
         let mut names = std::collections::BTreeSet::new();
         for signature in SIGNATURES {
-            assert!(names.insert(signature.id), "`{}` is there twice", signature.id);
+            assert!(
+                names.insert(signature.id),
+                "`{}` is there twice",
+                signature.id
+            );
             assert!(!signature.source.is_empty(), "{}", signature.id);
-            for text in [signature.any, signature.with, signature.without].into_iter().flat_map(texts) {
-                assert!(!text.is_empty() && text == text.to_lowercase(), "`{text}` of {}", signature.id);
+            for text in [signature.any, signature.with, signature.without]
+                .into_iter()
+                .flat_map(texts)
+            {
+                assert!(
+                    !text.is_empty() && text == text.to_lowercase(),
+                    "`{text}` of {}",
+                    signature.id
+                );
             }
         }
     }
@@ -144,7 +183,10 @@ mod tests {
     #[test]
     fn knows_a_code_by_its_start_and_guesses_none() {
         let of = |line: &str| cut_code(line).map(|row| row.id);
-        assert_eq!(of("An error occurred (SignatureDoesN"), Some("wrong-secret"));
+        assert_eq!(
+            of("An error occurred (SignatureDoesN"),
+            Some("wrong-secret")
+        );
         assert_eq!(of("An error occurred (InvalidAccess…"), Some("unknown-key"));
         assert_eq!(of("An error occurred (Inval"), None);
         assert_eq!(of("An error occurred (SlowDo"), None);
@@ -153,14 +195,20 @@ mod tests {
 
     #[test]
     fn host_and_bucket_names_do_not_match() {
-        let said = |line: &str| Matcher::get().rows(line).iter().map(|row| row.id).collect::<Vec<_>>();
+        let said = |line: &str| {
+            Matcher::get()
+                .rows(line)
+                .iter()
+                .map(|row| row.id)
+                .collect::<Vec<_>>()
+        };
         let refused = r#"Head "https://mysql-gcomm.example:9000/accessdenied-webhook/": dial tcp 10.0.0.1:9000: connect: connection refused"#;
         assert_eq!(said(refused), ["network-broken"]);
-        let nameless = r#"Head "https://wsrep.x/": dial tcp: lookup wsrep.x on 10.96.0.10:53: no such host"#;
+        let nameless =
+            r#"Head "https://wsrep.x/": dial tcp: lookup wsrep.x on 10.96.0.10:53: no such host"#;
         assert_eq!(said(nameless), ["no-such-host"]);
         assert_eq!(said("aws s3 ls s3://accessdenied/slowdown/"), ["typed"]);
-        let kubernetes =
-            r#"Get "https://10.96.0.1:443/api/v1/namespaces": dial tcp 10.96.0.1:443: connect: connection refused"#;
+        let kubernetes = r#"Get "https://10.96.0.1:443/api/v1/namespaces": dial tcp 10.96.0.1:443: connect: connection refused"#;
         assert_eq!(said(kubernetes), [""; 0]);
     }
 
@@ -168,8 +216,11 @@ mod tests {
     fn a_row_can_match_its_own_texts() {
         for signature in SIGNATURES.iter().filter(|row| !row.any.is_empty()) {
             let more = texts(signature.with).next().unwrap_or_default();
-            let is_free = |line: &String| !texts(signature.without).any(|without| line.contains(without));
-            let lines = texts(signature.any).map(|text| format!("{text} {more}")).filter(is_free);
+            let is_free =
+                |line: &String| !texts(signature.without).any(|without| line.contains(without));
+            let lines = texts(signature.any)
+                .map(|text| format!("{text} {more}"))
+                .filter(is_free);
             assert!(lines.count() > 0, "no line can match {}", signature.id);
         }
     }

@@ -40,15 +40,27 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
     let (cause, confidence) = match sighting.signature.says {
         Says::Cause(cause, confidence) => adjust_for_log(log, sighting, cause, confidence),
         // xbcloud tries `bucket.host` first. It is only a DNS failure if path-style access fails too.
-        Says::BucketHost if is_endpoint_unresolvable(log) => (Cause::DnsFailure, Confidence::Likely),
-        Says::HungUp if !accepted_earlier_parts(log, sighting) => (Cause::EndpointUnreachable, Confidence::Likely),
+        Says::BucketHost if is_endpoint_unresolvable(log) => {
+            (Cause::DnsFailure, Confidence::Likely)
+        }
+        Says::HungUp if !accepted_earlier_parts(log, sighting) => {
+            (Cause::EndpointUnreachable, Confidence::Likely)
+        }
         _ => return None,
     };
     // A user's command may use another network path and another key than the pods.
-    let may_affect_only_user =
-        (cause.is_connection_failure() || cause.is_credential_failure()) && is_from_manual_command(log, sighting);
-    let limit = if may_affect_only_user { Confidence::Possible } else { max_confidence(log, cause) };
-    let limit = log.context.max_confidence.unwrap_or(Confidence::Certain).min(limit);
+    let may_affect_only_user = (cause.is_connection_failure() || cause.is_credential_failure())
+        && is_from_manual_command(log, sighting);
+    let limit = if may_affect_only_user {
+        Confidence::Possible
+    } else {
+        max_confidence(log, cause)
+    };
+    let limit = log
+        .context
+        .max_confidence
+        .unwrap_or(Confidence::Certain)
+        .min(limit);
     let confidence = limit.min(confidence);
 
     let relevance = relevance(log, sighting, hosts);
@@ -57,7 +69,11 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
         Relevance::Service(service) => (service.cause?, confidence.min(Confidence::Likely)),
         Relevance::Unrelated => (cause, Confidence::Possible),
     };
-    Some(Meaning { cause, confidence, relevance })
+    Some(Meaning {
+        cause,
+        confidence,
+        relevance,
+    })
 }
 
 /// Returns whether a storage error really concerns a storage, judging by the host that it mentions.
@@ -67,7 +83,11 @@ pub(super) fn relevance(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
         Says::Cause(cause, _) => cause.side() == Side::Storage,
         says => says == Says::HungUp,
     };
-    if blames_storage && !is_probe(&log.name) { hosts.relevance(&sighting.subject) } else { Relevance::Storage }
+    if blames_storage && !is_probe(&log.name) {
+        hosts.relevance(&sighting.subject)
+    } else {
+        Relevance::Storage
+    }
 }
 
 /// Returns whether the lines come from a probe or a manual command instead of a pod.
@@ -78,32 +98,56 @@ pub(super) fn is_from_outside(log: &Log, sighting: &Sighting) -> bool {
 /// Returns whether the lines are output of a command that a user ran, judging by the nearest command line or else by
 /// the client.
 fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
-    let commands = log.sightings.iter().filter(|other| matches!(other.signature.says, Says::Typed | Says::Scripted));
-    let commands: Vec<(u64, Says)> =
-        commands.flat_map(|other| other.lines.iter().map(|line| (line.number, other.signature.says))).collect();
+    let commands = log
+        .sightings
+        .iter()
+        .filter(|other| matches!(other.signature.says, Says::Typed | Says::Scripted));
+    let commands: Vec<(u64, Says)> = commands
+        .flat_map(|other| {
+            other
+                .lines
+                .iter()
+                .map(|line| (line.number, other.signature.says))
+        })
+        .collect();
     let is_manual = |line: &MatchedLine| {
         let distance = |position: u64| line.number.abs_diff(position);
-        let nearby = commands.iter().filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE);
+        let nearby = commands
+            .iter()
+            .filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE);
         match nearby.min_by_key(|(position, _)| distance(*position)) {
             Some((_, says)) => *says == Says::Typed && sighting.last_time.is_none(),
-            None => MANUAL_CLIENT_PHRASES.split('|').any(|phrase| line.text.contains(phrase)),
+            None => MANUAL_CLIENT_PHRASES
+                .split('|')
+                .any(|phrase| line.text.contains(phrase)),
         }
     };
     log.context.source == LogOrigin::Supplied && sighting.lines.iter().all(is_manual)
 }
 
 /// Adjusts the cause and confidence of a signature to the log in which it matched.
-fn adjust_for_log(log: &Log, sighting: &Sighting, cause: Cause, confidence: Confidence) -> (Cause, Confidence) {
+fn adjust_for_log(
+    log: &Log,
+    sighting: &Sighting,
+    cause: Cause,
+    confidence: Confidence,
+) -> (Cause, Confidence) {
     let is_before = |position: u64| (1..=sighting.last).contains(&position);
     match cause {
         // A probe writes to no volume, so the full disk is the server's.
-        Cause::BufferFull if is_probe(&log.name) => (Cause::StorageFull, confidence.min(Confidence::Likely)),
+        Cause::BufferFull if is_probe(&log.name) => {
+            (Cause::StorageFull, confidence.min(Confidence::Likely))
+        }
         // Chunks were uploaded to S3, so this backup did not use a volume (docs/operator.md 12.23).
-        Cause::BufferFull if sighting.signature.id == EMPTY_BACKUP_SIGNATURE && log.last_chunk_line > 0 => {
+        Cause::BufferFull
+            if sighting.signature.id == EMPTY_BACKUP_SIGNATURE && log.last_chunk_line > 0 =>
+        {
             (Cause::DatabaseSide, Confidence::Possible)
         }
         // The key worked earlier in this log, so a proxy or a clock may be at fault.
-        Cause::SecretKeyWrong if is_before(log.last_chunk_line) || is_before(log.last_binlog_line) => {
+        Cause::SecretKeyWrong
+            if is_before(log.last_chunk_line) || is_before(log.last_binlog_line) =>
+        {
             (cause, Confidence::Possible)
         }
         _ => (cause, confidence),
@@ -112,10 +156,15 @@ fn adjust_for_log(log: &Log, sighting: &Sighting, cause: Cause, confidence: Conf
 
 /// Returns whether xbcloud's connection check failed and no line shows that the endpoint's name resolved.
 fn is_endpoint_unresolvable(log: &Log) -> bool {
-    let is_probe_failed = log.sightings.iter().any(|sighting| sighting.signature.id == "xbcloud-probe");
+    let is_probe_failed = log
+        .sightings
+        .iter()
+        .any(|sighting| sighting.signature.id == "xbcloud-probe");
     let got_past_dns = |sighting: &Sighting| match sighting.signature.says {
         Says::Cause(cause, _) => {
-            cause.side() == Side::Storage && sighting.signature.id != "aws-connect" && cause != Cause::DnsFailure
+            cause.side() == Side::Storage
+                && sighting.signature.id != "aws-connect"
+                && cause != Cause::DnsFailure
         }
         Says::Succeeded => true,
         _ => false,
@@ -125,7 +174,11 @@ fn is_endpoint_unresolvable(log: &Log) -> bool {
 
 /// Returns whether the storage accepted parts of an upload before the connection broke, which shows that it is up.
 fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
-    let uploaded = if sighting.is_from_collector { log.last_binlog_line } else { log.last_chunk_line };
+    let uploaded = if sighting.is_from_collector {
+        log.last_binlog_line
+    } else {
+        log.last_chunk_line
+    };
     // S3 numbers parts from 1 (first group), and xbcloud from 0 (second group).
     let is_later_part = |found: regex::Captures<'_>| match (found.get(1), found.get(2)) {
         (Some(number), _) => number.as_str() != "1",
@@ -139,9 +192,18 @@ fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
 
 /// Returns whether the binlog collector logged an error after its last upload.
 pub(super) fn collector_fails(log: &Log) -> bool {
-    let is_error = |says: Says| matches!(says, Says::Cause(..) | Says::Failed | Says::GaveUp | Says::HungUp);
-    let mut collector_sightings = log.sightings.iter().filter(|sighting| sighting.is_from_collector);
-    collector_sightings.any(|sighting| is_error(sighting.signature.says) && sighting.last > log.last_binlog_line)
+    let is_error = |says: Says| {
+        matches!(
+            says,
+            Says::Cause(..) | Says::Failed | Says::GaveUp | Says::HungUp
+        )
+    };
+    let mut collector_sightings = log
+        .sightings
+        .iter()
+        .filter(|sighting| sighting.is_from_collector);
+    collector_sightings
+        .any(|sighting| is_error(sighting.signature.says) && sighting.last > log.last_binlog_line)
 }
 
 /// The state of an error at the end of its log.
@@ -155,15 +217,25 @@ pub(super) enum Resolution {
 
 /// Checks whether a later success or upload in the log resolves the error.
 pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolution {
-    let sightings_of = |says: Says| log.sightings.iter().filter(move |other| other.signature.says == says);
-    let later: Vec<Option<bool>> = sightings_of(Says::Succeeded).map(|other| is_later(other, sighting)).collect();
+    let sightings_of = |says: Says| {
+        log.sightings
+            .iter()
+            .filter(move |other| other.signature.says == says)
+    };
+    let later: Vec<Option<bool>> = sightings_of(Says::Succeeded)
+        .map(|other| is_later(other, sighting))
+        .collect();
     let has_succeeded = later.contains(&Some(true));
     let is_storage_error = cause.side() == Side::Storage;
     if sighting.is_from_collector {
         let uploads_resumed = log.last_binlog_line > sighting.last && is_storage_error;
         // A successful backup shows only that the storage is reachable, not that the collector works.
         let is_resolved = uploads_resumed || (cause.is_connection_failure() && has_succeeded);
-        return if is_resolved { Resolution::Resolved } else { Resolution::Ongoing };
+        return if is_resolved {
+            Resolution::Resolved
+        } else {
+            Resolution::Ongoing
+        };
     }
     let gave_up = sightings_of(Says::GaveUp).map(|other| other.last).max();
     let uploads_resumed = is_storage_error
@@ -191,8 +263,13 @@ fn is_later(sighting: &Sighting, other: &Sighting) -> Option<bool> {
         && time.at != other_time.at
     {
         let is_later = time.is_after(other_time, SignedDuration::ZERO);
-        let may_be_parallel = !is_same_pod && is_later && !time.is_after(other_time, SUPERSEDE_AFTER);
-        return if may_be_parallel { None } else { Some(is_later) };
+        let may_be_parallel =
+            !is_same_pod && is_later && !time.is_after(other_time, SUPERSEDE_AFTER);
+        return if may_be_parallel {
+            None
+        } else {
+            Some(is_later)
+        };
     }
     is_same_pod.then_some(sighting.last > other.last)
 }

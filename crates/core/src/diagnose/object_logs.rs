@@ -5,7 +5,9 @@ use jiff::Timestamp;
 
 use super::cause::Confidence;
 use super::evidence::{Log, LogContext, LogOrigin, PodRole};
-use super::history::{LocationHistory, all_locations, is_collector_failing, is_failing, is_stuck, lacks_collector};
+use super::history::{
+    LocationHistory, all_locations, is_collector_failing, is_failing, is_stuck, lacks_collector,
+};
 use super::observed::{FailedRead, Observed};
 use super::scanner::Scanner;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, ObservedEvent, PodState};
@@ -21,12 +23,16 @@ enum StatusLine {
 impl Observed {
     /// Returns a log for each object that has something to report, oldest first.
     pub(super) fn object_logs(&self) -> Vec<Log> {
-        let last_successes: Vec<&BackupObject> =
-            all_locations(self).iter().filter_map(|location| LocationHistory::new(self, location).last_good).collect();
+        let last_successes: Vec<&BackupObject> = all_locations(self)
+            .iter()
+            .filter_map(|location| LocationHistory::new(self, location).last_good)
+            .collect();
 
         let mut logs = Vec::new();
         for backup in &self.backups {
-            let is_last_success = last_successes.iter().any(|success| success.meta.name == backup.meta.name);
+            let is_last_success = last_successes
+                .iter()
+                .any(|success| success.meta.name == backup.meta.name);
             if backup.state != BackupState::Succeeded || is_last_success {
                 logs.push(self.backup_log(backup));
             }
@@ -38,7 +44,11 @@ impl Observed {
             if let Some(failure) = &job.failure {
                 let context = self.backup_context(&job.backup, job.meta.created);
                 let line = StatusLine::Message(format!("Failed: {failure}"));
-                logs.push(build_log(format!("Job {}", job.meta.name), context, vec![line]));
+                logs.push(build_log(
+                    format!("Job {}", job.meta.name),
+                    context,
+                    vec![line],
+                ));
             }
         }
         for pod in &self.collectors {
@@ -70,19 +80,38 @@ impl Observed {
     ///
     /// A stuck pod is dated now, so that its errors stay current: a later successful backup may have used another bucket.
     pub(super) fn collector_context(&self, pod: &PodState) -> LogContext {
-        let ended = pod.containers.iter().filter_map(|container| container.terminated_at).max();
-        self.binlog_context(if is_stuck(pod, self.read_at) { Some(self.read_at) } else { ended.or(pod.meta.created) })
+        let ended = pod
+            .containers
+            .iter()
+            .filter_map(|container| container.terminated_at)
+            .max();
+        self.binlog_context(if is_stuck(pod, self.read_at) {
+            Some(self.read_at)
+        } else {
+            ended.or(pod.meta.created)
+        })
     }
 
     /// Returns a log context for the storage that receives the binlogs.
     fn binlog_context(&self, time: Option<Timestamp>) -> LogContext {
-        let storage = self.backup_spec.as_ref().and_then(|spec| spec.active_pitr_storage()).map(str::to_owned);
-        LogContext { source: LogOrigin::ObjectStatus, storage, time, is_from_collector: true, ..LogContext::default() }
+        let storage = self
+            .backup_spec
+            .as_ref()
+            .and_then(|spec| spec.active_pitr_storage())
+            .map(str::to_owned);
+        LogContext {
+            source: LogOrigin::ObjectStatus,
+            storage,
+            time,
+            is_from_collector: true,
+            ..LogContext::default()
+        }
     }
 
     /// Reports the error message and state of a Backup.
     fn backup_log(&self, backup: &BackupObject) -> Log {
-        let mut context = self.backup_context(&backup.meta.name, backup.completed.or(backup.meta.created));
+        let mut context =
+            self.backup_context(&backup.meta.name, backup.completed.or(backup.meta.created));
         let mut lines = Vec::new();
         if !backup.error.is_empty() {
             lines.push(StatusLine::Message(backup.error.clone()));
@@ -90,7 +119,10 @@ impl Observed {
         if backup.state == BackupState::Succeeded {
             // The logs of a successful Backup count as outdated. Attach this one to the storage only, so it stays current.
             context.backup = None;
-            lines.push(StatusLine::Known("backup-succeeded", "status.state: Succeeded".to_owned()));
+            lines.push(StatusLine::Known(
+                "backup-succeeded",
+                "status.state: Succeeded".to_owned(),
+            ));
         } else if is_failing(self, backup) {
             let text = format!("does not succeed, status.state: {}", backup.state);
             lines.push(StatusLine::Known("backup-fails", text));
@@ -101,12 +133,22 @@ impl Observed {
     /// Reports why a pod is stuck or has restarted. The log of a healthy pod is empty.
     fn pod_log(&self, pod: &PodState, context: LogContext) -> Log {
         let mut lines = Vec::new();
-        if is_stuck(pod, self.read_at) || pod.containers.iter().any(|container| container.restarts > 0) {
+        if is_stuck(pod, self.read_at)
+            || pod
+                .containers
+                .iter()
+                .any(|container| container.restarts > 0)
+        {
             if !pod.scheduling_error.is_empty() {
                 let text = format!("FailedScheduling: {}", pod.scheduling_error);
                 lines.push(StatusLine::Known("unschedulable", text));
             }
-            lines.extend(pod.containers.iter().flat_map(container_problems).map(StatusLine::Message));
+            lines.extend(
+                pod.containers
+                    .iter()
+                    .flat_map(container_problems)
+                    .map(StatusLine::Message),
+            );
         }
         build_log(format!("pod {}", pod.meta.name), context, lines)
     }
@@ -114,21 +156,39 @@ impl Observed {
     /// Reports a warning event, if it concerns an object of a backup or of the binlog collector.
     fn event_log(&self, event: &ObservedEvent) -> Option<Log> {
         let backup = match event.kind.as_str() {
-            "Pod" => self.pods.iter().find(|pod| pod.meta.name == event.name).map(|pod| pod.backup.clone()),
-            "Job" => self.jobs.iter().find(|job| job.meta.name == event.name).map(|job| job.backup.clone()),
+            "Pod" => self
+                .pods
+                .iter()
+                .find(|pod| pod.meta.name == event.name)
+                .map(|pod| pod.backup.clone()),
+            "Job" => self
+                .jobs
+                .iter()
+                .find(|job| job.meta.name == event.name)
+                .map(|job| job.backup.clone()),
             "PersistentVolumeClaim" => self.backup_of_claim(&event.name),
-            "PerconaXtraDBClusterBackup" => self.backup(&event.name).map(|backup| backup.meta.name.clone()),
+            "PerconaXtraDBClusterBackup" => self
+                .backup(&event.name)
+                .map(|backup| backup.meta.name.clone()),
             _ => None,
         };
         let collector = format!("{}-pitr", self.name);
-        let is_collector = self.collectors.iter().any(|pod| pod.meta.name == event.name)
-            || ["Deployment", "ReplicaSet"].contains(&event.kind.as_str()) && event.name.starts_with(&collector);
+        let is_collector = self
+            .collectors
+            .iter()
+            .any(|pod| pod.meta.name == event.name)
+            || ["Deployment", "ReplicaSet"].contains(&event.kind.as_str())
+                && event.name.starts_with(&collector);
         let context = match backup {
             Some(backup) => self.backup_context(&backup, event.last_seen),
             None if is_collector => self.binlog_context(event.last_seen),
             None => return None,
         };
-        let times = if event.count > 1 { format!(" ({} times)", event.count) } else { String::new() };
+        let times = if event.count > 1 {
+            format!(" ({} times)", event.count)
+        } else {
+            String::new()
+        };
         let name = format!("event of {} {}", event.kind, event.name);
         let line = StatusLine::Message(format!("{}: {}{times}", event.reason, event.message));
         Some(build_log(name, context, vec![line]))
@@ -136,28 +196,50 @@ impl Observed {
 
     /// Returns the name of the Backup that a volume claim belongs to. The claim's name starts with the Job's name.
     fn backup_of_claim(&self, claim: &str) -> Option<String> {
-        let owns_claim = |backup: &&BackupObject| claim.starts_with(&format!("xb-{}", backup.meta.name));
-        let backup = self.backups.iter().filter(owns_claim).max_by_key(|backup| backup.meta.name.len())?;
+        let owns_claim =
+            |backup: &&BackupObject| claim.starts_with(&format!("xb-{}", backup.meta.name));
+        let backup = self
+            .backups
+            .iter()
+            .filter(owns_claim)
+            .max_by_key(|backup| backup.meta.name.len())?;
         Some(backup.meta.name.clone())
     }
 
     /// Reports the unbound volume claims that keep a backup pod pending.
     fn unbound_claim_logs(&self) -> impl Iterator<Item = Log> {
-        self.claims.iter().filter(|claim| claim.phase != "Bound").filter_map(|claim| {
-            let backup = self.backup_of_claim(&claim.meta.name)?;
-            self.pods_of(&backup).find(|pod| pod.phase == "Pending" && is_stuck(pod, self.read_at))?;
-            let class = if claim.storage_class.is_empty() { "default" } else { &claim.storage_class };
-            let line =
-                format!("persistentvolumeclaim \"{}\" is {}, StorageClass {class}", claim.meta.name, claim.phase);
-            let context = self.backup_context(&backup, claim.meta.created);
-            let name = format!("PersistentVolumeClaim {}", claim.meta.name);
-            Some(build_log(name, context, vec![StatusLine::Known("no-volume-claim", line)]))
-        })
+        self.claims
+            .iter()
+            .filter(|claim| claim.phase != "Bound")
+            .filter_map(|claim| {
+                let backup = self.backup_of_claim(&claim.meta.name)?;
+                self.pods_of(&backup)
+                    .find(|pod| pod.phase == "Pending" && is_stuck(pod, self.read_at))?;
+                let class = if claim.storage_class.is_empty() {
+                    "default"
+                } else {
+                    &claim.storage_class
+                };
+                let line = format!(
+                    "persistentvolumeclaim \"{}\" is {}, StorageClass {class}",
+                    claim.meta.name, claim.phase
+                );
+                let context = self.backup_context(&backup, claim.meta.created);
+                let name = format!("PersistentVolumeClaim {}", claim.meta.name);
+                Some(build_log(
+                    name,
+                    context,
+                    vec![StatusLine::Known("no-volume-claim", line)],
+                ))
+            })
     }
 
     /// Reports the state of a cluster that is not ready. Its messages may be stale, so they are never certain evidence.
     fn cluster_log(&self) -> Option<Log> {
-        let cluster = self.cluster.as_ref().filter(|cluster| !cluster.is_paused && !cluster.state.is_empty())?;
+        let cluster = self
+            .cluster
+            .as_ref()
+            .filter(|cluster| !cluster.is_paused && !cluster.state.is_empty())?;
         if cluster.is_ready() {
             return None;
         }
@@ -166,9 +248,18 @@ impl Observed {
             lines.extend(cluster.messages.iter().cloned().map(StatusLine::Message));
         }
         lines.push(if self.is_database_only_explanation() {
-            StatusLine::Known("not-ready", format!("cluster is not ready for backup: status.state: {}", cluster.state))
+            StatusLine::Known(
+                "not-ready",
+                format!(
+                    "cluster is not ready for backup: status.state: {}",
+                    cluster.state
+                ),
+            )
         } else {
-            StatusLine::Known("backup-fails", format!("does not succeed, status.state: {}", cluster.state))
+            StatusLine::Known(
+                "backup-fails",
+                format!("does not succeed, status.state: {}", cluster.state),
+            )
         });
         let context = LogContext {
             source: LogOrigin::ObjectStatus,
@@ -185,11 +276,18 @@ impl Observed {
     /// A crashing binlog collector puts the cluster in state `error` even if the database is healthy
     /// (docs/operator.md 9). A failed read could hide such a crash.
     fn is_database_only_explanation(&self) -> bool {
-        let mentions_collector = |message: &String| message.contains("binlog collector") || message.contains("-pitr");
-        let is_collector_blamed = self.cluster.iter().flat_map(|cluster| &cluster.messages).any(mentions_collector);
-        let may_hide_cause = |failed_read: &FailedRead| failed_read.what != PodRole::Operator.pods_label();
-        let has_failing_backup =
-            all_locations(self).iter().any(|location| !LocationHistory::new(self, location).failing.is_empty());
+        let mentions_collector =
+            |message: &String| message.contains("binlog collector") || message.contains("-pitr");
+        let is_collector_blamed = self
+            .cluster
+            .iter()
+            .flat_map(|cluster| &cluster.messages)
+            .any(mentions_collector);
+        let may_hide_cause =
+            |failed_read: &FailedRead| failed_read.what != PodRole::Operator.pods_label();
+        let has_failing_backup = all_locations(self)
+            .iter()
+            .any(|location| !LocationHistory::new(self, location).failing.is_empty());
         let is_collector_down = is_collector_failing(self) || lacks_collector(self);
         !is_collector_blamed
             && !has_failing_backup
@@ -202,8 +300,15 @@ impl Observed {
         self.missed_runs.iter().filter_map(|schedule| {
             let runs = schedule.missed.as_ref()?;
             let more = runs.without_backup - 1;
-            let more = if more > 0 { format!(", and for {more} more") } else { String::new() };
-            let line = format!("no Backup object for the run due {}{more}", runs.first_without?);
+            let more = if more > 0 {
+                format!(", and for {more} more")
+            } else {
+                String::new()
+            };
+            let line = format!(
+                "no Backup object for the run due {}{more}",
+                runs.first_without?
+            );
             let storage = Some(schedule.storage.clone());
             let context = LogContext {
                 source: LogOrigin::ObjectStatus,
@@ -211,7 +316,11 @@ impl Observed {
                 time: runs.last_without,
                 ..LogContext::default()
             };
-            Some(build_log(format!("schedule {}", schedule.name), context, vec![StatusLine::Known("no-run", line)]))
+            Some(build_log(
+                format!("schedule {}", schedule.name),
+                context,
+                vec![StatusLine::Known("no-run", line)],
+            ))
         })
     }
 }
@@ -221,12 +330,18 @@ fn container_problems(container: &ContainerState) -> Vec<String> {
     let mut problems = Vec::new();
     if let Some((reason, message)) = &container.waiting {
         let separator = if message.is_empty() { "" } else { ": " };
-        problems.push(format!("container {} waits: {reason}{separator}{message}", container.name));
+        problems.push(format!(
+            "container {} waits: {reason}{separator}{message}",
+            container.name
+        ));
     }
     if let Some((code, reason)) = &container.terminated
         && *code != 0
     {
-        problems.push(format!("container {} ended with {code}: {reason}", container.name));
+        problems.push(format!(
+            "container {} ended with {code}: {reason}",
+            container.name
+        ));
     }
     problems
 }
@@ -237,7 +352,9 @@ fn build_log(name: String, context: LogContext, lines: Vec<StatusLine>) -> Log {
     let mut scanner = Scanner::with_context(name, context);
     for line in lines {
         match line {
-            StatusLine::Known(signature, text) => scanner.feed_known_line(&[signature], &single_line(&text)),
+            StatusLine::Known(signature, text) => {
+                scanner.feed_known_line(&[signature], &single_line(&text))
+            }
             StatusLine::Message(text) => scanner.feed((single_line(&text) + "\n").as_bytes()),
         }
     }

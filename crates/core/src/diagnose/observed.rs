@@ -14,7 +14,9 @@ use super::redact_object::redact_object;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::live::RequestError;
-use crate::model::observed::{BackupObject, ClaimState, ClusterState, JobState, LeaseState, ObservedEvent, PodState};
+use crate::model::observed::{
+    BackupObject, ClaimState, ClusterState, JobState, LeaseState, ObservedEvent, PodState,
+};
 use crate::redact::redact_lines;
 
 /// The label for Backup objects in the list of failed reads.
@@ -107,7 +109,10 @@ pub struct Observed {
 impl ClusterSnapshot {
     /// Removes the fields that a diagnosis does not need, and masks secrets in the rest.
     pub fn mask(&mut self) {
-        self.cluster.iter_mut().chain(&mut self.lease).for_each(redact_object);
+        self.cluster
+            .iter_mut()
+            .chain(&mut self.lease)
+            .for_each(redact_object);
         let lists = [
             &mut self.backups,
             &mut self.jobs,
@@ -129,14 +134,25 @@ impl Observed {
     /// Parses a snapshot, skipping the Backups of other clusters.
     pub fn from_snapshot(snapshot: &ClusterSnapshot) -> Self {
         let cluster = snapshot.cluster.as_ref().map(ClusterState::from_value);
-        let version = cluster.as_ref().map_or("", |cluster| cluster.cr_version.as_str());
+        let version = cluster
+            .as_ref()
+            .map_or("", |cluster| cluster.cr_version.as_str());
         let mut backups = BackupObject::from_namespace_list(&snapshot.backups, version);
         backups.retain(|backup| backup.cluster == snapshot.name);
         backups.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
 
-        let mut events: Vec<ObservedEvent> = snapshot.events.iter().map(ObservedEvent::from_value).collect();
+        let mut events: Vec<ObservedEvent> = snapshot
+            .events
+            .iter()
+            .map(ObservedEvent::from_value)
+            .collect();
         events.sort_by(|a, b| {
-            (a.last_seen, &a.kind, &a.name, &a.message).cmp(&(b.last_seen, &b.kind, &b.name, &b.message))
+            (a.last_seen, &a.kind, &a.name, &a.message).cmp(&(
+                b.last_seen,
+                &b.kind,
+                &b.name,
+                &b.message,
+            ))
         });
         let mut observed = Self {
             read_at: snapshot.at,
@@ -172,7 +188,10 @@ impl Observed {
             is_paused: cluster.is_paused,
         };
         let binlogs = BinlogExpiry::from_cluster(&cluster.value);
-        let facts = ClockFacts { is_paused: cluster.is_paused, ..ClockFacts::from_git(self.read_at, backup, binlogs) };
+        let facts = ClockFacts {
+            is_paused: cluster.is_paused,
+            ..ClockFacts::from_git(self.read_at, backup, binlogs)
+        };
         Some(clock::compute(&ClockFacts {
             failed_storages: failed,
             live: (!backups_unreadable).then_some(live),
@@ -183,9 +202,16 @@ impl Observed {
 
     /// Returns the schedules with a due run for which no Backup was created (docs/operator.md 12.14).
     fn schedules_with_missed_runs(&self) -> Vec<ScheduleClock> {
-        let schedules = self.risk_clock(&[]).into_iter().flat_map(|clock| clock.schedules);
-        let has_missed =
-            |schedule: &ScheduleClock| schedule.missed.as_ref().is_some_and(|runs| runs.without_backup > 0);
+        let schedules = self
+            .risk_clock(&[])
+            .into_iter()
+            .flat_map(|clock| clock.schedules);
+        let has_missed = |schedule: &ScheduleClock| {
+            schedule
+                .missed
+                .as_ref()
+                .is_some_and(|runs| runs.without_backup > 0)
+        };
         schedules.filter(has_missed).collect()
     }
 
@@ -203,15 +229,27 @@ impl Observed {
     ///
     /// Falls back to the endpoint recorded in the storage's newest Backup, and then to the placeholder `storage NAME`.
     pub fn storage_location(&self, storage: &str) -> String {
-        let recorded =
-            || self.backups.iter().rev().filter(|backup| backup.storage == storage).find_map(BackupObject::endpoint);
+        let recorded = || {
+            self.backups
+                .iter()
+                .rev()
+                .filter(|backup| backup.storage == storage)
+                .find_map(BackupObject::endpoint)
+        };
         let configured = self.storage(storage).map(Storage::endpoint);
-        configured.or_else(recorded).unwrap_or_else(|| format!("storage {storage}"))
+        configured
+            .or_else(recorded)
+            .unwrap_or_else(|| format!("storage {storage}"))
     }
 
     /// Returns the Backups at `location`, oldest first.
-    pub(super) fn backups_at(&self, location: &str) -> impl DoubleEndedIterator<Item = &BackupObject> {
-        self.backups.iter().filter(move |backup| self.storage_location(&backup.storage) == location)
+    pub(super) fn backups_at(
+        &self,
+        location: &str,
+    ) -> impl DoubleEndedIterator<Item = &BackupObject> {
+        self.backups
+            .iter()
+            .filter(move |backup| self.storage_location(&backup.storage) == location)
     }
 
     /// Returns the pods of a Backup, the oldest first.

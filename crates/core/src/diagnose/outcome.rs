@@ -14,12 +14,21 @@ const FAILURES: [Says; 3] = [Says::Failed, Says::GaveUp, Says::HungUp];
 /// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting lines.
 ///
 /// `has_undated_error` means that it is unknown whether some error came before or after a success.
-pub(super) fn healthy_or_unknown(logs: &[&Log], resolved: &[Suspect], has_undated_error: bool) -> Suspect {
-    let successful: Vec<&Log> = logs.iter().copied().filter(|log| ends_in_success(log)).collect();
+pub(super) fn healthy_or_unknown(
+    logs: &[&Log],
+    resolved: &[Suspect],
+    has_undated_error: bool,
+) -> Suspect {
+    let successful: Vec<&Log> = logs
+        .iter()
+        .copied()
+        .filter(|log| ends_in_success(log))
+        .collect();
     let has_real_backup = successful.iter().any(|log| !is_probe(&log.name));
     // Without a real backup, every probe of a storage in use must have succeeded.
-    let has_inconclusive_probe =
-        logs.iter().any(|log| is_probe(&log.name) && !is_unused_storage_probe(log) && !ends_in_success(log));
+    let has_inconclusive_probe = logs
+        .iter()
+        .any(|log| is_probe(&log.name) && !is_unused_storage_probe(log) && !ends_in_success(log));
     let is_healthy = !has_undated_error
         && !successful.is_empty()
         && !logs.iter().any(|log| ends_in_failure(log))
@@ -64,7 +73,10 @@ fn cite_lines(logs: &[&Log], wanted: &[Says]) -> Vec<Citation> {
         }
     }
     // Logs from a cluster are sorted oldest first, but the newest matter most.
-    if logs.iter().any(|log| log.context.source != LogOrigin::Supplied) {
+    if logs
+        .iter()
+        .any(|log| log.context.source != LogOrigin::Supplied)
+    {
         citations.reverse();
     }
     citations.truncate(MAX_CITATIONS);
@@ -80,7 +92,10 @@ fn ends_in_failure(log: &Log) -> bool {
 /// Returns whether `log` reports a success with no failure after it.
 pub(super) fn ends_in_success(log: &Log) -> bool {
     let last_position = |wanted: &[Says]| {
-        let matching = log.sightings.iter().filter(|sighting| wanted.contains(&sighting.signature.says));
+        let matching = log
+            .sightings
+            .iter()
+            .filter(|sighting| wanted.contains(&sighting.signature.says));
         matching.map(|sighting| sighting.last).max()
     };
     last_position(&[Says::Succeeded])
@@ -90,12 +105,24 @@ pub(super) fn ends_in_success(log: &Log) -> bool {
 /// Returns notes about logs that are empty, are truncated, or show a success although others show a failure.
 pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
     let mut notes = Vec::new();
-    let supplied = || logs.iter().filter(|log| log.context.source == LogOrigin::Supplied);
+    let supplied = || {
+        logs.iter()
+            .filter(|log| log.context.source == LogOrigin::Supplied)
+    };
     let succeeded = |log: &&&Log| log.says(Says::Succeeded);
-    let is_cited =
-        |log: &Log| suspects.iter().flat_map(|suspect| &suspect.citations).any(|citation| citation.source == log.name);
-    let successful = supplied().filter(|log| !is_probe(&log.name)).filter(succeeded);
-    if let Some(log) = successful.into_iter().find(|log| !suspects.is_empty() && !is_cited(log)) {
+    let is_cited = |log: &Log| {
+        suspects
+            .iter()
+            .flat_map(|suspect| &suspect.citations)
+            .any(|citation| citation.source == log.name)
+    };
+    let successful = supplied()
+        .filter(|log| !is_probe(&log.name))
+        .filter(succeeded);
+    if let Some(log) = successful
+        .into_iter()
+        .find(|log| !suspects.is_empty() && !is_cited(log))
+    {
         notes.push(format!(
             "`{}` shows a successful backup: if it is newer than the failed one, the problem is over",
             log.name
@@ -104,6 +131,11 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
     let empty = supplied().filter(|log| log.bytes == 0);
     notes.extend(empty.map(|log| format!("`{}` is empty", log.name)));
     let truncated = logs.iter().filter(|log| log.has_long_line);
-    notes.extend(truncated.map(|log| format!("`{}` has a very long line: only its start was read", log.name)));
+    notes.extend(truncated.map(|log| {
+        format!(
+            "`{}` has a very long line: only its start was read",
+            log.name
+        )
+    }));
     notes
 }

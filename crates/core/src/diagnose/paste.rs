@@ -42,7 +42,10 @@ static START: LazyLock<Regex> = LazyLock::new(|| {
 /// Restores the original lines of a pasted log.
 pub(super) fn unpasted(text: &str) -> String {
     let plain: String = text.chars().filter_map(plain).collect();
-    let mut lines: Vec<&str> = plain.split('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).collect();
+    let mut lines: Vec<&str> = plain
+        .split('\n')
+        .map(|line| line.strip_suffix('\r').unwrap_or(line))
+        .collect();
     unquote(&mut lines);
     strip_numbers(&mut lines);
     for line in &mut lines {
@@ -68,9 +71,15 @@ fn plain(c: char) -> Option<char> {
 
 /// Removes email quote markers and the frame that a terminal UI draws around a log.
 fn unquote(lines: &mut [&str]) {
-    let is_quoted = lines.iter().find(|line| !line.trim().is_empty()).is_some_and(|line| line.starts_with('>'));
+    let is_quoted = lines
+        .iter()
+        .find(|line| !line.trim().is_empty())
+        .is_some_and(|line| line.starts_with('>'));
     for line in lines {
-        if let Some(framed) = line.strip_prefix('│').and_then(|line| line.trim_end().strip_suffix('│')) {
+        if let Some(framed) = line
+            .strip_prefix('│')
+            .and_then(|line| line.trim_end().strip_suffix('│'))
+        {
             *line = framed.trim();
         }
         while let Some(rest) = line.strip_prefix('>').filter(|_| is_quoted) {
@@ -85,12 +94,18 @@ fn strip_numbers(lines: &mut [&str]) {
         let found = NUMBER.captures(line)?;
         Some((found[1].parse::<u32>().ok()?, found[0].len()))
     };
-    let numbers: Vec<u32> = lines.iter().filter_map(|line| number(line)).map(|(number, _)| number).collect();
+    let numbers: Vec<u32> = lines
+        .iter()
+        .filter_map(|line| number(line))
+        .map(|(number, _)| number)
+        .collect();
     let filled = lines.iter().filter(|line| !line.trim().is_empty()).count();
     let goes_one_way = numbers.is_sorted_by(|a, b| a < b) || numbers.is_sorted_by(|a, b| a > b);
     let is_numbered = match numbers.len() {
         // A single line counts as numbered if the typical start of a log line follows the number.
-        1 if filled == 1 => lines.iter().any(|line| number(line).is_some_and(|(_, length)| is_start(&line[length..]))),
+        1 if filled == 1 => lines
+            .iter()
+            .any(|line| number(line).is_some_and(|(_, length)| is_start(&line[length..]))),
         several => several > 1 && several * 2 >= filled && goes_one_way,
     };
     if !is_numbered {
@@ -116,12 +131,24 @@ enum Joint {
 
 /// Rejoins wrapped lines, taking the longest line as the wrap width.
 fn unwrapped(lines: &[&str]) -> String {
-    let width = lines.iter().map(|line| length(line)).max().unwrap_or_default();
+    let width = lines
+        .iter()
+        .map(|line| length(line))
+        .max()
+        .unwrap_or_default();
     if !WIDTHS.contains(&width) {
         return lines.join("\n");
     }
-    let joints: Vec<Option<Joint>> = lines.windows(2).map(|pair| joint(pair[0], pair[1], width)).collect();
-    let count = |wanted: Joint| joints.iter().filter(|joint| **joint == Some(wanted)).count();
+    let joints: Vec<Option<Joint>> = lines
+        .windows(2)
+        .map(|pair| joint(pair[0], pair[1], width))
+        .collect();
+    let count = |wanted: Joint| {
+        joints
+            .iter()
+            .filter(|joint| **joint == Some(wanted))
+            .count()
+    };
     // A width that is not a round number, and that only one line reaches, suggests word wrapping.
     let is_odd = count(Joint::Edge) == 1 && width % 10 != 0;
     let is_by_word = is_odd || count(Joint::Word) > count(Joint::Edge);
@@ -129,7 +156,9 @@ fn unwrapped(lines: &[&str]) -> String {
     let mut breaks = 0;
     for (number, line) in lines.iter().enumerate() {
         text.push_str(line);
-        let Some(next) = lines.get(number + 1) else { break };
+        let Some(next) = lines.get(number + 1) else {
+            break;
+        };
         let Some(joint) = joints[number] else {
             text.extend(std::iter::repeat_n('\n', breaks + 1));
             breaks = 0;
@@ -139,11 +168,17 @@ fn unwrapped(lines: &[&str]) -> String {
         let is_cut = match joint {
             // Even word wrapping splits a word that is longer than a line.
             Joint::Edge => {
-                !is_by_word || length(line.rsplit(' ').next().unwrap_or_default()) + length(first_word(next)) > width
+                !is_by_word
+                    || length(line.rsplit(' ').next().unwrap_or_default())
+                        + length(first_word(next))
+                        > width
             }
             Joint::Space | Joint::Word => false,
         };
-        if !line.ends_with(' ') && !next.starts_with(' ') && !is_one_word(&text, next).unwrap_or(is_cut) {
+        if !line.ends_with(' ')
+            && !next.starts_with(' ')
+            && !is_one_word(&text, next).unwrap_or(is_cut)
+        {
             text.push(' ');
         }
     }
@@ -162,7 +197,8 @@ fn is_one_word(line: &str, next: &str) -> Option<bool> {
 /// Returns how `line` wraps into `next`, or `None` if `next` is a separate line.
 fn joint(line: &str, next: &str, width: usize) -> Option<Joint> {
     let is_object = line.ends_with('}') && next.starts_with('{');
-    let is_own = next.trim().is_empty() || next.starts_with('\t') || next.starts_with("  ") || is_object;
+    let is_own =
+        next.trim().is_empty() || next.starts_with('\t') || next.starts_with("  ") || is_object;
     if line.trim().is_empty() || is_own || is_start(next) {
         return None;
     }
@@ -198,13 +234,21 @@ mod tests {
 
     /// Returns the lines that are not empty.
     fn filled(text: &str) -> Vec<String> {
-        unpasted(text).lines().filter(|line| !line.is_empty()).map(str::to_owned).collect()
+        unpasted(text)
+            .lines()
+            .filter(|line| !line.is_empty())
+            .map(str::to_owned)
+            .collect()
     }
 
     #[test]
     fn rejoins_wrapped_lines_and_keeps_line_numbers() {
         let lines: Vec<&str> = LOG.lines().collect();
-        let hard = lines[0].as_bytes().chunks(60).map(|part| str::from_utf8(part).unwrap()).collect::<Vec<_>>();
+        let hard = lines[0]
+            .as_bytes()
+            .chunks(60)
+            .map(|part| str::from_utf8(part).unwrap())
+            .collect::<Vec<_>>();
         let text = unpasted(&format!("{}\n{}", hard.join("\n"), lines[1]));
         assert_eq!(text, format!("{}\n\n\n{}", lines[0], lines[1]));
         assert_eq!(unpasted(&text), text);

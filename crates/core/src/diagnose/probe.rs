@@ -46,10 +46,15 @@ pub fn scan_probe(name: &str, probe: &ProbeLog) -> Log {
             None => scanner.feed(format!("{line}\n").as_bytes()),
         }
         if finding == Some(ProbeFinding::Summary) {
-            summary = truncate_for_display(&redact_line(line.trim_start_matches(ProbeFinding::Summary.line_prefix())));
+            summary = truncate_for_display(&redact_line(
+                line.trim_start_matches(ProbeFinding::Summary.line_prefix()),
+            ));
         }
     }
-    Log { summary, ..scanner.finish() }
+    Log {
+        summary,
+        ..scanner.finish()
+    }
 }
 
 /// Returns whether `name` is the name of a probe's log.
@@ -59,12 +64,16 @@ pub fn is_probe(name: &str) -> bool {
 
 /// Extracts the storage from a name created by [`probe_log_name`].
 pub(super) fn probed_storage(name: &str) -> Option<&str> {
-    name.strip_prefix(PROBE_LOG_NAME)?.strip_prefix(" of `")?.strip_suffix('`')
+    name.strip_prefix(PROBE_LOG_NAME)?
+        .strip_prefix(" of `")?
+        .strip_suffix('`')
 }
 
 /// Returns whether `log` is a probe of a storage other than the `failed` one.
 pub(super) fn is_probe_of_other_storage(log: &Log, failed: Option<&str>) -> bool {
-    failed.zip(probed_storage(&log.name)).is_some_and(|(failed, storage)| storage != failed)
+    failed
+        .zip(probed_storage(&log.name))
+        .is_some_and(|(failed, storage)| storage != failed)
 }
 
 /// Returns the highest confidence that `log` can give to `cause`.
@@ -97,22 +106,39 @@ pub(super) fn includes_write(log: &Log) -> bool {
 /// Returns whether the logs show errors, several storages were probed, and it is unknown which one failed.
 /// The probes cannot be used as evidence then.
 pub(super) fn is_failed_storage_ambiguous(logs: &[Log], failed: Option<&str>) -> bool {
-    let probes = logs.iter().filter(|log| probed_storage(&log.name).is_some()).count();
+    let probes = logs
+        .iter()
+        .filter(|log| probed_storage(&log.name).is_some())
+        .count();
     failed.is_none() && probes > 1 && logs.iter().any(is_user_log_with_errors)
 }
 
 fn is_user_log_with_errors(log: &Log) -> bool {
     let is_error = |says: Says| matches!(says, Says::Cause(..) | Says::Failed | Says::GaveUp);
     let is_user_supplied = log.context.source == LogOrigin::Supplied && !is_probe(&log.name);
-    is_user_supplied && log.sightings.iter().any(|sighting| is_error(sighting.signature.says))
+    is_user_supplied
+        && log
+            .sightings
+            .iter()
+            .any(|sighting| is_error(sighting.signature.says))
 }
 
 /// Returns the matching lines of the user-supplied logs that show errors, each with the endpoint that it mentions.
 /// Returns `None` if there is no such log.
 pub fn error_lines(logs: &[Log]) -> Option<Vec<(&str, Option<String>)>> {
-    let logs: Vec<&Log> = logs.iter().filter(|log| is_user_log_with_errors(log)).collect();
-    let lines = logs.iter().flat_map(|log| &log.sightings).flat_map(|sighting| &sighting.lines);
-    (!logs.is_empty()).then(|| lines.map(|line| (line.text.as_str(), endpoint(&line.text))).collect())
+    let logs: Vec<&Log> = logs
+        .iter()
+        .filter(|log| is_user_log_with_errors(log))
+        .collect();
+    let lines = logs
+        .iter()
+        .flat_map(|log| &log.sightings)
+        .flat_map(|sighting| &sighting.lines);
+    (!logs.is_empty()).then(|| {
+        lines
+            .map(|line| (line.text.as_str(), endpoint(&line.text)))
+            .collect()
+    })
 }
 
 /// Returns whether `log` is a probe of a named storage.
@@ -124,9 +150,14 @@ pub(super) fn is_storage_probe(log: &Log) -> bool {
 pub(super) fn probe_notes(logs: &[Log]) -> Vec<String> {
     let mut notes = Vec::new();
     for log in logs.iter().filter(|log| is_probe(&log.name)) {
-        let sightings = log.sightings.iter().filter(|sighting| sighting.signature.says == Says::Noted);
+        let sightings = log
+            .sightings
+            .iter()
+            .filter(|sighting| sighting.signature.says == Says::Noted);
         for line in sightings.flat_map(|sighting| &sighting.lines) {
-            let text = line.text.trim_start_matches(ProbeFinding::Note.line_prefix());
+            let text = line
+                .text
+                .trim_start_matches(ProbeFinding::Note.line_prefix());
             notes.push(match probed_storage(&log.name) {
                 Some(storage) => format!("`{storage}`: {text}"),
                 None => text.to_owned(),
@@ -142,5 +173,8 @@ pub(super) fn proofs(log: &Log) -> Vec<Proof> {
         Says::Proves(proof) => Some(proof),
         _ => None,
     };
-    log.sightings.iter().filter_map(|sighting| proof(sighting.signature.says)).collect()
+    log.sightings
+        .iter()
+        .filter_map(|sighting| proof(sighting.signature.says))
+        .collect()
 }

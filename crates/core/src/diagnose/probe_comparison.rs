@@ -93,30 +93,43 @@ pub(super) fn summarize_probes(logs: &[Log]) -> Vec<ProbeSummary> {
 }
 
 /// Diagnoses the probes and the other logs separately, and returns their disagreement, if any.
-pub(super) fn find_contradiction(dated: &[DatedLog<'_>], hosts: &StorageHosts) -> Option<Contradiction> {
-    let (probes, logs): (Vec<DatedLog<'_>>, Vec<DatedLog<'_>>) =
-        dated.iter().copied().partition(|dated| is_probe(&dated.log.name));
+pub(super) fn find_contradiction(
+    dated: &[DatedLog<'_>],
+    hosts: &StorageHosts,
+) -> Option<Contradiction> {
+    let (probes, logs): (Vec<DatedLog<'_>>, Vec<DatedLog<'_>>) = dated
+        .iter()
+        .copied()
+        .partition(|dated| is_probe(&dated.log.name));
     if probes.is_empty() || logs.iter().all(|dated| dated.log.sightings.is_empty()) {
         return None;
     }
     let proofs: Vec<Proof> = probes.iter().flat_map(|dated| proofs(dated.log)).collect();
     let logs = judge_logs(&logs, hosts).leading;
     let probe = judge_logs(&probes, hosts).leading;
-    let shows_failure =
-        |suspect: &Suspect| suspect.cause.side() != Side::None && suspect.confidence > Confidence::Possible;
+    let shows_failure = |suspect: &Suspect| {
+        suspect.cause.side() != Side::None && suspect.confidence > Confidence::Possible
+    };
     let kind = match (shows_failure(&logs), shows_failure(&probe)) {
         (true, false) if proofs.iter().any(|proof| refutes(*proof, &logs)) => Mismatch::OnlyTheLogs,
         (false, true) if logs.cause == Cause::Healthy => Mismatch::OnlyTheProbe,
         (true, true) if logs.cause != probe.cause => Mismatch::Different,
         _ => return None,
     };
-    Some(Contradiction { kind, logs: logs.cause, probe: probe.cause })
+    Some(Contradiction {
+        kind,
+        logs: logs.cause,
+        probe: probe.cause,
+    })
 }
 
 /// Returns whether the access that a probe proved contradicts the cause found in the logs.
 fn refutes(proof: Proof, logs: &Suspect) -> bool {
-    let only_reads =
-        || logs.operations.iter().all(|operation| operation.starts_with("Head") || operation.starts_with("List"));
+    let only_reads = || {
+        logs.operations
+            .iter()
+            .all(|operation| operation.starts_with("Head") || operation.starts_with("List"))
+    };
     match logs.cause {
         cause if cause.is_connection_failure() => true,
         Cause::AccessKeyUnknown
@@ -128,7 +141,8 @@ fn refutes(proof: Proof, logs: &Suspect) -> bool {
         | Cause::ServerStarting
         | Cause::QuorumLost => proof >= Proof::Rights,
         Cause::AccessDenied => {
-            proof == Proof::Write || (proof == Proof::Rights && only_reads() && !logs.operations.is_empty())
+            proof == Proof::Write
+                || (proof == Proof::Rights && only_reads() && !logs.operations.is_empty())
         }
         Cause::StorageFull | Cause::QuotaExceeded => proof == Proof::Write,
         _ => false,
@@ -146,7 +160,8 @@ mod tests {
     /// The output of a successful read-only probe.
     const READS_SUCCEED: &str = "probe: the endpoint answers\nprobe: every step was answered as it should be; no write was tried\nprobe: summary all ok\n";
     /// The log of a pod whose upload was denied.
-    const DENIED: &str = "An error occurred (AccessDenied) when calling the PutObject operation: Access Denied.\n";
+    const DENIED: &str =
+        "An error occurred (AccessDenied) when calling the PutObject operation: Access Denied.\n";
 
     /// Diagnoses `(name, text)` logs, with `storage` as the failed storage.
     fn diagnose_logs(storage: Option<&str>, logs: &[(&str, &str)]) -> super::super::Diagnosis {
@@ -159,7 +174,11 @@ mod tests {
             scanner.finish()
         };
         let storage = storage.map(str::to_owned);
-        diagnose(&Evidence { logs: logs.iter().map(read).collect(), storage, ..Evidence::default() })
+        diagnose(&Evidence {
+            logs: logs.iter().map(read).collect(),
+            storage,
+            ..Evidence::default()
+        })
     }
 
     #[test]
@@ -168,7 +187,10 @@ mod tests {
         let name_b = probe_log_name("minio-b");
         let logs = [(name_a.as_str(), READS_SUCCEED), (name_b.as_str(), REFUSED)];
         let diagnosis = diagnose_logs(Some("minio-a"), &logs);
-        assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::Healthy, Confidence::Possible));
+        assert_eq!(
+            (diagnosis.leading.cause, diagnosis.leading.confidence),
+            (Cause::Healthy, Confidence::Possible)
+        );
         let summary: Vec<_> = diagnosis
             .probes
             .iter()
@@ -176,10 +198,17 @@ mod tests {
             .collect();
         let expected = [
             (Some("minio-a"), Cause::Healthy, "all ok"),
-            (Some("minio-b"), Cause::EndpointUnreachable, "connection refused"),
+            (
+                Some("minio-b"),
+                Cause::EndpointUnreachable,
+                "connection refused",
+            ),
         ];
         assert_eq!(summary, expected);
-        assert_eq!(diagnose_logs(Some("minio-b"), &logs).leading.cause, Cause::EndpointUnreachable);
+        assert_eq!(
+            diagnose_logs(Some("minio-b"), &logs).leading.cause,
+            Cause::EndpointUnreachable
+        );
     }
 
     #[test]
@@ -190,7 +219,10 @@ mod tests {
                 .map(|found| (found.kind, found.logs))
         };
         let timeout = "Connect timeout on endpoint URL: \"http://minio:9000/b\"\n";
-        assert_eq!(mismatch(timeout, READS_SUCCEED), Some((Mismatch::OnlyTheLogs, Cause::EndpointUnreachable)));
+        assert_eq!(
+            mismatch(timeout, READS_SUCCEED),
+            Some((Mismatch::OnlyTheLogs, Cause::EndpointUnreachable))
+        );
         assert_eq!(
             mismatch(timeout, "probe: the endpoint answers\n").map(|(kind, _)| kind),
             Some(Mismatch::OnlyTheLogs)
@@ -198,12 +230,18 @@ mod tests {
         // A write was not tried.
         assert_eq!(mismatch(DENIED, READS_SUCCEED), None);
         let wrote = READS_SUCCEED.replace("; no write was tried", ", the marker's too");
-        assert_eq!(mismatch(DENIED, &wrote), Some((Mismatch::OnlyTheLogs, Cause::AccessDenied)));
+        assert_eq!(
+            mismatch(DENIED, &wrote),
+            Some((Mismatch::OnlyTheLogs, Cause::AccessDenied))
+        );
         assert_eq!(
             mismatch("Backup was finished successfully\n", REFUSED).map(|(kind, _)| kind),
             Some(Mismatch::OnlyTheProbe)
         );
-        assert_eq!(mismatch(DENIED, REFUSED).map(|(kind, _)| kind), Some(Mismatch::Different));
+        assert_eq!(
+            mismatch(DENIED, REFUSED).map(|(kind, _)| kind),
+            Some(Mismatch::Different)
+        );
         assert_eq!(mismatch(timeout, REFUSED), None);
         assert_eq!(mismatch("nothing of interest\n", REFUSED), None);
     }

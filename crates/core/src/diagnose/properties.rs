@@ -8,9 +8,11 @@ use super::*;
 use crate::model::live::{ErrorReason, RequestError};
 
 /// The log of a failed backup on the first storage.
-const UNREACHABLE_LOG: &str = "Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n";
+const UNREACHABLE_LOG: &str =
+    "Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n";
 /// The log of a failed backup on the second storage.
-const UNKNOWN_KEY_LOG: &str = "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\n";
+const UNKNOWN_KEY_LOG: &str =
+    "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\n";
 
 /// A generated backup run.
 #[derive(Debug, Clone, Copy)]
@@ -34,10 +36,8 @@ fn time(hour: u8, minute: u8) -> String {
 
 /// Returns a snapshot with a Backup for each run and a pod for each failed run.
 fn snapshot(runs: &[Run]) -> ClusterSnapshot {
-    let s3_storage =
-        |host: &str| json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": format!("https://{host}:9000")}});
-    let backup_spec =
-        json!({"storages": {"first": s3_storage("minio.a.example"), "second": s3_storage("minio.b.example")}});
+    let s3_storage = |host: &str| json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": format!("https://{host}:9000")}});
+    let backup_spec = json!({"storages": {"first": s3_storage("minio.a.example"), "second": s3_storage("minio.b.example")}});
     let cluster = json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
         "metadata": {"name": "c", "namespace": "pxc", "generation": 1},
         "spec": {"backup": backup_spec}, "status": {"state": "ready", "observedGeneration": 1}});
@@ -76,19 +76,35 @@ fn diagnose_first_storage(snapshot: &ClusterSnapshot, runs: &[Run]) -> Diagnosis
     let log = |log_id: ContainerLogId| {
         let number: usize = log_id.pod[1..].parse().unwrap();
         let mut scanner = Scanner::with_context(log_id.name(), observed.log_context(&log_id));
-        let text = if runs[number].storage == "first" { UNREACHABLE_LOG } else { UNKNOWN_KEY_LOG };
+        let text = if runs[number].storage == "first" {
+            UNREACHABLE_LOG
+        } else {
+            UNKNOWN_KEY_LOG
+        };
         scanner.feed(text.as_bytes());
         scanner.finish()
     };
     let logs = observed.logs_to_read().into_iter().map(log).collect();
-    diagnose(&Evidence { logs, storage: Some("first".to_owned()), observed: Some(observed), endpoints: Vec::new() })
+    diagnose(&Evidence {
+        logs,
+        storage: Some("first".to_owned()),
+        observed: Some(observed),
+        endpoints: Vec::new(),
+    })
 }
 
 /// Generates runs at distinct hours, oldest first.
 fn runs() -> impl Strategy<Value = Vec<Run>> {
     let storage = proptest::sample::select(vec!["first", "second"]);
     proptest::collection::btree_map(0..23_u8, (storage, any::<bool>()), 1..8).prop_map(|by_hour| {
-        by_hour.into_iter().map(|(hour, (storage, succeeded))| Run { hour, storage, succeeded }).collect()
+        by_hour
+            .into_iter()
+            .map(|(hour, (storage, succeeded))| Run {
+                hour,
+                storage,
+                succeeded,
+            })
+            .collect()
     })
 }
 
@@ -98,14 +114,24 @@ fn hide_objects(mut snapshot: ClusterSnapshot, forbidden: Forbidden) -> ClusterS
     let mut hide = |is_hidden: bool, label: &str, list: &mut Vec<Value>| {
         if is_hidden {
             list.clear();
-            snapshot.unseen.push(FailedRead { what: label.to_owned(), trouble: error() });
+            snapshot.unseen.push(FailedRead {
+                what: label.to_owned(),
+                trouble: error(),
+            });
         }
     };
     hide(forbidden.backups, BACKUPS_LABEL, &mut snapshot.backups);
-    hide(forbidden.pods, PodRole::Backup.pods_label(), &mut snapshot.pods);
+    hide(
+        forbidden.pods,
+        PodRole::Backup.pods_label(),
+        &mut snapshot.pods,
+    );
     if forbidden.cluster {
         snapshot.cluster = None;
-        snapshot.unseen.push(FailedRead { what: "the cluster itself".to_owned(), trouble: error() });
+        snapshot.unseen.push(FailedRead {
+            what: "the cluster itself".to_owned(),
+            trouble: error(),
+        });
     }
     snapshot
 }

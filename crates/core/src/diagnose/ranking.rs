@@ -60,7 +60,10 @@ impl Rank {
             confidence,
             is_outside_database: cause.side() != Side::Database,
             log_count: logs.len(),
-            last_position: clues.iter().map(|clue| (clue.index, clue.sighting.last)).max(),
+            last_position: clues
+                .iter()
+                .map(|clue| (clue.index, clue.sighting.last))
+                .max(),
             line_count: clues.iter().map(|clue| clue.sighting.count).sum(),
         }
     }
@@ -95,15 +98,26 @@ impl<'a> CluesByCause<'a> {
             if let Some((later, time)) = later {
                 let earlier = cause.name();
                 let later = later.name();
-                notes
-                    .push(format!("{earlier} appears for the last time long before {later}{}", time_zone_caveat(time)));
+                notes.push(format!(
+                    "{earlier} appears for the last time long before {later}{}",
+                    time_zone_caveat(time)
+                ));
             }
             let is_downgraded = later.is_some() || self.may_be_consequence(*cause, clues);
-            let confidence = if is_downgraded { Confidence::Possible } else { combined_confidence(clues) };
-            ranked.push((Rank::new(*cause, confidence, clues), build_suspect(*cause, confidence, clues)));
+            let confidence = if is_downgraded {
+                Confidence::Possible
+            } else {
+                combined_confidence(clues)
+            };
+            ranked.push((
+                Rank::new(*cause, confidence, clues),
+                build_suspect(*cause, confidence, clues),
+            ));
         }
         ranked.sort_by_key(|(rank, _)| Reverse(*rank));
-        let has_relevant_cause = ranked.first().is_some_and(|(rank, _)| rank.priority > HostPriority::Unrelated);
+        let has_relevant_cause = ranked
+            .first()
+            .is_some_and(|(rank, _)| rank.priority > HostPriority::Unrelated);
         let mut suspects: Vec<Suspect> = ranked.into_iter().map(|(_, suspect)| suspect).collect();
 
         // Two causes with different remedies cannot both be certain.
@@ -113,7 +127,11 @@ impl<'a> CluesByCause<'a> {
         {
             (first.confidence, second.confidence) = (Confidence::Likely, Confidence::Likely);
         }
-        Ranking { suspects, has_relevant_cause, notes }
+        Ranking {
+            suspects,
+            has_relevant_cause,
+            notes,
+        }
     }
 
     /// Returns a cause that appears long after the last occurrence of `cause`, with its time. Backups then fail for a
@@ -121,17 +139,31 @@ impl<'a> CluesByCause<'a> {
     fn superseding_cause(&self, cause: Cause, clues: &[Clue<'_>]) -> Option<(Cause, LogTime)> {
         let last = last_time(clues)?;
         let may_lead = |(other, clues): &(&Cause, &Vec<Clue<'_>>)| {
-            let needed = if other.side() == Side::Database { Confidence::Certain } else { Confidence::Likely };
-            **other != cause && host_priority(clues) == HostPriority::Storage && combined_confidence(clues) >= needed
+            let needed = if other.side() == Side::Database {
+                Confidence::Certain
+            } else {
+                Confidence::Likely
+            };
+            **other != cause
+                && host_priority(clues) == HostPriority::Storage
+                && combined_confidence(clues) >= needed
         };
-        let others = self.0.iter().filter(may_lead).filter_map(|(other, clues)| Some((*other, last_time(clues)?)));
-        others.filter(|(_, time)| time.is_after(last, SUPERSEDE_AFTER)).max_by_key(|(_, time)| time.at)
+        let others = self
+            .0
+            .iter()
+            .filter(may_lead)
+            .filter_map(|(other, clues)| Some((*other, last_time(clues)?)));
+        others
+            .filter(|(_, time)| time.is_after(last, SUPERSEDE_AFTER))
+            .max_by_key(|(_, time)| time.at)
     }
 
     /// Returns whether `cause` may be only a symptom of another cause that was found.
     fn may_be_consequence(&self, cause: Cause, clues: &[Clue<'_>]) -> bool {
         let is_likely = |predicate: &dyn Fn(Cause) -> bool| {
-            self.0.iter().any(|(other, clues)| predicate(*other) && combined_confidence(clues) >= Confidence::Likely)
+            self.0.iter().any(|(other, clues)| {
+                predicate(*other) && combined_confidence(clues) >= Confidence::Likely
+            })
         };
         match cause {
             // Hanging uploads leave no database node free to serve a backup.
@@ -142,11 +174,20 @@ impl<'a> CluesByCause<'a> {
             // A server that has lost its drives reports every bucket as missing.
             Cause::BucketMissing => is_likely(&|other| other == Cause::QuorumLost),
             // The AWS CLI reports a DNS failure as "could not connect".
-            Cause::EndpointUnreachable if clues.iter().all(|clue| clue.sighting.signature.id == "aws-connect") => {
+            Cause::EndpointUnreachable
+                if clues
+                    .iter()
+                    .all(|clue| clue.sighting.signature.id == "aws-connect") =>
+            {
                 is_likely(&|other| other == Cause::DnsFailure)
             }
             // A specific message outranks the generic error code next to it.
-            _ => clues.iter().all(|code| self.0.values().flatten().any(|message| is_explained_by(code, message))),
+            _ => clues.iter().all(|code| {
+                self.0
+                    .values()
+                    .flatten()
+                    .any(|message| is_explained_by(code, message))
+            }),
         }
     }
 }
@@ -156,7 +197,12 @@ fn is_explained_by(code: &Clue<'_>, message: &Clue<'_>) -> bool {
     let is_near = |left: u64, right: u64| left.abs_diff(right) <= MAX_ERROR_LINE_DISTANCE;
     let generic = code.sighting;
     let specific = message.sighting;
-    let names_operation = |sighting: &Sighting| sighting.lines.iter().all(|line| operation(&line.text).is_some());
+    let names_operation = |sighting: &Sighting| {
+        sighting
+            .lines
+            .iter()
+            .all(|line| operation(&line.text).is_some())
+    };
     generic.signature.is_general
         && !specific.signature.is_general
         && message.meaning.cause.is_server_response()
@@ -195,16 +241,32 @@ fn combined_confidence(clues: &[Clue<'_>]) -> Confidence {
     };
     let from_probes = strongest(true);
     let from_pods = strongest(false);
-    if from_probes.min(from_pods) >= Confidence::Likely { Confidence::Certain } else { from_probes.max(from_pods) }
+    if from_probes.min(from_pods) >= Confidence::Likely {
+        Confidence::Certain
+    } else {
+        from_probes.max(from_pods)
+    }
 }
 
 /// Builds a suspect that cites the strongest distinct lines.
 fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Suspect {
     let mut strongest: Vec<&Clue<'_>> = clues.iter().collect();
-    strongest.sort_by_key(|clue| (Reverse(clue.meaning.confidence), clue.index, clue.sighting.first));
-    let lines = || strongest.iter().flat_map(|clue| clue.sighting.lines.iter().map(move |line| (clue, line)));
+    strongest.sort_by_key(|clue| {
+        (
+            Reverse(clue.meaning.confidence),
+            clue.index,
+            clue.sighting.first,
+        )
+    });
+    let lines = || {
+        strongest
+            .iter()
+            .flat_map(|clue| clue.sighting.lines.iter().map(move |line| (clue, line)))
+    };
 
-    let mut operations: Vec<String> = lines().filter_map(|(_, line)| operation(&line.text)).collect();
+    let mut operations: Vec<String> = lines()
+        .filter_map(|(_, line)| operation(&line.text))
+        .collect();
     operations.sort();
     operations.dedup();
 
@@ -213,8 +275,9 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
         let citation = Citation::new(clue.log, clue.sighting, line);
         // Retried pods repeat the same error, so cite it only once.
         let is_same = |existing: &Citation| {
-            let is_identical =
-                existing.source == citation.source && existing.line == citation.line && existing.text == citation.text;
+            let is_identical = existing.source == citation.source
+                && existing.line == citation.line
+                && existing.text == citation.text;
             is_identical
                 || clue.log.context.source != LogOrigin::Supplied
                     && differ_only_in_digits(&existing.text, &citation.text)
@@ -227,9 +290,13 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
         cause,
         confidence,
         operations,
-        endpoint: lines().find_map(|(_, line)| endpoint(&line.text)).filter(|_| cause.side() == Side::Storage),
+        endpoint: lines()
+            .find_map(|(_, line)| endpoint(&line.text))
+            .filter(|_| cause.side() == Side::Storage),
         citations,
         count: clues.iter().map(|clue| clue.sighting.count).sum(),
-        is_from_outside: clues.iter().all(|clue| is_from_outside(clue.log, clue.sighting)),
+        is_from_outside: clues
+            .iter()
+            .all(|clue| is_from_outside(clue.log, clue.sighting)),
     }
 }

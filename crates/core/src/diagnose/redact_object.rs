@@ -19,14 +19,20 @@ const ALLOWED_PATHS: [(&str, &str); 8] = [
         "spec/crVersion spec/pause spec/unsafeFlags spec/backup spec/pxc/size spec/pxc/image spec/pxc/configuration status",
     ),
     ("PerconaXtraDBClusterBackup", "spec status"),
-    ("Job", "spec/backoffLimit spec/activeDeadlineSeconds spec/suspend status"),
+    (
+        "Job",
+        "spec/backoffLimit spec/activeDeadlineSeconds spec/suspend status",
+    ),
     ("Pod", "spec/nodeName status"),
     (
         "Event",
         "involvedObject regarding type reason message note count series firstTimestamp lastTimestamp eventTime \
          deprecatedCount deprecatedLastTimestamp",
     ),
-    ("PersistentVolumeClaim", "spec/storageClassName spec/accessModes spec/resources status"),
+    (
+        "PersistentVolumeClaim",
+        "spec/storageClassName spec/accessModes spec/resources status",
+    ),
     ("Lease", "spec"),
 ];
 
@@ -34,9 +40,13 @@ const ALLOWED_PATHS: [(&str, &str); 8] = [
 pub(super) fn redact_object(object: &mut Value) {
     let redactor = Redactor::from_objects([&*object]);
     let mut kept = Value::Object(Map::new());
-    let paths = ALLOWED_PATHS.iter().filter(|(kind, _)| kind.is_empty() || object["kind"] == *kind);
+    let paths = ALLOWED_PATHS
+        .iter()
+        .filter(|(kind, _)| kind.is_empty() || object["kind"] == *kind);
     for path in paths.flat_map(|(_, paths)| paths.split(' ')) {
-        let Some(value) = object.pointer(&format!("/{path}")) else { continue };
+        let Some(value) = object.pointer(&format!("/{path}")) else {
+            continue;
+        };
         let mut target = &mut kept;
         for field in path.split('/') {
             target = &mut target[field];
@@ -56,22 +66,35 @@ fn binlog_expiry_settings(configuration: &str) -> String {
         let line = line.trim_start().replace('-', "_").to_ascii_lowercase();
         line.starts_with('[') || line.contains("expire_logs")
     };
-    configuration.lines().filter(is_kept).collect::<Vec<_>>().join("\n")
+    configuration
+        .lines()
+        .filter(is_kept)
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Recursively masks secrets in strings, removes annotations, and hides the values of all environment variables.
 fn mask_strings(value: &mut Value, redactor: &Redactor) {
     match value {
         Value::String(text) => *text = redactor.external_output(text),
-        Value::Array(items) => items.iter_mut().for_each(|item| mask_strings(item, redactor)),
+        Value::Array(items) => items
+            .iter_mut()
+            .for_each(|item| mask_strings(item, redactor)),
         Value::Object(fields) => {
             fields.remove("annotations");
-            for variable in fields.get_mut("env").and_then(Value::as_array_mut).into_iter().flatten() {
+            for variable in fields
+                .get_mut("env")
+                .and_then(Value::as_array_mut)
+                .into_iter()
+                .flatten()
+            {
                 if let Some(value) = variable.get_mut("value") {
                     *value = REDACTED.into();
                 }
             }
-            fields.values_mut().for_each(|field| mask_strings(field, redactor));
+            fields
+                .values_mut()
+                .for_each(|field| mask_strings(field, redactor));
         }
         _ => {}
     }
@@ -109,10 +132,16 @@ mod tests {
         redact_object(&mut cluster);
         assert!(!cluster.to_string().contains("sesame"), "{cluster}");
         let s3 = &cluster["spec"]["backup"]["storages"]["a"]["s3"];
-        assert_eq!(s3, &json!({"endpointUrl": "https://***@minio:9000", "credentialsSecret": "keys"}));
+        assert_eq!(
+            s3,
+            &json!({"endpointUrl": "https://***@minio:9000", "credentialsSecret": "keys"})
+        );
 
         let mut other = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "m"}, "data": {"a": "b"}});
         redact_object(&mut other);
-        assert_eq!(other, json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "m"}}));
+        assert_eq!(
+            other,
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "m"}})
+        );
     }
 }

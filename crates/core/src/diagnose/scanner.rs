@@ -49,16 +49,29 @@ impl Scanner {
 
     /// Creates a scanner for a log whose source is known.
     pub fn with_context(name: impl Into<String>, about: LogContext) -> Self {
-        let log = Log { name: name.into(), context: about, ..Log::default() };
+        let log = Log {
+            name: name.into(),
+            context: about,
+            ..Log::default()
+        };
         let lines = LineDecoder::new(false);
         let before = MultilineRedactor::default();
-        Self { log, lines, before, known: HashMap::new(), progress: [None, None] }
+        Self {
+            log,
+            lines,
+            before,
+            known: HashMap::new(),
+            progress: [None, None],
+        }
     }
 
     /// Also undoes copy-and-paste damage, such as wrapped lines.
     #[must_use]
     pub fn pasted(self) -> Self {
-        Self { lines: LineDecoder::new(true), ..self }
+        Self {
+            lines: LineDecoder::new(true),
+            ..self
+        }
     }
 
     /// Consumes the next block of the log.
@@ -74,7 +87,8 @@ impl Scanner {
         self.log.lines += 1;
         let text = redact_line(line);
         for row in SIGNATURES.iter().filter(|row| rows.contains(&row.id)) {
-            self.log.record_match(row, self.log.lines, &text, LogTime::from_line(&text));
+            self.log
+                .record_match(row, self.log.lines, &text, LogTime::from_line(&text));
         }
     }
 
@@ -110,7 +124,11 @@ impl Scanner {
                 let (start, end) = bounds(block, at);
                 let line = decode_log_line(&block[start..end.min(start + KNOWN_LENGTH)]);
                 let number = self.log.lines + 1 + count(&block[..at]);
-                LinePosition { number, at: LogTime::from_line(&line), writer: pod_prefix(&line).map(str::to_owned) }
+                LinePosition {
+                    number,
+                    at: LogTime::from_line(&line),
+                    writer: pod_prefix(&line).map(str::to_owned),
+                }
             });
             *known = Some((known.take().map_or(first, |(first, _)| first), last));
         }
@@ -122,8 +140,15 @@ impl Scanner {
         let is_silent = self.before.is_idle();
         let known = self.known.get(untimed(line)).filter(|_| is_silent).cloned();
         let (rows, text) = known.unwrap_or_else(|| {
-            let matched = match_line(self.before.redact_next(&decode_log_line(&truncate_overlong(line))));
-            if is_silent && self.before.is_idle() && line.len() < KNOWN_LENGTH && self.known.len() < KNOWN_MAX {
+            let matched = match_line(
+                self.before
+                    .redact_next(&decode_log_line(&truncate_overlong(line))),
+            );
+            if is_silent
+                && self.before.is_idle()
+                && line.len() < KNOWN_LENGTH
+                && self.known.len() < KNOWN_MAX
+            {
                 self.known.insert(untimed(line).to_vec(), matched.clone());
             }
             matched
@@ -137,9 +162,15 @@ impl Scanner {
 
 /// Matches a masked line against the signatures.
 fn match_line(line: String) -> LineMatch {
-    let line = if line.contains('\\') { redact_line(&unquoted(&line)) } else { line };
+    let line = if line.contains('\\') {
+        redact_line(&unquoted(&line))
+    } else {
+        line
+    };
     let matcher = Matcher::get();
-    let Some(at) = matcher.next(line.as_bytes(), 0) else { return LineMatch::default() };
+    let Some(at) = matcher.next(line.as_bytes(), 0) else {
+        return LineMatch::default();
+    };
     let text = around(&line, at);
     (matcher.rows(text), text.to_owned())
 }
@@ -147,12 +178,17 @@ fn match_line(line: String) -> LineMatch {
 /// Returns the start and end of the line that contains the offset `at`.
 fn bounds(block: &[u8], at: usize) -> (usize, usize) {
     let start = memrchr(b'\n', &block[..at]).map_or(0, |end| end + 1);
-    (start, memchr(b'\n', &block[at..]).map_or(block.len(), |end| at + end))
+    (
+        start,
+        memchr(b'\n', &block[at..]).map_or(block.len(), |end| at + end),
+    )
 }
 
 /// Returns a line without its leading timestamp.
 fn untimed(line: &[u8]) -> &[u8] {
-    let end = line.iter().position(|byte| !byte.is_ascii_digit() && !b" .,:/+-TZ".contains(byte));
+    let end = line
+        .iter()
+        .position(|byte| !byte.is_ascii_digit() && !b" .,:/+-TZ".contains(byte));
     &line[end.filter(|end| *end >= TIME_MIN).unwrap_or_default()..]
 }
 
@@ -170,13 +206,20 @@ mod tests {
         let mut scanner = Scanner::new("x");
         text.chunks(block).for_each(|part| scanner.feed(part));
         let log = scanner.finish();
-        log.sightings.iter().map(|seen| (seen.signature.id, seen.count, seen.first, seen.last)).collect()
+        log.sightings
+            .iter()
+            .map(|seen| (seen.signature.id, seen.count, seen.first, seen.last))
+            .collect()
     }
 
     #[test]
     fn result_does_not_depend_on_block_size() {
         let text = b"a\nb AccessDenied\nc\nfoo NoSuchBucket\nAccess Denied\xff\n\nlast RequestTimeTooSkewed";
-        let want = vec![("denied", 2, 2, 5), ("no-such-bucket", 1, 4, 4), ("skewed", 1, 7, 7)];
+        let want = vec![
+            ("denied", 2, 2, 5),
+            ("no-such-bucket", 1, 4, 4),
+            ("skewed", 1, 7, 7),
+        ];
         for block in [1, 2, 3, 7, 16, 1000] {
             assert_eq!(scan(text, block), want, "{block}");
         }
@@ -187,24 +230,42 @@ mod tests {
         let line = |minute: u32| format!("2026-11-22T10:{minute:02}:00Z (AccessDenied)\n");
         let mut scanner = Scanner::new("x");
         scanner.feed((line(1) + &line(2) + &line(9)).as_bytes());
-        let at = scanner.finish().sightings[0].last_time.map(|stamp| stamp.at.to_string());
+        let at = scanner.finish().sightings[0]
+            .last_time
+            .map(|stamp| stamp.at.to_string());
         assert_eq!(at.as_deref(), Some("2026-11-22T10:09:00Z"));
     }
 
     #[test]
     fn a_line_that_comes_again_at_another_time_is_counted_again() {
-        let line = |second: u32| format!("2026-11-22T10:00:{second:02}.5Z password=sesame (AccessDenied)\n");
-        let log: String = (0..60).map(line).chain(["AccessDenied\n".to_owned()]).collect();
+        let line = |second: u32| {
+            format!("2026-11-22T10:00:{second:02}.5Z password=sesame (AccessDenied)\n")
+        };
+        let log: String = (0..60)
+            .map(line)
+            .chain(["AccessDenied\n".to_owned()])
+            .collect();
         let mut scanner = Scanner::new("x");
         scanner.feed(log.as_bytes());
         let seen = scanner.finish().sightings.remove(0);
-        assert_eq!((seen.count, seen.first, seen.last, seen.lines.len()), (61, 1, 61, 2));
-        assert_eq!(seen.lines[0].text, "2026-11-22T10:00:00.5Z password=*** (AccessDenied)");
+        assert_eq!(
+            (seen.count, seen.first, seen.last, seen.lines.len()),
+            (61, 1, 61, 2)
+        );
+        assert_eq!(
+            seen.lines[0].text,
+            "2026-11-22T10:00:00.5Z password=*** (AccessDenied)"
+        );
     }
 
     #[test]
     fn overlong_line_is_truncated_and_flagged() {
-        let text = [b"AccessDenied ".to_vec(), vec![b'x'; 5 << 20], b" NoSuchBucket".to_vec()].concat();
+        let text = [
+            b"AccessDenied ".to_vec(),
+            vec![b'x'; 5 << 20],
+            b" NoSuchBucket".to_vec(),
+        ]
+        .concat();
         assert_eq!(scan(&text, 65_536), [("denied", 1, 1, 1)]);
         let mut scanner = Scanner::new("x");
         scanner.feed(&text);
@@ -216,6 +277,9 @@ mod tests {
         let mut scanner = Scanner::new("x");
         scanner.feed(b"successfully uploaded chunk: a\nx\nsuccessfully uploaded chunk: AccessDenied.ibd\ny\n");
         let log = scanner.finish();
-        assert_eq!((log.last_chunk_line, log.lines, log.sightings.len()), (3, 4, 0));
+        assert_eq!(
+            (log.last_chunk_line, log.lines, log.sightings.len()),
+            (3, 4, 0)
+        );
     }
 }

@@ -3,14 +3,15 @@
 //! The order of the rows does not matter.
 
 use super::cause::Cause::{
-    AccessDenied, AccessKeyUnknown, BucketMissing, BufferFull, ClockSkew, ClusterWiring, DatabaseSide, DnsFailure,
-    EndpointUnreachable, QuorumLost, QuotaExceeded, RegionMismatch, S3Dialect, SecretKeyWrong, SecretMissing,
-    ServerStarting, StorageFull, Throttled, TlsExpired, TlsNameMismatch, TlsPlainHttp, TlsUnknownCa, TokenExpired,
-    VolumeUnschedulable,
+    AccessDenied, AccessKeyUnknown, BucketMissing, BufferFull, ClockSkew, ClusterWiring,
+    DatabaseSide, DnsFailure, EndpointUnreachable, QuorumLost, QuotaExceeded, RegionMismatch,
+    S3Dialect, SecretKeyWrong, SecretMissing, ServerStarting, StorageFull, Throttled, TlsExpired,
+    TlsNameMismatch, TlsPlainHttp, TlsUnknownCa, TokenExpired, VolumeUnschedulable,
 };
 use super::cause::Confidence::{Certain, Likely, Possible};
 use super::signature::Says::{
-    Apart, Borrowed, BucketHost, Cause, Failed, GaveUp, HungUp, Noted, Nothing, Proves, Scripted, Succeeded, Typed,
+    Apart, Borrowed, BucketHost, Cause, Failed, GaveUp, HungUp, Noted, Nothing, Proves, Scripted,
+    Succeeded, Typed,
 };
 use super::signature::{Proof, Signature};
 
@@ -29,8 +30,7 @@ const CLIENT: &str = "the client's library";
 const DATABASE: &str = ":3306|:33060|:33062|:4444|:4567|:4568|gcomm|garbd|gu_|tcp://|asio|wsrep|socat[|ssl_accept|-pxc-unready|-pxc-0|\
      -pxc-1|-pxc-2|-pxc-3|-pxc-4|@tcp(|access denied for user|[my-0|[my-1|mysqlbinlog|mysqld|mysql server|to mysql";
 /// Phrases that identify the Kubernetes API, the kubelet or a webhook.
-const KUBERNETES: &str =
-    "/api/v1|/apis/|kubernetes.default|webhook|leader election|leaderelection|:10250|:6443|is forbidden: user";
+const KUBERNETES: &str = "/api/v1|/apis/|kubernetes.default|webhook|leader election|leaderelection|:10250|:6443|is forbidden: user";
 /// Phrases with which a client quotes a response from an S3 server.
 const SERVER: &str = "internalerror|internal error|s3 error message|when calling the|error message:|<error>|upload object|putobject|\
      http error code|<code>|<message>|storagefull|uploadpart|put object|reached max retries";

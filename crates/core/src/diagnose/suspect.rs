@@ -36,7 +36,10 @@ impl Suspect {
     /// A proxy that modifies requests also breaks signatures, and a new key would not help then.
     pub fn may_be_a_proxy(&self) -> bool {
         self.cause == Cause::SecretKeyWrong
-            && !self.citations.iter().any(|citation| citation.source.starts_with(PROBE_LOG_NAME))
+            && !self
+                .citations
+                .iter()
+                .any(|citation| citation.source.starts_with(PROBE_LOG_NAME))
     }
 
     /// Returns whether the cause is only `Possible` and was seen only from outside the cluster.
@@ -65,7 +68,10 @@ pub struct Citation {
 impl Citation {
     /// Returns the position of the line, such as `pod.log:12`.
     pub fn position(&self) -> String {
-        self.line.map_or_else(|| self.source.clone(), |line| format!("{}:{line}", self.source))
+        self.line.map_or_else(
+            || self.source.clone(),
+            |line| format!("{}:{line}", self.source),
+        )
     }
 
     pub(super) fn new(log: &Log, sighting: &Sighting, line: &MatchedLine) -> Self {

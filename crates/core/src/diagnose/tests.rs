@@ -9,11 +9,16 @@ fn diagnose_logs(logs: &[&str]) -> Diagnosis {
         scanner.feed(text.as_bytes());
         scanner.finish()
     };
-    diagnose(&Evidence { logs: logs.iter().enumerate().map(read).collect(), ..Evidence::default() })
+    diagnose(&Evidence {
+        logs: logs.iter().enumerate().map(read).collect(),
+        ..Evidence::default()
+    })
 }
 
 fn leading_cause(logs: &[&str]) -> (Cause, Confidence) {
-    let Suspect { cause, confidence, .. } = diagnose_logs(logs).leading;
+    let Suspect {
+        cause, confidence, ..
+    } = diagnose_logs(logs).leading;
     (cause, confidence)
 }
 
@@ -21,23 +26,37 @@ fn leading_cause(logs: &[&str]) -> (Cause, Confidence) {
 fn s3_error_code_determines_the_cause() {
     let log = "x\nAn error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\nxbcloud: Probe failed. Please check your credentials and endpoint settings.\n";
     let diagnosis = diagnose_logs(&[log]);
-    assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::AccessKeyUnknown, Confidence::Certain));
     assert_eq!(
-        (diagnosis.leading.citations[0].line, diagnosis.leading.operations.as_slice()),
+        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (Cause::AccessKeyUnknown, Confidence::Certain)
+    );
+    assert_eq!(
+        (
+            diagnosis.leading.citations[0].line,
+            diagnosis.leading.operations.as_slice()
+        ),
         (Some(2), &["ListObjectsV2".to_owned()][..])
     );
-    assert!(diagnosis.others.is_empty() && diagnosis.resolved.is_empty() && diagnosis.notes.is_empty());
+    assert!(
+        diagnosis.others.is_empty() && diagnosis.resolved.is_empty() && diagnosis.notes.is_empty()
+    );
 }
 
 #[test]
 fn error_followed_by_success_is_resolved() {
     let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n2026-11-22 03:00:00 [INFO] Backup was finished successfully\n";
     let diagnosis = diagnose_logs(&[log]);
-    assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::Healthy, Confidence::Likely));
+    assert_eq!(
+        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (Cause::Healthy, Confidence::Likely)
+    );
     assert_eq!(diagnosis.resolved[0].cause, Cause::Throttled);
 
     let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n[ERROR] Backup was unsuccessful: Donor disappeared\n";
-    assert_eq!(leading_cause(&[log]), (Cause::DatabaseSide, Confidence::Likely));
+    assert_eq!(
+        leading_cause(&[log]),
+        (Cause::DatabaseSide, Confidence::Likely)
+    );
 
     let log = "xbcloud: S3 error message: SlowDown\nxbcloud: error: failed to upload chunk: a\nsuccessfully uploaded chunk: b\n";
     assert_eq!(leading_cause(&[log]).0, Cause::Throttled);
@@ -52,42 +71,62 @@ fn database_error_ranks_below_the_storage_error_before_it() {
         (diagnosis.others[0].cause, diagnosis.others[0].confidence),
         (Cause::DatabaseSide, Confidence::Possible)
     );
-    assert_eq!(leading_cause(&["[ERROR] Cannot find node for backup\n"]).0, Cause::DatabaseSide);
+    assert_eq!(
+        leading_cause(&["[ERROR] Cannot find node for backup\n"]).0,
+        Cause::DatabaseSide
+    );
 }
 
 #[test]
 fn unresolvable_bucket_host_alone_is_not_a_cause() {
     let probe = "xbcloud: error: http request failed: Couldn't resolve host name\n";
     assert_eq!(leading_cause(&[probe]).0, Cause::CannotTell);
-    let both =
-        format!("{probe}xbcloud: error: http request failed: Couldn't connect to server\nxbcloud: Probe failed.\n");
+    let both = format!(
+        "{probe}xbcloud: error: http request failed: Couldn't connect to server\nxbcloud: Probe failed.\n"
+    );
     assert_eq!(leading_cause(&[&both]).0, Cause::EndpointUnreachable);
-    let unresolvable =
-        format!("Could not connect to the endpoint URL: \"https://x/\"\n{probe}{probe}xbcloud: Probe failed.\n");
+    let unresolvable = format!(
+        "Could not connect to the endpoint URL: \"https://x/\"\n{probe}{probe}xbcloud: Probe failed.\n"
+    );
     assert_eq!(leading_cause(&[&unresolvable]).0, Cause::DnsFailure);
 }
 
 #[test]
 fn certain_causes_with_different_remedies_become_likely() {
-    let diagnosis = diagnose_logs(&["(NoSuchBucket)\n", "(InvalidAccessKeyId)\n", "(InvalidAccessKeyId)\n"]);
-    assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::AccessKeyUnknown, Confidence::Likely));
+    let diagnosis = diagnose_logs(&[
+        "(NoSuchBucket)\n",
+        "(InvalidAccessKeyId)\n",
+        "(InvalidAccessKeyId)\n",
+    ]);
+    assert_eq!(
+        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (Cause::AccessKeyUnknown, Confidence::Likely)
+    );
     assert_eq!(diagnosis.others[0].cause, Cause::BucketMissing);
 }
 
 #[test]
 fn log_without_matches_is_not_healthy() {
-    assert_eq!(leading_cause(&[""]), (Cause::CannotTell, Confidence::Possible));
+    assert_eq!(
+        leading_cause(&[""]),
+        (Cause::CannotTell, Confidence::Possible)
+    );
     assert_eq!(diagnose_logs(&[""]).notes, ["`log0` is empty"]);
     assert_eq!(leading_cause(&["all quiet\n"]).0, Cause::CannotTell);
 }
 
 #[test]
 fn notes_a_successful_log_next_to_a_failed_one() {
-    let diagnosis = diagnose_logs(&["(AccessDenied)\n", "[INFO] Backup was finished successfully\n"]);
+    let diagnosis = diagnose_logs(&[
+        "(AccessDenied)\n",
+        "[INFO] Backup was finished successfully\n",
+    ]);
     assert_eq!(diagnosis.leading.cause, Cause::AccessDenied);
     assert_eq!(
         diagnosis.notes,
-        ["`log1` shows a successful backup: if it is newer than the failed one, the problem is over"]
+        [
+            "`log1` shows a successful backup: if it is newer than the failed one, the problem is over"
+        ]
     );
 }
 
@@ -98,7 +137,11 @@ fn internal_error_on_write_suggests_checking_the_quota() {
             "An error occurred (InternalError) when calling the {operation} operation: try again\n"
         )]);
         assert_eq!(diagnosis.leading.cause, Cause::CannotTell);
-        diagnosis.notes.iter().filter(|note| note.contains("quota")).count()
+        diagnosis
+            .notes
+            .iter()
+            .filter(|note| note.contains("quota"))
+            .count()
     };
     assert_eq!((notes("PutObject"), notes("ListObjectsV2")), (1, 0));
 }
@@ -108,7 +151,10 @@ fn lost_quorum_outranks_missing_bucket() {
     let log = "An error occurred (NoSuchBucket) when calling the ListObjectsV2 operation: no\n\
                An error occurred (SlowDownRead) when calling the HeadBucket operation: is unreadable\n";
     let diagnosis = diagnose_logs(&[log]);
-    assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::QuorumLost, Confidence::Certain));
+    assert_eq!(
+        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (Cause::QuorumLost, Confidence::Certain)
+    );
     assert_eq!(
         (diagnosis.others[0].cause, diagnosis.others[0].confidence),
         (Cause::BucketMissing, Confidence::Possible)
@@ -120,14 +166,21 @@ fn diagnose_with_known_storage(log: &str) -> Diagnosis {
     let mut scanner = Scanner::new("log");
     scanner.feed(log.as_bytes());
     let endpoints = vec!["minio.a.example:9000".to_owned()];
-    diagnose(&Evidence { logs: vec![scanner.finish()], endpoints, ..Evidence::default() })
+    diagnose(&Evidence {
+        logs: vec![scanner.finish()],
+        endpoints,
+        ..Evidence::default()
+    })
 }
 
 #[test]
 fn error_about_an_unrelated_host_is_noted_but_never_leads() {
     let unrelated_error = "Could not connect to the endpoint URL: \"https://old.example:9000/b\"\n";
     let diagnosis = diagnose_with_known_storage(unrelated_error);
-    assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::CannotTell, Confidence::Possible));
+    assert_eq!(
+        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (Cause::CannotTell, Confidence::Possible)
+    );
     assert_eq!(
         (diagnosis.others[0].cause, diagnosis.others[0].confidence),
         (Cause::EndpointUnreachable, Confidence::Possible)
@@ -140,10 +193,16 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
         "{unrelated_error}An error occurred (403) when calling the HeadBucket operation: Forbidden\n{unrelated_error}"
     );
     let diagnosis = diagnose_with_known_storage(&mixed);
-    assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::AccessDenied, Confidence::Possible));
+    assert_eq!(
+        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (Cause::AccessDenied, Confidence::Possible)
+    );
 
     // Matches of the same signature are kept apart by host.
-    let both = format!("{unrelated_error}{}", unrelated_error.replace("old", "minio.a"));
+    let both = format!(
+        "{unrelated_error}{}",
+        unrelated_error.replace("old", "minio.a")
+    );
     let diagnosis = diagnose_with_known_storage(&both);
     assert_eq!(
         (diagnosis.leading.cause, diagnosis.leading.confidence),
@@ -151,12 +210,16 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
     );
     assert_eq!(diagnosis.notes, [note]);
 
-    let storage_error = "Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n";
+    let storage_error =
+        "Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n";
     let with_hosts = diagnose_with_known_storage(storage_error);
     let without_hosts = diagnose_logs(&[storage_error]);
     assert_eq!(
         (with_hosts.leading.cause, with_hosts.leading.confidence),
-        (without_hosts.leading.cause, without_hosts.leading.confidence)
+        (
+            without_hosts.leading.cause,
+            without_hosts.leading.confidence
+        )
     );
     assert_eq!(with_hosts.notes, without_hosts.notes);
 }
@@ -173,21 +236,30 @@ fn errors_of_other_services_are_not_blamed_on_the_storage() {
             "`log0`, line 1, is about the version service of the operator at `check.percona.com:443`, which is not a backup storage: ignored"
         ]
     );
-    let vault =
-        "Plugin keyring_vault reported: 'Failed to connect to vault.corp port 8200: Connection refused' http://x\n";
-    assert_eq!(leading_cause(&[vault]), (Cause::DatabaseSide, Confidence::Likely));
+    let vault = "Plugin keyring_vault reported: 'Failed to connect to vault.corp port 8200: Connection refused' http://x\n";
+    assert_eq!(
+        leading_cause(&[vault]),
+        (Cause::DatabaseSide, Confidence::Likely)
+    );
 
     // A storage error ranks higher.
     let refused = "An error occurred (403) when calling the HeadBucket operation: Forbidden\n";
-    assert_eq!(leading_cause(&[&format!("{refused}{vault}")]), (Cause::AccessDenied, Confidence::Possible));
+    assert_eq!(
+        leading_cause(&[&format!("{refused}{vault}")]),
+        (Cause::AccessDenied, Confidence::Possible)
+    );
 }
 
 #[test]
 fn much_later_failure_outranks_an_earlier_one() {
-    let key =
-        |day: &str| format!("{day} 01:00:00 ERROR: The Access Key Id you provided does not exist in our records.\n");
-    let refused =
-        |day: &str| format!("{day} 03:00:00 Read timeout on endpoint URL: \"https://minio.a.example:9000/b\"\n");
+    let key = |day: &str| {
+        format!(
+            "{day} 01:00:00 ERROR: The Access Key Id you provided does not exist in our records.\n"
+        )
+    };
+    let refused = |day: &str| {
+        format!("{day} 03:00:00 Read timeout on endpoint URL: \"https://minio.a.example:9000/b\"\n")
+    };
     let diagnosis = diagnose_logs(&[&(key("2026-11-21") + &refused("2026-11-22"))]);
     assert_eq!(
         (diagnosis.leading.cause, diagnosis.leading.confidence),
@@ -201,14 +273,27 @@ fn much_later_failure_outranks_an_earlier_one() {
     assert_eq!(diagnosis.notes, [note]);
 
     // Across logs, the timestamps decide and not the order. Without a timestamp, the more certain cause leads.
-    assert_eq!(leading_cause(&[&refused("2026-11-22"), &key("2026-11-21")]).0, Cause::EndpointUnreachable);
-    assert_eq!(leading_cause(&[&refused("2026-11-22"), &key("2026-11-23")]).0, Cause::AccessKeyUnknown);
-    assert_eq!(leading_cause(&[&key(""), &refused("2026-11-22")]).0, Cause::AccessKeyUnknown);
+    assert_eq!(
+        leading_cause(&[&refused("2026-11-22"), &key("2026-11-21")]).0,
+        Cause::EndpointUnreachable
+    );
+    assert_eq!(
+        leading_cause(&[&refused("2026-11-22"), &key("2026-11-23")]).0,
+        Cause::AccessKeyUnknown
+    );
+    assert_eq!(
+        leading_cause(&[&key(""), &refused("2026-11-22")]).0,
+        Cause::AccessKeyUnknown
+    );
 
     // A possible consequence of a storage error never outranks it, however late it is.
     let full = "2026-11-21 01:00:00 xbcloud: S3 error message: XMinioStorageFull\n";
     assert_eq!(
-        leading_cause(&[full, "2026-11-22 01:00:00 [ERROR] Cannot find node for backup\n"]).0,
+        leading_cause(&[
+            full,
+            "2026-11-22 01:00:00 [ERROR] Cannot find node for backup\n"
+        ])
+        .0,
         Cause::StorageFull
     );
 }
@@ -218,23 +303,36 @@ fn log_that_ends_before_a_successful_log_is_resolved() {
     let failed = "2026-11-21T03:00:00Z Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n";
     let success = |start: &str| format!("{start} [INFO] Backup was finished successfully\n");
     let diagnosis = diagnose_logs(&[failed, &success("2026-11-22T03:00:00Z")]);
-    assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::Healthy, Confidence::Likely));
+    assert_eq!(
+        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (Cause::Healthy, Confidence::Likely)
+    );
     assert_eq!(diagnosis.resolved[0].cause, Cause::EndpointUnreachable);
-    assert_eq!(diagnosis.notes, ["`log0` ends before the successful backup in `log1`"]);
+    assert_eq!(
+        diagnosis.notes,
+        ["`log0` ends before the successful backup in `log1`"]
+    );
 
     let diagnosis = diagnose_logs(&[failed, &success("2026-11-22 03:00:00")]);
     assert_eq!(diagnosis.leading.cause, Cause::Healthy);
     assert_eq!(
         diagnosis.notes,
-        ["`log0` ends before the successful backup in `log1` (assuming UTC for times without a time zone)"]
+        [
+            "`log0` ends before the successful backup in `log1` (assuming UTC for times without a time zone)"
+        ]
     );
     // A success resolves nothing if it is older, could be older in another time zone, or has no timestamp.
-    let expected_notes = ["`log1` shows a successful backup: if it is newer than the failed one, the problem is over"];
+    let expected_notes = [
+        "`log1` shows a successful backup: if it is newer than the failed one, the problem is over",
+    ];
     for start in ["2026-11-20T03:00:00Z", "2026-11-21 09:00:00", ""] {
         let diagnosis = diagnose_logs(&[failed, &success(start)]);
         assert_eq!(
             (diagnosis.leading.cause, diagnosis.notes.as_slice()),
-            (Cause::EndpointUnreachable, &expected_notes.map(str::to_owned)[..])
+            (
+                Cause::EndpointUnreachable,
+                &expected_notes.map(str::to_owned)[..]
+            )
         );
     }
 }
@@ -242,24 +340,38 @@ fn log_that_ends_before_a_successful_log_is_resolved() {
 #[test]
 fn completed_upload_alone_is_not_a_successful_backup() {
     let upload = "xbcloud: successfully uploaded chunk: c.sst_info/sst_info.0, size: 12\nxbcloud: Upload completed.\n";
-    assert_eq!(leading_cause(&[upload]), (Cause::CannotTell, Confidence::Possible));
     assert_eq!(
-        leading_cause(&[&format!("{upload}2026-11-22 03:10:00 [INFO] Backup finished\n")]),
+        leading_cause(&[upload]),
+        (Cause::CannotTell, Confidence::Possible)
+    );
+    assert_eq!(
+        leading_cause(&[&format!(
+            "{upload}2026-11-22 03:10:00 [INFO] Backup finished\n"
+        )]),
         (Cause::Healthy, Confidence::Certain)
     );
 
     // The upload still resolves the errors before it.
     let refused = "xbcloud: Operation failed. Error: Couldn't connect to server\n";
     let diagnosis = diagnose_logs(&[&format!("{refused}{upload}")]);
-    assert_eq!((diagnosis.leading.cause, diagnosis.resolved[0].cause), (Cause::CannotTell, Cause::EndpointUnreachable));
+    assert_eq!(
+        (diagnosis.leading.cause, diagnosis.resolved[0].cause),
+        (Cause::CannotTell, Cause::EndpointUnreachable)
+    );
 }
 
 #[test]
 fn full_disk_in_a_probe_means_the_storage_is_full() {
     let mut scanner = Scanner::new(PROBE_LOG_NAME);
     scanner.feed(b"health: /minio/health/live: 500 no space left on device\nprobe: the server answers with errors\n");
-    let diagnosis = diagnose(&Evidence { logs: vec![scanner.finish()], ..Evidence::default() });
-    assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::StorageFull, Confidence::Likely));
+    let diagnosis = diagnose(&Evidence {
+        logs: vec![scanner.finish()],
+        ..Evidence::default()
+    });
+    assert_eq!(
+        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (Cause::StorageFull, Confidence::Likely)
+    );
 }
 
 #[test]
@@ -268,26 +380,44 @@ fn the_message_of_an_error_outranks_the_code_beside_it() {
     for log in [
         format!("ERROR: {full}\n  Code: AccessDenied, status code: 403\n"),
         format!("<Error>\n<Code>AccessDenied</Code>\n<Message>{full}</Message>\n</Error>\n"),
-        format!("xbcloud: Failed to upload object. Error message: {full}\nAccessDenied\n").repeat(3),
+        format!("xbcloud: Failed to upload object. Error message: {full}\nAccessDenied\n")
+            .repeat(3),
     ] {
-        assert_eq!(leading_cause(&[&log]), (Cause::QuotaExceeded, Confidence::Certain), "{log}");
+        assert_eq!(
+            leading_cause(&[&log]),
+            (Cause::QuotaExceeded, Confidence::Certain),
+            "{log}"
+        );
     }
     // Errors of different requests, or several lines apart, count separately.
     let denied = "An error occurred (AccessDenied) when calling the PutObject operation: no\n";
     let bucket = "An error occurred (NoSuchBucket) when calling the ListObjectsV2 operation: no\n";
-    assert_eq!(leading_cause(&[&format!("{bucket}{denied}")]), (Cause::AccessDenied, Confidence::Likely));
-    assert_eq!(leading_cause(&[&format!("{full}\n\n\n\n\nAccess Denied\n")]).1, Confidence::Likely);
+    assert_eq!(
+        leading_cause(&[&format!("{bucket}{denied}")]),
+        (Cause::AccessDenied, Confidence::Likely)
+    );
+    assert_eq!(
+        leading_cause(&[&format!("{full}\n\n\n\n\nAccess Denied\n")]).1,
+        Confidence::Likely
+    );
 }
 
 #[test]
 fn signature_error_after_a_successful_upload_is_only_possible() {
     let refused = "S3 error: SignatureDoesNotMatch: check your key and signing method\n";
-    for success in
-        ["xbcloud: successfully uploaded chunk: a.00000000000000000000\n", "Successfully wrote binlog file x\n"]
-    {
-        assert_eq!(leading_cause(&[&format!("{success}{refused}")]), (Cause::SecretKeyWrong, Confidence::Possible));
+    for success in [
+        "xbcloud: successfully uploaded chunk: a.00000000000000000000\n",
+        "Successfully wrote binlog file x\n",
+    ] {
+        assert_eq!(
+            leading_cause(&[&format!("{success}{refused}")]),
+            (Cause::SecretKeyWrong, Confidence::Possible)
+        );
     }
-    assert_eq!(leading_cause(&[refused]), (Cause::SecretKeyWrong, Confidence::Certain));
+    assert_eq!(
+        leading_cause(&[refused]),
+        (Cause::SecretKeyWrong, Confidence::Certain)
+    );
 }
 
 #[test]
@@ -298,16 +428,29 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
     let typed = format!("aws --endpoint-url https://minio.a.example:9000 s3 ls s3://pxc\n\n{aws}");
     for log in [&mc, &typed] {
         let leading = diagnose_logs(&[log]).leading;
-        assert_eq!((leading.cause, leading.confidence), (Cause::EndpointUnreachable, Confidence::Possible), "{log}");
+        assert_eq!(
+            (leading.cause, leading.confidence),
+            (Cause::EndpointUnreachable, Confidence::Possible),
+            "{log}"
+        );
         assert!(leading.is_only_possible_from_here());
     }
     // Backup scripts run the same clients. A shell trace (`+`) or an xbcloud error shows that a pod failed.
-    let curl = "* Failed to connect to minio.a.example port 9000 after 9 ms: Couldn't connect to server\n";
+    let curl =
+        "* Failed to connect to minio.a.example port 9000 after 9 ms: Couldn't connect to server\n";
     assert_eq!(leading_cause(&[curl]).1, Confidence::Possible);
-    let scripts = [format!("+ mc -C /tmp/mc ls dest\n{mc}"), format!("+ {typed}"), format!("{mc}xbcloud: {dial}")];
+    let scripts = [
+        format!("+ mc -C /tmp/mc ls dest\n{mc}"),
+        format!("+ {typed}"),
+        format!("{mc}xbcloud: {dial}"),
+    ];
     for log in scripts {
         let leading = diagnose_logs(&[&log]).leading;
-        assert_eq!((leading.cause, leading.confidence), (Cause::EndpointUnreachable, Confidence::Certain), "{log}");
+        assert_eq!(
+            (leading.cause, leading.confidence),
+            (Cause::EndpointUnreachable, Confidence::Certain),
+            "{log}"
+        );
     }
     // The user may have tried a different key than backups use.
     for log in [
@@ -329,10 +472,17 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
             "[pod/xb-a/xtrabackup] {time}Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n"
         )
     };
-    let success = "[pod/xb-b/xtrabackup] 2026-11-22 03:10:42 [INFO] Backup was finished successfully\n";
-    let part = "[pod/xb-b/xtrabackup] xbcloud: successfully uploaded chunk: a.00000000000000000000\n";
+    let success =
+        "[pod/xb-b/xtrabackup] 2026-11-22 03:10:42 [INFO] Backup was finished successfully\n";
+    let part =
+        "[pod/xb-b/xtrabackup] xbcloud: successfully uploaded chunk: a.00000000000000000000\n";
     let mixed = refused("2026-11-22 03:00:01 ") + success;
-    for log in [refused("") + success, success.to_owned() + &refused(""), refused("") + part, mixed] {
+    for log in [
+        refused("") + success,
+        success.to_owned() + &refused(""),
+        refused("") + part,
+        mixed,
+    ] {
         let diagnosis = diagnose_logs(&[&log]);
         assert_eq!(
             (diagnosis.leading.cause, diagnosis.others[0].cause),
@@ -340,7 +490,16 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
             "{log}"
         );
     }
-    assert_eq!(leading_cause(&[&(refused("2026-11-22 01:00:01 ") + success)]).0, Cause::Healthy);
-    assert_eq!(leading_cause(&[&(refused("2026-11-22 04:00:01 ") + success)]).0, Cause::EndpointUnreachable);
-    assert_eq!(leading_cause(&[&(refused("") + &success.replace("xb-b", "xb-a"))]).0, Cause::Healthy);
+    assert_eq!(
+        leading_cause(&[&(refused("2026-11-22 01:00:01 ") + success)]).0,
+        Cause::Healthy
+    );
+    assert_eq!(
+        leading_cause(&[&(refused("2026-11-22 04:00:01 ") + success)]).0,
+        Cause::EndpointUnreachable
+    );
+    assert_eq!(
+        leading_cause(&[&(refused("") + &success.replace("xb-b", "xb-a"))]).0,
+        Cause::Healthy
+    );
 }

@@ -23,21 +23,33 @@ const MAX_APPLICATIONS: usize = 10_000;
 const OPEN_ENDED: &str = "";
 
 /// Matches `{{name}}`, `{{ .name }}` and `{{ index .path.segments 1 }}`.
-static PARAMETER: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"\{\{-? *\.?([a-zA-Z0-9_. \[\]-]+?) *-?\}\}").expect("the pattern is constant"));
+static PARAMETER: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"\{\{-? *\.?([a-zA-Z0-9_. \[\]-]+?) *-?\}\}").expect("the pattern is constant")
+});
 
 /// The parameters of one Application, by their dotted names.
 type Parameters = BTreeMap<String, String>;
 
 /// Returns the Applications that `set` generates. A generator that cannot be evaluated from Git, such as `clusters`,
 /// yields one Application with unresolved parameters.
-pub(super) fn generate_applications(set: &Object, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Object>> {
+pub(super) fn generate_applications(
+    set: &Object,
+    scan: &TreeScan<'_>,
+) -> anyhow::Result<Vec<Object>> {
     let spec = &set.value["spec"];
     let mut applications = Vec::new();
     for generator in items(&spec["generators"]) {
         let mut template = json!({});
-        let overrides = generator.as_object().into_iter().flatten().map(|(_, settings)| &settings["template"]);
-        for layer in [&spec["template"]].into_iter().chain(overrides).filter(|layer| layer.is_object()) {
+        let overrides = generator
+            .as_object()
+            .into_iter()
+            .flatten()
+            .map(|(_, settings)| &settings["template"]);
+        for layer in [&spec["template"]]
+            .into_iter()
+            .chain(overrides)
+            .filter(|layer| layer.is_object())
+        {
             merge_values(&mut template, layer);
         }
         template["apiVersion"] = set.value["apiVersion"].clone();
@@ -56,8 +68,13 @@ pub(super) fn generate_applications(set: &Object, scan: &TreeScan<'_>) -> anyhow
 
 /// Replaces the unevaluated parts of a destination, so that it counts as one site that differs from all others.
 fn number_destination(application: &mut Value, number: usize) {
-    let Some(Value::Object(destination)) = application.pointer_mut("/spec/destination") else { return };
-    for value in destination.values_mut().filter(|value| value.as_str().is_some_and(|text| text.contains("{{"))) {
+    let Some(Value::Object(destination)) = application.pointer_mut("/spec/destination") else {
+        return;
+    };
+    for value in destination
+        .values_mut()
+        .filter(|value| value.as_str().is_some_and(|text| text.contains("{{")))
+    {
         *value = format!("<destination {number}>").into();
     }
 }
@@ -74,8 +91,14 @@ fn generate_parameters(generator: &Value, scan: &TreeScan<'_>) -> anyhow::Result
     } else if let [left, right] = items(&generator["matrix"]["generators"]) {
         let left = generate_parameters(left, scan)?;
         let right = generate_parameters(right, scan)?;
-        let pairs = left.iter().flat_map(|left| right.iter().map(move |right| (left.clone(), right.clone())));
-        generated.extend(pairs.take(MAX_APPLICATIONS).map(|(left, right)| right.into_iter().chain(left).collect()));
+        let pairs = left
+            .iter()
+            .flat_map(|left| right.iter().map(move |right| (left.clone(), right.clone())));
+        generated.extend(
+            pairs
+                .take(MAX_APPLICATIONS)
+                .map(|(left, right)| right.into_iter().chain(left).collect()),
+        );
     }
 
     if generated.is_empty() {
@@ -89,7 +112,9 @@ fn generate_parameters(generator: &Value, scan: &TreeScan<'_>) -> anyhow::Result
 
 /// Evaluates a Git generator against this tree.
 fn git_parameters(git: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parameters>> {
-    let prefix = git["pathParamPrefix"].as_str().map_or_else(|| "path".to_owned(), |prefix| format!("{prefix}.path"));
+    let prefix = git["pathParamPrefix"]
+        .as_str()
+        .map_or_else(|| "path".to_owned(), |prefix| format!("{prefix}.path"));
     let directories = PathFilter::new(&git["directories"], "[^/]*");
     let files = PathFilter::new(&git["files"], ".*");
 
@@ -102,7 +127,10 @@ fn git_parameters(git: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parame
             && let Ok(file) = RepoPath::parse(path)
         {
             for Object { value, .. } in parse_objects(&read_text(scan.files, &file)?) {
-                for element in value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice) {
+                for element in value
+                    .as_array()
+                    .map_or(std::slice::from_ref(&value), Vec::as_slice)
+                {
                     let mut parameters = flatten(element);
                     parameters.extend(path_parameters(&prefix, file.parent().as_str()));
                     generated.push(parameters);
@@ -112,7 +140,11 @@ fn git_parameters(git: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parame
     }
 
     folders.retain(|folder| directories.matches(folder));
-    generated.extend(folders.into_iter().map(|folder| path_parameters(&prefix, folder)));
+    generated.extend(
+        folders
+            .into_iter()
+            .map(|folder| path_parameters(&prefix, folder)),
+    );
     Ok(generated)
 }
 
@@ -127,7 +159,10 @@ fn path_parameters(prefix: &str, folder: &str) -> Parameters {
     ]);
     for (index, segment) in folder.split('/').enumerate() {
         parameters.insert(format!("{prefix}[{index}]"), segment.to_owned());
-        parameters.insert(format!("index .{prefix}.segments {index}"), segment.to_owned());
+        parameters.insert(
+            format!("index .{prefix}.segments {index}"),
+            segment.to_owned(),
+        );
     }
     parameters
 }
@@ -146,14 +181,19 @@ impl PathFilter {
         for entry in items(entries) {
             let pattern = regex::escape(entry["path"].as_str().unwrap_or_default());
             let pattern = pattern.replace(r"\*", star).replace(r"\?", "[^/]");
-            let list = if entry["exclude"] == true { &mut filter.excluded } else { &mut filter.included };
+            let list = if entry["exclude"] == true {
+                &mut filter.excluded
+            } else {
+                &mut filter.included
+            };
             list.extend(Regex::new(&format!("^{pattern}$")).ok());
         }
         filter
     }
 
     fn matches(&self, path: &str) -> bool {
-        let any_matches = |patterns: &[Regex]| patterns.iter().any(|pattern| pattern.is_match(path));
+        let any_matches =
+            |patterns: &[Regex]| patterns.iter().any(|pattern| pattern.is_match(path));
         any_matches(&self.included) && !any_matches(&self.excluded)
     }
 }
@@ -163,20 +203,40 @@ fn flatten(value: &Value) -> Parameters {
     let mut parameters = Parameters::new();
     for (key, value) in value.as_object().into_iter().flatten() {
         if value.is_object() {
-            parameters.extend(flatten(value).into_iter().map(|(nested, value)| (format!("{key}.{nested}"), value)));
+            parameters.extend(
+                flatten(value)
+                    .into_iter()
+                    .map(|(nested, value)| (format!("{key}.{nested}"), value)),
+            );
         } else {
-            parameters.insert(key.clone(), value.as_str().map_or_else(|| value.to_string(), str::to_owned));
+            parameters.insert(
+                key.clone(),
+                value
+                    .as_str()
+                    .map_or_else(|| value.to_string(), str::to_owned),
+            );
         }
     }
     parameters
 }
 
 fn substitute(template: &Value, parameters: &Parameters) -> Value {
-    let lookup = |found: &Captures<'_>| parameters.get(&found[1]).cloned().unwrap_or_else(|| found[0].to_owned());
+    let lookup = |found: &Captures<'_>| {
+        parameters
+            .get(&found[1])
+            .cloned()
+            .unwrap_or_else(|| found[0].to_owned())
+    };
     match template {
         Value::String(text) => PARAMETER.replace_all(text, lookup).into(),
-        Value::Array(list) => list.iter().map(|item| substitute(item, parameters)).collect(),
-        Value::Object(map) => map.iter().map(|(key, value)| (key.clone(), substitute(value, parameters))).collect(),
+        Value::Array(list) => list
+            .iter()
+            .map(|item| substitute(item, parameters))
+            .collect(),
+        Value::Object(map) => map
+            .iter()
+            .map(|(key, value)| (key.clone(), substitute(value, parameters)))
+            .collect(),
         Value::Null | Value::Bool(_) | Value::Number(_) => template.clone(),
     }
 }

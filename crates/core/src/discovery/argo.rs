@@ -29,27 +29,36 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
     let spec = &value["spec"];
     let to_claim = |(field, source): (String, &Value)| {
         let directory = source.get("directory").unwrap_or(&Value::Null);
-        let narrowed_by =
-            ["include", "exclude", "jsonnet"].iter().find(|name| directory.get(**name).is_some_and(is_non_empty));
+        let narrowed_by = ["include", "exclude", "jsonnet"]
+            .iter()
+            .find(|name| directory.get(**name).is_some_and(is_non_empty));
         let kustomize = source.get("kustomize").unwrap_or(&Value::Null);
         let is_recursive = directory.get("recurse") == Some(&Value::Bool(true));
         let forces_plain = is_recursive || narrowed_by.is_some();
         Some(DeployClaim {
             source: DeploySource::from_argo(source),
             path: text_field(source, "path")?,
-            scope: if is_recursive { ManifestScope::Recursive } else { ManifestScope::FolderOnly },
+            scope: if is_recursive {
+                ManifestScope::Recursive
+            } else {
+                ManifestScope::FolderOnly
+            },
             forced_plain_by: forces_plain.then(|| format!("{field}.directory")),
             narrowed_by: narrowed_by.map(|name| format!("{field}.directory.{name}")),
             components: component_entries(kustomize, &format!("{field}.kustomize")),
             site: Site::default(),
-            revision: Some(Revision::from_argo_target(source["targetRevision"].as_str())),
+            revision: Some(Revision::from_argo_target(
+                source["targetRevision"].as_str(),
+            )),
             is_generated: false,
             owner: Owner {
                 controller: Controller::ArgoCd,
                 object: object.id.to_string(),
                 file: file.clone(),
                 manifest: object.value.clone(),
-                namespace: spec.get("destination").and_then(|destination| text_field(destination, "namespace")),
+                namespace: spec
+                    .get("destination")
+                    .and_then(|destination| text_field(destination, "namespace")),
                 substitutes: None,
                 transforms: read_transforms(spec, &field, source),
                 suspended: suspension_reason(&object, spec),
@@ -73,14 +82,29 @@ pub fn sources(spec: &Value) -> Vec<(String, &Value)> {
 
 /// Returns a source hydrator's staging branch and sync branch if they differ. Deploying then takes a second merge.
 pub(crate) fn hydrator_branches(spec: &Value) -> Option<(&str, &str)> {
-    let branch = |field: &str| spec.pointer(&format!("/sourceHydrator/{field}/targetBranch")).and_then(Value::as_str);
-    branch("hydrateTo").zip(branch("syncSource")).filter(|(from, to)| from != to)
+    let branch = |field: &str| {
+        spec.pointer(&format!("/sourceHydrator/{field}/targetBranch"))
+            .and_then(Value::as_str)
+    };
+    branch("hydrateTo")
+        .zip(branch("syncSource"))
+        .filter(|(from, to)| from != to)
 }
 
 /// Returns the field with which an `AppProject` requires signed commits, if any.
 pub(crate) fn signature_requirement(project: &Value) -> Option<&'static str> {
-    let list = |pointer: &str| project.pointer(pointer).and_then(Value::as_array).into_iter().flatten();
-    let requires_gpg = |policy: &Value| policy.pointer("/gpg/mode").is_some_and(|mode| mode != "none");
+    let list = |pointer: &str| {
+        project
+            .pointer(pointer)
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten()
+    };
+    let requires_gpg = |policy: &Value| {
+        policy
+            .pointer("/gpg/mode")
+            .is_some_and(|mode| mode != "none")
+    };
     if list("/spec/sourceIntegrity/git/policies").any(requires_gpg) {
         Some("spec.sourceIntegrity")
     } else if list("/spec/signatureKeys").next().is_some() {
@@ -92,13 +116,19 @@ pub(crate) fn signature_requirement(project: &Value) -> Option<&'static str> {
 
 /// Adds a reason to `owner.suspended` if `project` is the owner's `AppProject` and requires signed commits.
 pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) {
-    let name = owner.manifest.pointer("/spec/project").and_then(Value::as_str).unwrap_or("default");
+    let name = owner
+        .manifest
+        .pointer("/spec/project")
+        .and_then(Value::as_str)
+        .unwrap_or("default");
     let is_owners_project = owner.controller == Controller::ArgoCd
         && project.id.group == GROUP
         && project.id.kind == "AppProject"
         && project.id.name == name;
     if is_owners_project && let Some(field) = signature_requirement(&project.value) {
-        let reason = format!("AppProject `{name}` takes only signed commits, the merge commit too ({field})");
+        let reason = format!(
+            "AppProject `{name}` takes only signed commits, the merge commit too ({field})"
+        );
         owner.suspended = Some(match &owner.suspended {
             Some(earlier) => format!("{earlier}; {reason}"),
             None => reason,
@@ -109,18 +139,27 @@ pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) 
 /// Returns the setting that stops Argo CD from applying a merged change automatically, if any.
 fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
     let skip = "argocd.argoproj.io/skip-reconcile";
-    if object.value.pointer("/metadata/annotations").and_then(|annotations| annotations.get(skip))
+    if object
+        .value
+        .pointer("/metadata/annotations")
+        .and_then(|annotations| annotations.get(skip))
         == Some(&Value::from("true"))
     {
         return Some(format!("metadata.annotations[{skip}]: \"true\""));
     }
     if let Some((from, to)) = hydrator_branches(spec) {
-        return Some(format!("spec.sourceHydrator: somebody has to merge `{from}` into `{to}`"));
+        return Some(format!(
+            "spec.sourceHydrator: somebody has to merge `{from}` into `{to}`"
+        ));
     }
-    let automated = spec.pointer("/syncPolicy/automated").filter(|automated| !automated.is_null());
+    let automated = spec
+        .pointer("/syncPolicy/automated")
+        .filter(|automated| !automated.is_null());
     match automated.map(|automated| automated.get("enabled")) {
         None => Some("spec.syncPolicy.automated is not set".to_owned()),
-        Some(Some(Value::Bool(false))) => Some("spec.syncPolicy.automated.enabled: false".to_owned()),
+        Some(Some(Value::Bool(false))) => {
+            Some("spec.syncPolicy.automated.enabled: false".to_owned())
+        }
         Some(_) => None,
     }
 }
@@ -132,28 +171,45 @@ fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> 
     let mut transforms: Vec<Transform> = indexed_entries(kustomize, &prefix, "patches")
         .into_iter()
         .filter(|(_, entry)| !transform_effect::is_unrelated_patch(entry))
-        .map(|(field, entry)| Transform { field, effect: transform_effect::patch_entry_effect(entry) })
+        .map(|(field, entry)| Transform {
+            field,
+            effect: transform_effect::patch_entry_effect(entry),
+        })
         .collect();
     for (name, value) in kustomize.as_object().into_iter().flatten() {
         let effect = match name.as_str() {
             "namePrefix" | "nameSuffix" => TransformEffect::Names,
             // `images` and `replicas` change only workloads.
             "patches" | "components" | "images" | "replicas" => continue,
-            name if BUILD_OPTIONS.split_whitespace().any(|setting| setting == name) => continue,
+            name if BUILD_OPTIONS
+                .split_whitespace()
+                .any(|setting| setting == name) =>
+            {
+                continue;
+            }
             _ => TransformEffect::Other,
         };
         if is_non_empty(value) {
-            transforms.push(Transform { field: format!("{prefix}.{name}"), effect });
+            transforms.push(Transform {
+                field: format!("{prefix}.{name}"),
+                effect,
+            });
         }
     }
     if source.get("plugin").is_some() {
-        transforms.push(Transform { field: format!("{field}.plugin"), effect: TransformEffect::Other });
+        transforms.push(Transform {
+            field: format!("{field}.plugin"),
+            effect: TransformEffect::Other,
+        });
     }
     for (field, entry) in indexed_entries(spec, "spec", "ignoreDifferences") {
         if !transform_effect::may_select_cluster(entry) {
             continue;
         }
-        transforms.push(Transform { field, effect: transform_effect::ignored_fields_effect(entry, Some(entry)) });
+        transforms.push(Transform {
+            field,
+            effect: transform_effect::ignored_fields_effect(entry, Some(entry)),
+        });
     }
     transforms
 }

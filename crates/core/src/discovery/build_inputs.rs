@@ -23,7 +23,14 @@ const VENDOR_HINT: &str = "vendor the base into the repository as a folder";
 /// Longer strings are not tried as paths.
 const MAX_PATH_LENGTH: usize = 4096;
 /// Keys whose values are always file paths.
-const FILE_KEYS: [&str; 6] = ["files", "envs", "env", "valuesfile", "additionalvaluesfiles", "paths"];
+const FILE_KEYS: [&str; 6] = [
+    "files",
+    "envs",
+    "env",
+    "valuesfile",
+    "additionalvaluesfiles",
+    "paths",
+];
 /// Fields of a kustomization that list files.
 const FILE_LIST_FIELDS: [&str; 3] = ["patchesstrategicmerge", "crds", "configurations"];
 /// Fields whose entries have a `path`.
@@ -35,10 +42,16 @@ const FIELDS_WITH_PATH: [&str; 4] = ["patches", "patchesjson6902", "replacements
 /// Refuses remote bases, paths that leave the tree, cycles, and broken or ambiguous kustomizations; fails when the tree
 /// cannot be read.
 pub fn list_build_inputs(files: &dyn Files, root: &RepoPath) -> anyhow::Result<BTreeSet<RepoPath>> {
-    let mut collector =
-        InputCollector { files, inputs: BTreeSet::new(), visited: BTreeSet::new(), ancestors: Vec::new() };
+    let mut collector = InputCollector {
+        files,
+        inputs: BTreeSet::new(),
+        visited: BTreeSet::new(),
+        ancestors: Vec::new(),
+    };
     match resolve(files, root)? {
-        Some(resolved) if resolved.kind == PathKind::Folder => collector.visit_folder(&resolved, None)?,
+        Some(resolved) if resolved.kind == PathKind::Folder => {
+            collector.visit_folder(&resolved, None)?
+        }
         _ => return Err(refused(format!("no folder `{root}` in the tree")).into()),
     }
     Ok(collector.inputs)
@@ -56,7 +69,11 @@ struct InputCollector<'a> {
 
 impl InputCollector<'_> {
     /// Adds the inputs of a folder's kustomization. `referrer` is the file that includes the folder.
-    fn visit_folder(&mut self, resolved: &ResolvedPath, referrer: Option<&RepoPath>) -> anyhow::Result<()> {
+    fn visit_folder(
+        &mut self,
+        resolved: &ResolvedPath,
+        referrer: Option<&RepoPath>,
+    ) -> anyhow::Result<()> {
         let folder = &resolved.real;
         self.inputs.extend(resolved.links.iter().cloned());
         if self.ancestors.contains(folder) {
@@ -66,11 +83,18 @@ impl InputCollector<'_> {
             return Ok(());
         }
         if self.ancestors.len() > MAX_DEPTH {
-            return Err(refused(format!("`{folder}` is more than {MAX_DEPTH} kustomizations deep")).into());
+            return Err(refused(format!(
+                "`{folder}` is more than {MAX_DEPTH} kustomizations deep"
+            ))
+            .into());
         }
         let Some(file) = kustomization::find_in_folder(self.files, folder)? else {
-            let referrer = referrer.map(|file| format!(" (in `{file}`)")).unwrap_or_default();
-            return Err(refused(format!("folder `{folder}` has no kustomization{referrer}")).into());
+            let referrer = referrer
+                .map(|file| format!(" (in `{file}`)"))
+                .unwrap_or_default();
+            return Err(
+                refused(format!("folder `{folder}` has no kustomization{referrer}")).into(),
+            );
         };
         self.ancestors.push(folder.clone());
         let kustomization = Kustomization::parse(&file, &self.add_and_read(&file)?)?;
@@ -90,7 +114,12 @@ impl InputCollector<'_> {
             }
             return self.visit_value(file, &mut vec![key.to_owned()], value);
         }
-        for entry in value.as_array().into_iter().flatten().filter_map(Value::as_str) {
+        for entry in value
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+        {
             self.visit_include(file, entry, is_plugin_config)?;
         }
         Ok(())
@@ -99,11 +128,22 @@ impl InputCollector<'_> {
     /// Follows an entry that is a manifest, a plugin configuration, another kustomization, or inline YAML.
     ///
     /// Only plugin configurations refer to further files. Their paths are relative to the kustomization that lists them.
-    fn visit_include(&mut self, file: &RepoPath, entry: &str, is_plugin_config: bool) -> anyhow::Result<()> {
+    fn visit_include(
+        &mut self,
+        file: &RepoPath,
+        entry: &str,
+        is_plugin_config: bool,
+    ) -> anyhow::Result<()> {
         if entry.contains('\n') {
-            return if is_plugin_config { self.visit_plugin_config(file, entry) } else { Ok(()) };
+            return if is_plugin_config {
+                self.visit_plugin_config(file, entry)
+            } else {
+                Ok(())
+            };
         }
-        let Some(found) = self.resolve_entry(file, entry)? else { return Ok(()) };
+        let Some(found) = self.resolve_entry(file, entry)? else {
+            return Ok(());
+        };
         match found.kind {
             PathKind::File => self.add_file(&found),
             PathKind::Folder => self.visit_folder(&found, Some(file))?,
@@ -132,10 +172,17 @@ impl InputCollector<'_> {
     }
 
     /// Visits every string in `value`. `keys` is the lower-case field path of `value`.
-    fn visit_value(&mut self, file: &RepoPath, keys: &mut Vec<String>, value: &Value) -> anyhow::Result<()> {
+    fn visit_value(
+        &mut self,
+        file: &RepoPath,
+        keys: &mut Vec<String>,
+        value: &Value,
+    ) -> anyhow::Result<()> {
         match value {
             Value::String(text) => self.visit_string(file, keys, text)?,
-            Value::Array(list) => list.iter().try_for_each(|value| self.visit_value(file, keys, value))?,
+            Value::Array(list) => list
+                .iter()
+                .try_for_each(|value| self.visit_value(file, keys, value))?,
             Value::Object(fields) => {
                 for (key, value) in fields {
                     keys.push(key.to_ascii_lowercase());
@@ -154,7 +201,10 @@ impl InputCollector<'_> {
         if text.is_empty() || text.len() > MAX_PATH_LENGTH || text.contains('\n') {
             return Ok(());
         }
-        for path in [text.split_once('=').map(|(_, path)| path), Some(text)].into_iter().flatten() {
+        for path in [text.split_once('=').map(|(_, path)| path), Some(text)]
+            .into_iter()
+            .flatten()
+        {
             match self.resolve_entry(file, path) {
                 Ok(Some(found)) if found.kind == PathKind::File => self.add_file(&found),
                 Ok(Some(found)) if expects_folder(keys) => self.add_folder(&found.real)?,
@@ -174,7 +224,9 @@ impl InputCollector<'_> {
             return Ok(Some(found));
         }
         if is_remote(path) {
-            let message = format!("remote base `{path}` in `{file}` cannot be built: leeward does not download bases");
+            let message = format!(
+                "remote base `{path}` in `{file}` cannot be built: leeward does not download bases"
+            );
             return Err(refused(message).hint(VENDOR_HINT).into());
         }
         match joined {
@@ -195,7 +247,9 @@ impl InputCollector<'_> {
             return Ok(());
         }
         for (name, entry) in self.files.list(folder.as_str())? {
-            let Ok(path) = folder.join(&name) else { continue };
+            let Ok(path) = folder.join(&name) else {
+                continue;
+            };
             match entry {
                 Entry::Folder => self.add_folder(&path)?,
                 Entry::File { .. } => _ = self.inputs.insert(path),
@@ -220,7 +274,11 @@ impl InputCollector<'_> {
 /// Returns whether the field at `keys` must hold a path, as opposed to a string that may happen to look like one.
 fn expects_file(keys: &[String]) -> bool {
     match keys {
-        [only] => only == "path" || FILE_LIST_FIELDS.contains(&only.as_str()) || FILE_KEYS.contains(&only.as_str()),
+        [only] => {
+            only == "path"
+                || FILE_LIST_FIELDS.contains(&only.as_str())
+                || FILE_KEYS.contains(&only.as_str())
+        }
         [first, last] if last == "path" => FIELDS_WITH_PATH.contains(&first.as_str()),
         [.., last] => FILE_KEYS.contains(&last.as_str()) || expects_folder(keys),
         [] => false,
@@ -229,5 +287,6 @@ fn expects_file(keys: &[String]) -> bool {
 
 /// Returns whether the field at `keys` holds the path of a folder whose files are all needed.
 fn expects_folder(keys: &[String]) -> bool {
-    keys.last().is_some_and(|last| last == "charthome" || last == "confighome")
+    keys.last()
+        .is_some_and(|last| last == "charthome" || last == "confighome")
 }

@@ -13,7 +13,8 @@ use crate::model::path::RepoPath;
 
 /// Matches a `name` field in YAML or JSON, with an optional anchor.
 static NAME_FIELD: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r#"name["']? *:[ \r\n]*(?:&[!-~]+ +)?["']?([a-zA-Z0-9_.-]+)"#).expect("the pattern is constant")
+    Regex::new(r#"name["']? *:[ \r\n]*(?:&[!-~]+ +)?["']?([a-zA-Z0-9_.-]+)"#)
+        .expect("the pattern is constant")
 });
 
 /// A reference to a `ConfigMap` or a Secret.
@@ -41,24 +42,45 @@ pub(super) struct ConfigObjects<'a> {
 
 impl<'a> ConfigObjects<'a> {
     pub(super) fn new(scan: &'a TreeScan<'a>) -> Self {
-        Self { scan, mentions: None, parsed: BTreeSet::new(), by_name: BTreeMap::new() }
+        Self {
+            scan,
+            mentions: None,
+            parsed: BTreeSet::new(),
+            by_name: BTreeMap::new(),
+        }
     }
 
     /// Resolves a reference. If several sites define the object, the nearest file wins; a tie gives `None`.
-    pub(super) fn find(&mut self, reference: &ConfigReference<'_>) -> anyhow::Result<Option<&(RepoPath, Object)>> {
+    pub(super) fn find(
+        &mut self,
+        reference: &ConfigReference<'_>,
+    ) -> anyhow::Result<Option<&(RepoPath, Object)>> {
         self.load(reference.name)?;
 
-        let candidates = self.by_name.get(reference.name).into_iter().flatten().filter(|(_, object)| {
-            let namespaces = object.id.namespace.as_deref().zip(reference.namespace);
-            object.id.kind == reference.kind && namespaces.is_none_or(|(actual, wanted)| actual == wanted)
-        });
+        let candidates = self
+            .by_name
+            .get(reference.name)
+            .into_iter()
+            .flatten()
+            .filter(|(_, object)| {
+                let namespaces = object.id.namespace.as_deref().zip(reference.namespace);
+                object.id.kind == reference.kind
+                    && namespaces.is_none_or(|(actual, wanted)| actual == wanted)
+            });
         let nearness = |file: &RepoPath| {
-            (common_depth(&file.parent(), &reference.file.parent()), common_depth(file, reference.entry_point))
+            (
+                common_depth(&file.parent(), &reference.file.parent()),
+                common_depth(file, reference.entry_point),
+            )
         };
         let best = candidates.clone().map(|(file, _)| nearness(file)).max();
         let mut nearest = candidates.filter(|(file, _)| Some(nearness(file)) == best);
         let first = nearest.next();
-        Ok(if nearest.next().is_some() { None } else { first })
+        Ok(if nearest.next().is_some() {
+            None
+        } else {
+            first
+        })
     }
 
     /// Parses the files that mention a name.
@@ -72,9 +94,14 @@ impl<'a> ConfigObjects<'a> {
             if !self.parsed.insert(file) {
                 continue;
             }
-            let values = documents::parse_matching(&read_text(self.scan.files, file)?, mentions_config_kind).values;
+            let values =
+                documents::parse_matching(&read_text(self.scan.files, file)?, mentions_config_kind)
+                    .values;
             for object in values.into_iter().map(Object::new) {
-                self.by_name.entry(object.id.name.clone()).or_default().push((file.clone(), object));
+                self.by_name
+                    .entry(object.id.name.clone())
+                    .or_default()
+                    .push((file.clone(), object));
             }
         }
         Ok(())
@@ -97,5 +124,9 @@ pub(super) fn mentions_config_kind(text: &str) -> bool {
 
 /// Returns how many leading components two paths share.
 pub(super) fn common_depth(left: &RepoPath, right: &RepoPath) -> usize {
-    left.as_str().split('/').zip(right.as_str().split('/')).take_while(|(left, right)| left == right).count()
+    left.as_str()
+        .split('/')
+        .zip(right.as_str().split('/'))
+        .take_while(|(left, right)| left == right)
+        .count()
 }

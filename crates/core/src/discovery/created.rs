@@ -34,15 +34,22 @@ impl CreatedKustomization {
     /// Fails if the tree cannot be read.
     pub fn read(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<Self>> {
         let file = folder.join(NAMES[0])?;
-        let Some(Entry::File { .. }) = files.entry(file.as_str())? else { return Ok(None) };
+        let Some(Entry::File { .. }) = files.entry(file.as_str())? else {
+            return Ok(None);
+        };
 
         let bytes = files.read(file.as_str())?;
         if memmem::find(&bytes, MARKER.as_bytes()).is_none() {
             return Ok(None);
         }
 
-        let Ok(kustomization) = Kustomization::parse(&file, &bytes) else { return Ok(None) };
-        let includes = kustomization.includes().filter_map(|entry| folder.join(entry).ok()).collect();
+        let Ok(kustomization) = Kustomization::parse(&file, &bytes) else {
+            return Ok(None);
+        };
+        let includes = kustomization
+            .includes()
+            .filter_map(|entry| folder.join(entry).ok())
+            .collect();
         Ok(Some(Self { file, includes }))
     }
 
@@ -82,8 +89,13 @@ impl CreatedKustomization {
             "`{file}`, which leeward created, does not list `{names}`{more}: \
              unlisted objects are not deployed, and a controller that prunes deletes them"
         );
-        let hint = format!("add {} to `resources` in `{file}`", serde_json::json!(entries));
-        Ok(Some(Finding::warn("kustomization-incomplete", message).hint(hint)))
+        let hint = format!(
+            "add {} to `resources` in `{file}`",
+            serde_json::json!(entries)
+        );
+        Ok(Some(
+            Finding::warn("kustomization-incomplete", message).hint(hint),
+        ))
     }
 
     /// Warns if this kustomization of a proposal lists a manifest that `base` no longer has.
@@ -94,7 +106,10 @@ impl CreatedKustomization {
         let overlays = self.file.parent().join("recovery")?;
         for path in self.includes.iter().filter(|path| !path.is_in(&overlays)) {
             if base.entry(path.as_str())?.is_none() {
-                let message = format!("`{}` lists `{path}`, which no longer exists, so it would not build", self.file);
+                let message = format!(
+                    "`{}` lists `{path}`, which no longer exists, so it would not build",
+                    self.file
+                );
                 return Ok(Some(Finding::warn("kustomization-incomplete", message)));
             }
         }
@@ -118,8 +133,10 @@ impl CreatedKustomization {
             }
 
             let is_unlisted = if files.entry(path.as_str())? == Some(Entry::Folder) {
-                let is_overlay = path.is_in(&overlays) && files.entry(path.join("incident.yaml")?.as_str())?.is_some();
-                !is_overlay && !matches!(find_in_folder(files, path), Ok(Some(file)) if build_inputs.contains(&file))
+                let is_overlay = path.is_in(&overlays)
+                    && files.entry(path.join("incident.yaml")?.as_str())?.is_some();
+                !is_overlay
+                    && !matches!(find_in_folder(files, path), Ok(Some(file)) if build_inputs.contains(&file))
             } else {
                 ManifestFile::inspect(files, path)?.content == Content::Objects
             };

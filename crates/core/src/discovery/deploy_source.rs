@@ -50,7 +50,11 @@ impl DeploySource {
     /// Reads one source of an Argo CD Application.
     pub(super) fn from_argo(source: &Value) -> Self {
         let name = text_field(source, "repoURL").unwrap_or_default();
-        Self { repositories: GitAddress::parse(&name).into_iter().collect(), name, ..Self::default() }
+        Self {
+            repositories: GitAddress::parse(&name).into_iter().collect(),
+            name,
+            ..Self::default()
+        }
     }
 
     /// Returns whether `object` is a Flux `GitRepository`. The URLs of other source kinds cannot be compared, because
@@ -62,14 +66,16 @@ impl DeploySource {
     /// Records the URL of `object` if this source refers to it.
     pub(super) fn add_url_from(&mut self, object: &Object) {
         if self.refers_to(object) {
-            self.repositories.extend(object.string_at("/spec/url").and_then(GitAddress::parse));
+            self.repositories
+                .extend(object.string_at("/spec/url").and_then(GitAddress::parse));
         }
     }
 
     /// Returns whether this source is a reference to `object`.
     pub(super) fn refers_to(&self, object: &Object) -> bool {
-        let namespace_matches =
-            self.namespace.is_none() || object.id.namespace.is_none() || self.namespace == object.id.namespace;
+        let namespace_matches = self.namespace.is_none()
+            || object.id.namespace.is_none()
+            || self.namespace == object.id.namespace;
         namespace_matches && self.kind == object.id.kind && self.name == object.id.name
     }
 
@@ -79,7 +85,11 @@ impl DeploySource {
     }
 
     fn is_one_of(&self, repositories: &[GitAddress]) -> bool {
-        self.repositories.iter().any(|address| repositories.iter().any(|other| address.is_same_repository(other)))
+        self.repositories.iter().any(|address| {
+            repositories
+                .iter()
+                .any(|other| address.is_same_repository(other))
+        })
     }
 
     /// Returns whether `flux bootstrap` created this source.
@@ -108,13 +118,26 @@ impl ThisRepository {
     /// Collects the URLs of the remotes. If nothing is deployed from them, this is a fork or a mirror, and the URL of
     /// the `flux bootstrap` source counts too.
     pub(super) fn new(remotes: &[String], claims: &[DeployClaim]) -> Self {
-        let addresses = remotes.iter().filter_map(|address| GitAddress::parse(address)).collect();
-        let mut repository = Self { addresses, is_deployed: false };
-        if !claims.iter().any(|claim| repository.is_certain_match(&claim.source)) {
+        let addresses = remotes
+            .iter()
+            .filter_map(|address| GitAddress::parse(address))
+            .collect();
+        let mut repository = Self {
+            addresses,
+            is_deployed: false,
+        };
+        if !claims
+            .iter()
+            .any(|claim| repository.is_certain_match(&claim.source))
+        {
             let bootstrap_claims = claims.iter().filter(|claim| claim.source.is_bootstrap());
-            repository.addresses.extend(bootstrap_claims.flat_map(|claim| claim.source.repositories.clone()));
+            repository
+                .addresses
+                .extend(bootstrap_claims.flat_map(|claim| claim.source.repositories.clone()));
         }
-        repository.is_deployed = claims.iter().any(|claim| repository.is_certain_match(&claim.source));
+        repository.is_deployed = claims
+            .iter()
+            .any(|claim| repository.is_certain_match(&claim.source));
         repository
     }
 
@@ -131,10 +154,12 @@ impl ThisRepository {
         }
         let source_addresses = &claim.source.repositories;
         let any_pair_matches = |compare: fn(&GitAddress, &GitAddress) -> bool| {
-            source_addresses.iter().any(|address| self.addresses.iter().any(|other| compare(address, other)))
+            source_addresses
+                .iter()
+                .any(|address| self.addresses.iter().any(|other| compare(address, other)))
         };
-        let deploys_top_folder =
-            RepoPath::parse(claim.path.trim_start_matches('/')).is_ok_and(|path| path.as_str().is_empty());
+        let deploys_top_folder = RepoPath::parse(claim.path.trim_start_matches('/'))
+            .is_ok_and(|path| path.as_str().is_empty());
         let reason = if source_addresses.is_empty() {
             "this repository does not say its address"
         } else if self.addresses.is_empty() {
@@ -142,7 +167,8 @@ impl ThisRepository {
         } else if any_pair_matches(GitAddress::may_be_same_repository) {
             "a remote has the same path on another host"
         } else if self.is_deployed
-            || deploys_top_folder && !any_pair_matches(|address, other| address.name() == other.name())
+            || deploys_top_folder
+                && !any_pair_matches(|address, other| address.name() == other.name())
         {
             return None;
         } else {

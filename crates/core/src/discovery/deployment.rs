@@ -75,13 +75,19 @@ impl Deployment {
         if claim.has_template_path() {
             return Ok(None);
         }
-        let Some(source_match) = repository.source_match(&claim) else { return Ok(None) };
-        let Ok(path) = RepoPath::parse(claim.path.trim_start_matches('/')) else { return Ok(None) };
+        let Some(source_match) = repository.source_match(&claim) else {
+            return Ok(None);
+        };
+        let Ok(path) = RepoPath::parse(claim.path.trim_start_matches('/')) else {
+            return Ok(None);
+        };
 
         match resolve(files, &path) {
-            Ok(Some(resolved)) if resolved.kind == PathKind::Folder => {
-                Ok(Some(Self { folder: resolved.real, claim, source_match }))
-            }
+            Ok(Some(resolved)) if resolved.kind == PathKind::Folder => Ok(Some(Self {
+                folder: resolved.real,
+                claim,
+                source_match,
+            })),
             Err(error) if !error.is::<Failure>() => Err(error),
             _ => Ok(None),
         }
@@ -89,7 +95,10 @@ impl Deployment {
 
     /// Returns the field and the folder of each component that the controller adds.
     pub(super) fn components(&self) -> impl Iterator<Item = (&str, RepoPath)> {
-        self.claim.components.iter().filter_map(|(field, path)| Some((field.as_str(), self.folder.join(path).ok()?)))
+        self.claim
+            .components
+            .iter()
+            .filter_map(|(field, path)| Some((field.as_str(), self.folder.join(path).ok()?)))
     }
 
     /// Returns the owner, with a transform added for each of its components.
@@ -97,7 +106,10 @@ impl Deployment {
         let mut owner = self.claim.owner.clone();
         for (field, entry) in &self.claim.components {
             let effect = component_effect(files, &self.folder, entry)?;
-            owner.transforms.push(Transform { field: field.clone(), effect });
+            owner.transforms.push(Transform {
+                field: field.clone(),
+                effect,
+            });
         }
         Ok(owner)
     }
@@ -106,9 +118,10 @@ impl Deployment {
     pub(super) fn assumption(&self) -> Option<String> {
         match self.source_match {
             SourceMatch::Certain => None,
-            SourceMatch::Assumed(reason) => {
-                Some(format!("assuming that `{}` is this repository: {reason}", self.claim.source.display_name()))
-            }
+            SourceMatch::Assumed(reason) => Some(format!(
+                "assuming that `{}` is this repository: {reason}",
+                self.claim.source.display_name()
+            )),
         }
     }
 
@@ -118,9 +131,15 @@ impl Deployment {
     }
 
     /// Returns whether this deployment applies `folder`, directly or not. `includers` are the kustomizations that include it.
-    fn covers(&self, folder: &RepoPath, includers: &BTreeSet<RepoPath>, graph: &IncludeGraph) -> bool {
+    fn covers(
+        &self,
+        folder: &RepoPath,
+        includers: &BTreeSet<RepoPath>,
+        graph: &IncludeGraph,
+    ) -> bool {
         let top = &self.folder;
-        let includes = |kustomization: &RepoPath| kustomization == folder || includers.contains(kustomization);
+        let includes =
+            |kustomization: &RepoPath| kustomization == folder || includers.contains(kustomization);
         if self.is_built(graph) {
             return includes(top);
         }

@@ -22,13 +22,27 @@ pub(super) struct ParsedDocuments {
 
 /// Parses the documents whose text passes `is_wanted`. CRDs are always skipped.
 pub(super) fn parse_matching(text: &str, is_wanted: impl Fn(&str) -> bool) -> ParsedDocuments {
-    let mut parsed = ParsedDocuments { values: Vec::new(), error: None };
-    let is_crd = |document: &str| document.lines().any(|line| line.trim_end() == "kind: CustomResourceDefinition");
-    for document in DOCUMENT_SEPARATOR.split(text).filter(|document| is_wanted(document) && !is_crd(document)) {
+    let mut parsed = ParsedDocuments {
+        values: Vec::new(),
+        error: None,
+    };
+    let is_crd = |document: &str| {
+        document
+            .lines()
+            .any(|line| line.trim_end() == "kind: CustomResourceDefinition")
+    };
+    for document in DOCUMENT_SEPARATOR
+        .split(text)
+        .filter(|document| is_wanted(document) && !is_crd(document))
+    {
         match yaml::parse_documents(document) {
-            Ok(values) => values.into_iter().for_each(|value| flatten(value, &mut parsed.values)),
+            Ok(values) => values
+                .into_iter()
+                .for_each(|value| flatten(value, &mut parsed.values)),
             Err(failure) => {
-                parsed.error.get_or_insert_with(|| yaml::parse_documents(text).err().unwrap_or(failure));
+                parsed
+                    .error
+                    .get_or_insert_with(|| yaml::parse_documents(text).err().unwrap_or(failure));
             }
         }
     }
@@ -37,9 +51,14 @@ pub(super) fn parse_matching(text: &str, is_wanted: impl Fn(&str) -> bool) -> Pa
 
 /// Adds an object, or the items of a list.
 fn flatten(value: Value, objects: &mut Vec<Value>) {
-    let is_list = value.get("kind").and_then(Value::as_str).is_some_and(|kind| kind.ends_with("List"));
+    let is_list = value
+        .get("kind")
+        .and_then(Value::as_str)
+        .is_some_and(|kind| kind.ends_with("List"));
     match value {
-        Value::Object(mut fields) if is_list && fields.get("items").is_some_and(Value::is_array) => {
+        Value::Object(mut fields)
+            if is_list && fields.get("items").is_some_and(Value::is_array) =>
+        {
             if let Some(Value::Array(items)) = fields.remove("items") {
                 for item in items {
                     flatten(item, objects);
@@ -62,12 +81,24 @@ pub(super) fn strings(value: &Value) -> impl Iterator<Item = &str> {
 
 /// Returns a string field, unless it is missing or empty.
 pub(super) fn text_field(value: &Value, name: &str) -> Option<String> {
-    value.get(name).and_then(Value::as_str).filter(|text| !text.is_empty()).map(str::to_owned)
+    value
+        .get(name)
+        .and_then(Value::as_str)
+        .filter(|text| !text.is_empty())
+        .map(str::to_owned)
 }
 
 /// Returns the entries of the list `parent[name]`, each with its field path `prefix.name[index]`.
-pub(super) fn indexed_entries<'a>(parent: &'a Value, prefix: &str, name: &str) -> Vec<(String, &'a Value)> {
-    items(&parent[name]).iter().enumerate().map(|(index, entry)| (format!("{prefix}.{name}[{index}]"), entry)).collect()
+pub(super) fn indexed_entries<'a>(
+    parent: &'a Value,
+    prefix: &str,
+    name: &str,
+) -> Vec<(String, &'a Value)> {
+    items(&parent[name])
+        .iter()
+        .enumerate()
+        .map(|(index, entry)| (format!("{prefix}.{name}[{index}]"), entry))
+        .collect()
 }
 
 /// Returns the field path and the folder of each entry in `parent.components`.
@@ -109,14 +140,25 @@ mod tests {
 
     #[test]
     fn splits_only_at_document_separators() {
-        let parsed = parse_matching("---\na: 1\n---\nb: |\n  ---\n  x\n--- # c\nc: '\n ----'\n--- {d: 1}\n", |_| true);
-        let expected = [json!({"a": 1}), json!({"b": "---\nx\n"}), json!({"c": " ----"}), json!({"d": 1})];
+        let parsed = parse_matching(
+            "---\na: 1\n---\nb: |\n  ---\n  x\n--- # c\nc: '\n ----'\n--- {d: 1}\n",
+            |_| true,
+        );
+        let expected = [
+            json!({"a": 1}),
+            json!({"b": "---\nx\n"}),
+            json!({"c": " ----"}),
+            json!({"d": 1}),
+        ];
         assert_eq!(parsed.values, expected);
     }
 
     #[test]
     fn invalid_document_is_reported_and_the_others_are_parsed() {
-        let parsed = parse_matching("a: 1\n---\nb: [\n---\nkind: List\nitems: [{c: 1}, {c: 2}]\n", |_| true);
+        let parsed = parse_matching(
+            "a: 1\n---\nb: [\n---\nkind: List\nitems: [{c: 1}, {c: 2}]\n",
+            |_| true,
+        );
         assert_eq!(parsed.values.len(), 3);
         assert!(parsed.error.unwrap().message.contains("line "), "a line");
     }

@@ -17,7 +17,9 @@ const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategic
 /// Returns the deployment that a Flux Kustomization declares.
 /// Returns `None` for other kinds, and for an object without `sourceRef`, which is only a patch.
 pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> {
-    let spec = value.get("spec").filter(|spec| spec.get("sourceRef").is_some())?;
+    let spec = value
+        .get("spec")
+        .filter(|spec| spec.get("sourceRef").is_some())?;
     let object = Object::new(value.clone());
     if object.id.group != GROUP || object.id.kind != "Kustomization" {
         return None;
@@ -28,9 +30,12 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
         file: file.clone(),
         manifest: object.value.clone(),
         namespace: text_field(spec, "targetNamespace"),
-        substitutes: spec.get("postBuild").and_then(Substitution::from_post_build),
+        substitutes: spec
+            .get("postBuild")
+            .and_then(Substitution::from_post_build),
         transforms: read_transforms(spec),
-        suspended: (spec.get("suspend") == Some(&Value::Bool(true))).then(|| "spec.suspend: true".to_owned()),
+        suspended: (spec.get("suspend") == Some(&Value::Bool(true)))
+            .then(|| "spec.suspend: true".to_owned()),
     };
     Some(DeployClaim {
         source: DeploySource::from_flux(&spec["sourceRef"], object.id.namespace.as_deref()),
@@ -66,8 +71,10 @@ fn read_transforms(spec: &Value) -> Vec<Transform> {
         if !transform_effect::may_select_cluster(&entry["target"]) {
             continue;
         }
-        transforms
-            .push(Transform { field, effect: transform_effect::ignored_fields_effect(entry, entry.get("target")) });
+        transforms.push(Transform {
+            field,
+            effect: transform_effect::ignored_fields_effect(entry, entry.get("target")),
+        });
     }
     let global_settings = [
         ("namePrefix", TransformEffect::Names),
@@ -76,7 +83,10 @@ fn read_transforms(spec: &Value) -> Vec<Transform> {
     ];
     for (name, effect) in global_settings {
         if spec.get(name).is_some_and(is_non_empty) {
-            transforms.push(Transform { field: format!("spec.{name}"), effect });
+            transforms.push(Transform {
+                field: format!("spec.{name}"),
+                effect,
+            });
         }
     }
     transforms

@@ -44,17 +44,26 @@ impl IncludeGraph {
             graph.add(scan, file)?;
         }
         for (path, failure) in &scan.invalid_links {
-            graph.nodes.entry(path.parent()).or_default().files.push(path.clone());
+            graph
+                .nodes
+                .entry(path.parent())
+                .or_default()
+                .files
+                .push(path.clone());
             graph.broken.insert(path.parent(), failure.clone());
         }
         for (folder, node) in &graph.nodes {
             if node.files.len() > 1 {
-                graph.broken.insert(folder.clone(), multiple_files_error(folder, &node.files));
+                graph
+                    .broken
+                    .insert(folder.clone(), multiple_files_error(folder, &node.files));
             }
         }
         for (path, error) in &scan.clusters {
             if let Some(error) = error {
-                graph.broken.insert(path.clone(), unreadable_file_error(path, error.clone()));
+                graph
+                    .broken
+                    .insert(path.clone(), unreadable_file_error(path, error.clone()));
             }
         }
         Ok(graph)
@@ -72,11 +81,16 @@ impl IncludeGraph {
         };
         let mut includes = Vec::new();
         for entry in entries {
-            let Ok(target) = folder.join(&entry) else { continue };
+            let Ok(target) = folder.join(&entry) else {
+                continue;
+            };
             includes.push(scan.resolve_links(target)?);
         }
         for target in &includes {
-            self.parents.entry(target.clone()).or_default().insert(folder.clone());
+            self.parents
+                .entry(target.clone())
+                .or_default()
+                .insert(folder.clone());
         }
         let node = self.nodes.entry(folder.clone()).or_default();
         node.files.push(file.path.clone());
@@ -85,12 +99,16 @@ impl IncludeGraph {
             Ok(kustomization) => {
                 node.is_component = kustomization.is_component();
                 node.has_transformers = kustomization.has_transformers();
-                for patch in kustomization.patch_paths().flat_map(|path| folder.join(path)) {
+                for patch in kustomization
+                    .patch_paths()
+                    .flat_map(|path| folder.join(path))
+                {
                     self.patches.insert(scan.resolve_links(patch)?);
                 }
             }
             Err(failure) => {
-                self.broken.insert(folder, unreadable_file_error(&file.path, failure));
+                self.broken
+                    .insert(folder, unreadable_file_error(&file.path, failure));
             }
         }
         Ok(())
@@ -103,7 +121,9 @@ impl IncludeGraph {
 
     /// Returns whether another kustomization includes this folder's.
     pub(super) fn is_included(&self, folder: &RepoPath) -> bool {
-        self.parents.get(folder).is_some_and(|parents| parents.iter().any(|parent| parent != folder))
+        self.parents
+            .get(folder)
+            .is_some_and(|parents| parents.iter().any(|parent| parent != folder))
     }
 
     /// Returns the folders whose kustomizations include a file or folder, directly or through others.
@@ -142,8 +162,13 @@ impl IncludeGraph {
             return None;
         }
         ancestors.push(path.clone());
-        let mut includes = self.nodes.get(path).into_iter().flat_map(|node| &node.includes);
-        let found = includes.find_map(|included| self.find_error_below(included, ancestors, visited));
+        let mut includes = self
+            .nodes
+            .get(path)
+            .into_iter()
+            .flat_map(|node| &node.includes);
+        let found =
+            includes.find_map(|included| self.find_error_below(included, ancestors, visited));
         ancestors.pop();
         found
     }
@@ -151,11 +176,15 @@ impl IncludeGraph {
 
 /// Splits invalid YAML into words that could be paths.
 fn possible_paths(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| c.is_whitespace() || "\"'[]{},".contains(c)).filter(|word| !word.is_empty() && *word != "-")
+    text.split(|c: char| c.is_whitespace() || "\"'[]{},".contains(c))
+        .filter(|word| !word.is_empty() && *word != "-")
 }
 
 /// Adds the file name to an error and keeps its hint.
 fn unreadable_file_error(file: &RepoPath, failure: Failure) -> Failure {
     let hint = failure.hint;
-    Failure { hint, ..refused(format!("`{file}` cannot be read: {}", failure.message)) }
+    Failure {
+        hint,
+        ..refused(format!("`{file}` cannot be read: {}", failure.message))
+    }
 }

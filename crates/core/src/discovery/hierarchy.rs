@@ -70,7 +70,14 @@ pub(super) fn applied_claims(
 ) -> anyhow::Result<Vec<DeployClaim>> {
     let index = ResourceIndex::new(graph, written.objects.keys());
     let candidates: Vec<RepoPath> = index.top_level_resources().cloned().collect();
-    let mut walker = Walker { scan, graph, written, index, config: ConfigObjects::new(scan), cache: Cache::default() };
+    let mut walker = Walker {
+        scan,
+        graph,
+        written,
+        index,
+        config: ConfigObjects::new(scan),
+        cache: Cache::default(),
+    };
 
     // Also start from files inside an include cycle, which no top-level resource reaches.
     let remaining = written.objects.keys().filter(|file| !graph.is_patch(file));
@@ -95,7 +102,8 @@ pub(super) fn applied_claims(
     }
 
     claims.sort_by(|left, right| {
-        (&left.owner.file, &left.site.entry_point).cmp(&(&right.owner.file, &right.site.entry_point))
+        (&left.owner.file, &left.site.entry_point)
+            .cmp(&(&right.owner.file, &right.site.entry_point))
     });
     Ok(claims)
 }
@@ -103,15 +111,24 @@ pub(super) fn applied_claims(
 impl Walker<'_> {
     /// Collects the claims of all owners that are reachable from `entry_point`.
     fn traverse(&mut self, entry_point: &RepoPath) -> anyhow::Result<Traversal> {
-        let site = Site { entry_point: entry_point.clone(), remote: None };
-        let mut traversal = Traversal { entry_point: entry_point.clone(), ..Traversal::default() };
+        let site = Site {
+            entry_point: entry_point.clone(),
+            remote: None,
+        };
+        let mut traversal = Traversal {
+            entry_point: entry_point.clone(),
+            ..Traversal::default()
+        };
         let input = self.index.resource_input(entry_point);
 
         let mut claims = Vec::new();
         for object in self.render(&input)? {
             for claim in self.read_object(object, &site, &mut traversal)? {
-                let children = self.locate(&claim)?.map(|deployment| self.index.deployment_input(&deployment));
-                let applies_itself = children.is_some_and(|children| children.files.contains(&claim.owner.file));
+                let children = self
+                    .locate(&claim)?
+                    .map(|deployment| self.index.deployment_input(&deployment));
+                let applies_itself =
+                    children.is_some_and(|children| children.files.contains(&claim.owner.file));
                 claims.push((applies_itself, claim));
             }
         }
@@ -128,7 +145,11 @@ impl Walker<'_> {
         }
         traversal.applied.extend(input.files);
 
-        for claim in traversal.claims.iter_mut().filter(|claim| claim.owner.controller == Controller::Flux) {
+        for claim in traversal
+            .claims
+            .iter_mut()
+            .filter(|claim| claim.owner.controller == Controller::Flux)
+        {
             claim.revision = flux_revision(claim, &traversal.git_repositories)
                 .or_else(|| flux_revision(claim, self.written.settings));
         }
@@ -137,22 +158,47 @@ impl Walker<'_> {
 
     /// Adds the claims of the objects that `parent` applies, recursively.
     fn descend(&mut self, parent: &DeployClaim, traversal: &mut Traversal) -> anyhow::Result<()> {
-        let Some(deployment) = self.locate(parent)? else { return Ok(()) };
-        if traversal.ancestors.len() >= MAX_DEPTH || traversal.ancestors.contains(&deployment.folder) {
+        let Some(deployment) = self.locate(parent)? else {
+            return Ok(());
+        };
+        if traversal.ancestors.len() >= MAX_DEPTH
+            || traversal.ancestors.contains(&deployment.folder)
+        {
             return Ok(());
         }
         let input = self.index.deployment_input(&deployment);
-        if input.files.is_empty() || deployment.is_uncertain_duplicate(self.written.owners, self.graph) {
+        if input.files.is_empty()
+            || deployment.is_uncertain_duplicate(self.written.owners, self.graph)
+        {
             return Ok(());
         }
 
         let substitution = parent.owner.substitutes.as_ref();
-        let variant = format!("{:?}", (&parent.site, parent.scope, &input.settings, &input.components, substitution));
-        let variants = traversal.variants.entry(deployment.folder.clone()).or_default();
+        let variant = format!(
+            "{:?}",
+            (
+                &parent.site,
+                parent.scope,
+                &input.settings,
+                &input.components,
+                substitution
+            )
+        );
+        let variants = traversal
+            .variants
+            .entry(deployment.folder.clone())
+            .or_default();
         if variants.len() >= MAX_VARIANTS || !variants.insert(variant) {
             return Ok(());
         }
-        traversal.applied.extend(input.resources.iter().chain(&input.components).chain(&input.files).cloned());
+        traversal.applied.extend(
+            input
+                .resources
+                .iter()
+                .chain(&input.components)
+                .chain(&input.files)
+                .cloned(),
+        );
 
         traversal.ancestors.push(deployment.folder);
         for (file, Object { mut value, .. }) in self.render(&input)? {
@@ -176,13 +222,25 @@ impl Walker<'_> {
     fn render(&self, input: &BuildInput) -> anyhow::Result<Vec<FileObject>> {
         let written = self.written.objects;
         if !self.index.needs_build(input) {
-            let objects = input.files.iter().flat_map(|file| written[file].iter().map(move |object| (file, object)));
-            return Ok(objects.map(|(file, object)| (file.clone(), object.clone())).collect());
+            let objects = input
+                .files
+                .iter()
+                .flat_map(|file| written[file].iter().map(move |object| (file, object)));
+            return Ok(objects
+                .map(|(file, object)| (file.clone(), object.clone()))
+                .collect());
         }
 
         let sources = SourceFiles::new(written, input);
-        let objects = self.index.render(self.scan.files, input, &self.cache)?.objects.into_iter();
-        Ok(objects.filter(is_followed).filter_map(|object| Some((sources.find(&object)?.clone(), object))).collect())
+        let objects = self
+            .index
+            .render(self.scan.files, input, &self.cache)?
+            .objects
+            .into_iter();
+        Ok(objects
+            .filter(is_followed)
+            .filter_map(|object| Some((sources.find(&object)?.clone(), object)))
+            .collect())
     }
 
     /// Returns the claims of an object on a site, or records it if it is a `GitRepository`.
@@ -219,7 +277,13 @@ impl Walker<'_> {
 
 /// Returns whether `object` is one of the Flux or Argo CD kinds that the walk follows.
 pub(super) fn is_followed(object: &Object) -> bool {
-    ["Kustomization", "GitRepository", "Application", "ApplicationSet"].contains(&object.id.kind.as_str())
+    [
+        "Kustomization",
+        "GitRepository",
+        "Application",
+        "ApplicationSet",
+    ]
+    .contains(&object.id.kind.as_str())
         && mentions_controller(object.id.api_version().as_bytes())
 }
 
@@ -227,7 +291,9 @@ pub(super) fn is_followed(object: &Object) -> bool {
 fn flux_revision(claim: &DeployClaim, sources: &[FileObject]) -> Option<Revision> {
     sources
         .iter()
-        .filter(|(_, source)| claim.source.refers_to(source) && source.string_at("/spec/url").is_some())
+        .filter(|(_, source)| {
+            claim.source.refers_to(source) && source.string_at("/spec/url").is_some()
+        })
         .max_by_key(|(file, _)| common_depth(file, &claim.site.entry_point))
         .map(|(_, source)| Revision::from_flux_ref(&source.value["spec"]["ref"]))
 }

@@ -41,9 +41,12 @@ impl IncidentFile {
     /// Fails if the file is missing, empty, not text, or not a valid incident.
     pub fn parse(&self) -> Result<Incident, Failure> {
         if self.bytes.iter().all(u8::is_ascii_whitespace) {
-            return Err(refused("it is missing or empty, but its overlay is still there"));
+            return Err(refused(
+                "it is missing or empty, but its overlay is still there",
+            ));
         }
-        let text = encoding::text(&self.bytes).map_err(|reason| refused(format!("it is {reason}")))?;
+        let text =
+            encoding::text(&self.bytes).map_err(|reason| refused(format!("it is {reason}")))?;
         Incident::parse(&text)
     }
 }
@@ -52,7 +55,10 @@ impl IncidentFile {
 ///
 /// # Errors
 /// Fails when such a file cannot be read.
-pub fn find_incident_files(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Vec<IncidentFile>> {
+pub fn find_incident_files(
+    files: &dyn Files,
+    paths: &[(String, Entry)],
+) -> anyhow::Result<Vec<IncidentFile>> {
     let mut overlays: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (path, entry) in paths {
         if matches!(entry, Entry::File { .. })
@@ -65,10 +71,12 @@ pub fn find_incident_files(files: &dyn Files, paths: &[(String, Entry)]) -> anyh
     for (folder, overlay_files) in overlays {
         let read = |name: &str| {
             let path = overlay_files.iter().find(|path| path.ends_with(name));
-            path.map_or_else(|| Ok(Arc::from([])), |path| files.read(path)).context("failed to read an incident")
+            path.map_or_else(|| Ok(Arc::from([])), |path| files.read(path))
+                .context("failed to read an incident")
         };
-        let contains =
-            |bytes: &[u8], marker: &[u8]| memmem::find(encoding::likely_text(bytes).as_bytes(), marker).is_some();
+        let contains = |bytes: &[u8], marker: &[u8]| {
+            memmem::find(encoding::likely_text(bytes).as_bytes(), marker).is_some()
+        };
 
         let bytes = read(INCIDENT_FILE)?;
         let path = RepoPath::parse(&format!("{folder}/{INCIDENT_FILE}"));
@@ -85,17 +93,24 @@ pub fn find_incident_files(files: &dyn Files, paths: &[(String, Entry)]) -> anyh
 /// Returns the folder of `path` if the file may be the record or the kustomization of an overlay.
 fn overlay_folder(path: &str) -> Option<&str> {
     let (folder, name) = path.rsplit_once('/')?;
-    (matches!(name, INCIDENT_FILE | OVERLAY_FILE) && root_folder(folder).is_some()).then_some(folder)
+    (matches!(name, INCIDENT_FILE | OVERLAY_FILE) && root_folder(folder).is_some())
+        .then_some(folder)
 }
 
 /// Returns `<root>` for `<root>/recovery/<incident>` or `<root>/recovery/<incident>/<cluster>`.
 fn root_folder(folder: &str) -> Option<&str> {
     let (parent, _) = folder.rsplit_once('/')?;
     let grandparent = parent.rsplit_once('/').map(|(grandparent, _)| grandparent);
-    std::iter::once(parent).chain(grandparent).find_map(|folder| {
-        let root = folder.strip_suffix(RECOVERY_FOLDER)?;
-        if root.is_empty() { Some(root) } else { root.strip_suffix('/') }
-    })
+    std::iter::once(parent)
+        .chain(grandparent)
+        .find_map(|folder| {
+            let root = folder.strip_suffix(RECOVERY_FOLDER)?;
+            if root.is_empty() {
+                Some(root)
+            } else {
+                root.strip_suffix('/')
+            }
+        })
 }
 
 #[cfg(test)]
@@ -109,7 +124,10 @@ mod tests {
         assert_eq!(root_folder("recovery/minio-a-1122"), Some(""));
         assert_eq!(root_folder("docs"), None);
         assert_eq!(root_folder("a/norecovery/x"), None);
-        assert_eq!(overlay_folder("a/recovery/x/incident.yaml"), Some("a/recovery/x"));
+        assert_eq!(
+            overlay_folder("a/recovery/x/incident.yaml"),
+            Some("a/recovery/x")
+        );
         assert_eq!(overlay_folder("a/recovery/x/no-incident.yaml"), None);
     }
 }

@@ -37,7 +37,10 @@ pub struct Inventory {
 impl Inventory {
     /// Returns the known installations of a root.
     pub fn installations(&self, root: &RepoPath) -> &[Installation] {
-        self.installations.get(root).map(Vec::as_slice).unwrap_or_default()
+        self.installations
+            .get(root)
+            .map(Vec::as_slice)
+            .unwrap_or_default()
     }
 }
 
@@ -49,12 +52,18 @@ impl IndexedTree<'_> {
     pub fn inventory(&self, selected: &[Root]) -> anyhow::Result<Inventory> {
         let discovery = self.discover()?;
         let unowned = self.unowned_roots(&discovery)?;
-        let roots: Vec<&Root> = discovery.roots.iter().chain(&unowned).chain(selected).collect();
+        let roots: Vec<&Root> = discovery
+            .roots
+            .iter()
+            .chain(&unowned)
+            .chain(selected)
+            .collect();
         let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
 
         let mut installations: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for deployment in self.owners.all_deployments() {
-            let mut deployed = BTreeSet::from_iter(self.kustomizations_built_by(deployment, &paths));
+            let mut deployed =
+                BTreeSet::from_iter(self.kustomizations_built_by(deployment, &paths));
             deployed.extend(paths.get(&deployment.folder).cloned());
 
             let claim = &deployment.claim;
@@ -72,16 +81,28 @@ impl IndexedTree<'_> {
         }
 
         let unmanaged = self.unmanaged_clusters(&roots)?;
-        Ok(Inventory { discovery, unowned, unmanaged, installations })
+        Ok(Inventory {
+            discovery,
+            unowned,
+            unmanaged,
+            installations,
+        })
     }
 
     /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them or an
     /// `ApplicationSet` deploys them.
     pub fn unowned_roots(&self, discovery: &RepoDiscovery) -> anyhow::Result<Vec<Root>> {
-        let deployed: BTreeSet<&RepoPath> =
-            self.owners.all_deployments().map(|deployment| &deployment.folder).collect();
-        let mut folders: BTreeSet<RepoPath> =
-            self.scan.clusters.iter().flat_map(|(file, _)| self.graph.includers(file)).collect();
+        let deployed: BTreeSet<&RepoPath> = self
+            .owners
+            .all_deployments()
+            .map(|deployment| &deployment.folder)
+            .collect();
+        let mut folders: BTreeSet<RepoPath> = self
+            .scan
+            .clusters
+            .iter()
+            .flat_map(|(file, _)| self.graph.includers(file))
+            .collect();
         for root in &discovery.roots {
             folders.remove(&root.path);
         }
@@ -89,7 +110,10 @@ impl IndexedTree<'_> {
         folders
             .iter()
             .filter(|folder| !self.graph.is_included(folder) || deployed.contains(folder))
-            .filter(|folder| !self.graph.nodes[*folder].is_component && self.graph.find_build_error(folder).is_none())
+            .filter(|folder| {
+                !self.graph.nodes[*folder].is_component
+                    && self.graph.find_build_error(folder).is_none()
+            })
             .map(|folder| self.root_at(folder))
             .collect()
     }

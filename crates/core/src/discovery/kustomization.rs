@@ -29,7 +29,8 @@ impl Kustomization {
     /// Fails if the content is not a YAML mapping. The error names the file and line.
     pub fn parse(file: &RepoPath, bytes: &[u8]) -> anyhow::Result<Self> {
         let text = encoding::text(bytes).map_err(refused);
-        text.and_then(|text| Self::read(&text)).with_context(|| format!("failed to read kustomization `{file}`"))
+        text.and_then(|text| Self::read(&text))
+            .with_context(|| format!("failed to read kustomization `{file}`"))
     }
 
     pub(super) fn read(text: &str) -> Result<Self, Failure> {
@@ -42,7 +43,10 @@ impl Kustomization {
 
     /// Looks up a field, ignoring case.
     pub fn field(&self, name: &str) -> Option<&Value> {
-        self.fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+        self.fields
+            .iter()
+            .find(|(key, _)| key.eq_ignore_ascii_case(name))
+            .map(|(_, value)| value)
     }
 
     pub fn is_component(&self) -> bool {
@@ -51,19 +55,27 @@ impl Kustomization {
 
     /// Returns whether the kustomization does more than include resources.
     pub(super) fn has_transformers(&self) -> bool {
-        self.fields.keys().any(|key| !["apiVersion", "kind", "metadata", "resources", "bases"].contains(&key.as_str()))
+        self.fields.keys().any(|key| {
+            !["apiVersion", "kind", "metadata", "resources", "bases"].contains(&key.as_str())
+        })
     }
 
     /// Returns the entries that may be paths of patch files.
     pub(super) fn patch_paths(&self) -> impl Iterator<Item = &str> {
         let lists = ["patches", "patchesStrategicMerge", "patchesJson6902"].into_iter();
-        let entries = lists.filter_map(|name| self.field(name)?.as_array()).flatten();
+        let entries = lists
+            .filter_map(|name| self.field(name)?.as_array())
+            .flatten();
         entries.filter_map(|entry| entry.as_str().or(entry["path"].as_str()))
     }
 
     /// Returns the entries that include manifests and other kustomizations.
     pub fn includes(&self) -> impl Iterator<Item = &str> {
-        INCLUDES.iter().filter_map(|name| self.field(name)?.as_array()).flatten().filter_map(Value::as_str)
+        INCLUDES
+            .iter()
+            .filter_map(|name| self.field(name)?.as_array())
+            .flatten()
+            .filter_map(Value::as_str)
     }
 }
 
@@ -89,18 +101,37 @@ pub fn find_in_folder(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Op
 pub(super) fn multiple_files_error(folder: &RepoPath, found: &[RepoPath]) -> Failure {
     let mut found = found.to_vec();
     found.sort_by_key(|file| NAMES.iter().position(|name| *name == file.name()));
-    let names: Vec<String> = found.iter().map(|file| format!("`{}`", file.name())).collect();
+    let names: Vec<String> = found
+        .iter()
+        .map(|file| format!("`{}`", file.name()))
+        .collect();
 
-    let error = refused(format!("folder `{folder}` holds more than one kustomization: {}", names.join(", ")));
+    let error = refused(format!(
+        "folder `{folder}` holds more than one kustomization: {}",
+        names.join(", ")
+    ));
     match found.last() {
-        Some(file) => error.hint(Hint::RepositoryScript(format!("git rm {}", quoted(file.as_str())))),
+        Some(file) => error.hint(Hint::RepositoryScript(format!(
+            "git rm {}",
+            quoted(file.as_str())
+        ))),
         None => error,
     }
 }
 
 /// Returns the error for an include cycle. `ancestors` is the chain of kustomizations that leads back to `folder`.
 pub(super) fn include_cycle_error(ancestors: &[RepoPath], folder: &RepoPath) -> Failure {
-    let start = ancestors.iter().position(|ancestor| ancestor == folder).unwrap_or_default();
-    let names: Vec<String> = ancestors[start..].iter().chain([folder]).map(|folder| format!("`{folder}`")).collect();
-    refused(format!("kustomizations include each other: {}", names.join(" → ")))
+    let start = ancestors
+        .iter()
+        .position(|ancestor| ancestor == folder)
+        .unwrap_or_default();
+    let names: Vec<String> = ancestors[start..]
+        .iter()
+        .chain([folder])
+        .map(|folder| format!("`{folder}`"))
+        .collect();
+    refused(format!(
+        "kustomizations include each other: {}",
+        names.join(" → ")
+    ))
 }

@@ -29,13 +29,23 @@ impl ManifestFile {
     /// Inspects a file, following symbolic links. A link that leads to no file of the repository has no objects.
     pub(super) fn inspect(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Self> {
         let bytes = match resolve(files, path) {
-            Ok(Some(target)) if target.kind == PathKind::File => files.read(target.real.as_str())?,
+            Ok(Some(target)) if target.kind == PathKind::File => {
+                files.read(target.real.as_str())?
+            }
             Err(error) if !error.is::<Failure>() => return Err(error),
-            _ => return Ok(Self { content: Content::Other, is_skipped_by_argo: false }),
+            _ => {
+                return Ok(Self {
+                    content: Content::Other,
+                    is_skipped_by_argo: false,
+                });
+            }
         };
 
         let text = likely_text(&bytes);
-        Ok(Self { content: classify_text(path, &text), is_skipped_by_argo: text.contains(ARGO_SKIP) })
+        Ok(Self {
+            content: classify_text(path, &text),
+            is_skipped_by_argo: text.contains(ARGO_SKIP),
+        })
     }
 }
 
@@ -46,7 +56,13 @@ fn classify_text(path: &RepoPath, text: &str) -> Content {
 
     match read_manifest(path.as_str(), text.as_bytes()) {
         Ok(documents) if documents.is_empty() => Content::Empty,
-        Ok(documents) if documents.iter().any(|document| document.get("kind").is_some()) => Content::Objects,
+        Ok(documents)
+            if documents
+                .iter()
+                .any(|document| document.get("kind").is_some()) =>
+        {
+            Content::Objects
+        }
         Err(_) if text.contains("kind") => Content::Objects,
         _ => Content::Other,
     }

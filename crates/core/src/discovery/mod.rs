@@ -55,7 +55,9 @@ pub use incident::{IncidentFile, find_incident_files};
 pub use inventory::{Installation, Inventory};
 pub use resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};
-pub use secret::{Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree};
+pub use secret::{
+    Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree,
+};
 pub use site::Site;
 pub use tree::IndexedTree;
 pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
@@ -75,9 +77,16 @@ pub struct RepoDiscovery {
 ///
 /// # Errors
 /// Fails when a file cannot be read.
-pub fn any_manifest_contains(files: &dyn Files, paths: &[(String, Entry)], text: &str) -> anyhow::Result<bool> {
+pub fn any_manifest_contains(
+    files: &dyn Files,
+    paths: &[(String, Entry)],
+    text: &str,
+) -> anyhow::Result<bool> {
     let finder = memmem::Finder::new(text);
-    for (path, _) in paths.iter().filter(|(path, entry)| matches!(entry, Entry::File { .. }) && scan::is_yaml(path)) {
+    for (path, _) in paths
+        .iter()
+        .filter(|(path, entry)| matches!(entry, Entry::File { .. }) && scan::is_yaml(path))
+    {
         if finder.find(&files.read(path)?).is_some() {
             return Ok(true);
         }
@@ -89,7 +98,11 @@ pub fn any_manifest_contains(files: &dyn Files, paths: &[(String, Entry)], text:
 ///
 /// # Errors
 /// Fails when a file cannot be read.
-pub fn discover(files: &dyn Files, paths: &[(String, Entry)], remotes: &[String]) -> anyhow::Result<RepoDiscovery> {
+pub fn discover(
+    files: &dyn Files,
+    paths: &[(String, Entry)],
+    remotes: &[String],
+) -> anyhow::Result<RepoDiscovery> {
     IndexedTree::read(files, paths, remotes)?.discover()
 }
 

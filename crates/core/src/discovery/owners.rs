@@ -37,12 +37,18 @@ pub(super) struct Owners {
 }
 
 /// Finds the owners in a tree. `remotes` are the Git URLs of this repository.
-pub(super) fn find(scan: &TreeScan<'_>, remotes: &[String], graph: &IncludeGraph) -> anyhow::Result<Owners> {
+pub(super) fn find(
+    scan: &TreeScan<'_>,
+    remotes: &[String],
+    graph: &IncludeGraph,
+) -> anyhow::Result<Owners> {
     let mut owners = Owners::default();
     let mut objects: BTreeMap<RepoPath, Vec<Object>> = BTreeMap::new();
     let mut settings = Vec::new();
     for file in &scan.owners {
-        let parsed = documents::parse_matching(&file.text, |document| mentions_controller(document.as_bytes()));
+        let parsed = documents::parse_matching(&file.text, |document| {
+            mentions_controller(document.as_bytes())
+        });
         let has_application_set = parsed.values.iter().any(argo::is_application_set);
         let is_unreadable = parsed.error.is_some() || file.encoding_error.is_some();
         if has_application_set || (is_unreadable && file.text.contains("{{")) {
@@ -55,8 +61,11 @@ pub(super) fn find(scan: &TreeScan<'_>, remotes: &[String], graph: &IncludeGraph
             continue;
         }
         for object in parsed.values.into_iter().map(Object::new) {
-            let options = object.string_at("/data/kustomize.buildOptions").unwrap_or_default();
-            owners.allows_outside_files |= object.id.name == "argocd-cm" && options.contains("LoadRestrictionsNone");
+            let options = object
+                .string_at("/data/kustomize.buildOptions")
+                .unwrap_or_default();
+            owners.allows_outside_files |=
+                object.id.name == "argocd-cm" && options.contains("LoadRestrictionsNone");
             if DeploySource::is_git_repository(&object) || object.id.kind == "AppProject" {
                 settings.push((file.path.clone(), object.clone()));
             }
@@ -69,7 +78,11 @@ pub(super) fn find(scan: &TreeScan<'_>, remotes: &[String], graph: &IncludeGraph
     // First pass: use the unpatched objects to decide which sources are this repository.
     let mut claims = Vec::new();
     for (file, objects) in &objects {
-        claims.extend(objects.iter().flat_map(|object| read_claims(object, file, &settings)));
+        claims.extend(
+            objects
+                .iter()
+                .flat_map(|object| read_claims(object, file, &settings)),
+        );
     }
     let repository = ThisRepository::new(remotes, &claims);
     let mut as_written = Owners::default();
@@ -77,15 +90,27 @@ pub(super) fn find(scan: &TreeScan<'_>, remotes: &[String], graph: &IncludeGraph
     as_written.rebuild_index();
 
     // Second pass: read the objects as each site applies them, with its patches and variables.
-    let written =
-        WrittenOwners { objects: &objects, settings: &settings, owners: &as_written, repository: &repository };
-    owners.add_claims(scan.files, hierarchy::applied_claims(scan, graph, &written)?, &repository)?;
+    let written = WrittenOwners {
+        objects: &objects,
+        settings: &settings,
+        owners: &as_written,
+        repository: &repository,
+    };
+    owners.add_claims(
+        scan.files,
+        hierarchy::applied_claims(scan, graph, &written)?,
+        &repository,
+    )?;
     owners.drop_uncertain_duplicates(graph, &repository);
     Ok(owners)
 }
 
 /// Returns the claims of an object. `settings` are the sources and projects that it may refer to.
-pub(super) fn read_claims(object: &Object, file: &RepoPath, settings: &[FileObject]) -> Vec<DeployClaim> {
+pub(super) fn read_claims(
+    object: &Object,
+    file: &RepoPath,
+    settings: &[FileObject],
+) -> Vec<DeployClaim> {
     let mut claims = argo::read_claims(&object.value, file);
     claims.extend(flux::read_claim(&object.value, file));
 
@@ -107,12 +132,18 @@ impl Owners {
         repository: &ThisRepository,
     ) -> anyhow::Result<()> {
         for claim in claims {
-            if claim.has_template_path() && !claim.is_generated && repository.source_match(&claim).is_some() {
+            if claim.has_template_path()
+                && !claim.is_generated
+                && repository.source_match(&claim).is_some()
+            {
                 self.generated.push(claim.owner.file.clone());
             }
-            let Some(deployment) = Deployment::locate(files, claim, repository)? else { continue };
+            let Some(deployment) = Deployment::locate(files, claim, repository)? else {
+                continue;
+            };
 
-            self.components.extend(deployment.components().map(|(_, folder)| folder));
+            self.components
+                .extend(deployment.components().map(|(_, folder)| folder));
             if deployment.claim.is_generated {
                 self.predicted.push(deployment);
             } else {
@@ -130,13 +161,19 @@ impl Owners {
 
     /// Drops the deployments that may come from another repository and overlap with a more certain one.
     fn drop_uncertain_duplicates(&mut self, graph: &IncludeGraph, repository: &ThisRepository) {
-        let sources: BTreeSet<String> =
-            self.deployments.iter().map(|deployment| deployment.claim.source.display_name()).collect();
+        let sources: BTreeSet<String> = self
+            .deployments
+            .iter()
+            .map(|deployment| deployment.claim.source.display_name())
+            .collect();
         self.reports_assumptions = !repository.addresses.is_empty() || sources.len() > 1;
         self.rebuild_index();
 
-        let keep: Vec<bool> =
-            self.deployments.iter().map(|deployment| !deployment.is_uncertain_duplicate(self, graph)).collect();
+        let keep: Vec<bool> = self
+            .deployments
+            .iter()
+            .map(|deployment| !deployment.is_uncertain_duplicate(self, graph))
+            .collect();
         let mut keep = keep.into_iter();
         self.deployments.retain(|_| keep.next().unwrap_or(true));
         self.rebuild_index();
@@ -145,25 +182,48 @@ impl Owners {
     fn rebuild_index(&mut self) {
         self.by_folder.clear();
         for (index, deployment) in self.deployments.iter().enumerate() {
-            self.by_folder.entry(deployment.folder.clone()).or_default().push(index);
+            self.by_folder
+                .entry(deployment.folder.clone())
+                .or_default()
+                .push(index);
         }
     }
 
     /// Returns the deployments that could apply `path`: those of the path itself, of the kustomizations that include it
     /// (`includers`), and of all their parent folders.
-    pub(super) fn deployments_reaching(&self, path: &RepoPath, includers: &BTreeSet<RepoPath>) -> Vec<&Deployment> {
-        let mut folders: BTreeSet<RepoPath> = includers.iter().chain([path]).flat_map(RepoPath::ancestors).collect();
+    pub(super) fn deployments_reaching(
+        &self,
+        path: &RepoPath,
+        includers: &BTreeSet<RepoPath>,
+    ) -> Vec<&Deployment> {
+        let mut folders: BTreeSet<RepoPath> = includers
+            .iter()
+            .chain([path])
+            .flat_map(RepoPath::ancestors)
+            .collect();
         folders.extend(includers.iter().chain([path]).cloned());
-        let mut indices: Vec<usize> =
-            folders.iter().filter_map(|folder| self.by_folder.get(folder)).flatten().copied().collect();
+        let mut indices: Vec<usize> = folders
+            .iter()
+            .filter_map(|folder| self.by_folder.get(folder))
+            .flatten()
+            .copied()
+            .collect();
         indices.sort_unstable();
-        indices.into_iter().map(|index| &self.deployments[index]).collect()
+        indices
+            .into_iter()
+            .map(|index| &self.deployments[index])
+            .collect()
     }
 
     /// Returns the deployments of `folder` and its subfolders.
-    pub(super) fn deployments_below<'a>(&'a self, folder: &'a RepoPath) -> impl Iterator<Item = &'a Deployment> {
-        let with_prefix =
-            self.by_folder.range(folder.clone()..).take_while(|(path, _)| path.as_str().starts_with(folder.as_str()));
+    pub(super) fn deployments_below<'a>(
+        &'a self,
+        folder: &'a RepoPath,
+    ) -> impl Iterator<Item = &'a Deployment> {
+        let with_prefix = self
+            .by_folder
+            .range(folder.clone()..)
+            .take_while(|(path, _)| path.as_str().starts_with(folder.as_str()));
         with_prefix
             .filter(|(path, _)| path.is_in(folder))
             .flat_map(|(_, indices)| indices)
@@ -194,7 +254,11 @@ impl Owners {
 
 /// Names the first three files and counts the rest. Returns `None` if there are none.
 fn format_file_list(files: &[RepoPath]) -> Option<String> {
-    let names: Vec<String> = files.iter().take(3).map(|file| format!("`{file}`")).collect();
+    let names: Vec<String> = files
+        .iter()
+        .take(3)
+        .map(|file| format!("`{file}`"))
+        .collect();
     match (names.is_empty(), files.len().saturating_sub(3)) {
         (true, _) => None,
         (false, 0) => Some(names.join(", ")),

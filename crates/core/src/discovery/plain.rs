@@ -30,7 +30,11 @@ pub(super) fn applies(deployment: &Deployment, file: &RepoPath, graph: &IncludeG
 }
 
 /// Returns the outermost folder with a kustomization on the path from `top` (exclusive) to `folder` (inclusive).
-pub(super) fn outermost_kustomization(folder: &RepoPath, top: &RepoPath, graph: &IncludeGraph) -> Option<RepoPath> {
+pub(super) fn outermost_kustomization(
+    folder: &RepoPath,
+    top: &RepoPath,
+    graph: &IncludeGraph,
+) -> Option<RepoPath> {
     let mut folder = folder.clone();
     let mut found = None;
     while folder != *top && !folder.as_str().is_empty() {
@@ -87,7 +91,9 @@ impl Listing {
     fn merge(&mut self, other: Self) {
         self.ambiguity = self.ambiguity.take().or(other.ambiguity);
         if let Some(path) = self.manifests.symmetric_difference(&other.manifests).next() {
-            let reason = format!("several controllers deploy the folder, and only some of them apply `{path}`");
+            let reason = format!(
+                "several controllers deploy the folder, and only some of them apply `{path}`"
+            );
             self.mark_ambiguous(reason);
         }
         self.manifests.extend(other.manifests);
@@ -104,7 +110,10 @@ struct FolderRules<'a> {
 
 impl FolderRules<'_> {
     fn is_argo(&self) -> bool {
-        matches!(self.scope, Some(ManifestScope::FolderOnly | ManifestScope::Recursive))
+        matches!(
+            self.scope,
+            Some(ManifestScope::FolderOnly | ManifestScope::Recursive)
+        )
     }
 
     fn is_flux(&self) -> bool {
@@ -114,51 +123,81 @@ impl FolderRules<'_> {
 
 impl FolderLister<'_> {
     /// Returns a folder as a plain root without owners. A kustomization in the folder itself is disregarded.
-    pub(super) fn list_root(&self, folder: &RepoPath, deployments: &[&Deployment]) -> anyhow::Result<Root> {
+    pub(super) fn list_root(
+        &self,
+        folder: &RepoPath,
+        deployments: &[&Deployment],
+    ) -> anyhow::Result<Root> {
         let mut listing = self.list_folder(folder, deployments.first().copied())?;
         for deployment in deployments.iter().skip(1) {
             listing.merge(self.list_folder(folder, Some(deployment))?);
         }
 
-        let cluster_manifests = listing.manifests.iter().filter(|file| self.cluster_files.contains(file));
+        let cluster_manifests = listing
+            .manifests
+            .iter()
+            .filter(|file| self.cluster_files.contains(file));
         Ok(Root {
             cluster_manifests: cluster_manifests.cloned().collect(),
             manifests: listing.manifests.into_iter().collect(),
             possible_manifests: listing.possible_manifests.into_iter().collect(),
             manifests_ambiguity: listing.ambiguity,
-            forced_plain_by: deployments.iter().find_map(|deployment| deployment.claim.forced_plain_by.clone()),
+            forced_plain_by: deployments
+                .iter()
+                .find_map(|deployment| deployment.claim.forced_plain_by.clone()),
             ..Root::new(folder.clone(), None)
         })
     }
 
-    fn list_folder(&self, folder: &RepoPath, deployment: Option<&Deployment>) -> anyhow::Result<Listing> {
+    fn list_folder(
+        &self,
+        folder: &RepoPath,
+        deployment: Option<&Deployment>,
+    ) -> anyhow::Result<Listing> {
         let kustomization = folder.join(NAMES[0])?;
         let claim = deployment.map(|deployment| &deployment.claim);
-        let source_rules = claim.map(|claim| self.ignore.find_source_rules(&claim.owner, &kustomization));
+        let source_rules =
+            claim.map(|claim| self.ignore.find_source_rules(&claim.owner, &kustomization));
         let rules = FolderRules {
             folder,
             scope: claim.map(|claim| claim.scope),
             source_rules: source_rules.unwrap_or_default(),
         };
 
-        let ambiguity = deployment.and_then(check_settings).or_else(|| self.check_chart(&rules));
-        let mut listing = Listing { ambiguity, ..Listing::default() };
+        let ambiguity = deployment
+            .and_then(check_settings)
+            .or_else(|| self.check_chart(&rules));
+        let mut listing = Listing {
+            ambiguity,
+            ..Listing::default()
+        };
         if self.is_ignored(&kustomization, &rules) {
             listing.mark_ambiguous(describe_ignored(&kustomization));
         }
 
-        let prefix = if folder.as_str().is_empty() { String::new() } else { format!("{folder}/") };
+        let prefix = if folder.as_str().is_empty() {
+            String::new()
+        } else {
+            format!("{folder}/")
+        };
         for (path, entry) in self.scan.entries.range::<&str, _>(prefix.as_str()..) {
-            let Some(relative) = path.strip_prefix(&prefix) else { break };
+            let Some(relative) = path.strip_prefix(&prefix) else {
+                break;
+            };
             let is_nested = relative.contains('/') || **entry == Entry::Submodule;
-            if **entry == Entry::Folder || (is_nested && rules.scope == Some(ManifestScope::FolderOnly)) {
+            if **entry == Entry::Folder
+                || (is_nested && rules.scope == Some(ManifestScope::FolderOnly))
+            {
                 continue;
             }
 
             if let Ok(path) = RepoPath::parse(path) {
                 self.add_entry(path, entry, &rules, &mut listing)?;
             } else if matches!(extension(path), "yaml" | "yml" | "json" | "jsonnet") {
-                listing.mark_ambiguous(format!("leeward cannot list a file named `{}`", path.escape_debug()));
+                listing.mark_ambiguous(format!(
+                    "leeward cannot list a file named `{}`",
+                    path.escape_debug()
+                ));
             }
         }
         Ok(listing)
@@ -174,16 +213,22 @@ impl FolderLister<'_> {
     ) -> anyhow::Result<()> {
         // Flux builds a subfolder that has a kustomization instead of listing its files.
         if !rules.is_argo()
-            && let Some(subfolder) = outermost_kustomization(&path.parent(), rules.folder, self.graph)
+            && let Some(subfolder) =
+                outermost_kustomization(&path.parent(), rules.folder, self.graph)
         {
-            if path.parent() == subfolder && NAMES.contains(&path.name()) && !is_ignored_by_default(&path) {
+            if path.parent() == subfolder
+                && NAMES.contains(&path.name())
+                && !is_ignored_by_default(&path)
+            {
                 self.add_manifest(&path, subfolder, rules, listing);
             }
             return Ok(());
         }
 
         if *entry == Entry::Submodule {
-            listing.mark_ambiguous(format!("`{path}` is a submodule, whose files are not in this repository"));
+            listing.mark_ambiguous(format!(
+                "`{path}` is a submodule, whose files are not in this repository"
+            ));
             return Ok(());
         }
         if !has_manifest_name(&path, rules.scope) {
@@ -191,12 +236,16 @@ impl FolderLister<'_> {
         }
 
         if matches!(entry, Entry::Link { .. }) && !rules.is_argo() {
-            listing.mark_ambiguous(format!("`{path}` is a symbolic link, which Argo CD follows and Flux leaves out"));
+            listing.mark_ambiguous(format!(
+                "`{path}` is a symbolic link, which Argo CD follows and Flux leaves out"
+            ));
             if !rules.is_flux() {
                 listing.possible_manifests.insert(path);
             }
         } else if extension(path.as_str()) == "jsonnet" {
-            listing.mark_ambiguous(format!("`{path}` is Jsonnet, which Argo CD evaluates and kustomize does not"));
+            listing.mark_ambiguous(format!(
+                "`{path}` is Jsonnet, which Argo CD evaluates and kustomize does not"
+            ));
         } else if path.name().starts_with(".argocd-source") && !rules.is_flux() {
             listing.mark_ambiguous(format!("`{path}` overrides how Argo CD reads the folder"));
         } else if self.check_content(&path, rules, listing)? {
@@ -206,7 +255,12 @@ impl FolderLister<'_> {
     }
 
     /// Returns whether the content of a file lets the controller apply it, and records an ambiguous content.
-    fn check_content(&self, path: &RepoPath, rules: &FolderRules<'_>, listing: &mut Listing) -> anyhow::Result<bool> {
+    fn check_content(
+        &self,
+        path: &RepoPath,
+        rules: &FolderRules<'_>,
+        listing: &mut Listing,
+    ) -> anyhow::Result<bool> {
         // Flux lists every YAML file, and fails on one that is not a manifest.
         let is_ignored = self.is_ignored(path, rules);
         if rules.is_flux() && !is_ignored {
@@ -223,7 +277,9 @@ impl FolderLister<'_> {
         let is_direct = path.parent() == *rules.folder && !is_ignored;
         match file.content {
             Content::Objects if file.is_skipped_by_argo => {
-                listing.mark_ambiguous(format!("`{path}` has a comment that makes Argo CD skip it, but not Flux"));
+                listing.mark_ambiguous(format!(
+                    "`{path}` has a comment that makes Argo CD skip it, but not Flux"
+                ));
                 Ok(true)
             }
             Content::Objects => Ok(true),
@@ -238,7 +294,13 @@ impl FolderLister<'_> {
     }
 
     /// Adds `resource`, which is either `file` or, if `file` is a kustomization, its folder.
-    fn add_manifest(&self, file: &RepoPath, resource: RepoPath, rules: &FolderRules<'_>, listing: &mut Listing) {
+    fn add_manifest(
+        &self,
+        file: &RepoPath,
+        resource: RepoPath,
+        rules: &FolderRules<'_>,
+        listing: &mut Listing,
+    ) {
         if self.is_ignored(file, rules) {
             listing.mark_ambiguous(describe_ignored(file));
         }
@@ -254,15 +316,19 @@ impl FolderLister<'_> {
     }
 
     fn is_ignored(&self, file: &RepoPath, rules: &FolderRules<'_>) -> bool {
-        !rules.is_argo() && (is_ignored_by_default(file) || self.ignore.excludes(file, &rules.source_rules))
+        !rules.is_argo()
+            && (is_ignored_by_default(file) || self.ignore.excludes(file, &rules.source_rules))
     }
 
     /// Returns a reason for ambiguity if the folder is a Helm chart or holds its templates.
     fn check_chart(&self, rules: &FolderRules<'_>) -> Option<String> {
         let folder = rules.folder;
         let enclosing = folder.ancestors().chain([folder.clone()]);
-        let templates = enclosing.filter(|folder| rules.scope.is_none() && folder.name() == "templates");
-        let chart_folders = templates.map(|folder| folder.parent()).chain([folder.clone()]);
+        let templates =
+            enclosing.filter(|folder| rules.scope.is_none() && folder.name() == "templates");
+        let chart_folders = templates
+            .map(|folder| folder.parent())
+            .chain([folder.clone()]);
 
         let mut charts = chart_folders.filter_map(|folder| folder.join("Chart.yaml").ok());
         let chart = charts.find(|chart| self.scan.entries.contains_key(chart.as_str()))?;
@@ -277,8 +343,14 @@ fn check_settings(deployment: &Deployment) -> Option<String> {
         .into_iter()
         .find(|(_, source)| source["path"] == claim.path.as_str() && source["plugin"].is_object());
 
-    let field = claim.narrowed_by.clone().or_else(|| plugin.map(|(field, _)| format!("{field}.plugin")))?;
-    Some(format!("`{field}` in `{}` decides which files are applied", claim.owner.file))
+    let field = claim
+        .narrowed_by
+        .clone()
+        .or_else(|| plugin.map(|(field, _)| format!("{field}.plugin")))?;
+    Some(format!(
+        "`{field}` in `{}` decides which files are applied",
+        claim.owner.file
+    ))
 }
 
 fn describe_ignored(file: &RepoPath) -> String {

@@ -19,7 +19,8 @@ use crate::model::path::RepoPath;
 /// The folder of the in-memory kustomization that applies a controller's settings.
 const WRAPPER: &str = ".leeward-render";
 /// Tells the user what is missing from a result whose build failed.
-pub(super) const UNAPPLIED_PATCHES: &str = "the patches of a kustomization that leeward cannot build";
+pub(super) const UNAPPLIED_PATCHES: &str =
+    "the patches of a kustomization that leeward cannot build";
 
 /// Selected files, indexed by the resources that contain them. A resource is a file or a kustomization's folder.
 pub(super) struct ResourceIndex<'a> {
@@ -49,15 +50,29 @@ pub(super) struct Rendered {
 }
 
 impl<'a> ResourceIndex<'a> {
-    pub(super) fn new<'f>(graph: &'a IncludeGraph, files: impl IntoIterator<Item = &'f RepoPath>) -> Self {
-        let mut index = Self { graph, files_by_resource: BTreeMap::new(), transformed: BTreeSet::new() };
+    pub(super) fn new<'f>(
+        graph: &'a IncludeGraph,
+        files: impl IntoIterator<Item = &'f RepoPath>,
+    ) -> Self {
+        let mut index = Self {
+            graph,
+            files_by_resource: BTreeMap::new(),
+            transformed: BTreeSet::new(),
+        };
         for file in files {
             let including = graph.includers(file);
-            if including.iter().any(|folder| graph.nodes[folder].has_transformers) {
+            if including
+                .iter()
+                .any(|folder| graph.nodes[folder].has_transformers)
+            {
                 index.transformed.insert(file.clone());
             }
             for resource in including.into_iter().chain([file.clone()]) {
-                index.files_by_resource.entry(resource).or_default().push(file.clone());
+                index
+                    .files_by_resource
+                    .entry(resource)
+                    .or_default()
+                    .push(file.clone());
             }
         }
         index
@@ -65,13 +80,19 @@ impl<'a> ResourceIndex<'a> {
 
     /// Returns the resources that no kustomization includes or uses as a patch.
     pub(super) fn top_level_resources(&self) -> impl Iterator<Item = &RepoPath> {
-        self.files_by_resource.keys().filter(|path| !self.graph.is_included(path) && !self.graph.is_patch(path))
+        self.files_by_resource
+            .keys()
+            .filter(|path| !self.graph.is_included(path) && !self.graph.is_patch(path))
     }
 
     /// Returns the input for a resource that is applied from outside the repository.
     pub(super) fn resource_input(&self, resource: &RepoPath) -> BuildInput {
         let files = self.files_in(resource).cloned().collect();
-        BuildInput { resources: vec![resource.clone()], files, ..BuildInput::default() }
+        BuildInput {
+            resources: vec![resource.clone()],
+            files,
+            ..BuildInput::default()
+        }
     }
 
     /// Returns the input for a folder that a controller deploys.
@@ -89,19 +110,44 @@ impl<'a> ResourceIndex<'a> {
                 .collect()
         };
 
-        let components: Vec<RepoPath> = deployment.components().map(|(_, component)| component).collect();
-        let files = resources.iter().chain(&components).flat_map(|path| self.files_in(path)).cloned().collect();
-        BuildInput { resources, components, settings: controller_settings(deployment), files }
+        let components: Vec<RepoPath> = deployment
+            .components()
+            .map(|(_, component)| component)
+            .collect();
+        let files = resources
+            .iter()
+            .chain(&components)
+            .flat_map(|path| self.files_in(path))
+            .cloned()
+            .collect();
+        BuildInput {
+            resources,
+            components,
+            settings: controller_settings(deployment),
+            files,
+        }
     }
 
     /// Returns whether the applied objects can differ from the files.
     pub(super) fn needs_build(&self, input: &BuildInput) -> bool {
-        input.has_controller_changes() || input.files.iter().any(|file| self.transformed.contains(file))
+        input.has_controller_changes()
+            || input
+                .files
+                .iter()
+                .any(|file| self.transformed.contains(file))
     }
 
     /// Builds an input with the built-in builder.
-    pub(super) fn render(&self, files: &dyn Files, input: &BuildInput, cache: &Cache) -> anyhow::Result<Rendered> {
-        let options = Options { restrictor: Restrictor::None, ..Options::default() };
+    pub(super) fn render(
+        &self,
+        files: &dyn Files,
+        input: &BuildInput,
+        cache: &Cache,
+    ) -> anyhow::Result<Rendered> {
+        let options = Options {
+            restrictor: Restrictor::None,
+            ..Options::default()
+        };
         let mut is_exact = true;
         let mut texts = Vec::new();
         for resource in &input.resources {
@@ -118,21 +164,33 @@ impl<'a> ResourceIndex<'a> {
         }
 
         if input.has_controller_changes() {
-            if let Ok(built) = kustomize::build(&input.wrap(files, &texts), WRAPPER, &options, cache) {
+            if let Ok(built) =
+                kustomize::build(&input.wrap(files, &texts), WRAPPER, &options, cache)
+            {
                 texts = vec![built.text];
             } else {
                 is_exact = false;
-                for file in input.components.iter().flat_map(|component| self.files_in(component)) {
+                for file in input
+                    .components
+                    .iter()
+                    .flat_map(|component| self.files_in(component))
+                {
                     texts.push(read_text(files, file)?);
                 }
             }
         }
 
-        Ok(Rendered { objects: texts.iter().flat_map(|text| parse_objects(text)).collect(), is_exact })
+        Ok(Rendered {
+            objects: texts.iter().flat_map(|text| parse_objects(text)).collect(),
+            is_exact,
+        })
     }
 
     fn files_in(&self, resource: &RepoPath) -> std::slice::Iter<'_, RepoPath> {
-        self.files_by_resource.get(resource).map(|files| files.iter()).unwrap_or_default()
+        self.files_by_resource
+            .get(resource)
+            .map(|files| files.iter())
+            .unwrap_or_default()
     }
 
     /// Returns whether the deployment of a plain folder picks up a resource.
@@ -142,7 +200,8 @@ impl<'a> ResourceIndex<'a> {
         }
         deployment.claim.scope == ManifestScope::FluxGenerated
             && resource.is_in(&deployment.folder)
-            && plain::outermost_kustomization(resource, &deployment.folder, self.graph).as_ref() == Some(resource)
+            && plain::outermost_kustomization(resource, &deployment.folder, self.graph).as_ref()
+                == Some(resource)
     }
 }
 
@@ -155,11 +214,21 @@ impl BuildInput {
     fn wrap<'f>(&self, base: &'f dyn Files, manifests: &[String]) -> Patched<'f> {
         let mut kustomization = Value::Object(self.settings.clone());
         kustomization["resources"] = json!(["objects.yaml"]);
-        kustomization["components"] = self.components.iter().map(|folder| format!("../{folder}")).collect();
+        kustomization["components"] = self
+            .components
+            .iter()
+            .map(|folder| format!("../{folder}"))
+            .collect();
 
         let changes = BTreeMap::from([
-            (format!("{WRAPPER}/kustomization.yaml"), Some(kustomization.to_string().into_bytes())),
-            (format!("{WRAPPER}/objects.yaml"), Some(manifests.join("\n---\n").into_bytes())),
+            (
+                format!("{WRAPPER}/kustomization.yaml"),
+                Some(kustomization.to_string().into_bytes()),
+            ),
+            (
+                format!("{WRAPPER}/objects.yaml"),
+                Some(manifests.join("\n---\n").into_bytes()),
+            ),
         ]);
         Patched { base, changes }
     }
@@ -189,7 +258,11 @@ pub(super) fn read_text(files: &dyn Files, file: &RepoPath) -> anyhow::Result<St
 
 /// Returns the valid documents of a YAML stream.
 pub(super) fn parse_objects(text: &str) -> Vec<Object> {
-    documents::parse_matching(text, |_| true).values.into_iter().map(Object::new).collect()
+    documents::parse_matching(text, |_| true)
+        .values
+        .into_iter()
+        .map(Object::new)
+        .collect()
 }
 
 /// Finds the file that a rendered object came from.
@@ -202,7 +275,10 @@ impl<'a> SourceFiles<'a> {
         let mut by_name: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for file in &input.files {
             for object in &written[file] {
-                by_name.entry(object.id.name.as_str()).or_default().push((file, object));
+                by_name
+                    .entry(object.id.name.as_str())
+                    .or_default()
+                    .push((file, object));
             }
         }
         Self { by_name }
@@ -220,11 +296,21 @@ impl<'a> SourceFiles<'a> {
             )
         };
 
-        let same_name = self.by_name.get(rendered.id.name.as_str()).into_iter().flatten();
+        let same_name = self
+            .by_name
+            .get(rendered.id.name.as_str())
+            .into_iter()
+            .flatten();
         same_name
             .filter(has_kind)
             .max_by_key(similarity)
-            .or_else(|| self.by_name.values().flatten().filter(has_kind).max_by_key(similarity))
+            .or_else(|| {
+                self.by_name
+                    .values()
+                    .flatten()
+                    .filter(has_kind)
+                    .max_by_key(similarity)
+            })
             .map(|(file, _)| *file)
     }
 }

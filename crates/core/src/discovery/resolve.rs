@@ -32,19 +32,41 @@ pub struct ResolvedPath {
 /// # Errors
 /// Fails on a link that leaves the tree, a link cycle, a submodule, or a read error.
 pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<ResolvedPath>> {
-    let kind = |entry: &Entry| if *entry == Entry::Folder { PathKind::Folder } else { PathKind::File };
+    let kind = |entry: &Entry| {
+        if *entry == Entry::Folder {
+            PathKind::Folder
+        } else {
+            PathKind::File
+        }
+    };
     if let Ok(Some(entry @ (Entry::File { .. } | Entry::Folder))) = files.entry(path.as_str()) {
-        return Ok(Some(ResolvedPath { real: path.clone(), kind: kind(&entry), links: Vec::new() }));
+        return Ok(Some(ResolvedPath {
+            real: path.clone(),
+            kind: kind(&entry),
+            links: Vec::new(),
+        }));
     }
     // Walk the path one component at a time. This also gives a precise error for a path inside a submodule.
     let found = follow(files, path.as_str(), MAX_LINKS).map_err(|error| match error {
         BuildError::Read(error) => anyhow::Error::new(error),
-        BuildError::Limit { .. } => refused(format!("symbolic link `{path}` points to itself")).into(),
-        BuildError::Invalid { reason, .. } | BuildError::Unsupported { field: reason, .. } => refused(reason).into(),
+        BuildError::Limit { .. } => {
+            refused(format!("symbolic link `{path}` points to itself")).into()
+        }
+        BuildError::Invalid { reason, .. } | BuildError::Unsupported { field: reason, .. } => {
+            refused(reason).into()
+        }
     })?;
     let Some(found) = found else { return Ok(None) };
-    let links = found.links.iter().map(|link| RepoPath::parse(link)).collect::<Result<_, _>>()?;
-    Ok(Some(ResolvedPath { real: RepoPath::parse(&found.path)?, kind: kind(&found.entry), links }))
+    let links = found
+        .links
+        .iter()
+        .map(|link| RepoPath::parse(link))
+        .collect::<Result<_, _>>()?;
+    Ok(Some(ResolvedPath {
+        real: RepoPath::parse(&found.path)?,
+        kind: kind(&found.entry),
+        links,
+    }))
 }
 
 /// Reads an input file of a build. Symbolic links in `path` must already be resolved.
@@ -52,10 +74,21 @@ pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Reso
 /// # Errors
 /// Fails if the file cannot be read or exceeds the builder's size limit. A known size is checked before reading.
 pub fn read_build_input(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Arc<[u8]>> {
-    let too_long = || refused(format!("`{path}` passes the limit of {FILE_BYTES} bytes in one file"));
-    if files.size(path.as_str())?.is_some_and(|size| size > FILE_BYTES as u64) {
+    let too_long = || {
+        refused(format!(
+            "`{path}` passes the limit of {FILE_BYTES} bytes in one file"
+        ))
+    };
+    if files
+        .size(path.as_str())?
+        .is_some_and(|size| size > FILE_BYTES as u64)
+    {
         return Err(too_long().into());
     }
     let bytes = files.read(path.as_str())?;
-    if bytes.len() > FILE_BYTES { Err(too_long().into()) } else { Ok(bytes) }
+    if bytes.len() > FILE_BYTES {
+        Err(too_long().into())
+    } else {
+        Ok(bytes)
+    }
 }

@@ -100,7 +100,11 @@ pub struct Root {
 impl Root {
     /// Creates a root without owners.
     pub(super) fn new(path: RepoPath, kustomization: Option<RepoPath>) -> Self {
-        Self { path, kustomization, ..Self::default() }
+        Self {
+            path,
+            kustomization,
+            ..Self::default()
+        }
     }
 
     pub(super) fn add_owner(&mut self, owner: Owner) {
@@ -122,18 +126,30 @@ impl Root {
     pub fn to_resource_entries(&self, paths: &[RepoPath]) -> Vec<String> {
         let relative = paths.iter().filter_map(|path| path.relative_to(&self.path));
         // kustomize would try to fetch a name such as `db@eu.yaml`.
-        relative.map(|path| if is_remote(path) { format!("./{path}") } else { path.to_owned() }).collect()
+        relative
+            .map(|path| {
+                if is_remote(path) {
+                    format!("./{path}")
+                } else {
+                    path.to_owned()
+                }
+            })
+            .collect()
     }
 
     /// Returns the JSON manifests, which Argo CD applies from a plain folder and Flux does not.
     pub fn find_json_manifests(&self) -> impl Iterator<Item = &RepoPath> {
-        self.manifests.iter().filter(|file| plain::extension(file.as_str()) == "json")
+        self.manifests
+            .iter()
+            .filter(|file| plain::extension(file.as_str()) == "json")
     }
 
     /// Returns an Application whose `kustomize` settings make Argo CD fail on a folder without a kustomization.
     pub fn find_owner_requiring_kustomization(&self) -> Option<&Owner> {
         self.owners().find(|owner| {
-            argo::sources(&owner.manifest["spec"]).iter().any(|(_, source)| is_non_empty(&source["kustomize"]))
+            argo::sources(&owner.manifest["spec"])
+                .iter()
+                .any(|(_, source)| is_non_empty(&source["kustomize"]))
         })
     }
 
@@ -158,7 +174,8 @@ impl Root {
 
         let reason = self.manifests_ambiguity.as_ref()?;
         let folder = &self.path;
-        let candidates = self.to_resource_entries(&[&self.manifests[..], &self.possible_manifests[..]].concat());
+        let candidates =
+            self.to_resource_entries(&[&self.manifests[..], &self.possible_manifests[..]].concat());
         Some(refused(format!("cannot tell what is applied from `{folder}` today: {reason}")).hint(format!(
             "commit a kustomization.yaml in `{folder}` that lists exactly what is deployed from there; \
              the candidates are `resources: {}`",

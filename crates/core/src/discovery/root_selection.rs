@@ -38,7 +38,10 @@ pub(super) struct RootSelection<'a> {
 
 impl<'a> RootSelection<'a> {
     /// Selects the roots of every cluster in `tree`.
-    pub(super) fn for_clusters(tree: &'a IndexedTree<'a>, policy: UnreadableRoots) -> anyhow::Result<Self> {
+    pub(super) fn for_clusters(
+        tree: &'a IndexedTree<'a>,
+        policy: UnreadableRoots,
+    ) -> anyhow::Result<Self> {
         let mut selection = Self {
             tree,
             policy,
@@ -60,7 +63,10 @@ impl<'a> RootSelection<'a> {
         let includers = self.tree.graph.includers(file);
         let top_level = self.tree.top_level_kustomizations(&includers);
         if self.add_owned(file, &includers)? {
-            for folder in top_level.into_iter().filter(|folder| !self.roots.contains_key(folder)) {
+            for folder in top_level
+                .into_iter()
+                .filter(|folder| !self.roots.contains_key(folder))
+            {
                 if let Some(failure) = self.tree.graph.find_build_error(&folder) {
                     self.unreadable.insert(folder, failure);
                 } else {
@@ -71,7 +77,9 @@ impl<'a> RootSelection<'a> {
             for folder in top_level {
                 self.get_or_add_root(&folder);
             }
-        } else if let Some(folder) = includers.iter().find(|folder| self.tree.graph.includers(folder).contains(*folder))
+        } else if let Some(folder) = includers
+            .iter()
+            .find(|folder| self.tree.graph.includers(folder).contains(*folder))
         {
             // An include cycle has no top-level kustomization. Add one of its members, so that the cycle is reported.
             self.get_or_add_root(folder);
@@ -82,7 +90,11 @@ impl<'a> RootSelection<'a> {
     }
 
     /// Adds the roots through which a controller deploys `file`. Returns whether there are any.
-    fn add_owned(&mut self, file: &RepoPath, includers: &BTreeSet<RepoPath>) -> anyhow::Result<bool> {
+    fn add_owned(
+        &mut self,
+        file: &RepoPath,
+        includers: &BTreeSet<RepoPath>,
+    ) -> anyhow::Result<bool> {
         let tree = self.tree;
         let mut is_owned = false;
         for deployment in tree.owners.deployments_reaching(file, includers) {
@@ -99,7 +111,11 @@ impl<'a> RootSelection<'a> {
     }
 
     /// Adds a kustomization that a controller deploys.
-    pub(super) fn add_kustomization(&mut self, folder: &RepoPath, deployment: &Deployment) -> anyhow::Result<()> {
+    pub(super) fn add_kustomization(
+        &mut self,
+        folder: &RepoPath,
+        deployment: &Deployment,
+    ) -> anyhow::Result<()> {
         let owner = deployment.owner(self.tree.scan.files)?;
         if let Some(root) = self.get_or_add_root(folder) {
             root.add_owner(owner);
@@ -113,7 +129,10 @@ impl<'a> RootSelection<'a> {
         let folder = &deployment.folder;
         if self.plain_folders.insert(folder.clone()) {
             let root = self.tree.list_plain_root(folder)?;
-            let error = root.manifests.iter().find_map(|file| self.tree.graph.broken.get(file));
+            let error = root
+                .manifests
+                .iter()
+                .find_map(|file| self.tree.graph.broken.get(file));
             if self.policy == UnreadableRoots::Skip
                 && let Some(failure) = error
             {
@@ -134,7 +153,9 @@ impl<'a> RootSelection<'a> {
     /// A kustomization that leeward created does not count: an incident in one plain folder must not hide the others.
     fn add_unowned_plain(&mut self) -> anyhow::Result<()> {
         for root in self.roots.values() {
-            if root.owner.is_some() || CreatedKustomization::read(self.tree.files(), &root.path)?.is_none() {
+            if root.owner.is_some()
+                || CreatedKustomization::read(self.tree.files(), &root.path)?.is_none()
+            {
                 return Ok(());
             }
         }
@@ -144,7 +165,8 @@ impl<'a> RootSelection<'a> {
             if self.tree.graph.nodes.contains_key(&folder) {
                 self.get_or_add_root(&folder);
             } else {
-                self.roots.insert(folder.clone(), self.tree.list_plain_root(&folder)?);
+                self.roots
+                    .insert(folder.clone(), self.tree.list_plain_root(&folder)?);
             }
         }
         Ok(())
@@ -159,8 +181,15 @@ impl<'a> RootSelection<'a> {
                 self.unreadable.insert(folder.clone(), failure);
                 return None;
             }
-            let kustomization = self.tree.graph.nodes.get(folder).and_then(|node| node.files.first()).cloned();
-            self.roots.insert(folder.clone(), Root::new(folder.clone(), kustomization));
+            let kustomization = self
+                .tree
+                .graph
+                .nodes
+                .get(folder)
+                .and_then(|node| node.files.first())
+                .cloned();
+            self.roots
+                .insert(folder.clone(), Root::new(folder.clone(), kustomization));
         }
         self.roots.get_mut(folder)
     }
@@ -169,13 +198,21 @@ impl<'a> RootSelection<'a> {
     pub(super) fn finish(mut self) -> anyhow::Result<(Vec<Root>, Vec<Finding>)> {
         let graph = &self.tree.graph;
         // Report these folders if their kustomization is broken, because it might include a cluster.
-        let deployed = self.tree.owners.deployments.iter().map(|deployment| deployment.folder.clone());
+        let deployed = self
+            .tree
+            .owners
+            .deployments
+            .iter()
+            .map(|deployment| deployment.folder.clone());
         for folder in deployed.chain(self.unreached.iter().map(RepoPath::parent)) {
             if let Some(failure) = graph.broken.get(&folder) {
-                self.unreadable.entry(folder).or_insert_with(|| failure.clone());
+                self.unreadable
+                    .entry(folder)
+                    .or_insert_with(|| failure.clone());
             }
         }
-        self.unreached.retain(|file| !self.unreadable.contains_key(&file.parent()));
+        self.unreached
+            .retain(|file| !self.unreadable.contains_key(&file.parent()));
         self.add_unowned_plain()?;
         for root in self.roots.values_mut() {
             self.tree.apply_load_restrictor(root);
@@ -185,9 +222,14 @@ impl<'a> RootSelection<'a> {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let mut findings: Vec<Finding> = self.roots.values().filter_map(ownership_finding).collect();
+        let mut findings: Vec<Finding> =
+            self.roots.values().filter_map(ownership_finding).collect();
         if self.tree.owners.reports_assumptions {
-            findings.extend(self.assumptions.iter().map(|message| Finding::note("source-assumed", message.clone())));
+            findings.extend(
+                self.assumptions
+                    .iter()
+                    .map(|message| Finding::note("source-assumed", message.clone())),
+            );
         }
         findings.extend(self.unreadable.iter().map(|(folder, failure)| {
             let message = format!("`{folder}` is left out: {}", failure.message);
@@ -197,7 +239,9 @@ impl<'a> RootSelection<'a> {
                 None => finding,
             }
         }));
-        let is_known = |folder: &&RepoPath| self.roots.contains_key(*folder) || self.unreadable.contains_key(*folder);
+        let is_known = |folder: &&RepoPath| {
+            self.roots.contains_key(*folder) || self.unreadable.contains_key(*folder)
+        };
         findings.extend(self.left_out.iter().filter(|folder| !is_known(folder)).map(|folder| {
             let message = format!(
                 "`{folder}` has a cluster, but is left out: no Flux Kustomization or Argo CD Application in this repository deploys it"
@@ -205,7 +249,8 @@ impl<'a> RootSelection<'a> {
             Finding::warn("root-left-out", message).hint(Hint::flag("--cluster", placeholder(format!("{folder}:NAMESPACE/NAME"))))
         }));
         findings.extend(self.unreached.iter().map(|file| {
-            let message = format!("`{file}` has a cluster that is not deployed: nothing includes the file");
+            let message =
+                format!("`{file}` has a cluster that is not deployed: nothing includes the file");
             Finding::note("cluster-unreached", message)
         }));
         findings
@@ -224,8 +269,13 @@ fn ownership_finding(root: &Root) -> Option<Finding> {
     if root.other_owners.is_empty() {
         return None;
     }
-    let names: Vec<String> = root.owners().map(|owner| format!("{} `{}`", owner.controller, owner.object)).collect();
-    let message =
-        format!("`{path}` is deployed by several objects, so a change affects all of them: {}", names.join(", "));
+    let names: Vec<String> = root
+        .owners()
+        .map(|owner| format!("{} `{}`", owner.controller, owner.object))
+        .collect();
+    let message = format!(
+        "`{path}` is deployed by several objects, so a change affects all of them: {}",
+        names.join(", ")
+    );
     Some(Finding::warn("root-shared", message))
 }

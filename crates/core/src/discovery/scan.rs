@@ -16,8 +16,12 @@ use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 
 /// Strings that occur in files with Flux or Argo CD objects or settings.
-const CONTROLLER_MARKERS: [&[u8]; 4] =
-    [b"kustomize.toolkit.fluxcd.io/", b"source.toolkit.fluxcd.io/", b"argoproj.io/", b"kustomize.buildOptions"];
+const CONTROLLER_MARKERS: [&[u8]; 4] = [
+    b"kustomize.toolkit.fluxcd.io/",
+    b"source.toolkit.fluxcd.io/",
+    b"argoproj.io/",
+    b"kustomize.buildOptions",
+];
 
 /// A file with its decoded content.
 pub(super) struct TextFile {
@@ -31,7 +35,11 @@ pub(super) struct TextFile {
 impl TextFile {
     fn decode(path: RepoPath, bytes: &[u8]) -> Self {
         match encoding::text(bytes) {
-            Ok(text) => Self { path, text: text.into_owned(), encoding_error: None },
+            Ok(text) => Self {
+                path,
+                text: text.into_owned(),
+                encoding_error: None,
+            },
             Err(reason) => Self {
                 path,
                 text: encoding::likely_text(bytes).into_owned(),
@@ -43,9 +51,16 @@ impl TextFile {
     /// Returns whether the file defines a cluster. Fails if it may define one but cannot be decoded or parsed.
     fn contains_cluster(&self) -> Result<bool, Failure> {
         let parsed = documents::parse_matching(&self.text, |document| document.contains(PXC_KIND));
-        let has_cluster = parsed.values.into_iter().any(|value| Object::new(value).is_cluster());
+        let has_cluster = parsed
+            .values
+            .into_iter()
+            .any(|value| Object::new(value).is_cluster());
 
-        let error = if has_cluster { self.encoding_error.clone() } else { parsed.error };
+        let error = if has_cluster {
+            self.encoding_error.clone()
+        } else {
+            parsed.error
+        };
         match error {
             Some(error) => Err(error),
             None => Ok(has_cluster),
@@ -79,14 +94,19 @@ impl<'a> TreeScan<'a> {
     pub(super) fn read(files: &'a dyn Files, paths: &'a [(String, Entry)]) -> anyhow::Result<Self> {
         let mut scan = Self {
             files,
-            entries: paths.iter().map(|(path, entry)| (path.as_str(), entry)).collect(),
+            entries: paths
+                .iter()
+                .map(|(path, entry)| (path.as_str(), entry))
+                .collect(),
             clusters: Vec::new(),
             kustomizations: Vec::new(),
             invalid_links: Vec::new(),
             owners: Vec::new(),
             config_candidates: Vec::new(),
             helm_candidates: Vec::new(),
-            has_links: paths.iter().any(|(_, entry)| matches!(entry, Entry::Link { .. })),
+            has_links: paths
+                .iter()
+                .any(|(_, entry)| matches!(entry, Entry::Link { .. })),
         };
         let kind_finder = memmem::Finder::new(PXC_KIND);
         for (raw_path, entry) in paths {
@@ -94,11 +114,14 @@ impl<'a> TreeScan<'a> {
                 continue;
             }
             // A kustomization cannot refer to a file with an invalid path.
-            let Ok(path) = RepoPath::parse(raw_path) else { continue };
+            let Ok(path) = RepoPath::parse(raw_path) else {
+                continue;
+            };
             let bytes = files.read(raw_path)?;
             let content = encoding::likely_text(&bytes);
             if NAMES.contains(&path.name()) {
-                scan.kustomizations.push(TextFile::decode(path.clone(), &bytes));
+                scan.kustomizations
+                    .push(TextFile::decode(path.clone(), &bytes));
             } else if mentions_cluster_kind(&kind_finder, content.as_bytes()) {
                 let has_cluster = TextFile::decode(path.clone(), &bytes).contains_cluster();
                 if has_cluster != Ok(false) {
@@ -121,17 +144,27 @@ impl<'a> TreeScan<'a> {
 
     /// Adds the kustomization files that are symbolic links.
     fn add_linked_kustomizations(&mut self, paths: &[(String, Entry)]) -> anyhow::Result<()> {
-        for (raw_path, _) in paths.iter().filter(|(_, entry)| matches!(entry, Entry::Link { .. })) {
-            let Ok(path) = RepoPath::parse(raw_path) else { continue };
+        for (raw_path, _) in paths
+            .iter()
+            .filter(|(_, entry)| matches!(entry, Entry::Link { .. }))
+        {
+            let Ok(path) = RepoPath::parse(raw_path) else {
+                continue;
+            };
             if !NAMES.contains(&path.name()) {
                 continue;
             }
             match resolve(self.files, &path) {
                 Ok(Some(resolved)) if resolved.kind == PathKind::File => {
-                    self.kustomizations.push(TextFile::decode(path, &self.files.read(resolved.real.as_str())?));
+                    self.kustomizations.push(TextFile::decode(
+                        path,
+                        &self.files.read(resolved.real.as_str())?,
+                    ));
                 }
                 Ok(_) => {}
-                Err(error) => self.invalid_links.push((path, error.downcast::<Failure>()?)),
+                Err(error) => self
+                    .invalid_links
+                    .push((path, error.downcast::<Failure>()?)),
             }
         }
         Ok(())
@@ -158,12 +191,16 @@ pub(super) fn is_yaml(path: &str) -> bool {
 
 /// Returns whether the cluster kind occurs other than as a prefix, as in `PerconaXtraDBClusterBackup`.
 fn mentions_cluster_kind(kind_finder: &memmem::Finder<'_>, bytes: &[u8]) -> bool {
-    kind_finder
-        .find_iter(bytes)
-        .any(|offset| bytes.get(offset + PXC_KIND.len()).is_none_or(|next| !next.is_ascii_alphanumeric()))
+    kind_finder.find_iter(bytes).any(|offset| {
+        bytes
+            .get(offset + PXC_KIND.len())
+            .is_none_or(|next| !next.is_ascii_alphanumeric())
+    })
 }
 
 /// Returns whether the text may contain a Flux or Argo CD object.
 pub(super) fn mentions_controller(bytes: &[u8]) -> bool {
-    CONTROLLER_MARKERS.iter().any(|marker| memmem::find(bytes, marker).is_some())
+    CONTROLLER_MARKERS
+        .iter()
+        .any(|marker| memmem::find(bytes, marker).is_some())
 }

@@ -96,13 +96,25 @@ impl SecretSources {
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn read(tree: &SecretTree<'_>) -> anyhow::Result<Self> {
-        let inputs: Vec<_> = tree.roots.iter().map(|root| manifests::list_inputs(tree.files, root)).collect();
+        let inputs: Vec<_> = tree
+            .roots
+            .iter()
+            .map(|root| manifests::list_inputs(tree.files, root))
+            .collect();
 
         let mut readers: BTreeMap<_, BTreeSet<ClusterId>> = BTreeMap::new();
         for cluster in tree.clusters {
-            for name in cluster.backup.storages.values().filter_map(Storage::credentials_secret) {
+            for name in cluster
+                .backup
+                .storages
+                .values()
+                .filter_map(Storage::credentials_secret)
+            {
                 for folder in ancestors(&cluster.id.root) {
-                    readers.entry((folder, name.to_owned())).or_default().insert(cluster.id.clone());
+                    readers
+                        .entry((folder, name.to_owned()))
+                        .or_default()
+                        .insert(cluster.id.clone());
                 }
             }
         }
@@ -124,9 +136,12 @@ impl SecretSources {
         // No Secret is known to be deployed to this site, so fall back to the folder layout.
         if !is_on_site {
             candidates = self.manifests.find(&role, cluster);
-            candidates.retain(|candidate| self.sites.relate(cluster, candidate.unit) != SiteRelation::Different);
+            candidates.retain(|candidate| {
+                self.sites.relate(cluster, candidate.unit) != SiteRelation::Different
+            });
 
-            let is_nearest = |candidate: &Candidate<'_>| self.is_nearest_reader(cluster, candidate, name);
+            let is_nearest =
+                |candidate: &Candidate<'_>| self.is_nearest_reader(cluster, candidate, name);
             let nearest: Vec<_> = candidates.iter().copied().filter(is_nearest).collect();
             if nearest.is_empty() && !candidates.is_empty() {
                 return self.ambiguous(&candidates);
@@ -137,8 +152,12 @@ impl SecretSources {
         if candidates.is_empty() {
             return SecretLookup::Absent;
         }
-        let Some(candidate) = unique_candidate(&candidates) else { return self.ambiguous(&candidates) };
-        let Some(mut source) = origin::trace(&self.manifests, candidate) else { return self.ambiguous(&candidates) };
+        let Some(candidate) = unique_candidate(&candidates) else {
+            return self.ambiguous(&candidates);
+        };
+        let Some(mut source) = origin::trace(&self.manifests, candidate) else {
+            return self.ambiguous(&candidates);
+        };
 
         if candidate.object.id.kind == "ExternalSecret" {
             source.form = SecretForm::External(if is_on_site {
@@ -170,14 +189,23 @@ impl SecretSources {
     }
 
     /// Returns whether the folder layout assigns a candidate to this cluster and to no cluster of another site.
-    fn is_nearest_reader(&self, cluster: &ClusterId, candidate: &Candidate<'_>, name: &str) -> bool {
+    fn is_nearest_reader(
+        &self,
+        cluster: &ClusterId,
+        candidate: &Candidate<'_>,
+        name: &str,
+    ) -> bool {
         if self.sites.relate(cluster, candidate.unit) == SiteRelation::DeployedSeparately {
             return false;
         }
 
         for folder in ancestors(&candidate.unit.path) {
             let contains_cluster = cluster.root.is_in(&folder);
-            let readers = self.readers.get(&(folder, name.to_owned())).into_iter().flatten();
+            let readers = self
+                .readers
+                .get(&(folder, name.to_owned()))
+                .into_iter()
+                .flatten();
             let has_reader_elsewhere = readers
                 .filter(|reader| candidate.is_visible_to(reader))
                 .any(|reader| self.sites.relate_clusters(cluster, reader) != SiteRelation::Same);
@@ -189,24 +217,46 @@ impl SecretSources {
     }
 
     /// Finds the store of an `ExternalSecret`. `deployments` holds that object once for each unit that deploys it.
-    fn find_store(&self, cluster: &ClusterId, deployments: &[Candidate<'_>]) -> Result<Object, String> {
+    fn find_store(
+        &self,
+        cluster: &ClusterId,
+        deployments: &[Candidate<'_>],
+    ) -> Result<Object, String> {
         let external = deployments[0].object;
-        let name = external.string_at("/spec/secretStoreRef/name").ok_or("it has no `secretStoreRef`")?;
-        let kind = external.string_at("/spec/secretStoreRef/kind").unwrap_or("SecretStore");
+        let name = external
+            .string_at("/spec/secretStoreRef/name")
+            .ok_or("it has no `secretStoreRef`")?;
+        let kind = external
+            .string_at("/spec/secretStoreRef/kind")
+            .unwrap_or("SecretStore");
 
-        let stores = self.find_on_site(cluster, &SecretRole::Store { kind: kind.to_owned(), name: name.to_owned() });
+        let stores = self.find_on_site(
+            cluster,
+            &SecretRole::Store {
+                kind: kind.to_owned(),
+                name: name.to_owned(),
+            },
+        );
         let store = unique_candidate(&stores)
             .ok_or_else(|| format!("Git does not show which {kind} `{name}` this site has"))?;
 
-        match deployments.iter().chain(&stores).find_map(Candidate::patching_owner) {
-            Some(owner) => Err(format!("`{}` may change the address after the build", owner.object)),
+        match deployments
+            .iter()
+            .chain(&stores)
+            .find_map(Candidate::patching_owner)
+        {
+            Some(owner) => Err(format!(
+                "`{}` may change the address after the build",
+                owner.object
+            )),
             None => Ok(store.object.clone()),
         }
     }
 
     fn ambiguous(&self, candidates: &[Candidate<'_>]) -> SecretLookup {
         let locate = |candidate: &Candidate<'_>| {
-            origin::trace(&self.manifests, *candidate).map_or_else(|| candidate.unit.path.clone(), |source| source.file)
+            origin::trace(&self.manifests, *candidate)
+                .map_or_else(|| candidate.unit.path.clone(), |source| source.file)
         };
         let paths: BTreeSet<RepoPath> = candidates.iter().map(locate).collect();
         SecretLookup::Ambiguous(paths.into_iter().collect())
@@ -216,10 +266,15 @@ impl SecretSources {
 /// Returns the first candidate if all of them are the same object.
 fn unique_candidate<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     let first = *candidates.first()?;
-    candidates.iter().all(|other| other.object == first.object).then_some(first)
+    candidates
+        .iter()
+        .all(|other| other.object == first.object)
+        .then_some(first)
 }
 
 /// Returns a folder and its parents, up to the top of the repository.
 fn ancestors(folder: &RepoPath) -> impl Iterator<Item = RepoPath> + use<> {
-    std::iter::successors(Some(folder.clone()), |folder| (!folder.as_str().is_empty()).then(|| folder.parent()))
+    std::iter::successors(Some(folder.clone()), |folder| {
+        (!folder.as_str().is_empty()).then(|| folder.parent())
+    })
 }

@@ -25,7 +25,10 @@ impl Site {
     #[must_use]
     pub fn destination_of(&self, owner: &Owner) -> Self {
         let pointers = match owner.controller {
-            Controller::Flux => ["/spec/kubeConfig/secretRef/name", "/spec/kubeConfig/configMapRef/name"],
+            Controller::Flux => [
+                "/spec/kubeConfig/secretRef/name",
+                "/spec/kubeConfig/configMapRef/name",
+            ],
             Controller::ArgoCd => ["/spec/destination/server", "/spec/destination/name"],
         };
         let name = pointers
@@ -33,13 +36,21 @@ impl Site {
             .filter_map(|pointer| owner.manifest.pointer(pointer)?.as_str())
             .map(|name| name.trim_end_matches('/'))
             .find(|name| !name.is_empty() && !LOCAL_DESTINATIONS.contains(name));
-        let Some(name) = name else { return self.clone() };
+        let Some(name) = name else {
+            return self.clone();
+        };
 
-        let remote = match (owner.controller, owner.manifest["metadata"]["namespace"].as_str()) {
+        let remote = match (
+            owner.controller,
+            owner.manifest["metadata"]["namespace"].as_str(),
+        ) {
             (Controller::Flux, Some(namespace)) => format!("{namespace}/{name}"),
             _ => without_user(name).into_owned(),
         };
-        Self { entry_point: self.entry_point.clone(), remote: Some(remote) }
+        Self {
+            entry_point: self.entry_point.clone(),
+            remote: Some(remote),
+        }
     }
 }
 

@@ -15,7 +15,9 @@ const DEFAULTS: &str = ".github .circleci .travis.yml .gitlab-ci.yml appveyor.ym
 
 /// Returns whether Flux leaves out a file by default.
 pub(super) fn is_ignored_by_default(file: &RepoPath) -> bool {
-    file.as_str().split('/').any(|part| DEFAULTS.split_whitespace().any(|name| name == part))
+    file.as_str()
+        .split('/')
+        .any(|part| DEFAULTS.split_whitespace().any(|name| name == part))
 }
 
 /// The ignore rules of a repository.
@@ -41,13 +43,24 @@ impl SourceIgnore {
             }
         }
 
-        for file in scan.owners.iter().filter(|file| file.text.contains("ignore")) {
-            for source in documents::parse_matching(&file.text, |document| document.contains("GitRepository")).values {
+        for file in scan
+            .owners
+            .iter()
+            .filter(|file| file.text.contains("ignore"))
+        {
+            for source in
+                documents::parse_matching(&file.text, |document| document.contains("GitRepository"))
+                    .values
+            {
                 if source["kind"] == "GitRepository"
                     && let Some(name) = source["metadata"]["name"].as_str()
                     && let Some(ignore) = source["spec"]["ignore"].as_str()
                 {
-                    rules.by_source.entry(name.to_owned()).or_default().push(Patterns::parse(ignore));
+                    rules
+                        .by_source
+                        .entry(name.to_owned())
+                        .or_default()
+                        .push(Patterns::parse(ignore));
                 }
             }
         }
@@ -56,21 +69,38 @@ impl SourceIgnore {
     }
 
     /// Returns the `spec.ignore` rules that may apply when `owner` deploys the folder of `kustomization`.
-    pub(super) fn find_source_rules(&self, owner: &Owner, kustomization: &RepoPath) -> Vec<&Patterns> {
+    pub(super) fn find_source_rules(
+        &self,
+        owner: &Owner,
+        kustomization: &RepoPath,
+    ) -> Vec<&Patterns> {
         let name = owner.manifest["spec"]["sourceRef"]["name"].as_str();
-        let same_name = name.and_then(|name| self.by_source.get(name)).into_iter().flatten();
+        let same_name = name
+            .and_then(|name| self.by_source.get(name))
+            .into_iter()
+            .flatten();
 
         // A source that leaves out the folder belongs to another site, unless all of them leave it out.
         let (excluding, including): (Vec<_>, Vec<_>) =
             same_name.partition(|patterns| patterns.excludes(kustomization.as_str()) == Some(true));
-        if including.is_empty() { excluding } else { including }
+        if including.is_empty() {
+            excluding
+        } else {
+            including
+        }
     }
 
     /// Returns whether a `.sourceignore` file or one of `source_rules` excludes a file.
     pub(super) fn excludes(&self, file: &RepoPath, source_rules: &[&Patterns]) -> bool {
-        let nearest =
-            file.ancestors().find_map(|folder| self.by_folder.get(&folder)?.excludes(file.relative_to(&folder)?));
-        nearest == Some(true) || source_rules.iter().any(|patterns| patterns.excludes(file.as_str()) == Some(true))
+        let nearest = file.ancestors().find_map(|folder| {
+            self.by_folder
+                .get(&folder)?
+                .excludes(file.relative_to(&folder)?)
+        });
+        nearest == Some(true)
+            || source_rules
+                .iter()
+                .any(|patterns| patterns.excludes(file.as_str()) == Some(true))
     }
 }
 
@@ -79,13 +109,19 @@ pub(super) struct Patterns(Vec<Pattern>);
 
 impl Patterns {
     fn parse(text: &str) -> Self {
-        let lines = text.lines().map(str::trim_end).filter(|line| !line.is_empty() && !line.starts_with('#'));
+        let lines = text
+            .lines()
+            .map(str::trim_end)
+            .filter(|line| !line.is_empty() && !line.starts_with('#'));
         Self(lines.filter_map(Pattern::parse).collect())
     }
 
     /// Returns whether the last matching pattern excludes a file, or `None` if no pattern matches.
     fn excludes(&self, file: &str) -> Option<bool> {
-        self.0.iter().rfind(|pattern| pattern.regex.is_match(file)).map(|pattern| !pattern.is_negated)
+        self.0
+            .iter()
+            .rfind(|pattern| pattern.regex.is_match(file))
+            .map(|pattern| !pattern.is_negated)
     }
 }
 
@@ -124,7 +160,10 @@ impl Pattern {
         }
 
         regex.push_str(if line.ends_with('/') { "/" } else { "(/|$)" });
-        Some(Self { regex: Regex::new(&regex).ok()?, is_negated: line.starts_with('!') })
+        Some(Self {
+            regex: Regex::new(&regex).ok()?,
+            is_negated: line.starts_with('!'),
+        })
     }
 }
 
@@ -145,7 +184,11 @@ mod tests {
             ("/*\n!/apps", Some(false)),
             ("/*\n!/apps\n/apps/**/cr.yaml", Some(true)),
         ] {
-            assert_eq!(Patterns::parse(patterns).excludes("apps/db/cr.yaml"), expected, "{patterns}");
+            assert_eq!(
+                Patterns::parse(patterns).excludes("apps/db/cr.yaml"),
+                expected,
+                "{patterns}"
+            );
         }
     }
 }

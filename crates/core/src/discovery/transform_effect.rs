@@ -22,20 +22,30 @@ const BACKUP_POINTER: &str = "/spec/backup";
 pub(super) fn patch_entry_effect(entry: &Value) -> TransformEffect {
     let target = entry.get("target").filter(|target| !target.is_null());
     let allows_rename = entry.pointer("/options/allowNameChange") == Some(&Value::Bool(true));
-    let option_effect = if allows_rename { TransformEffect::Names } else { TransformEffect::Other };
+    let option_effect = if allows_rename {
+        TransformEffect::Names
+    } else {
+        TransformEffect::Other
+    };
     let documents = match entry.get("patch") {
         Some(Value::String(text)) => yaml::parse_documents(text).unwrap_or_default(),
         Some(value) => vec![value.clone()],
         None => Vec::new(),
     };
     let effects = documents.iter().map(|patch| patch_effect(patch, target));
-    effects.min().map_or(TransformEffect::BackupBlock, |effect| effect.min(option_effect))
+    effects
+        .min()
+        .map_or(TransformEffect::BackupBlock, |effect| {
+            effect.min(option_effect)
+        })
 }
 
 /// Returns the effect of one patch.
 pub(super) fn patch_effect(patch: &Value, target: Option<&Value>) -> TransformEffect {
     let selects = |group: &str, kind: &str| match target {
-        Some(target) => may_match(target.get("group"), group) && may_match(target.get("kind"), kind),
+        Some(target) => {
+            may_match(target.get("group"), group) && may_match(target.get("kind"), kind)
+        }
         None => may_match(patch.get("kind"), kind),
     };
     let selects_cluster = selects(PXC_GROUP, PXC_KIND);
@@ -49,8 +59,14 @@ pub(super) fn patch_effect(patch: &Value, target: Option<&Value>) -> TransformEf
 }
 
 /// Estimates the effect of the component at `entry`, relative to `folder`, from keywords in its files.
-pub(super) fn component_effect(files: &dyn Files, folder: &RepoPath, entry: &str) -> anyhow::Result<TransformEffect> {
-    let Ok(component) = folder.join(entry) else { return Ok(TransformEffect::BackupBlock) };
+pub(super) fn component_effect(
+    files: &dyn Files,
+    folder: &RepoPath,
+    entry: &str,
+) -> anyhow::Result<TransformEffect> {
+    let Ok(component) = folder.join(entry) else {
+        return Ok(TransformEffect::BackupBlock);
+    };
     let inputs = match list_build_inputs(files, &component) {
         Ok(inputs) => inputs,
         Err(error) if error.is::<Failure>() => return Ok(TransformEffect::BackupBlock),
@@ -80,9 +96,19 @@ fn keyword_effect(text: &str) -> TransformEffect {
 /// Returns the effect of an entry in Flux's `spec.ignore` or Argo CD's `spec.ignoreDifferences`.
 pub(super) fn ignored_fields_effect(entry: &Value, target: Option<&Value>) -> TransformEffect {
     let target = target.unwrap_or(&Value::Null);
-    let list = |name: &str| entry.get(name).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
-    let ignores_backup_spec = list("paths").chain(list("jsonPointers")).any(overlaps_backup_spec)
-        || list("jqPathExpressions").any(|jq| jq.contains("backup") || !jq.trim_start_matches(".spec").contains('.'))
+    let list = |name: &str| {
+        entry
+            .get(name)
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+    };
+    let ignores_backup_spec = list("paths")
+        .chain(list("jsonPointers"))
+        .any(overlaps_backup_spec)
+        || list("jqPathExpressions")
+            .any(|jq| jq.contains("backup") || !jq.trim_start_matches(".spec").contains('.'))
         || list("managedFieldsManagers").next().is_some();
     if ignores_backup_spec && may_select_cluster(target) {
         TransformEffect::BackupBlock
@@ -99,7 +125,8 @@ pub(super) fn may_select_cluster(selector: &Value) -> bool {
 /// Returns whether a patch entry can select neither a cluster nor a Secret.
 pub(super) fn is_unrelated_patch(entry: &Value) -> bool {
     let is_unrelated = |selector: &Value| {
-        let may_select_secret = may_match(selector.get("group"), "") && may_match(selector.get("kind"), "Secret");
+        let may_select_secret =
+            may_match(selector.get("group"), "") && may_match(selector.get("kind"), "Secret");
         !may_select_cluster(selector) && !may_select_secret
     };
 
@@ -116,22 +143,33 @@ pub(super) fn is_unrelated_patch(entry: &Value) -> bool {
 fn may_match(selector: Option<&Value>, name: &str) -> bool {
     match selector.and_then(Value::as_str) {
         None | Some("") => true,
-        Some(text) if text.chars().all(|c| c.is_ascii_alphanumeric() || c == '.' || c == '-') && text != ".*" => {
+        Some(text)
+            if text
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || c == '.' || c == '-')
+                && text != ".*" =>
+        {
             text == name
         }
         // Argo CD reads these as globs, and Flux may substitute a variable.
         Some(pattern) if pattern.contains(['$', '*', '?', '{']) => true,
-        Some(pattern) => Regex::new(&format!("^(?:{pattern})$")).ok().is_none_or(|regex| regex.is_match(name)),
+        Some(pattern) => Regex::new(&format!("^(?:{pattern})$"))
+            .ok()
+            .is_none_or(|regex| regex.is_match(name)),
     }
 }
 
 /// Returns whether a JSON patch (array) or a strategic merge patch (object) may change `spec.backup`.
 fn may_change_backup_spec(patch: &Value) -> bool {
     match patch {
-        Value::Array(operations) => operations.iter().any(|operation| match changed_paths(operation) {
-            Some(paths) => paths.into_iter().any(overlaps_backup_spec),
-            None => true,
-        }),
+        Value::Array(operations) => {
+            operations
+                .iter()
+                .any(|operation| match changed_paths(operation) {
+                    Some(paths) => paths.into_iter().any(overlaps_backup_spec),
+                    None => true,
+                })
+        }
         Value::Object(fields) => match fields.get("spec") {
             _ if fields.contains_key("$patch") => true,
             None => false,
@@ -155,7 +193,8 @@ fn changed_paths(operation: &Value) -> Option<Vec<&str>> {
 /// Returns whether a JSON pointer is `/spec/backup`, a field inside it, or one of its parents.
 fn overlaps_backup_spec(pointer: &str) -> bool {
     let is_under = |path: &str, parent: &str| {
-        path.strip_prefix(parent).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        path.strip_prefix(parent)
+            .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
     is_under(pointer, BACKUP_POINTER) || is_under(BACKUP_POINTER, pointer)
 }
@@ -163,7 +202,10 @@ fn overlaps_backup_spec(pointer: &str) -> bool {
 /// Returns whether a JSON patch changes the name; a merge patch cannot, without `allowNameChange`.
 fn changes_name(patch: &Value) -> bool {
     let operations = patch.as_array().into_iter().flatten();
-    operations.filter_map(changed_paths).flatten().any(|path| ["", "/metadata", "/metadata/name"].contains(&path))
+    operations
+        .filter_map(changed_paths)
+        .flatten()
+        .any(|path| ["", "/metadata", "/metadata/name"].contains(&path))
 }
 
 #[cfg(test)]
@@ -180,16 +222,52 @@ mod tests {
         use TransformEffect::{BackupBlock, Names, Other};
         let pxc = || json!({"kind": "PerconaXtraDBCluster"});
         for (patch, target, expected) in [
-            ("- {op: replace, path: /spec/backup/pitr/enabled, value: true}", pxc(), BackupBlock),
-            ("- {op: replace, path: /spec, value: {}}", pxc(), BackupBlock),
+            (
+                "- {op: replace, path: /spec/backup/pitr/enabled, value: true}",
+                pxc(),
+                BackupBlock,
+            ),
+            (
+                "- {op: replace, path: /spec, value: {}}",
+                pxc(),
+                BackupBlock,
+            ),
             ("- {op: add, path: /spec/backupX, value: 1}", pxc(), Other),
-            ("- {op: move, path: /spec/x, from: /spec/backup/image}", pxc(), BackupBlock),
-            ("- {op: test, path: /spec/backup/image, value: x}", pxc(), Other),
-            ("- {op: replace, path: /spec/backup, value: {}}", json!({"kind": "Deployment"}), Other),
-            ("- {op: replace, path: /spec/backup, value: {}}", json!({"kind": "Percona.*"}), BackupBlock),
-            ("- {op: replace, path: /spec/backup, value: {}}", json!({"name": "x"}), BackupBlock),
-            ("- {op: replace, path: /metadata/name, value: x}", json!({"kind": "Secret"}), Names),
-            ("- {op: replace, path: /metadata/name, value: x}", json!({"kind": "Service"}), Other),
+            (
+                "- {op: move, path: /spec/x, from: /spec/backup/image}",
+                pxc(),
+                BackupBlock,
+            ),
+            (
+                "- {op: test, path: /spec/backup/image, value: x}",
+                pxc(),
+                Other,
+            ),
+            (
+                "- {op: replace, path: /spec/backup, value: {}}",
+                json!({"kind": "Deployment"}),
+                Other,
+            ),
+            (
+                "- {op: replace, path: /spec/backup, value: {}}",
+                json!({"kind": "Percona.*"}),
+                BackupBlock,
+            ),
+            (
+                "- {op: replace, path: /spec/backup, value: {}}",
+                json!({"name": "x"}),
+                BackupBlock,
+            ),
+            (
+                "- {op: replace, path: /metadata/name, value: x}",
+                json!({"kind": "Secret"}),
+                Names,
+            ),
+            (
+                "- {op: replace, path: /metadata/name, value: x}",
+                json!({"kind": "Service"}),
+                Other,
+            ),
             ("- [", pxc(), BackupBlock),
             ("- just text", pxc(), BackupBlock),
         ] {
@@ -201,10 +279,19 @@ mod tests {
     fn merge_patches_are_judged_by_kind_and_spec() {
         use TransformEffect::{BackupBlock, Names, Other};
         let merge = |patch: &str| patch_entry_effect(&json!({"patch": patch}));
-        assert_eq!(merge("kind: PerconaXtraDBCluster\nspec: {backup: {}}"), BackupBlock);
-        assert_eq!(merge("kind: PerconaXtraDBCluster\n$patch: delete"), BackupBlock);
+        assert_eq!(
+            merge("kind: PerconaXtraDBCluster\nspec: {backup: {}}"),
+            BackupBlock
+        );
+        assert_eq!(
+            merge("kind: PerconaXtraDBCluster\n$patch: delete"),
+            BackupBlock
+        );
         assert_eq!(merge("kind: PerconaXtraDBCluster\nspec: null"), BackupBlock);
-        assert_eq!(merge("kind: PerconaXtraDBCluster\nspec: {pxc: {size: 3}}"), Other);
+        assert_eq!(
+            merge("kind: PerconaXtraDBCluster\nspec: {pxc: {size: 3}}"),
+            Other
+        );
         assert_eq!(merge("kind: Deployment\nspec: {backup: {}}"), Other);
         assert_eq!(
             patch_entry_effect(
@@ -212,17 +299,29 @@ mod tests {
             ),
             Names
         );
-        assert_eq!(patch_entry_effect(&json!({"path": "patch.yaml"})), BackupBlock);
+        assert_eq!(
+            patch_entry_effect(&json!({"path": "patch.yaml"})),
+            BackupBlock
+        );
     }
 
     #[test]
     fn ignore_rule_matters_only_if_it_covers_the_backup_spec() {
         let group = "pxc.percona.com";
         let rule = json!({"group": group, "kind": "PerconaXtraDBCluster", "jsonPointers": ["/spec/backup/schedule"]});
-        assert_eq!(ignored_fields_effect(&rule, Some(&rule)), TransformEffect::BackupBlock);
+        assert_eq!(
+            ignored_fields_effect(&rule, Some(&rule)),
+            TransformEffect::BackupBlock
+        );
         let rule = json!({"group": group, "kind": "PerconaXtraDBCluster", "jqPathExpressions": [".spec.pxc.size"]});
-        assert_eq!(ignored_fields_effect(&rule, Some(&rule)), TransformEffect::Other);
+        assert_eq!(
+            ignored_fields_effect(&rule, Some(&rule)),
+            TransformEffect::Other
+        );
         let rule = json!({"group": "apps", "kind": "Deployment", "jsonPointers": ["/spec"]});
-        assert_eq!(ignored_fields_effect(&rule, Some(&rule)), TransformEffect::Other);
+        assert_eq!(
+            ignored_fields_effect(&rule, Some(&rule)),
+            TransformEffect::Other
+        );
     }
 }

@@ -33,13 +33,24 @@ impl<'a> IndexedTree<'a> {
     ///
     /// # Errors
     /// Fails when a file cannot be read.
-    pub fn read(files: &'a dyn Files, paths: &'a [(String, Entry)], remotes: &[String]) -> anyhow::Result<Self> {
+    pub fn read(
+        files: &'a dyn Files,
+        paths: &'a [(String, Entry)],
+        remotes: &[String],
+    ) -> anyhow::Result<Self> {
         let scan = TreeScan::read(files, paths)?;
         let graph = IncludeGraph::build(&scan)?;
         let owners = super::owners::find(&scan, remotes, &graph)?;
         let ignore = SourceIgnore::read(&scan)?;
         let cluster_files = scan.clusters.iter().map(|(file, _)| file.clone()).collect();
-        Ok(Self { paths, scan, graph, owners, ignore, cluster_files })
+        Ok(Self {
+            paths,
+            scan,
+            graph,
+            owners,
+            ignore,
+            cluster_files,
+        })
     }
 
     /// Returns the files of the tree.
@@ -55,7 +66,10 @@ impl<'a> IndexedTree<'a> {
         let only_folder = BTreeSet::from([folder.clone()]);
         let mut deployments = self.owners.deployments_reaching(folder, &BTreeSet::new());
         deployments.retain(|deployment| {
-            deployment.folder == *folder || !self.kustomizations_built_by(deployment, &only_folder).is_empty()
+            deployment.folder == *folder
+                || !self
+                    .kustomizations_built_by(deployment, &only_folder)
+                    .is_empty()
         });
         // Put an owner with `forced_plain_by` first, because the error about that field names the first owner.
         deployments.sort_by_key(|deployment| deployment.claim.forced_plain_by.is_none());
@@ -80,11 +94,16 @@ impl<'a> IndexedTree<'a> {
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn discover(&self) -> anyhow::Result<RepoDiscovery> {
-        let (roots, mut findings) = RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
+        let (roots, mut findings) =
+            RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
         if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
             findings.extend(self.owners.findings());
         }
-        Ok(RepoDiscovery { roots, findings, incidents: find_incident_files(self.scan.files, self.paths)? })
+        Ok(RepoDiscovery {
+            roots,
+            findings,
+            incidents: find_incident_files(self.scan.files, self.paths)?,
+        })
     }
 
     /// Returns every root that a controller deploys or that contains a cluster.
@@ -113,28 +132,50 @@ impl<'a> IndexedTree<'a> {
     /// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization nor a cluster.
     pub fn root_at(&self, path: &RepoPath) -> anyhow::Result<Root> {
         let files = self.scan.files;
-        let Some(ResolvedPath { real, kind: PathKind::Folder, .. }) = resolve(files, path)? else {
+        let Some(ResolvedPath {
+            real,
+            kind: PathKind::Folder,
+            ..
+        }) = resolve(files, path)?
+        else {
             return Err(refused(format!("no folder `{path}` in the tree"))
                 .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME")))
                 .into());
         };
         let kustomization = kustomization::find_in_folder(files, &real)?;
         let mut root = Root::new(real, kustomization);
-        for deployment in self.owners.deployments_reaching(&root.path, &BTreeSet::new()) {
+        for deployment in self
+            .owners
+            .deployments_reaching(&root.path, &BTreeSet::new())
+        {
             if deployment.folder == root.path && self.is_plain(deployment) {
                 return self.list_plain_root(&root.path);
             }
-            if !self.kustomizations_built_by(deployment, &BTreeSet::from([root.path.clone()])).is_empty() {
+            if !self
+                .kustomizations_built_by(deployment, &BTreeSet::from([root.path.clone()]))
+                .is_empty()
+            {
                 root.add_owner(deployment.owner(self.scan.files)?);
             }
         }
         if root.kustomization.is_none() && root.owner.is_none() {
             root = self.list_plain_root(&root.path)?;
-            let is_standalone = |file: &&RepoPath| file.is_in(&root.path) && self.graph.includers(file).is_empty();
-            root.cluster_manifests = self.cluster_files.iter().filter(is_standalone).cloned().collect();
+            let is_standalone =
+                |file: &&RepoPath| file.is_in(&root.path) && self.graph.includers(file).is_empty();
+            root.cluster_manifests = self
+                .cluster_files
+                .iter()
+                .filter(is_standalone)
+                .cloned()
+                .collect();
             if root.cluster_manifests.is_empty() {
-                let message = format!("`{}` has neither a kustomization nor a manifest of a cluster", root.path);
-                return Err(refused(message).hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME"))).into());
+                let message = format!(
+                    "`{}` has neither a kustomization nor a manifest of a cluster",
+                    root.path
+                );
+                return Err(refused(message)
+                    .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME")))
+                    .into());
             }
         }
         self.apply_load_restrictor(&mut root);
@@ -163,23 +204,39 @@ impl<'a> IndexedTree<'a> {
         }
         // In a plain folder, Flux builds the outermost kustomization of each subfolder.
         let is_topmost = |folder: &&RepoPath| {
-            folder.is_in(top) && plain::outermost_kustomization(folder, top, &self.graph).as_ref() == Some(*folder)
+            folder.is_in(top)
+                && plain::outermost_kustomization(folder, top, &self.graph).as_ref()
+                    == Some(*folder)
         };
-        let with_prefix =
-            kustomizations.range::<RepoPath, _>(top..).take_while(|folder| folder.as_str().starts_with(top.as_str()));
+        let with_prefix = kustomizations
+            .range::<RepoPath, _>(top..)
+            .take_while(|folder| folder.as_str().starts_with(top.as_str()));
         with_prefix.filter(is_topmost).cloned().collect()
     }
 
     /// Returns whether the controller reads the folder as plain manifests.
     pub(super) fn is_plain(&self, deployment: &Deployment) -> bool {
         let is_chart = deployment.claim.owner.controller == Controller::ArgoCd
-            && deployment.folder.join("Chart.yaml").is_ok_and(|file| self.scan.entries.contains_key(file.as_str()));
+            && deployment
+                .folder
+                .join("Chart.yaml")
+                .is_ok_and(|file| self.scan.entries.contains_key(file.as_str()));
         !deployment.is_built(&self.graph) && !is_chart
     }
 
     /// Returns those of `includers` that are not components and that no other kustomization includes.
     pub(super) fn top_level_kustomizations(&self, includers: &BTreeSet<RepoPath>) -> Vec<RepoPath> {
-        let deployable = |folder: &&RepoPath| self.graph.nodes.get(folder).is_some_and(|node| !node.is_component);
-        includers.iter().filter(|folder| !self.graph.is_included(folder)).filter(deployable).cloned().collect()
+        let deployable = |folder: &&RepoPath| {
+            self.graph
+                .nodes
+                .get(folder)
+                .is_some_and(|node| !node.is_component)
+        };
+        includers
+            .iter()
+            .filter(|folder| !self.graph.is_included(folder))
+            .filter(deployable)
+            .cloned()
+            .collect()
     }
 }

@@ -16,12 +16,14 @@ use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 
 /// The extensions or names of files, other than YAML and JSON, that can create a cluster.
-const TEMPLATE_TYPES: &str =
-    "gotmpl tpl tmpl template j2 jinja jinja2 erb in envsubst tf tftpl hcl jsonnet libsonnet cue nix sh bash Makefile";
+const TEMPLATE_TYPES: &str = "gotmpl tpl tmpl template j2 jinja jinja2 erb in envsubst tf tftpl hcl jsonnet libsonnet cue nix sh bash Makefile";
 
 /// Matches the `kind` field of a cluster in YAML, JSON, HCL and similar languages.
 static KIND_FIELD: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(&format!(r#"(?m)^[^#\n]*kind["']? *[:=] *["']?{PXC_KIND}(?-u:\b)"#)).expect("the pattern is constant")
+    Regex::new(&format!(
+        r#"(?m)^[^#\n]*kind["']? *[:=] *["']?{PXC_KIND}(?-u:\b)"#
+    ))
+    .expect("the pattern is constant")
 });
 
 /// How a cluster is created.
@@ -34,7 +36,11 @@ pub enum ClusterOrigin {
     /// A template for Helm or another tool.
     Template(RepoPath),
     /// A component that a field of a controller's object adds to a root.
-    Component { field: String, owner: String, root: RepoPath },
+    Component {
+        field: String,
+        owner: String,
+        root: RepoPath,
+    },
     /// A manifest that nothing in the repository includes or deploys.
     Manifest,
 }
@@ -58,7 +64,14 @@ pub struct UnmanagedCluster {
 impl UnmanagedCluster {
     /// Returns a cluster whose name and settings are unknown.
     pub(super) fn new(origin: ClusterOrigin, file: &RepoPath) -> Self {
-        Self { name: None, origin, file: file.clone(), settings_files: Vec::new(), backup: None, unread: Vec::new() }
+        Self {
+            name: None,
+            origin,
+            file: file.clone(),
+            settings_files: Vec::new(),
+            backup: None,
+            unread: Vec::new(),
+        }
     }
 
     /// Returns whether the selector `[ROOT:][NAMESPACE/]NAME` may refer to this cluster.
@@ -66,12 +79,17 @@ impl UnmanagedCluster {
     pub fn matches_selector(&self, text: &str) -> bool {
         let Some(name) = &self.name else { return false };
         let wanted = format!("/{}", text.rsplit(':').next().unwrap_or(text));
-        [format!("/{name}"), format!("/{name}-{}", helm::CHART)].iter().any(|name| name.ends_with(&wanted))
+        [format!("/{name}"), format!("/{name}-{}", helm::CHART)]
+            .iter()
+            .any(|name| name.ends_with(&wanted))
     }
 
     fn from_object(object: &Object, origin: ClusterOrigin, file: &RepoPath) -> Self {
         Self {
-            name: Some(qualified_name(object.id.namespace.as_deref(), &object.id.name)),
+            name: Some(qualified_name(
+                object.id.namespace.as_deref(),
+                &object.id.name,
+            )),
             backup: BackupSpec::from_value(&object.value["spec"]["backup"]).ok(),
             ..Self::new(origin, file)
         }
@@ -87,9 +105,15 @@ impl fmt::Display for UnmanagedCluster {
         match &self.origin {
             ClusterOrigin::Chart(chart) => write!(f, "the Helm chart `{chart}` in")?,
             ClusterOrigin::Values => f.write_str("the Helm values in")?,
-            ClusterOrigin::Template(template) if *template == self.file => f.write_str("the template")?,
-            ClusterOrigin::Template(template) => write!(f, "the template `{template}`, installed by")?,
-            ClusterOrigin::Component { field, owner, .. } => write!(f, "`{field}` of `{owner}` in")?,
+            ClusterOrigin::Template(template) if *template == self.file => {
+                f.write_str("the template")?
+            }
+            ClusterOrigin::Template(template) => {
+                write!(f, "the template `{template}`, installed by")?
+            }
+            ClusterOrigin::Component { field, owner, .. } => {
+                write!(f, "`{field}` of `{owner}` in")?
+            }
             ClusterOrigin::Manifest => f.write_str("the unreferenced manifest")?,
         }
         write!(f, " `{}`", self.file)?;
@@ -106,28 +130,40 @@ impl fmt::Display for UnmanagedCluster {
 }
 
 pub(super) fn qualified_name(namespace: Option<&str>, name: &str) -> String {
-    namespace.map_or_else(|| name.to_owned(), |namespace| format!("{namespace}/{name}"))
+    namespace.map_or_else(
+        || name.to_owned(),
+        |namespace| format!("{namespace}/{name}"),
+    )
 }
 
 impl IndexedTree<'_> {
     /// Returns the clusters outside `roots`.
-    pub(super) fn unmanaged_clusters(&self, roots: &[&Root]) -> anyhow::Result<Vec<UnmanagedCluster>> {
-        let in_roots: BTreeSet<&RepoPath> =
-            roots.iter().flat_map(|root| root.manifests.iter().chain(&root.cluster_manifests)).collect();
+    pub(super) fn unmanaged_clusters(
+        &self,
+        roots: &[&Root],
+    ) -> anyhow::Result<Vec<UnmanagedCluster>> {
+        let in_roots: BTreeSet<&RepoPath> = roots
+            .iter()
+            .flat_map(|root| root.manifests.iter().chain(&root.cluster_manifests))
+            .collect();
         let mut clusters = self.component_clusters()?;
         let mut sources = self.non_yaml_sources();
 
         for (file, error) in &self.scan.clusters {
-            if in_roots.contains(file) || self.graph.is_included(file) || self.graph.is_patch(file) {
+            if in_roots.contains(file) || self.graph.is_included(file) || self.graph.is_patch(file)
+            {
                 continue;
             }
             if error.is_some() || helm::chart_of_template(&self.scan, file).is_some() {
                 sources.push(file.clone());
                 continue;
             }
-            let objects = parse_objects(&read_text(self.scan.files, file)?).into_iter().filter(Object::is_cluster);
-            clusters
-                .extend(objects.map(|object| UnmanagedCluster::from_object(&object, ClusterOrigin::Manifest, file)));
+            let objects = parse_objects(&read_text(self.scan.files, file)?)
+                .into_iter()
+                .filter(Object::is_cluster);
+            clusters.extend(objects.map(|object| {
+                UnmanagedCluster::from_object(&object, ClusterOrigin::Manifest, file)
+            }));
         }
 
         let mut chart_templates = Vec::new();
@@ -139,11 +175,16 @@ impl IndexedTree<'_> {
                 if text.contains(helm::CHART) {
                     scripts.push(file);
                 }
-            } else if helm::chart_of_template(&self.scan, &file).is_some_and(|chart| charts.insert(chart)) {
+            } else if helm::chart_of_template(&self.scan, &file)
+                .is_some_and(|chart| charts.insert(chart))
+            {
                 // The values describe one cluster, so further templates of the chart have unknown settings.
                 chart_templates.push(file);
             } else {
-                clusters.push(UnmanagedCluster::new(ClusterOrigin::Template(file.clone()), &file));
+                clusters.push(UnmanagedCluster::new(
+                    ClusterOrigin::Template(file.clone()),
+                    &file,
+                ));
             }
         }
 
@@ -154,14 +195,25 @@ impl IndexedTree<'_> {
     /// Returns whether a manifest is input to a chart or to a controller's component, so that its folder is not a root.
     pub(super) fn is_rendered_elsewhere(&self, file: &RepoPath) -> bool {
         helm::chart_of_template(&self.scan, file).is_some()
-            || !self.graph.includers(file).is_disjoint(&self.owners.components)
+            || !self
+                .graph
+                .includers(file)
+                .is_disjoint(&self.owners.components)
     }
 
     fn non_yaml_sources(&self) -> Vec<RepoPath> {
         let types: BTreeSet<&str> = TEMPLATE_TYPES.split(' ').collect();
-        let files = self.scan.entries.iter().filter(|(_, entry)| matches!(entry, Entry::File { .. }));
+        let files = self
+            .scan
+            .entries
+            .iter()
+            .filter(|(_, entry)| matches!(entry, Entry::File { .. }));
         files
-            .filter(|(path, _)| path.rsplit(['.', '/']).next().is_some_and(|suffix| types.contains(suffix)))
+            .filter(|(path, _)| {
+                path.rsplit(['.', '/'])
+                    .next()
+                    .is_some_and(|suffix| types.contains(suffix))
+            })
             .filter_map(|(path, _)| RepoPath::parse(path).ok())
             .collect()
     }
@@ -173,22 +225,33 @@ impl IndexedTree<'_> {
             return Ok(clusters);
         }
 
-        let index = ResourceIndex::new(&self.graph, self.scan.clusters.iter().map(|(file, _)| file));
+        let index =
+            ResourceIndex::new(&self.graph, self.scan.clusters.iter().map(|(file, _)| file));
         let cache = Cache::default();
         for deployment in self.owners.all_deployments() {
             let owner = &deployment.claim.owner;
-            let mut components =
-                deployment.components().map(|(field, folder)| (field, index.resource_input(&folder).files));
-            let Some((field, files)) = components.find(|(_, files)| !files.is_empty()) else { continue };
+            let mut components = deployment
+                .components()
+                .map(|(field, folder)| (field, index.resource_input(&folder).files));
+            let Some((field, files)) = components.find(|(_, files)| !files.is_empty()) else {
+                continue;
+            };
 
             let root = deployment.folder.clone();
-            let origin = ClusterOrigin::Component { field: field.to_owned(), owner: owner.object.clone(), root };
-            let rendered = index.render(self.scan.files, &index.deployment_input(deployment), &cache)?;
-            for Object { mut value, .. } in rendered.objects.into_iter().filter(Object::is_cluster) {
+            let origin = ClusterOrigin::Component {
+                field: field.to_owned(),
+                owner: owner.object.clone(),
+                root,
+            };
+            let rendered =
+                index.render(self.scan.files, &index.deployment_input(deployment), &cache)?;
+            for Object { mut value, .. } in rendered.objects.into_iter().filter(Object::is_cluster)
+            {
                 if let Some(substitution) = &owner.substitutes {
                     substitution.apply(&mut value);
                 }
-                let mut cluster = UnmanagedCluster::from_object(&Object::new(value), origin.clone(), &owner.file);
+                let mut cluster =
+                    UnmanagedCluster::from_object(&Object::new(value), origin.clone(), &owner.file);
                 cluster.settings_files.extend(files.iter().cloned());
                 if !rendered.is_exact {
                     cluster.unread.push(UNAPPLIED_PATCHES.to_owned());
@@ -203,5 +266,7 @@ impl IndexedTree<'_> {
 /// Returns whether a template defines a cluster, and not just the CRD.
 fn defines_cluster(text: &str) -> bool {
     text.contains(PXC_KIND)
-        && text.split("\n---").any(|part| KIND_FIELD.is_match(part) && !part.contains("CustomResourceDefinition"))
+        && text
+            .split("\n---")
+            .any(|part| KIND_FIELD.is_match(part) && !part.contains("CustomResourceDefinition"))
 }

@@ -15,19 +15,32 @@ pub(super) fn resolve_variables(
     entry_point: &RepoPath,
     objects: &mut ConfigObjects<'_>,
 ) -> anyhow::Result<()> {
-    let Some(substitution) = &mut owner.substitutes else { return Ok(()) };
+    let Some(substitution) = &mut owner.substitutes else {
+        return Ok(());
+    };
     let namespace = owner.manifest["metadata"]["namespace"].as_str();
     let inline = std::mem::take(&mut substitution.variables);
 
     for source in std::mem::take(&mut substitution.sources) {
         let (kind, name) = source.split_once('/').unwrap_or_default();
-        let reference = ConfigReference { kind, name, namespace, file: &owner.file, entry_point };
+        let reference = ConfigReference {
+            kind,
+            name,
+            namespace,
+            file: &owner.file,
+            entry_point,
+        };
         let object = objects.find(&reference)?.map(|(_, object)| object);
-        let data = object.into_iter().flat_map(|object| ["data", "stringData"].map(|field| &object.value[field]));
+        let data = object
+            .into_iter()
+            .flat_map(|object| ["data", "stringData"].map(|field| &object.value[field]));
         let data = data.filter_map(Value::as_object).flatten();
 
-        if object.is_some_and(|object| object.id.kind == "ConfigMap" && object.value.get("sops").is_none()) {
-            let variables = data.filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))));
+        if object.is_some_and(|object| {
+            object.id.kind == "ConfigMap" && object.value.get("sops").is_none()
+        }) {
+            let variables = data
+                .filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))));
             substitution.variables.extend(variables);
         } else {
             // The source is secret, encrypted or missing. Its keys override earlier values with unknown ones.

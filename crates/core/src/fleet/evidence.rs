@@ -20,7 +20,10 @@ pub(super) struct ClusterFingerprint {
 
 impl ClusterFingerprint {
     pub(super) fn new(root: &Root, cluster: &Cluster) -> Self {
-        Self { locations: locations(&cluster.backup), owners: root.owners().cloned().collect() }
+        Self {
+            locations: locations(&cluster.backup),
+            owners: root.owners().cloned().collect(),
+        }
     }
 }
 
@@ -39,14 +42,24 @@ pub(super) struct IdentityEvidence<'a> {
 
 impl<'a> IdentityEvidence<'a> {
     pub(super) fn new(facts: ServerFacts<'a>) -> Self {
-        let locations = facts.cluster.backup().as_ref().map(locations).unwrap_or_default();
+        let locations = facts
+            .cluster
+            .backup()
+            .as_ref()
+            .map(locations)
+            .unwrap_or_default();
         Self { facts, locations }
     }
 
     /// Returns `Greater` if the live object is `first`, `Less` if it is `second`, and `Equal` if it could be either.
-    pub(super) fn compare(&self, first: &ClusterFingerprint, second: &ClusterFingerprint) -> Ordering {
-        let by_location =
-            self.has_distinctive_location(first, second).cmp(&self.has_distinctive_location(second, first));
+    pub(super) fn compare(
+        &self,
+        first: &ClusterFingerprint,
+        second: &ClusterFingerprint,
+    ) -> Ordering {
+        let by_location = self
+            .has_distinctive_location(first, second)
+            .cmp(&self.has_distinctive_location(second, first));
         by_location.then_with(|| self.ownership(first).cmp(&self.ownership(second)))
     }
 
@@ -59,12 +72,24 @@ impl<'a> IdentityEvidence<'a> {
     }
 
     /// Returns whether the live object has a location that `cluster` has and `other` lacks.
-    fn has_distinctive_location(&self, cluster: &ClusterFingerprint, other: &ClusterFingerprint) -> bool {
-        cluster.locations.difference(&other.locations).any(|location| self.locations.contains(location))
+    fn has_distinctive_location(
+        &self,
+        cluster: &ClusterFingerprint,
+        other: &ClusterFingerprint,
+    ) -> bool {
+        cluster
+            .locations
+            .difference(&other.locations)
+            .any(|location| self.locations.contains(location))
     }
 
     fn ownership(&self, cluster: &ClusterFingerprint) -> Ownership {
-        cluster.owners.iter().map(|owner| self.ownership_by(owner)).max().unwrap_or(Ownership::Unknown)
+        cluster
+            .owners
+            .iter()
+            .map(|owner| self.ownership_by(owner))
+            .max()
+            .unwrap_or(Ownership::Unknown)
     }
 
     fn ownership_by(&self, owner: &Owner) -> Ownership {
@@ -87,7 +112,8 @@ impl<'a> IdentityEvidence<'a> {
             Controller::Flux => metadata["labels"]["kustomize.toolkit.fluxcd.io/name"].as_str(),
             Controller::ArgoCd => {
                 // The format is `[NAMESPACE_]APPLICATION:GROUP/KIND:NAMESPACE/NAME`.
-                let tracking_id = metadata["annotations"]["argocd.argoproj.io/tracking-id"].as_str()?;
+                let tracking_id =
+                    metadata["annotations"]["argocd.argoproj.io/tracking-id"].as_str()?;
                 tracking_id.split(':').next()?.rsplit('_').next()
             }
         }
@@ -96,5 +122,9 @@ impl<'a> IdentityEvidence<'a> {
 
 /// Returns `ENDPOINT/BUCKET/PREFIX` of each storage, except those with an unresolved Flux variable.
 fn locations(backup: &BackupSpec) -> BTreeSet<String> {
-    backup.storages.values().filter_map(Storage::resolved_location).collect()
+    backup
+        .storages
+        .values()
+        .filter_map(Storage::resolved_location)
+        .collect()
 }

@@ -63,13 +63,19 @@ impl IdentityMismatch {
         let name = id.namespaced_name();
         let message = match self {
             Self::OtherContext(context) => {
-                let message = format!("leeward.yaml says that `{id}` runs in context `{context}`, not in {server}");
+                let message = format!(
+                    "leeward.yaml says that `{id}` runs in context `{context}`, not in {server}"
+                );
                 return refused(message).hint(Hint::flag("--context", context));
             }
             Self::OtherCluster(other) => format!("`{name}` in {server} is `{other}`, not `{id}`"),
-            Self::Ambiguous(other) => format!("cannot tell whether `{name}` in {server} is `{id}` or `{other}`"),
+            Self::Ambiguous(other) => {
+                format!("cannot tell whether `{name}` in {server} is `{id}` or `{other}`")
+            }
             Self::OtherStorages => {
-                format!("cannot tell whether `{name}` in {server} is `{id}`: its storages differ from those in Git")
+                format!(
+                    "cannot tell whether `{name}` in {server} is `{id}`: its storages differ from those in Git"
+                )
             }
         };
 
@@ -86,7 +92,10 @@ pub fn context_hint(id: &ClusterId) -> String {
 impl Fleet {
     /// Returns a fleet without clusters.
     pub fn new(config: Config) -> Self {
-        Self { config, ..Self::default() }
+        Self {
+            config,
+            ..Self::default()
+        }
     }
 
     /// Adds the clusters that a root builds.
@@ -122,16 +131,26 @@ impl Fleet {
 
     /// Returns the Flux and Argo CD objects that help to tell `id` from clusters with the same name.
     pub fn controller_objects(&self, id: &ClusterId) -> BTreeSet<ObjectId> {
-        let Some(fingerprint) = self.fingerprint(id) else { return BTreeSet::new() };
+        let Some(fingerprint) = self.fingerprint(id) else {
+            return BTreeSet::new();
+        };
         if !self.has_name_clash(id) {
             return BTreeSet::new();
         }
 
-        fingerprint.owners.iter().map(|owner| Object::new(owner.manifest.clone()).id).collect()
+        fingerprint
+            .owners
+            .iter()
+            .map(|owner| Object::new(owner.manifest.clone()).id)
+            .collect()
     }
 
     /// Checks that `leeward.yaml` does not give the cluster a context other than `context`.
-    pub fn check_context(&self, id: &ClusterId, context: Option<&str>) -> Result<(), IdentityMismatch> {
+    pub fn check_context(
+        &self,
+        id: &ClusterId,
+        context: Option<&str>,
+    ) -> Result<(), IdentityMismatch> {
         match self.config.conflicting_context(id, context) {
             Some(configured) => Err(IdentityMismatch::OtherContext(configured.to_owned())),
             None => Ok(()),
@@ -141,13 +160,18 @@ impl Fleet {
     /// Checks that a live object with the cluster's namespace and name is that cluster.
     ///
     /// Evidence from the live object outranks a configured context, which may be a mistake.
-    pub fn check_identity(&self, id: &ClusterId, facts: ServerFacts<'_>) -> Result<(), IdentityMismatch> {
+    pub fn check_identity(
+        &self,
+        id: &ClusterId,
+        facts: ServerFacts<'_>,
+    ) -> Result<(), IdentityMismatch> {
         self.check_context(id, facts.context)?;
 
         let unbuilt = ClusterFingerprint::default();
         let fingerprint = self.fingerprint(id).unwrap_or(&unbuilt);
         let evidence = IdentityEvidence::new(facts);
-        let is_configured_here = |id| facts.context.is_some() && self.config.context(id) == facts.context;
+        let is_configured_here =
+            |id| facts.context.is_some() && self.config.context(id) == facts.context;
         let is_configured = is_configured_here(id);
 
         let mut ambiguous = None;
@@ -193,7 +217,11 @@ impl Fleet {
     ) -> impl Iterator<Item = (&'a ClusterId, &'a ClusterFingerprint)> {
         let group = self.by_name.get(&id.name).into_iter().flatten();
         group.filter(move |(other, _)| {
-            other.root != id.root && id.namespace.as_deref().is_none_or(|namespace| other.may_be_in(namespace))
+            other.root != id.root
+                && id
+                    .namespace
+                    .as_deref()
+                    .is_none_or(|namespace| other.may_be_in(namespace))
         })
     }
 }

@@ -111,7 +111,9 @@ fn step_after_merge(state: IncidentState, evidence: BackupEvidence) -> NextStep 
     }
 
     match evidence {
-        BackupEvidence::Unknown if after_backup == NextStep::Propose(Resume) => NextStep::TakeTestBackup,
+        BackupEvidence::Unknown if after_backup == NextStep::Propose(Resume) => {
+            NextStep::TakeTestBackup
+        }
         BackupEvidence::Unknown => NextStep::Verify,
         BackupEvidence::OnCurrentStorage => after_backup,
         BackupEvidence::OnOriginalStorage => NextStep::Propose(Failback),
@@ -119,7 +121,10 @@ fn step_after_merge(state: IncidentState, evidence: BackupEvidence) -> NextStep 
 }
 
 /// Returns the step that follows a stage once a backup has shown that it works.
-#[expect(clippy::match_same_arms, reason = "each arm is one transition of the diagram")]
+#[expect(
+    clippy::match_same_arms,
+    reason = "each arm is one transition of the diagram"
+)]
 fn step_after_backup(state: IncidentState) -> NextStep {
     match (state.stage, state.action) {
         (Protect, Move) => NextStep::Propose(Resume),
@@ -127,7 +132,9 @@ fn step_after_backup(state: IncidentState) -> NextStep {
         (Protect | Resume, Failover | Buffer) => NextStep::AwaitOriginalStorage,
         (Protect | Resume, Rotate) | (Resume, Move) => NextStep::Propose(Cleanup),
         // A second failback turns point-in-time recovery back on.
-        (Failback, Failover | Buffer | Rotate | Move) if state.is_pitr_paused => NextStep::Propose(Failback),
+        (Failback, Failover | Buffer | Rotate | Move) if state.is_pitr_paused => {
+            NextStep::Propose(Failback)
+        }
         (Failback, Failover | Buffer | Rotate | Move) => NextStep::Propose(Cleanup),
         (Cleanup, Failover | Buffer | Rotate | Move) => NextStep::Done,
     }

@@ -30,14 +30,21 @@ impl IncidentState {
             (Protect, Move) | (Resume | Cleanup, Failover | Buffer | Rotate | Move) => false,
         };
 
-        Self { action: incident.action, stage, is_pitr_paused }
+        Self {
+            action: incident.action,
+            stage,
+            is_pitr_paused,
+        }
     }
 
     /// Returns the two numbers of "step 1 of 2". A recovery and its failback are counted separately.
     pub fn step_and_total(self) -> (u8, u8) {
         if self.stage == Resume {
             (2, 2)
-        } else if matches!(step_after_backup(self), NextStep::Propose(Resume | Failback)) {
+        } else if matches!(
+            step_after_backup(self),
+            NextStep::Propose(Resume | Failback)
+        ) {
             (1, 2)
         } else {
             (1, 1)

@@ -27,7 +27,11 @@ pub(crate) fn reachable_states() -> Vec<IncidentState> {
                 (Protect, Move) | (Resume | Cleanup, _) => &[false],
                 (Protect | Failback, _) => &[true, false],
             };
-            states.extend(pitr_cases.iter().map(|&is_pitr_paused| IncidentState { action, stage, is_pitr_paused }));
+            states.extend(pitr_cases.iter().map(|&is_pitr_paused| IncidentState {
+                action,
+                stage,
+                is_pitr_paused,
+            }));
         }
     }
 
@@ -35,8 +39,16 @@ pub(crate) fn reachable_states() -> Vec<IncidentState> {
 }
 
 pub(crate) fn describe_state(state: IncidentState) -> String {
-    let pitr = if state.is_pitr_paused { ", point-in-time recovery paused" } else { "" };
-    format!("{} at stage {}{pitr}", state.action.as_str(), state.stage.as_str())
+    let pitr = if state.is_pitr_paused {
+        ", point-in-time recovery paused"
+    } else {
+        ""
+    };
+    format!(
+        "{} at stage {}{pitr}",
+        state.action.as_str(),
+        state.stage.as_str()
+    )
 }
 
 #[test]
@@ -58,15 +70,25 @@ fn transition_table() {
 fn no_stage_is_proposed_without_a_successful_backup() {
     for state in reachable_states() {
         let step = next_step(state, Rollout::Merged(BackupEvidence::Unknown));
-        assert!(!matches!(step, NextStep::Propose(_) | NextStep::AwaitOriginalStorage), "{state:?}");
+        assert!(
+            !matches!(step, NextStep::Propose(_) | NextStep::AwaitOriginalStorage),
+            "{state:?}"
+        );
     }
 }
 
 #[test]
 fn cleanup_waits_for_point_in_time_recovery() {
-    for state in reachable_states().into_iter().filter(|state| state.is_pitr_paused) {
+    for state in reachable_states()
+        .into_iter()
+        .filter(|state| state.is_pitr_paused)
+    {
         for rollout in ROLLOUTS {
-            assert_ne!(next_step(state, rollout), NextStep::Propose(Cleanup), "{state:?}");
+            assert_ne!(
+                next_step(state, rollout),
+                NextStep::Propose(Cleanup),
+                "{state:?}"
+            );
         }
     }
 }
@@ -74,7 +96,11 @@ fn cleanup_waits_for_point_in_time_recovery() {
 #[test]
 fn only_a_cleanup_is_undone_by_a_revert() {
     for state in reachable_states() {
-        assert_eq!(undo(state, VERIFIED) == Undo::Revert, state.stage == Cleanup, "{state:?}");
+        assert_eq!(
+            undo(state, VERIFIED) == Undo::Revert,
+            state.stage == Cleanup,
+            "{state:?}"
+        );
     }
 }
 

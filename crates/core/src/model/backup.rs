@@ -67,7 +67,9 @@ impl BackupSpec {
 
     /// Returns the schedules that write to a storage.
     pub fn schedules_on<'a>(&'a self, storage: &'a str) -> impl Iterator<Item = &'a Schedule> {
-        self.schedules.iter().filter(move |schedule| schedule.storage == storage)
+        self.schedules
+            .iter()
+            .filter(move |schedule| schedule.storage == storage)
     }
 
     /// Returns whether a schedule or the binlog collector writes to `storage`.
@@ -77,12 +79,19 @@ impl BackupSpec {
 
     /// Returns the storage for binlogs if PITR is enabled.
     pub fn active_pitr_storage(&self) -> Option<&str> {
-        if self.pitr.enabled { self.pitr.storage.as_deref() } else { None }
+        if self.pitr.enabled {
+            self.pitr.storage.as_deref()
+        } else {
+            None
+        }
     }
 
     /// Returns `allowParallel`, which defaults to true (docs/operator.md 1).
     pub fn allows_parallel(&self) -> bool {
-        self.value.get("allowParallel").and_then(Value::as_bool).unwrap_or(true)
+        self.value
+            .get("allowParallel")
+            .and_then(Value::as_bool)
+            .unwrap_or(true)
     }
 }
 
@@ -92,8 +101,13 @@ impl Schedule {
     pub fn retention(&self) -> (Option<u64>, bool) {
         let retention = &self.value["retention"];
         let (count, deletes_data) = if retention.is_object() {
-            let is_count = retention["type"].as_str().is_none_or(|kind| kind == "count");
-            (retention["count"].as_u64().filter(|_| is_count), retention["deleteFromStorage"].as_bool().unwrap_or(true))
+            let is_count = retention["type"]
+                .as_str()
+                .is_none_or(|kind| kind == "count");
+            (
+                retention["count"].as_u64().filter(|_| is_count),
+                retention["deleteFromStorage"].as_bool().unwrap_or(true),
+            )
         } else {
             (self.value["keep"].as_u64(), true)
         };
@@ -107,34 +121,60 @@ impl PitrSpec {
     /// This makes the operator panic, unless `resources` is empty (docs/operator.md 1).
     pub fn lacks_memory(&self) -> bool {
         let sections = ["requests", "limits"].map(|part| self.value["resources"][part].as_object());
-        let resources = || sections.into_iter().flatten().flatten().filter(|(_, value)| !value.is_null());
-        self.enabled && resources().next().is_some() && resources().all(|(resource, _)| resource != "memory")
+        let resources = || {
+            sections
+                .into_iter()
+                .flatten()
+                .flatten()
+                .filter(|(_, value)| !value.is_null())
+        };
+        self.enabled
+            && resources().next().is_some()
+            && resources().all(|(resource, _)| resource != "memory")
     }
 }
 
 impl Storage {
     /// Returns the storage type: `s3`, `azure`, `filesystem`.
     pub fn kind(&self) -> &str {
-        self.value.get("type").and_then(Value::as_str).unwrap_or_default()
+        self.value
+            .get("type")
+            .and_then(Value::as_str)
+            .unwrap_or_default()
     }
 
     /// Returns a non-empty string field of the `s3` or `azure` block.
     pub fn string_field(&self, field: &str) -> Option<&str> {
-        self.value.get(self.kind())?.get(field)?.as_str().filter(|text| !text.is_empty())
+        self.value
+            .get(self.kind())?
+            .get(field)?
+            .as_str()
+            .filter(|text| !text.is_empty())
     }
 
     /// Returns `endpointUrl` without a path, and `bucket[/prefix]` without `s3.prefix`. With `forcePathStyle`, a path in the URL
     /// replaces `bucket` (docs/operator.md 12.24).
     pub fn url_and_bucket(&self) -> (Option<&str>, Option<&str>) {
         let url = self.string_field("endpointUrl");
-        let bucket = self.string_field(if self.kind() == "azure" { "container" } else { "bucket" });
+        let bucket = self.string_field(if self.kind() == "azure" {
+            "container"
+        } else {
+            "bucket"
+        });
         let is_path_style = self.value.pointer("/s3/forcePathStyle") == Some(&Value::Bool(true));
-        let (Some(url), true) = (url, is_path_style) else { return (url, bucket) };
+        let (Some(url), true) = (url, is_path_style) else {
+            return (url, bucket);
+        };
 
         let host_start = url.find("://").map_or(0, |index| index + 3);
-        let path_start = url[host_start..].find('/').map_or(url.len(), |index| host_start + index);
+        let path_start = url[host_start..]
+            .find('/')
+            .map_or(url.len(), |index| host_start + index);
         let path = url[path_start..].trim_matches('/');
-        (Some(&url[..path_start]), if path.is_empty() { bucket } else { Some(path) })
+        (
+            Some(&url[..path_start]),
+            if path.is_empty() { bucket } else { Some(path) },
+        )
     }
 
     /// Returns the bucket or container without a prefix.
@@ -144,9 +184,17 @@ impl Storage {
 
     /// Returns the bucket or container, and the prefix. The prefix can be in `bucket`, in `prefix` or split over both.
     pub fn bucket_and_prefix(&self) -> (String, String) {
-        let bucket_path = self.url_and_bucket().1.unwrap_or_default().trim_matches('/');
+        let bucket_path = self
+            .url_and_bucket()
+            .1
+            .unwrap_or_default()
+            .trim_matches('/');
         let (bucket, inline_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
-        let parts = [inline_prefix, self.string_field("prefix").unwrap_or_default()].map(|part| part.trim_matches('/'));
+        let parts = [
+            inline_prefix,
+            self.string_field("prefix").unwrap_or_default(),
+        ]
+        .map(|part| part.trim_matches('/'));
         let prefix: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
         (bucket.to_owned(), prefix.join("/"))
     }
@@ -155,9 +203,10 @@ impl Storage {
     /// fail together.
     pub fn endpoint(&self) -> String {
         match (self.kind(), self.url_and_bucket().0) {
-            ("s3", url) => {
-                canonical_endpoint_in_region(url.unwrap_or("https://s3.amazonaws.com"), self.string_field("region"))
-            }
+            ("s3", url) => canonical_endpoint_in_region(
+                url.unwrap_or("https://s3.amazonaws.com"),
+                self.string_field("region"),
+            ),
             (_, Some(url)) => canonical_endpoint(url),
             (kind, None) => format!("{kind}:{}", self.name),
         }
@@ -173,7 +222,10 @@ impl Storage {
     /// Returns whether the storage has a bucket, a container or a volume claim.
     pub fn has_location(&self) -> bool {
         match self.kind() {
-            "filesystem" => self.value.pointer("/volume/persistentVolumeClaim").is_some(),
+            "filesystem" => self
+                .value
+                .pointer("/volume/persistentVolumeClaim")
+                .is_some(),
             _ => self.location().is_some(),
         }
     }
@@ -185,7 +237,9 @@ impl Storage {
 
     /// Returns whether `endpointUrl` has a variable or a template expression, so that it could be any endpoint.
     pub fn has_unresolved_endpoint(&self) -> bool {
-        self.value[self.kind()]["endpointUrl"].to_string().contains(['$', '{'])
+        self.value[self.kind()]["endpointUrl"]
+            .to_string()
+            .contains(['$', '{'])
     }
 
     pub fn credentials_secret(&self) -> Option<&str> {
@@ -194,28 +248,54 @@ impl Storage {
 
     /// Returns whether TLS certificates are verified; the operator's default is to verify.
     pub fn verifies_tls(&self) -> bool {
-        self.value.get("verifyTLS").and_then(Value::as_bool).unwrap_or(true)
+        self.value
+            .get("verifyTLS")
+            .and_then(Value::as_bool)
+            .unwrap_or(true)
     }
 }
 
 fn parse_storages(value: &Value) -> Result<BTreeMap<String, Storage>, Failure> {
-    let Some(entries) = non_null_field(value, "storages") else { return Ok(BTreeMap::new()) };
-    let entries = entries.as_object().ok_or_else(|| refused("`storages` of the backup block is not a mapping"))?;
-    let storage =
-        |(name, value): (&String, &Value)| (name.clone(), Storage { name: name.clone(), value: value.clone() });
+    let Some(entries) = non_null_field(value, "storages") else {
+        return Ok(BTreeMap::new());
+    };
+    let entries = entries
+        .as_object()
+        .ok_or_else(|| refused("`storages` of the backup block is not a mapping"))?;
+    let storage = |(name, value): (&String, &Value)| {
+        (
+            name.clone(),
+            Storage {
+                name: name.clone(),
+                value: value.clone(),
+            },
+        )
+    };
     Ok(entries.iter().map(storage).collect())
 }
 
 fn parse_schedules(value: &Value) -> Result<Vec<Schedule>, Failure> {
-    let Some(entries) = non_null_field(value, "schedule") else { return Ok(Vec::new()) };
-    let entries = entries.as_array().ok_or_else(|| refused("`schedule` of the backup block is not a list"))?;
-    entries.iter().enumerate().map(|(index, value)| parse_schedule(index, value)).collect()
+    let Some(entries) = non_null_field(value, "schedule") else {
+        return Ok(Vec::new());
+    };
+    let entries = entries
+        .as_array()
+        .ok_or_else(|| refused("`schedule` of the backup block is not a list"))?;
+    entries
+        .iter()
+        .enumerate()
+        .map(|(index, value)| parse_schedule(index, value))
+        .collect()
 }
 
 fn parse_schedule(index: usize, value: &Value) -> Result<Schedule, Failure> {
     let required_string = |field: &str| {
         let text = value.get(field).and_then(Value::as_str).map(str::to_owned);
-        text.ok_or_else(|| refused(format!("`schedule/{index}/{field}` of the backup block is missing or not a text")))
+        text.ok_or_else(|| {
+            refused(format!(
+                "`schedule/{index}/{field}` of the backup block is missing or not a text"
+            ))
+        })
     };
     Ok(Schedule {
         name: required_string("name")?,
@@ -226,14 +306,28 @@ fn parse_schedule(index: usize, value: &Value) -> Result<Schedule, Failure> {
 }
 
 fn parse_pitr(value: &Value) -> Result<PitrSpec, Failure> {
-    let Some(value) = non_null_field(value, "pitr") else { return Ok(PitrSpec::default()) };
+    let Some(value) = non_null_field(value, "pitr") else {
+        return Ok(PitrSpec::default());
+    };
     let enabled = match value.get("enabled") {
         None | Some(Value::Null) => false,
         Some(Value::Bool(enabled)) => *enabled,
-        Some(_) => return Err(refused("`pitr/enabled` of the backup block is not true or false")),
+        Some(_) => {
+            return Err(refused(
+                "`pitr/enabled` of the backup block is not true or false",
+            ));
+        }
     };
-    let storage = value.get("storageName").and_then(Value::as_str).filter(|name| !name.is_empty()).map(str::to_owned);
-    Ok(PitrSpec { enabled, storage, value: value.clone() })
+    let storage = value
+        .get("storageName")
+        .and_then(Value::as_str)
+        .filter(|name| !name.is_empty())
+        .map(str::to_owned);
+    Ok(PitrSpec {
+        enabled,
+        storage,
+        value: value.clone(),
+    })
 }
 
 fn non_null_field<'a>(value: &'a Value, field: &str) -> Option<&'a Value> {
@@ -248,7 +342,13 @@ mod tests {
 
     #[test]
     fn all_spellings_of_a_storage_have_the_same_location() {
-        let location = |s3: Value| Storage { name: "a".to_owned(), value: json!({"type": "s3", "s3": s3}) }.location();
+        let location = |s3: Value| {
+            Storage {
+                name: "a".to_owned(),
+                value: json!({"type": "s3", "s3": s3}),
+            }
+            .location()
+        };
         let minio = "https://minio.a.example";
         for s3 in [
             json!({"endpointUrl": minio, "bucket": "b/c1"}),
@@ -257,7 +357,11 @@ mod tests {
             json!({"endpointUrl": format!("{minio}/b"), "forcePathStyle": true, "bucket": "ignored", "prefix": "c1"}),
             json!({"endpointUrl": minio, "forcePathStyle": true, "bucket": "b/c1"}),
         ] {
-            assert_eq!(location(s3.clone()).as_deref(), Some("minio.a.example:443/b/c1"), "{s3}");
+            assert_eq!(
+                location(s3.clone()).as_deref(),
+                Some("minio.a.example:443/b/c1"),
+                "{s3}"
+            );
         }
         let amazon = json!({"bucket": "b", "region": "eu-west-1"});
         let mut global = amazon.clone();
@@ -270,14 +374,36 @@ mod tests {
     fn retention_is_read_as_the_operator_reads_it() {
         for (value, expected) in [
             (json!({"keep": 3}), (Some(3), true)),
-            (json!({"keep": 3, "retention": {"type": "count", "count": 5}}), (Some(5), true)),
-            (json!({"retention": {"count": 5, "deleteFromStorage": false}}), (Some(5), false)),
-            (json!({"retention": {"type": "count", "count": 0}}), (None, false)),
-            (json!({"retention": {"type": "age", "count": 4}}), (None, false)),
+            (
+                json!({"keep": 3, "retention": {"type": "count", "count": 5}}),
+                (Some(5), true),
+            ),
+            (
+                json!({"retention": {"count": 5, "deleteFromStorage": false}}),
+                (Some(5), false),
+            ),
+            (
+                json!({"retention": {"type": "count", "count": 0}}),
+                (None, false),
+            ),
+            (
+                json!({"retention": {"type": "age", "count": 4}}),
+                (None, false),
+            ),
             (json!({}), (None, false)),
         ] {
             let [name, cron, storage] = ["daily", "0 3 * * *", "a"].map(str::to_owned);
-            assert_eq!(Schedule { name, cron, storage, value: value.clone() }.retention(), expected, "{value}");
+            assert_eq!(
+                Schedule {
+                    name,
+                    cron,
+                    storage,
+                    value: value.clone()
+                }
+                .retention(),
+                expected,
+                "{value}"
+            );
         }
     }
 }

@@ -14,8 +14,10 @@ const SECONDS_PER_DAY: u64 = 86_400;
 /// The option file groups that the server reads, in addition to versioned ones such as `mysqld-8.0`.
 const SERVER_GROUPS: [&str; 2] = ["mysqld", "server"];
 /// Options that turn off purging regardless of the expiry.
-const DISABLE_PURGE_OPTIONS: [&str; 2] =
-    ["skip_binlog_expire_logs_auto_purge", "disable_binlog_expire_logs_auto_purge"];
+const DISABLE_PURGE_OPTIONS: [&str; 2] = [
+    "skip_binlog_expire_logs_auto_purge",
+    "disable_binlog_expire_logs_auto_purge",
+];
 
 /// How long binlogs are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -44,12 +46,17 @@ pub enum ExpiryFrom {
 impl BinlogExpiry {
     /// Returns an expiry that the user supplied. Zero means never.
     pub fn from_user(seconds: u64) -> Self {
-        Self { seconds: Some(seconds).filter(|seconds| *seconds > 0), from: ExpiryFrom::User }
+        Self {
+            seconds: Some(seconds).filter(|seconds| *seconds > 0),
+            from: ExpiryFrom::User,
+        }
     }
 
     /// Returns the expiry in days if it is shorter than the default of `MySQL` 8.
     pub fn days_if_below_default(&self) -> Option<u64> {
-        self.seconds.filter(|seconds| *seconds < DEFAULT_SECONDS).map(|seconds| seconds / SECONDS_PER_DAY)
+        self.seconds
+            .filter(|seconds| *seconds < DEFAULT_SECONDS)
+            .map(|seconds| seconds / SECONDS_PER_DAY)
     }
 
     /// Reads the expiry from a `PerconaXtraDBCluster`.
@@ -58,32 +65,53 @@ impl BinlogExpiry {
         let options = parse_server_options(pxc["configuration"].as_str().unwrap_or_default());
         let is_mysql_57 = is_mysql_57_image(pxc["image"].as_str().unwrap_or_default());
         let number = |name: &str| options.get(name).and_then(|value| parse_number(value));
-        let is_purge_disabled = options.get("binlog_expire_logs_auto_purge").is_some_and(|value| is_off(value))
-            || DISABLE_PURGE_OPTIONS.iter().any(|name| options.contains_key(*name));
+        let is_purge_disabled = options
+            .get("binlog_expire_logs_auto_purge")
+            .is_some_and(|value| is_off(value))
+            || DISABLE_PURGE_OPTIONS
+                .iter()
+                .any(|name| options.contains_key(*name));
         let configured = |seconds: u64| Self {
             seconds: Some(seconds).filter(|seconds| *seconds > 0 && !is_purge_disabled),
             from: ExpiryFrom::Configuration,
         };
         let days = number("expire_logs_days").map(|days| days.saturating_mul(SECONDS_PER_DAY));
         // MySQL 5.7 only has the option in days.
-        let seconds = if is_mysql_57 { None } else { number("binlog_expire_logs_seconds") };
+        let seconds = if is_mysql_57 {
+            None
+        } else {
+            number("binlog_expire_logs_seconds")
+        };
         match (seconds, days) {
             // If both are set, the seconds take precedence unless they are zero.
             (Some(0), Some(days)) => configured(days),
             (Some(seconds), _) => configured(seconds),
             (None, Some(days)) if days > 0 || is_mysql_57 => configured(days),
-            _ if is_purge_disabled => Self { seconds: None, from: ExpiryFrom::Configuration },
-            _ if is_mysql_57 => Self { seconds: None, from: ExpiryFrom::Default57 },
-            _ => Self { seconds: Some(DEFAULT_SECONDS), from: ExpiryFrom::Default8 },
+            _ if is_purge_disabled => Self {
+                seconds: None,
+                from: ExpiryFrom::Configuration,
+            },
+            _ if is_mysql_57 => Self {
+                seconds: None,
+                from: ExpiryFrom::Default57,
+            },
+            _ => Self {
+                seconds: Some(DEFAULT_SECONDS),
+                from: ExpiryFrom::Default8,
+            },
         }
     }
 }
 
 pub(super) fn is_mysql_57_image(image: &str) -> bool {
     let name = image.split('@').next().unwrap_or_default();
-    let tag = name.rsplit_once(':').map(|(_, tag)| tag).filter(|tag| !tag.contains('/'));
+    let tag = name
+        .rsplit_once(':')
+        .map(|(_, tag)| tag)
+        .filter(|tag| !tag.contains('/'));
     tag.is_some_and(|tag| {
-        tag.split(|c: char| !c.is_ascii_digit() && c != '.').any(|part| part == "5.7" || part.starts_with("5.7."))
+        tag.split(|c: char| !c.is_ascii_digit() && c != '.')
+            .any(|part| part == "5.7" || part.starts_with("5.7."))
     })
 }
 
@@ -92,8 +120,13 @@ fn parse_server_options(text: &str) -> BTreeMap<String, &str> {
     let mut options = BTreeMap::new();
     let mut is_server_group = false;
     for line in text.lines().map(str::trim) {
-        if let Some(group) = line.strip_prefix('[').and_then(|rest| rest.split(']').next()) {
-            is_server_group = SERVER_GROUPS.iter().any(|name| group == *name || group.starts_with("mysqld-"));
+        if let Some(group) = line
+            .strip_prefix('[')
+            .and_then(|rest| rest.split(']').next())
+        {
+            is_server_group = SERVER_GROUPS
+                .iter()
+                .any(|name| group == *name || group.starts_with("mysqld-"));
             continue;
         }
         if !is_server_group || line.starts_with(['#', ';', '!']) {
@@ -101,14 +134,19 @@ fn parse_server_options(text: &str) -> BTreeMap<String, &str> {
         }
         let (name, value) = line.split_once('=').unwrap_or((line, ""));
         let name = name.trim().replace('-', "_");
-        options.insert(name.strip_prefix("loose_").unwrap_or(&name).to_owned(), strip_comment_and_quotes(value));
+        options.insert(
+            name.strip_prefix("loose_").unwrap_or(&name).to_owned(),
+            strip_comment_and_quotes(value),
+        );
     }
     options
 }
 
 fn strip_comment_and_quotes(value: &str) -> &str {
     let value = value.split(" #").next().unwrap_or_default().trim();
-    let quoted = ['"', '\''].iter().find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote));
+    let quoted = ['"', '\'']
+        .iter()
+        .find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote));
     quoted.unwrap_or(value)
 }
 
@@ -144,43 +182,90 @@ mod tests {
     #[test]
     fn reads_the_last_value_in_the_server_groups() {
         let configured = |seconds| (Some(seconds), ExpiryFrom::Configuration);
-        assert_eq!(expiry("[mysqld]\nbinlog_expire_logs_seconds=604800\n"), configured(604_800));
-        assert_eq!(expiry("[mysqld]\n binlog-expire-logs-seconds = \"1K\" # short\n"), configured(1024));
         assert_eq!(
-            expiry("[mysqld-8.0]\nloose-binlog_expire_logs_seconds = 5\nbinlog_expire_logs_seconds=7"),
+            expiry("[mysqld]\nbinlog_expire_logs_seconds=604800\n"),
+            configured(604_800)
+        );
+        assert_eq!(
+            expiry("[mysqld]\n binlog-expire-logs-seconds = \"1K\" # short\n"),
+            configured(1024)
+        );
+        assert_eq!(
+            expiry(
+                "[mysqld-8.0]\nloose-binlog_expire_logs_seconds = 5\nbinlog_expire_logs_seconds=7"
+            ),
             configured(7)
         );
-        assert_eq!(expiry("[mysqld]\nexpire_logs_days=3\n"), configured(259_200));
-        assert_eq!(expiry("[mysqld]\nexpire_logs_days=3\nbinlog_expire_logs_seconds=60"), configured(60));
-        assert_eq!(expiry("[mysqld]\nexpire_logs_days=3\nbinlog_expire_logs_seconds=0"), configured(259_200));
+        assert_eq!(
+            expiry("[mysqld]\nexpire_logs_days=3\n"),
+            configured(259_200)
+        );
+        assert_eq!(
+            expiry("[mysqld]\nexpire_logs_days=3\nbinlog_expire_logs_seconds=60"),
+            configured(60)
+        );
+        assert_eq!(
+            expiry("[mysqld]\nexpire_logs_days=3\nbinlog_expire_logs_seconds=0"),
+            configured(259_200)
+        );
         let unset = (Some(2_592_000), ExpiryFrom::Default8);
-        assert_eq!(expiry("[client]\nbinlog_expire_logs_seconds=5\n[mysqld]\n#binlog_expire_logs_seconds=6"), unset);
+        assert_eq!(
+            expiry(
+                "[client]\nbinlog_expire_logs_seconds=5\n[mysqld]\n#binlog_expire_logs_seconds=6"
+            ),
+            unset
+        );
         assert_eq!(expiry("binlog_expire_logs_seconds=5"), unset);
-        assert_eq!(expiry("[mysqld]\nbinlog_expire_logs_seconds=soon\nexpire_logs_days=0"), unset);
-        assert_eq!(BinlogExpiry::from_cluster(&json!({})), BinlogExpiry { seconds: unset.0, from: unset.1 });
+        assert_eq!(
+            expiry("[mysqld]\nbinlog_expire_logs_seconds=soon\nexpire_logs_days=0"),
+            unset
+        );
+        assert_eq!(
+            BinlogExpiry::from_cluster(&json!({})),
+            BinlogExpiry {
+                seconds: unset.0,
+                from: unset.1
+            }
+        );
     }
 
     #[test]
     fn knows_when_binlogs_are_never_purged() {
         let never = (None, ExpiryFrom::Configuration);
         assert_eq!(expiry("[mysqld]\nbinlog_expire_logs_seconds=0"), never);
-        assert_eq!(expiry("[mysqld]\nbinlog_expire_logs_auto_purge=off\n"), never);
-        assert_eq!(expiry("[mysqld]\nskip-binlog-expire-logs-auto-purge\nbinlog_expire_logs_seconds=9"), never);
+        assert_eq!(
+            expiry("[mysqld]\nbinlog_expire_logs_auto_purge=off\n"),
+            never
+        );
+        assert_eq!(
+            expiry("[mysqld]\nskip-binlog-expire-logs-auto-purge\nbinlog_expire_logs_seconds=9"),
+            never
+        );
         assert_eq!(BinlogExpiry::from_user(0).seconds, None);
     }
 
     #[test]
     fn mysql_57_ignores_seconds_and_never_purges_by_default() {
         let expiry = |image: &str, configuration: &str| {
-            let found =
-                BinlogExpiry::from_cluster(&json!({"spec": {"pxc": {"image": image, "configuration": configuration}}}));
+            let found = BinlogExpiry::from_cluster(
+                &json!({"spec": {"pxc": {"image": image, "configuration": configuration}}}),
+            );
             (found.seconds, found.from)
         };
         let image = "registry:5000/percona-xtradb-cluster:5.7.44-31.65";
         assert_eq!(expiry(image, ""), (None, ExpiryFrom::Default57));
-        assert_eq!(expiry(image, "[mysqld]\nexpire_logs_days=2"), (Some(172_800), ExpiryFrom::Configuration));
-        assert_eq!(expiry(image, "[mysqld]\nbinlog_expire_logs_seconds=9"), (None, ExpiryFrom::Default57));
-        assert_eq!(expiry("p/operator:1.20.0-pxc5.7", ""), (None, ExpiryFrom::Default57));
+        assert_eq!(
+            expiry(image, "[mysqld]\nexpire_logs_days=2"),
+            (Some(172_800), ExpiryFrom::Configuration)
+        );
+        assert_eq!(
+            expiry(image, "[mysqld]\nbinlog_expire_logs_seconds=9"),
+            (None, ExpiryFrom::Default57)
+        );
+        assert_eq!(
+            expiry("p/operator:1.20.0-pxc5.7", ""),
+            (None, ExpiryFrom::Default57)
+        );
         assert_eq!(expiry("registry:5.7/p", "").1, ExpiryFrom::Default8);
         assert_eq!(expiry("p@sha256:5.7", "").1, ExpiryFrom::Default8);
     }

@@ -32,16 +32,23 @@ impl ClusterId {
 
     /// Returns whether the cluster is in `namespace`, or Git does not say where it is.
     pub fn may_be_in(&self, namespace: &str) -> bool {
-        self.namespace.as_deref().is_none_or(|known| known == namespace)
+        self.namespace
+            .as_deref()
+            .is_none_or(|known| known == namespace)
     }
 
     /// Returns whether `selector`, in the form `[ROOT:][NAMESPACE/]NAME`, matches this cluster.
     pub fn matches_selector(&self, selector: &str) -> bool {
-        let (root, rest) = selector.split_once(':').map_or((None, selector), |(root, rest)| (Some(root), rest));
-        let (namespace, name) = rest.split_once('/').map_or((None, rest), |(namespace, name)| (Some(namespace), name));
+        let (root, rest) = selector
+            .split_once(':')
+            .map_or((None, selector), |(root, rest)| (Some(root), rest));
+        let (namespace, name) = rest
+            .split_once('/')
+            .map_or((None, rest), |(namespace, name)| (Some(namespace), name));
         self.name == name
             && root.is_none_or(|root| RepoPath::parse(root).is_ok_and(|root| root == self.root))
-            && namespace.is_none_or(|namespace| self.namespace.as_deref().unwrap_or("-") == namespace)
+            && namespace
+                .is_none_or(|namespace| self.namespace.as_deref().unwrap_or("-") == namespace)
     }
 }
 
@@ -103,16 +110,35 @@ impl Cluster {
         default_namespace: Option<&str>,
     ) -> Result<Self, Failure> {
         let block = "/spec/backup";
-        let text = |pointer| object.string_at(pointer).filter(|text| !text.is_empty()).map(str::to_owned);
-        let namespace = object.id.namespace.as_deref().or(default_namespace).map(str::to_owned);
+        let text = |pointer| {
+            object
+                .string_at(pointer)
+                .filter(|text| !text.is_empty())
+                .map(str::to_owned)
+        };
+        let namespace = object
+            .id
+            .namespace
+            .as_deref()
+            .or(default_namespace)
+            .map(str::to_owned);
         Ok(Self {
-            id: ClusterId { root: root.clone(), namespace, name: object.id.name.clone() },
-            backup_source: BackupSource { object: object.id.clone(), block: block.to_owned() },
+            id: ClusterId {
+                root: root.clone(),
+                namespace,
+                name: object.id.name.clone(),
+            },
+            backup_source: BackupSource {
+                object: object.id.clone(),
+                block: block.to_owned(),
+            },
             cr_version: text("/spec/crVersion"),
             init_image: text("/spec/initContainer/image").or_else(|| text("/spec/initImage")),
             is_paused: object.value.pointer("/spec/pause") == Some(&Value::Bool(true)),
             binlog_expiry: BinlogExpiry::from_cluster(&object.value),
-            is_mysql_57: object.string_at("/spec/pxc/image").is_some_and(is_mysql_57_image),
+            is_mysql_57: object
+                .string_at("/spec/pxc/image")
+                .is_some_and(is_mysql_57_image),
             backup: BackupSpec::from_value(object.value.pointer(block).unwrap_or(&Value::Null))?,
         })
     }

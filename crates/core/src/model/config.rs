@@ -50,17 +50,23 @@ pub struct ClusterEntry {
 impl Config {
     /// Parses and validates the file. The error for an unknown field has its line and suggests the closest known name.
     pub fn parse(text: &str) -> Result<Self, Failure> {
-        let config: Self = yaml::parse(text).map_err(add_spelling_hint).map_err(add_version_hint)?;
+        let config: Self = yaml::parse(text)
+            .map_err(add_spelling_hint)
+            .map_err(add_version_hint)?;
         if config.version != 1 {
-            return Err(
-                refused(format!("leeward.yaml has the unknown version `{}`", config.version)).hint("version: 1")
-            );
+            return Err(refused(format!(
+                "leeward.yaml has the unknown version `{}`",
+                config.version
+            ))
+            .hint("version: 1"));
         }
         for (name, entry) in &config.targets {
             entry.to_target(name, TargetSyntax::Fields)?;
         }
         for (cluster, entry) in &config.clusters {
-            entry.validate().map_err(|failure| with_context(&format!("clusters.{cluster}"), failure))?;
+            entry
+                .validate()
+                .map_err(|failure| with_context(&format!("clusters.{cluster}"), failure))?;
         }
         Ok(config)
     }
@@ -73,17 +79,22 @@ impl Config {
 
     /// Returns the target `name` for a cluster. The cluster's own targets take precedence over the shared ones.
     pub fn target(&self, id: &ClusterId, name: &str) -> Option<&TargetEntry> {
-        self.cluster(id).and_then(|entry| entry.targets.get(name)).or_else(|| self.targets.get(name))
+        self.cluster(id)
+            .and_then(|entry| entry.targets.get(name))
+            .or_else(|| self.targets.get(name))
     }
 
     /// Returns the kubeconfig context of a cluster, from the most specific entry that sets one.
     pub fn context(&self, id: &ClusterId) -> Option<&str> {
-        self.most_specific(id, |entry| entry.context.is_some())?.context.as_deref()
+        self.most_specific(id, |entry| entry.context.is_some())?
+            .context
+            .as_deref()
     }
 
     /// Returns the context of a cluster if it differs from the context `used`.
     pub fn conflicting_context(&self, id: &ClusterId, used: Option<&str>) -> Option<&str> {
-        self.context(id).filter(|configured| used.is_some_and(|used| used != *configured))
+        self.context(id)
+            .filter(|configured| used.is_some_and(|used| used != *configured))
     }
 
     /// Returns whether any cluster has a context.
@@ -91,25 +102,50 @@ impl Config {
         self.clusters.values().any(|entry| entry.context.is_some())
     }
 
-    fn most_specific(&self, id: &ClusterId, accepts: impl Fn(&ClusterEntry) -> bool) -> Option<&ClusterEntry> {
-        let matching = self.clusters.iter().filter(|(name, entry)| accepts(entry) && id.matches_selector(name));
+    fn most_specific(
+        &self,
+        id: &ClusterId,
+        accepts: impl Fn(&ClusterEntry) -> bool,
+    ) -> Option<&ClusterEntry> {
+        let matching = self
+            .clusters
+            .iter()
+            .filter(|(name, entry)| accepts(entry) && id.matches_selector(name));
         // A key with a root is the most specific, followed by a key with a namespace.
-        let specificity =
-            |(name, _): &(&String, _)| (name.contains(':'), name.rsplit(':').next().map(|name| name.contains('/')));
+        let specificity = |(name, _): &(&String, _)| {
+            (
+                name.contains(':'),
+                name.rsplit(':').next().map(|name| name.contains('/')),
+            )
+        };
         matching.max_by_key(specificity).map(|(_, entry)| entry)
     }
 }
 
 impl ClusterEntry {
     fn has_only_context(&self) -> bool {
-        let Self { context, operator_version, targets, binlogs_empty } = self;
-        context.is_some() && operator_version.is_none() && targets.is_empty() && binlogs_empty.is_none()
+        let Self {
+            context,
+            operator_version,
+            targets,
+            binlogs_empty,
+        } = self;
+        context.is_some()
+            && operator_version.is_none()
+            && targets.is_empty()
+            && binlogs_empty.is_none()
     }
 
     fn validate(&self) -> Result<(), Failure> {
-        if self.context.as_ref().is_some_and(|name| name.trim().is_empty() || name.contains(char::is_control)) {
+        if self
+            .context
+            .as_ref()
+            .is_some_and(|name| name.trim().is_empty() || name.contains(char::is_control))
+        {
             let list_contexts = SuggestedCommand::kubectl("config").operand("get-contexts");
-            return Err(refused("`context` is empty or has a control character").hint(list_contexts));
+            return Err(
+                refused("`context` is empty or has a control character").hint(list_contexts)
+            );
         }
 
         if let Some(version) = &self.operator_version {
@@ -124,16 +160,24 @@ impl ClusterEntry {
 
 /// Adds a hint to serde's errors for a missing or invalid `version`.
 fn add_version_hint(failure: Failure) -> Failure {
-    let is_version_error =
-        failure.message.contains("missing field `version`") || failure.message.starts_with("version: ");
-    if is_version_error { failure.hint("version: 1") } else { failure }
+    let is_version_error = failure.message.contains("missing field `version`")
+        || failure.message.starts_with("version: ");
+    if is_version_error {
+        failure.hint("version: 1")
+    } else {
+        failure
+    }
 }
 
 /// Adds the nearest known name to serde's "unknown field `x`, expected one of `a`, `b`".
 fn add_spelling_hint(failure: Failure) -> Failure {
-    let Some((_, rest)) = failure.message.split_once("unknown field `") else { return failure };
+    let Some((_, rest)) = failure.message.split_once("unknown field `") else {
+        return failure;
+    };
     let mut names = rest.split('`').step_by(2);
-    let Some(unknown) = names.next() else { return failure };
+    let Some(unknown) = names.next() else {
+        return failure;
+    };
     let hint = closest_name(unknown, names).map(|name| format!("{name}: …"));
     failure.optional_hint(hint)
 }
@@ -149,23 +193,44 @@ mod tests {
     #[test]
     fn reads_both_types_of_target() {
         let config = Config::parse(VALID_CONFIG).unwrap();
-        assert!(matches!(config.targets["minio-b"].to_target("minio-b", TargetSyntax::Fields).unwrap(), Target::S3(_)));
-        assert!(matches!(config.targets["nas"].to_target("nas", TargetSyntax::Fields).unwrap(), Target::Filesystem(_)));
+        assert!(matches!(
+            config.targets["minio-b"]
+                .to_target("minio-b", TargetSyntax::Fields)
+                .unwrap(),
+            Target::S3(_)
+        ));
+        assert!(matches!(
+            config.targets["nas"]
+                .to_target("nas", TargetSyntax::Fields)
+                .unwrap(),
+            Target::Filesystem(_)
+        ));
     }
 
     #[test]
     fn an_unknown_field_is_reported_with_its_line_and_a_suggestion() {
-        let failure = Config::parse("version: 1\ntargets:\n  b:\n    type: s3\n    endpont: x\n").unwrap_err();
-        assert!(failure.message.contains("unknown field `endpont`") && failure.message.contains("line 5"), "{failure}");
+        let failure = Config::parse("version: 1\ntargets:\n  b:\n    type: s3\n    endpont: x\n")
+            .unwrap_err();
+        assert!(
+            failure.message.contains("unknown field `endpont`")
+                && failure.message.contains("line 5"),
+            "{failure}"
+        );
         assert_eq!(failure.hint_text().as_deref(), Some("endpoint: …"));
     }
 
     #[test]
     fn the_most_specific_cluster_key_wins() {
         let operator_version = |clusters: &str| {
-            let id = ClusterId { root: RepoPath::parse("a/b").unwrap(), namespace: Some("n".into()), name: "c".into() };
+            let id = ClusterId {
+                root: RepoPath::parse("a/b").unwrap(),
+                namespace: Some("n".into()),
+                name: "c".into(),
+            };
             let config = Config::parse(&format!("version: 1\nclusters: {clusters}\n")).unwrap();
-            config.cluster(&id).and_then(|entry| entry.operator_version.clone())
+            config
+                .cluster(&id)
+                .and_then(|entry| entry.operator_version.clone())
         };
         for key in ["a/b:n/c", "./a/b:n/c", "a/b/:c", "a//b:n/c", "n/c", "c"] {
             assert_eq!(
@@ -174,19 +239,29 @@ mod tests {
                 "{key}"
             );
         }
-        let both =
-            "{c: {operatorVersion: 1.17.0}, './a/b:c': {operatorVersion: 1.19.0}, n/c: {operatorVersion: 1.18.0}}";
+        let both = "{c: {operatorVersion: 1.17.0}, './a/b:c': {operatorVersion: 1.19.0}, n/c: {operatorVersion: 1.18.0}}";
         assert_eq!(operator_version(both).as_deref(), Some("1.19.0"));
-        assert_eq!(operator_version("{'a:n/c': {operatorVersion: 1.19.0}}"), None);
+        assert_eq!(
+            operator_version("{'a:n/c': {operatorVersion: 1.19.0}}"),
+            None
+        );
     }
 
     #[test]
     fn reads_merge_keys_and_names_invisible_characters() {
         let merged = "version: 1\ntargets:\n  b: &b {type: s3, endpoint: 'https://b', bucket: d, credentialsSecret: k}\n  c: \
                       {<<: *b, bucket: other}\n";
-        assert_eq!(Config::parse(merged).unwrap().targets["c"].bucket.as_deref(), Some("other"));
+        assert_eq!(
+            Config::parse(merged).unwrap().targets["c"]
+                .bucket
+                .as_deref(),
+            Some("other")
+        );
         for (text, expected) in [
-            ("version:\u{a0}1\ntargets: {}\n", "line 1 has a no-break space"),
+            (
+                "version:\u{a0}1\ntargets: {}\n",
+                "line 1 has a no-break space",
+            ),
             ("version: 1\ntargets:\n\tb: {}\n", "line 3 has a tab"),
         ] {
             let failure = Config::parse(text).unwrap_err();
@@ -223,11 +298,26 @@ mod tests {
                 "version: 1\ntargets: {b: {type: s3, size: 1Gi, endpoint: 'https://b', bucket: d, credentialsSecret: k}}\n",
                 "`size` belongs",
             ),
-            ("version: 1\ntargets: {b: {type: filesystem, size: lots}}\n", "`lots`"),
-            ("version: 1\ntargets: {b: {type: filesystem, size: 200}}\n", "`200` means 200 bytes"),
-            ("version: 1\ntargets: {b: {type: filesystem, size: 1Gi, quota: 3}}\n", "`3` means 3 bytes"),
-            ("version: 1\ntargets: {B_1: {type: filesystem, size: 1Gi}}\n", "DNS label"),
-            ("version: 1\nclusters: {x: {operatorVersion: latest}}\n", "`latest`"),
+            (
+                "version: 1\ntargets: {b: {type: filesystem, size: lots}}\n",
+                "`lots`",
+            ),
+            (
+                "version: 1\ntargets: {b: {type: filesystem, size: 200}}\n",
+                "`200` means 200 bytes",
+            ),
+            (
+                "version: 1\ntargets: {b: {type: filesystem, size: 1Gi, quota: 3}}\n",
+                "`3` means 3 bytes",
+            ),
+            (
+                "version: 1\ntargets: {B_1: {type: filesystem, size: 1Gi}}\n",
+                "DNS label",
+            ),
+            (
+                "version: 1\nclusters: {x: {operatorVersion: latest}}\n",
+                "`latest`",
+            ),
         ];
         for (text, expected) in bad {
             let failure = Config::parse(text).unwrap_err();

@@ -36,7 +36,12 @@ impl Finding {
     }
 
     pub fn new(id: &'static str, level: Level, message: impl Into<String>) -> Self {
-        Self { id, level, message: message.into(), hint: None }
+        Self {
+            id,
+            level,
+            message: message.into(),
+            hint: None,
+        }
     }
 
     pub fn refuse(id: &'static str, message: impl Into<String>) -> Self {

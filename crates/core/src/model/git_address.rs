@@ -24,7 +24,9 @@ impl GitAddress {
         if url.chars().any(|c| c.is_control() || c.is_whitespace()) {
             return None;
         }
-        let Some((scheme, rest)) = url.split_once("://") else { return Self::parse_scp_style(url) };
+        let Some((scheme, rest)) = url.split_once("://") else {
+            return Self::parse_scp_style(url);
+        };
         let web_scheme = match scheme.to_ascii_lowercase().as_str() {
             "https" | "git+https" => Some("https"),
             "http" | "git+http" => Some("http"),
@@ -47,28 +49,60 @@ impl GitAddress {
         let user_and_host = &url[..colon];
         let path = &url[colon + 1..];
         // `C:\folder` is a folder, and so is `./a:b`.
-        let is_folder = user_and_host.contains('/') || user_and_host.len() == 1 || path.starts_with('\\');
-        let host = user_and_host.rsplit_once('@').map_or(user_and_host, |(_, host)| host);
-        if is_folder { None } else { Self::from_parts("https", host.trim_matches(['[', ']']), None, path) }
+        let is_folder =
+            user_and_host.contains('/') || user_and_host.len() == 1 || path.starts_with('\\');
+        let host = user_and_host
+            .rsplit_once('@')
+            .map_or(user_and_host, |(_, host)| host);
+        if is_folder {
+            None
+        } else {
+            Self::from_parts("https", host.trim_matches(['[', ']']), None, path)
+        }
     }
 
     /// Normalizes and validates the parts of an address.
     fn from_parts(scheme: &'static str, host: &str, port: Option<u16>, path: &str) -> Option<Self> {
-        let path = path.split(['?', '#']).next().unwrap_or_default().trim_matches('/');
-        let path = percent_decode(path.strip_suffix(".git").unwrap_or(path).trim_end_matches('/'));
+        let path = path
+            .split(['?', '#'])
+            .next()
+            .unwrap_or_default()
+            .trim_matches('/');
+        let path = percent_decode(
+            path.strip_suffix(".git")
+                .unwrap_or(path)
+                .trim_end_matches('/'),
+        );
         let host = web_host(&host.trim_end_matches('.').to_ascii_lowercase()).to_owned();
-        let is_valid_host = !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:".contains(c));
+        let is_valid_host = !host.is_empty()
+            && host
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || ".-_:".contains(c));
         // Forges allow no other characters in project names, and a path with an `@` could contain a password.
-        let has_valid_characters = path.chars().all(|c| c.is_ascii_alphanumeric() || "-_.~+/".contains(c));
-        let has_valid_segments =
-            !path.is_empty() && path.split('/').all(|part| !part.is_empty() && part != "." && part != "..");
-        (is_valid_host && has_valid_characters && has_valid_segments).then_some(Self { scheme, host, port, path })
+        let has_valid_characters = path
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "-_.~+/".contains(c));
+        let has_valid_segments = !path.is_empty()
+            && path
+                .split('/')
+                .all(|part| !part.is_empty() && part != "." && part != "..");
+        (is_valid_host && has_valid_characters && has_valid_segments).then_some(Self {
+            scheme,
+            host,
+            port,
+            path,
+        })
     }
 
     /// Returns `host[:port]` for use in a URL.
     pub fn authority(&self) -> String {
-        let host = if self.host.contains(':') { format!("[{}]", self.host) } else { self.host.clone() };
-        self.port.map_or_else(|| host.clone(), |port| format!("{host}:{port}"))
+        let host = if self.host.contains(':') {
+            format!("[{}]", self.host)
+        } else {
+            self.host.clone()
+        };
+        self.port
+            .map_or_else(|| host.clone(), |port| format!("{host}:{port}"))
     }
 
     /// Returns whether host and repository are equal, ignoring protocol and port.
@@ -80,21 +114,32 @@ impl GitAddress {
     pub fn may_be_same_repository(&self, other: &Self) -> bool {
         let path = self.canonical_path();
         let other = other.canonical_path();
-        let ends_with_path = |long: &str, short: &str| long == short || long.ends_with(&format!("/{short}"));
+        let ends_with_path =
+            |long: &str, short: &str| long == short || long.ends_with(&format!("/{short}"));
         ends_with_path(&path, &other) || ends_with_path(&other, &path)
     }
 
     /// Returns the last part of the path, which forks and mirrors mostly keep.
     pub fn name(&self) -> String {
-        self.canonical_path().rsplit('/').next().unwrap_or_default().to_owned()
+        self.canonical_path()
+            .rsplit('/')
+            .next()
+            .unwrap_or_default()
+            .to_owned()
     }
 
     /// Returns the path without protocol-specific segments. For example, `v3/org/project/name` equals
     /// `org/project/_git/name` on Azure DevOps, and `scm/project/name` equals `project/name` on Bitbucket.
     fn canonical_path(&self) -> String {
         let path = self.path.to_lowercase();
-        let path = ["v3/", "scm/"].into_iter().find_map(|start| path.strip_prefix(start)).unwrap_or(&path);
-        path.split('/').filter(|part| *part != "_git").collect::<Vec<_>>().join("/")
+        let path = ["v3/", "scm/"]
+            .into_iter()
+            .find_map(|start| path.strip_prefix(start))
+            .unwrap_or(&path);
+        path.split('/')
+            .filter(|part| *part != "_git")
+            .collect::<Vec<_>>()
+            .join("/")
     }
 }
 
@@ -104,14 +149,28 @@ fn split_authority(rest: &str) -> Option<(&str, &str)> {
     let (authority, path) = rest.split_once('/')?;
     let (user, host) = authority.rsplit_once('@').unwrap_or(("", authority));
     let is_unambiguous = split_port(host).is_some() && (user.is_empty() || !path.contains('@'));
-    if is_unambiguous { Some((host, path)) } else { rest.rsplit_once('@')?.1.split_once('/') }
+    if is_unambiguous {
+        Some((host, path))
+    } else {
+        rest.rsplit_once('@')?.1.split_once('/')
+    }
 }
 
 fn split_port(authority: &str) -> Option<(&str, Option<u16>)> {
-    let end = if authority.starts_with('[') { authority.find(']')? + 1 } else { 0 };
+    let end = if authority.starts_with('[') {
+        authority.find(']')? + 1
+    } else {
+        0
+    };
     let port = authority[end..].rsplit_once(':').map(|(_, port)| port);
-    let host = port.map_or(authority, |port| &authority[..authority.len() - port.len() - 1]);
-    let port = port.filter(|port| !port.is_empty()).map(str::parse).transpose().ok()?;
+    let host = port.map_or(authority, |port| {
+        &authority[..authority.len() - port.len() - 1]
+    });
+    let port = port
+        .filter(|port| !port.is_empty())
+        .map(str::parse)
+        .transpose()
+        .ok()?;
     Some((host.trim_matches(['[', ']']), port))
 }
 
@@ -148,20 +207,38 @@ mod tests {
         ] {
             assert!(same("https://github.com/shop/gitops.git", other), "{other}");
         }
-        assert!(same("git@ssh.dev.azure.com:v3/org/proj/repo", "https://org@dev.azure.com/org/proj/_git/repo"));
-        assert!(same("ssh://git@git.example:7999/dba/fleet.git", "https://git.example/scm/dba/fleet.git"));
-        for other in
-            ["https://github.com/shop/gitops-old", "https://github.com/fork/gitops", "https://git.example/shop/gitops"]
-        {
+        assert!(same(
+            "git@ssh.dev.azure.com:v3/org/proj/repo",
+            "https://org@dev.azure.com/org/proj/_git/repo"
+        ));
+        assert!(same(
+            "ssh://git@git.example:7999/dba/fleet.git",
+            "https://git.example/scm/dba/fleet.git"
+        ));
+        for other in [
+            "https://github.com/shop/gitops-old",
+            "https://github.com/fork/gitops",
+            "https://git.example/shop/gitops",
+        ] {
             assert!(!same("https://github.com/shop/gitops", other), "{other}");
         }
     }
 
     #[test]
     fn a_host_may_have_another_name() {
-        let may_be_same = |first: &str, other: &str| address(first).may_be_same_repository(&address(other));
-        assert!(may_be_same("git@github-work:shop/gitops.git", "https://github.com/shop/gitops"));
-        assert!(may_be_same("https://git.example/gitlab/shop/gitops", "git@git.example:shop/gitops.git"));
-        assert!(!may_be_same("https://github.com/fork/gitops", "https://github.com/shop/gitops"));
+        let may_be_same =
+            |first: &str, other: &str| address(first).may_be_same_repository(&address(other));
+        assert!(may_be_same(
+            "git@github-work:shop/gitops.git",
+            "https://github.com/shop/gitops"
+        ));
+        assert!(may_be_same(
+            "https://git.example/gitlab/shop/gitops",
+            "git@git.example:shop/gitops.git"
+        ));
+        assert!(!may_be_same(
+            "https://github.com/fork/gitops",
+            "https://github.com/shop/gitops"
+        ));
     }
 }

@@ -125,20 +125,30 @@ impl IncidentCluster {
     /// Returns the cluster's id. The root was validated when the file was parsed.
     pub fn id(&self) -> ClusterId {
         let namespace = Some(self.namespace.clone()).filter(|namespace| !namespace.is_empty());
-        ClusterId { root: RepoPath::parse(&self.root).unwrap_or_default(), namespace, name: self.name.clone() }
+        ClusterId {
+            root: RepoPath::parse(&self.root).unwrap_or_default(),
+            namespace,
+            name: self.name.clone(),
+        }
     }
 
     /// Returns the value for `--cluster`. An unknown namespace is left out, since Git may have it by now.
     pub fn to_selector(&self) -> String {
         let id = self.id();
-        if id.namespace.is_some() { id.to_string() } else { format!("{}:{}", id.root, id.name) }
+        if id.namespace.is_some() {
+            id.to_string()
+        } else {
+            format!("{}:{}", id.root, id.name)
+        }
     }
 
     /// Returns whether `[ROOT:][NAMESPACE/]NAME` matches the cluster. An unknown namespace matches any.
     pub fn matches_selector(&self, selector: &str) -> bool {
         let without_root = selector.split_once(':').map_or(selector, |(_, rest)| rest);
         let mut id = self.id();
-        id.namespace = id.namespace.or_else(|| Some(without_root.split_once('/')?.0.to_owned()));
+        id.namespace = id
+            .namespace
+            .or_else(|| Some(without_root.split_once('/')?.0.to_owned()));
         id.matches_selector(selector)
     }
 
@@ -151,7 +161,13 @@ impl IncidentCluster {
     ///
     /// An incident that was opened before Git had the namespace matches any namespace, as the target of its patch does.
     pub fn matching_ids(id: &ClusterId) -> [ClusterId; 2] {
-        [id.clone(), ClusterId { namespace: None, ..id.clone() }]
+        [
+            id.clone(),
+            ClusterId {
+                namespace: None,
+                ..id.clone()
+            },
+        ]
     }
 
     /// Returns whether two incidents belong to one cluster, even if it was upgraded or got a namespace between them.
@@ -161,7 +177,10 @@ impl IncidentCluster {
 
     /// Returns a key that all incidents of a cluster share. Clusters in different namespaces can share it too.
     pub fn group_key(&self) -> ClusterId {
-        ClusterId { namespace: None, ..self.id() }
+        ClusterId {
+            namespace: None,
+            ..self.id()
+        }
     }
 }
 
@@ -224,8 +243,13 @@ impl FoundIncident {
     /// Returns the two kustomization entries that can activate the overlay: its folder, or only its patch.
     pub fn activation_entries(&self) -> [String; 2] {
         let root = self.incident.cluster.root.as_str();
-        let relative_folder =
-            self.folder.as_str().strip_prefix(root).unwrap_or_default().trim_start_matches('/').to_owned();
+        let relative_folder = self
+            .folder
+            .as_str()
+            .strip_prefix(root)
+            .unwrap_or_default()
+            .trim_start_matches('/')
+            .to_owned();
         let patch = format!("{relative_folder}/backup-patch.yaml");
         [relative_folder, patch]
     }
@@ -237,8 +261,10 @@ impl Incident {
     pub fn supersedes(&self, earlier: &Self) -> bool {
         let is_pending_move = earlier.action == Action::Move && !earlier.has_moved();
         let earlier_storages = earlier.destination_storages();
-        let was_in_use =
-            |storage| earlier_storages.contains(storage) || is_pending_move && earlier.from.storages.contains(storage);
+        let was_in_use = |storage| {
+            earlier_storages.contains(storage)
+                || is_pending_move && earlier.from.storages.contains(storage)
+        };
         self.cluster.is_same_cluster(&earlier.cluster)
             && self.id != earlier.id
             && self.opened_at > earlier.opened_at
@@ -249,7 +275,10 @@ impl Incident {
     /// Returns whether this incident affects a storage that `earlier` sent backups or binlogs to.
     pub fn affects_target_of(&self, earlier: &Self) -> bool {
         let to = &earlier.to;
-        self.from.storages.iter().any(|storage| to.storages.contains(storage) || to.binlogs == *storage)
+        self.from
+            .storages
+            .iter()
+            .any(|storage| to.storages.contains(storage) || to.binlogs == *storage)
     }
 
     /// Returns whether binlogs go to a new location.
@@ -265,7 +294,9 @@ impl Incident {
     /// Returns whether the schedules currently write to the target.
     pub fn has_moved(&self) -> bool {
         match self.action {
-            Action::Failover | Action::Buffer => matches!(self.stage, Stage::Protect | Stage::Resume),
+            Action::Failover | Action::Buffer => {
+                matches!(self.stage, Stage::Protect | Stage::Resume)
+            }
             // The first stage of a move only adds the storage.
             Action::Move => self.stage == Stage::Resume,
             Action::Rotate => false,
@@ -274,12 +305,24 @@ impl Incident {
 
     /// Returns the storages that the schedules wrote to before the incident.
     pub fn original_storages(&self) -> Vec<String> {
-        let storages: BTreeSet<&String> = self.schedules.iter().map(|moved| &moved.original_storage).collect();
-        if storages.is_empty() { self.from.storages.clone() } else { storages.into_iter().cloned().collect() }
+        let storages: BTreeSet<&String> = self
+            .schedules
+            .iter()
+            .map(|moved| &moved.original_storage)
+            .collect();
+        if storages.is_empty() {
+            self.from.storages.clone()
+        } else {
+            storages.into_iter().cloned().collect()
+        }
     }
 
     /// Returns the storages that the schedules write to now, or will write to once they move.
     pub fn destination_storages(&self) -> Vec<String> {
-        if self.stage == Stage::Failback { self.original_storages() } else { self.to.storages.clone() }
+        if self.stage == Stage::Failback {
+            self.original_storages()
+        } else {
+            self.to.storages.clone()
+        }
     }
 }

@@ -69,7 +69,11 @@ impl RequestError {
     }
 
     pub fn new(reason: ErrorReason, message: impl Into<String>) -> Self {
-        Self { reason, message: message.into(), hint: None }
+        Self {
+            reason,
+            message: message.into(),
+            hint: None,
+        }
     }
 
     /// Returns the strings of the message and the hint, for redacting them in place.
@@ -94,7 +98,9 @@ impl RequestError {
 }
 
 /// The reason why a result is unknown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Reason")]
 pub enum ErrorReason {
@@ -150,9 +156,16 @@ pub enum NamespaceSearch {
 
 impl LiveData {
     /// Returns the results for an object under all API versions, sorted by id.
-    pub fn find_in_any_version(&self, id: &ObjectId, search: NamespaceSearch) -> Vec<(&ObjectId, &ReadResult)> {
+    pub fn find_in_any_version(
+        &self,
+        id: &ObjectId,
+        search: NamespaceSearch,
+    ) -> Vec<(&ObjectId, &ReadResult)> {
         // Ids sort by group, kind, namespace, name and version, so the candidates are a contiguous range.
-        let mut first = ObjectId { version: String::new(), ..id.clone() };
+        let mut first = ObjectId {
+            version: String::new(),
+            ..id.clone()
+        };
         if search == NamespaceSearch::Any {
             first.namespace = None;
             first.name.clear();
@@ -161,8 +174,13 @@ impl LiveData {
             NamespaceSearch::Exact => other.key() == id.key(),
             NamespaceSearch::Any => (&other.group, &other.kind) == (&id.group, &id.kind),
         };
-        let candidates = self.objects.range(first..).take_while(|(other, _)| is_in_range(other));
-        candidates.filter(|(other, _)| other.name == id.name).collect()
+        let candidates = self
+            .objects
+            .range(first..)
+            .take_while(|(other, _)| is_in_range(other));
+        candidates
+            .filter(|(other, _)| other.name == id.name)
+            .collect()
     }
 }
 
@@ -186,19 +204,54 @@ mod tests {
             id("v1", Some("b"), "y"),
             id("v1beta1", Some("a"), "x"),
         ];
-        let other_kind = ObjectId { kind: "L".to_owned(), ..ids[1].clone() };
-        let other_group = ObjectId { group: "h".to_owned(), ..ids[1].clone() };
-        let absent = |id: ObjectId| (id, ReadResult::Absent(Absence::Object));
-        let objects = ids.iter().cloned().chain([other_kind, other_group]).map(absent).collect();
-        let live = LiveData { objects, ..LiveData::default() };
-        let found = |id: &ObjectId, search| {
-            live.find_in_any_version(id, search).into_iter().map(|(id, _)| id.clone()).collect::<Vec<_>>()
+        let other_kind = ObjectId {
+            kind: "L".to_owned(),
+            ..ids[1].clone()
         };
-        assert_eq!(found(&id("v2", Some("a"), "x"), NamespaceSearch::Exact), [ids[1].clone(), ids[4].clone()]);
+        let other_group = ObjectId {
+            group: "h".to_owned(),
+            ..ids[1].clone()
+        };
+        let absent = |id: ObjectId| (id, ReadResult::Absent(Absence::Object));
+        let objects = ids
+            .iter()
+            .cloned()
+            .chain([other_kind, other_group])
+            .map(absent)
+            .collect();
+        let live = LiveData {
+            objects,
+            ..LiveData::default()
+        };
+        let found = |id: &ObjectId, search| {
+            live.find_in_any_version(id, search)
+                .into_iter()
+                .map(|(id, _)| id.clone())
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(
+            found(&id("v2", Some("a"), "x"), NamespaceSearch::Exact),
+            [ids[1].clone(), ids[4].clone()]
+        );
         let everywhere = [&ids[0], &ids[1], &ids[4], &ids[2]].map(Clone::clone);
-        assert_eq!(found(&id("v2", Some("c"), "x"), NamespaceSearch::Any), everywhere);
-        assert_eq!(found(&id("v2", None, "x"), NamespaceSearch::Exact), [ids[0].clone()]);
+        assert_eq!(
+            found(&id("v2", Some("c"), "x"), NamespaceSearch::Any),
+            everywhere
+        );
+        assert_eq!(
+            found(&id("v2", None, "x"), NamespaceSearch::Exact),
+            [ids[0].clone()]
+        );
         assert_eq!(found(&id("v1", Some("c"), "x"), NamespaceSearch::Exact), []);
-        assert_eq!(found(&ObjectId { group: "i".to_owned(), ..ids[0].clone() }, NamespaceSearch::Any), []);
+        assert_eq!(
+            found(
+                &ObjectId {
+                    group: "i".to_owned(),
+                    ..ids[0].clone()
+                },
+                NamespaceSearch::Any
+            ),
+            []
+        );
     }
 }

@@ -45,7 +45,10 @@ impl Endpoint {
             return Err(EndpointError::Scheme);
         }
         let authority = normalize_authority(&scheme, rest).ok_or(EndpointError::Host)?;
-        Ok(Self { url: format!("{scheme}://{rest}"), authority })
+        Ok(Self {
+            url: format!("{scheme}://{rest}"),
+            authority,
+        })
     }
 
     pub fn url(&self) -> &str {
@@ -74,12 +77,16 @@ fn normalize_authority(scheme: &str, rest: &str) -> Option<String> {
         _ => (rest, default_port),
     };
     let host = host.strip_suffix('.').unwrap_or(host);
-    let is_host_character = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '[' | ']' | ':');
-    let is_valid =
-        !host.is_empty() && host.chars().all(is_host_character) && port.parse::<u16>().is_ok_and(|port| port > 0);
+    let is_host_character =
+        |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '[' | ']' | ':');
+    let is_valid = !host.is_empty()
+        && host.chars().all(is_host_character)
+        && port.parse::<u16>().is_ok_and(|port| port > 0);
     let host = host.to_ascii_lowercase();
     // A Service has the same address with and without the default cluster domain.
-    let host = host.strip_suffix(".svc.cluster.local").map_or(host.clone(), |service| format!("{service}.svc"));
+    let host = host
+        .strip_suffix(".svc.cluster.local")
+        .map_or(host.clone(), |service| format!("{service}.svc"));
     is_valid.then(|| format!("{host}:{port}"))
 }
 
@@ -93,8 +100,8 @@ pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     let rest = rest.split(['/', '?', '#']).next().unwrap_or_default();
     let rest = rest.rsplit('@').next().unwrap_or_default();
-    let authority =
-        normalize_authority(&scheme.to_ascii_lowercase(), rest).unwrap_or_else(|| rest.to_ascii_lowercase());
+    let authority = normalize_authority(&scheme.to_ascii_lowercase(), rest)
+        .unwrap_or_else(|| rest.to_ascii_lowercase());
     canonical_aws_endpoint(&authority, region).unwrap_or(authority)
 }
 
@@ -108,7 +115,9 @@ pub(crate) fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> O
     let region = match variant {
         "" | "-accelerate" => region.unwrap_or("us-east-1"),
         "-external-1" => "us-east-1",
-        _ => variant.strip_prefix(['.', '-']).filter(|region| !region.contains('.'))?,
+        _ => variant
+            .strip_prefix(['.', '-'])
+            .filter(|region| !region.contains('.'))?,
     };
     Some(format!("s3.{region}.amazonaws.com{domain_suffix}:443"))
 }
@@ -116,7 +125,10 @@ pub(crate) fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> O
 /// Returns the region in the host name of an Amazon S3 URL.
 pub fn region_from_url(url: &str) -> Option<String> {
     let endpoint = canonical_endpoint_in_region(url, Some(""));
-    let region = endpoint.strip_prefix("s3.")?.split_once(".amazonaws.com")?.0;
+    let region = endpoint
+        .strip_prefix("s3.")?
+        .split_once(".amazonaws.com")?
+        .0;
     Some(region.to_owned()).filter(|region| !region.is_empty())
 }
 
@@ -139,14 +151,34 @@ mod tests {
         assert_eq!(endpoint.url(), "https://MinIO.a.example:9000");
         assert_eq!(endpoint.authority(), "minio.a.example:9000");
         assert_eq!(Endpoint::parse("https://s3").unwrap().authority(), "s3:443");
-        assert_eq!(Endpoint::parse("http://[::1]:9000").unwrap().authority(), "[::1]:9000");
-        assert_eq!(Endpoint::parse("https://s3.a.example.").unwrap().authority(), "s3.a.example:443");
+        assert_eq!(
+            Endpoint::parse("http://[::1]:9000").unwrap().authority(),
+            "[::1]:9000"
+        );
+        assert_eq!(
+            Endpoint::parse("https://s3.a.example.")
+                .unwrap()
+                .authority(),
+            "s3.a.example:443"
+        );
         assert_eq!(Endpoint::parse("https://."), Err(EndpointError::Host));
-        assert_eq!(canonical_endpoint("http://minio.ns.svc.Cluster.local.:9000"), "minio.ns.svc:9000");
-        assert_eq!(canonical_endpoint("http://minio.ns.svc:9000"), "minio.ns.svc:9000");
+        assert_eq!(
+            canonical_endpoint("http://minio.ns.svc.Cluster.local.:9000"),
+            "minio.ns.svc:9000"
+        );
+        assert_eq!(
+            canonical_endpoint("http://minio.ns.svc:9000"),
+            "minio.ns.svc:9000"
+        );
         assert_eq!(canonical_endpoint("http://minio.ns:9000"), "minio.ns:9000");
-        assert_eq!(canonical_endpoint("minio.a.example:9000/bucket"), "minio.a.example:9000");
-        assert_eq!(canonical_endpoint("https://minio.a.example"), "minio.a.example:443");
+        assert_eq!(
+            canonical_endpoint("minio.a.example:9000/bucket"),
+            "minio.a.example:9000"
+        );
+        assert_eq!(
+            canonical_endpoint("https://minio.a.example"),
+            "minio.a.example:443"
+        );
     }
 
     #[test]
@@ -160,21 +192,46 @@ mod tests {
             "s3-accelerate.dualstack.amazonaws.com",
         ];
         for url in names {
-            assert_eq!(canonical_endpoint_in_region(url, Some("eu-west-1")), "s3.eu-west-1.amazonaws.com:443", "{url}");
+            assert_eq!(
+                canonical_endpoint_in_region(url, Some("eu-west-1")),
+                "s3.eu-west-1.amazonaws.com:443",
+                "{url}"
+            );
         }
-        for url in ["https://s3.amazonaws.com", "https://s3-external-1.amazonaws.com"] {
-            assert_eq!(canonical_endpoint(url), "s3.us-east-1.amazonaws.com:443", "{url}");
+        for url in [
+            "https://s3.amazonaws.com",
+            "https://s3-external-1.amazonaws.com",
+        ] {
+            assert_eq!(
+                canonical_endpoint(url),
+                "s3.us-east-1.amazonaws.com:443",
+                "{url}"
+            );
         }
-        assert_eq!(canonical_endpoint("https://s3.cn-north-1.amazonaws.com.cn"), "s3.cn-north-1.amazonaws.com.cn:443");
-        for other in ["pxc.s3.amazonaws.com:443", "sqs.eu-west-1.amazonaws.com:443", "s3.amazonaws.example:443"] {
+        assert_eq!(
+            canonical_endpoint("https://s3.cn-north-1.amazonaws.com.cn"),
+            "s3.cn-north-1.amazonaws.com.cn:443"
+        );
+        for other in [
+            "pxc.s3.amazonaws.com:443",
+            "sqs.eu-west-1.amazonaws.com:443",
+            "s3.amazonaws.example:443",
+        ] {
             assert_eq!(canonical_endpoint(&format!("https://{other}")), other);
         }
     }
 
     #[test]
     fn only_regional_aws_hosts_have_a_region() {
-        assert_eq!(region_from_url("https://s3.eu-west-1.amazonaws.com").as_deref(), Some("eu-west-1"));
-        for url in ["https://s3.amazonaws.com", "https://s3.eu-west-1.example.com", "https://minio:9000"] {
+        assert_eq!(
+            region_from_url("https://s3.eu-west-1.amazonaws.com").as_deref(),
+            Some("eu-west-1")
+        );
+        for url in [
+            "https://s3.amazonaws.com",
+            "https://s3.eu-west-1.example.com",
+            "https://minio:9000",
+        ] {
             assert_eq!(region_from_url(url), None, "{url}");
         }
     }
@@ -196,7 +253,10 @@ mod tests {
 
     #[test]
     fn never_shows_the_user_part_of_a_url() {
-        assert_eq!(mask_user_info("https://key:secret@minio:9000"), "https://***@minio:9000");
+        assert_eq!(
+            mask_user_info("https://key:secret@minio:9000"),
+            "https://***@minio:9000"
+        );
         assert_eq!(mask_user_info("key:secret@minio"), "***@minio");
         assert_eq!(mask_user_info("https://minio"), "https://minio");
     }

@@ -19,17 +19,26 @@ const MIN_SIMILARITY: f64 = 0.8;
 
 /// Returns whether `text` is a DNS label (RFC 1123): lower case letters, digits and inner hyphens, 1 to 63 characters.
 pub fn is_dns_label(text: &str) -> bool {
-    let is_alphanumeric = |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
+    let is_alphanumeric =
+        |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
     text.len() <= 63
         && is_alphanumeric(text.chars().next())
         && is_alphanumeric(text.chars().last())
-        && text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
+        && text
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
 }
 
 /// Returns the name that is most similar to `text`, if it is similar enough to suggest.
 pub fn closest_name<'a>(text: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let similarity = |name: &str| strsim::jaro_winkler(text, name);
-    let nearest = names.into_iter().reduce(|best, name| if similarity(name) > similarity(best) { name } else { best });
+    let nearest = names.into_iter().reduce(|best, name| {
+        if similarity(name) > similarity(best) {
+            name
+        } else {
+            best
+        }
+    });
     nearest.filter(|name| similarity(name) > MIN_SIMILARITY)
 }
 
@@ -42,7 +51,10 @@ pub fn closest_cluster_name<'a>(text: &str, names: &[&'a str]) -> Option<&'a str
         (false, false) => name.rsplit_once('/').map_or(*name, |(_, bare)| bare),
     };
     let nearest = closest_name(text, names.iter().map(comparable_part));
-    names.iter().copied().find(|name| nearest.is_none_or(|nearest| comparable_part(name) == nearest))
+    names
+        .iter()
+        .copied()
+        .find(|name| nearest.is_none_or(|nearest| comparable_part(name) == nearest))
 }
 
 /// The id of an incident: a DNS label of at most [`INCIDENT_ID_MAX`] characters.
@@ -54,8 +66,10 @@ impl IncidentId {
         if is_dns_label(text) && text.len() <= INCIDENT_ID_MAX {
             return Ok(Self(text.to_owned()));
         }
-        let message =
-            format!("incident id `{}` is not a DNS label of at most {INCIDENT_ID_MAX} characters", text.escape_debug());
+        let message = format!(
+            "incident id `{}` is not a DNS label of at most {INCIDENT_ID_MAX} characters",
+            text.escape_debug()
+        );
         Err(refused(message).hint(Hint::flag("--incident", "minio-a-1122")))
     }
 
@@ -86,5 +100,8 @@ pub fn parse_object_name(description: &str, text: &str) -> Result<String, Failur
     if text.len() <= 253 && text.split('.').all(is_dns_label) {
         return Ok(text.to_owned());
     }
-    Err(refused(format!("{description} `{}` is not a name Kubernetes accepts", text.escape_debug())))
+    Err(refused(format!(
+        "{description} `{}` is not a name Kubernetes accepts",
+        text.escape_debug()
+    )))
 }

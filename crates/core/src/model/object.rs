@@ -40,11 +40,21 @@ impl ObjectId {
 
     /// Returns a key that is equal for all API versions of the object.
     pub fn key(&self) -> UnversionedKey<&str> {
-        (&self.group, &self.kind, self.namespace.as_deref(), &self.name)
+        (
+            &self.group,
+            &self.kind,
+            self.namespace.as_deref(),
+            &self.name,
+        )
     }
 
     pub fn owned_key(&self) -> UnversionedKey<String> {
-        (self.group.clone(), self.kind.clone(), self.namespace.clone(), self.name.clone())
+        (
+            self.group.clone(),
+            self.kind.clone(),
+            self.namespace.clone(),
+            self.name.clone(),
+        )
     }
 
     pub fn is_secret(&self) -> bool {
@@ -63,7 +73,11 @@ pub fn child_pointer(pointer: &str, field: &str) -> String {
 
 /// Joins a group and a version into an `apiVersion`.
 pub fn api_version(group: &str, version: &str) -> String {
-    if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
+    if group.is_empty() {
+        version.to_owned()
+    } else {
+        format!("{group}/{version}")
+    }
 }
 
 impl fmt::Display for ObjectId {
@@ -92,7 +106,9 @@ impl Object {
             group: group.to_owned(),
             version: version.to_owned(),
             kind: text("/kind").unwrap_or_default().to_owned(),
-            namespace: text("/metadata/namespace").filter(|namespace| !namespace.is_empty()).map(str::to_owned),
+            namespace: text("/metadata/namespace")
+                .filter(|namespace| !namespace.is_empty())
+                .map(str::to_owned),
             name: text("/metadata/name").unwrap_or_default().to_owned(),
         };
         Self { id, value }
@@ -114,7 +130,10 @@ impl Object {
         match self.id.kind.as_str() {
             "Secret" if self.id.is_secret() => Some(name),
             "ExternalSecret" => Some(self.string_at("/spec/target/name").unwrap_or(name)),
-            "SealedSecret" => Some(self.string_at("/spec/template/metadata/name").unwrap_or(name)),
+            "SealedSecret" => Some(
+                self.string_at("/spec/template/metadata/name")
+                    .unwrap_or(name),
+            ),
             "VaultStaticSecret" | "VaultDynamicSecret" => self.string_at("/spec/destination/name"),
             _ => None,
         }

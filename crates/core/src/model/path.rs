@@ -22,14 +22,19 @@ impl RepoPath {
     /// Resolves a path relative to this folder. Fails in the same cases as [`Self::parse`].
     pub fn join(&self, text: &str) -> Result<Self, Failure> {
         if text.starts_with('/') || text.contains('\\') || text.chars().any(char::is_control) {
-            return Err(refused(format!("path `{}` is not a path inside the repository", text.escape_debug())));
+            return Err(refused(format!(
+                "path `{}` is not a path inside the repository",
+                text.escape_debug()
+            )));
         }
         let mut parts: Vec<&str> = self.0.split('/').filter(|part| !part.is_empty()).collect();
         for part in text.split('/') {
             match part {
                 "" | "." => {}
                 ".." => {
-                    parts.pop().ok_or_else(|| refused(format!("path `{text}` leaves the repository")))?;
+                    parts
+                        .pop()
+                        .ok_or_else(|| refused(format!("path `{text}` leaves the repository")))?;
                 }
                 name => parts.push(name),
             }
@@ -45,12 +50,19 @@ impl RepoPath {
     /// Returns the parent folder. The top folder is its own parent.
     #[must_use]
     pub fn parent(&self) -> Self {
-        Self(self.0.rsplit_once('/').map_or_else(String::new, |(parent, _)| parent.to_owned()))
+        Self(
+            self.0
+                .rsplit_once('/')
+                .map_or_else(String::new, |(parent, _)| parent.to_owned()),
+        )
     }
 
     /// Returns all folders that contain this path, starting with its parent.
     pub fn ancestors(&self) -> impl Iterator<Item = Self> {
-        std::iter::successors(Some(self.clone()), |path| (!path.0.is_empty()).then(|| path.parent())).skip(1)
+        std::iter::successors(Some(self.clone()), |path| {
+            (!path.0.is_empty()).then(|| path.parent())
+        })
+        .skip(1)
     }
 
     /// Returns the last component, which is empty for the top folder.
@@ -65,7 +77,11 @@ impl RepoPath {
 
     /// Returns the rest of this path after `folder/`.
     pub fn relative_to(&self, folder: &Self) -> Option<&str> {
-        if folder.0.is_empty() { Some(&self.0) } else { self.0.strip_prefix(&folder.0)?.strip_prefix('/') }
+        if folder.0.is_empty() {
+            Some(&self.0)
+        } else {
+            self.0.strip_prefix(&folder.0)?.strip_prefix('/')
+        }
     }
 }
 
@@ -100,7 +116,10 @@ mod tests {
     fn relative_paths_respect_component_boundaries() {
         let top = RepoPath::default();
         let folder = RepoPath::parse("a/b").unwrap();
-        assert_eq!(RepoPath::parse("a/b/c").unwrap().relative_to(&folder), Some("c"));
+        assert_eq!(
+            RepoPath::parse("a/b/c").unwrap().relative_to(&folder),
+            Some("c")
+        );
         assert_eq!(RepoPath::parse("a/bc").unwrap().relative_to(&folder), None);
         assert!(folder.is_in(&top) && folder.is_in(&folder));
         assert_eq!(RepoPath::parse("c").unwrap().relative_to(&top), Some("c"));

@@ -3,7 +3,11 @@
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 /// Everything except the unreserved characters of RFC 3986.
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~');
 const RESERVED_EXCEPT_SLASH: &AsciiSet = &RESERVED.remove(b'/');
 
 /// Encodes one path segment or query value.
@@ -27,9 +31,18 @@ mod tests {
 
     #[test]
     fn slashes_are_encoded_in_segments_but_not_in_paths() {
-        assert_eq!(encode_segment("leeward/a b#ö~._-"), "leeward%2Fa%20b%23%C3%B6~._-");
-        assert_eq!(encode_path("leeward/a b#ö~._-"), "leeward/a%20b%23%C3%B6~._-");
-        assert_eq!(percent_decode(&encode_segment("leeward/a b#ö%")), "leeward/a b#ö%");
+        assert_eq!(
+            encode_segment("leeward/a b#ö~._-"),
+            "leeward%2Fa%20b%23%C3%B6~._-"
+        );
+        assert_eq!(
+            encode_path("leeward/a b#ö~._-"),
+            "leeward/a%20b%23%C3%B6~._-"
+        );
+        assert_eq!(
+            percent_decode(&encode_segment("leeward/a b#ö%")),
+            "leeward/a b#ö%"
+        );
     }
 
     #[test]

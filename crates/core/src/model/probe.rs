@@ -42,21 +42,56 @@ const LINE_FORMATS: [(ProbeFinding, &str, &str); 13] = [
     (ProbeFinding::Summary, "probe: summary ", ""),
     (ProbeFinding::Note, "probe: to be known: ", ""),
     (ProbeFinding::Responds, "probe: the endpoint answers", ""),
-    (ProbeFinding::WritesWork, "probe: every step was answered as it should be, the marker's too", ""),
-    (ProbeFinding::ReadsWork, "probe: every step was answered as it should be", ""),
-    (ProbeFinding::ServerErrors, "probe: the server answers with errors", ""),
-    (ProbeFinding::Unanswered, "probe: not every question was answered", ""),
-    (ProbeFinding::EnvironmentKeys, "probe: keys of the environment", ""),
-    (ProbeFinding::UnusedStorage, "probe: nothing depends on this storage", ""),
+    (
+        ProbeFinding::WritesWork,
+        "probe: every step was answered as it should be, the marker's too",
+        "",
+    ),
+    (
+        ProbeFinding::ReadsWork,
+        "probe: every step was answered as it should be",
+        "",
+    ),
+    (
+        ProbeFinding::ServerErrors,
+        "probe: the server answers with errors",
+        "",
+    ),
+    (
+        ProbeFinding::Unanswered,
+        "probe: not every question was answered",
+        "",
+    ),
+    (
+        ProbeFinding::EnvironmentKeys,
+        "probe: keys of the environment",
+        "",
+    ),
+    (
+        ProbeFinding::UnusedStorage,
+        "probe: nothing depends on this storage",
+        "",
+    ),
     (ProbeFinding::WrongSetting, "probe: setting ", ""),
-    (ProbeFinding::NotS3, "probe: ", ": nothing in the answers is of S3"),
-    (ProbeFinding::ClockDiffers, "clock: ", ", which signatures do not bear"),
+    (
+        ProbeFinding::NotS3,
+        "probe: ",
+        ": nothing in the answers is of S3",
+    ),
+    (
+        ProbeFinding::ClockDiffers,
+        "clock: ",
+        ", which signatures do not bear",
+    ),
     (ProbeFinding::Context, "probe: ", ""),
 ];
 
 impl ProbeFinding {
     pub fn line_prefix(self) -> &'static str {
-        LINE_FORMATS.iter().find(|(finding, ..)| *finding == self).map_or("", |(_, prefix, _)| prefix)
+        LINE_FORMATS
+            .iter()
+            .find(|(finding, ..)| *finding == self)
+            .map_or("", |(_, prefix, _)| prefix)
     }
 }
 
@@ -78,7 +113,10 @@ impl ProbeLog {
 
     /// Appends the line for a finding, with `detail` between its prefix and suffix.
     pub fn push_finding(&mut self, finding: ProbeFinding, detail: &str) {
-        let suffix = LINE_FORMATS.iter().find(|(known, ..)| *known == finding).map_or("", |(.., suffix)| suffix);
+        let suffix = LINE_FORMATS
+            .iter()
+            .find(|(known, ..)| *known == finding)
+            .map_or("", |(.., suffix)| suffix);
         self.push_line(format!("{}{detail}{suffix}", finding.line_prefix()));
         self.findings.insert(self.lines.len(), finding);
     }
@@ -86,7 +124,12 @@ impl ProbeLog {
     #[must_use]
     pub fn followed_by(mut self, other: Self) -> Self {
         let offset = self.lines.len();
-        self.findings.extend(other.findings.into_iter().map(|(number, finding)| (number + offset, finding)));
+        self.findings.extend(
+            other
+                .findings
+                .into_iter()
+                .map(|(number, finding)| (number + offset, finding)),
+        );
         self.lines.extend(other.lines);
         self
     }
@@ -94,29 +137,48 @@ impl ProbeLog {
     /// Parses the output of [`Self::text`].
     pub fn from_saved_text(text: &str) -> Self {
         let finding = |line: &str| {
-            let is_match =
-                |(_, prefix, suffix): &&(ProbeFinding, &str, &str)| line.starts_with(prefix) && line.ends_with(suffix);
-            LINE_FORMATS.iter().find(is_match).map(|(finding, ..)| *finding)
+            let is_match = |(_, prefix, suffix): &&(ProbeFinding, &str, &str)| {
+                line.starts_with(prefix) && line.ends_with(suffix)
+            };
+            LINE_FORMATS
+                .iter()
+                .find(is_match)
+                .map(|(finding, ..)| *finding)
         };
         let lines: Vec<String> = text.lines().map(str::to_owned).collect();
-        let findings = (1..).zip(&lines).filter_map(|(number, line)| Some((number, finding(line)?))).collect();
-        Self { lines, findings, region: None }
+        let findings = (1..)
+            .zip(&lines)
+            .filter_map(|(number, line)| Some((number, finding(line)?)))
+            .collect();
+        Self {
+            lines,
+            findings,
+            region: None,
+        }
     }
 
     /// Returns the log in the form in which it is saved.
     pub fn text(&self) -> String {
-        self.lines.iter().flat_map(|line| [line.as_str(), "\n"]).collect()
+        self.lines
+            .iter()
+            .flat_map(|line| [line.as_str(), "\n"])
+            .collect()
     }
 
     /// Returns the lines, each with its finding.
     pub fn lines(&self) -> impl Iterator<Item = (&str, Option<ProbeFinding>)> {
-        (1..).zip(&self.lines).map(|(number, line)| (line.as_str(), self.findings.get(&number).copied()))
+        (1..)
+            .zip(&self.lines)
+            .map(|(number, line)| (line.as_str(), self.findings.get(&number).copied()))
     }
 
     /// Applies `mask` to each line and keeps the findings.
     #[must_use]
     pub fn masked(&self, mask: impl Fn(&str) -> String) -> Self {
-        Self { lines: self.lines.iter().map(|line| mask(line)).collect(), ..self.clone() }
+        Self {
+            lines: self.lines.iter().map(|line| mask(line)).collect(),
+            ..self.clone()
+        }
     }
 }
 

@@ -34,7 +34,12 @@ pub enum RequestOutcome<'a> {
     /// The response came from another kind of web server.
     NotS3 { status: u16, message: &'a str },
     /// An S3 operation failed. It is logged in the format of the AWS CLI.
-    S3Error { operation: &'static str, status: u16, code: Option<&'a str>, message: &'a str },
+    S3Error {
+        operation: &'static str,
+        status: u16,
+        code: Option<&'a str>,
+        message: &'a str,
+    },
 }
 
 impl fmt::Display for RequestResult<'_> {
@@ -50,14 +55,29 @@ impl fmt::Display for RequestResult<'_> {
                 "{endpoint}: not asked, the server shows an authority itself, which cannot be judged from here"
             ),
             RequestOutcome::WriteQuorumLost => formatter.write_str("503, write quorum lost"),
-            RequestOutcome::Unhealthy { status, message } => write!(formatter, "{status} {message}"),
-            RequestOutcome::NoHealthEndpoint { status } => {
-                write!(formatter, "{status}, so the server is no MinIO or does not say")
+            RequestOutcome::Unhealthy { status, message } => {
+                write!(formatter, "{status} {message}")
             }
-            RequestOutcome::NotS3 { status, message } => write!(formatter, "{endpoint}: {status} {message}"),
-            RequestOutcome::S3Error { operation, status, code, message } => {
+            RequestOutcome::NoHealthEndpoint { status } => {
+                write!(
+                    formatter,
+                    "{status}, so the server is no MinIO or does not say"
+                )
+            }
+            RequestOutcome::NotS3 { status, message } => {
+                write!(formatter, "{endpoint}: {status} {message}")
+            }
+            RequestOutcome::S3Error {
+                operation,
+                status,
+                code,
+                message,
+            } => {
                 let code = code.map_or_else(|| status.to_string(), str::to_owned);
-                write!(formatter, "An error occurred ({code}) when calling the {operation} operation: {message}")
+                write!(
+                    formatter,
+                    "An error occurred ({code}) when calling the {operation} operation: {message}"
+                )
             }
         }
     }

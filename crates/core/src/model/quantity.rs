@@ -24,8 +24,16 @@ impl Quantity {
     /// Parses a positive quantity such as `500Gi` or `1.5T`.
     pub fn parse(text: &str) -> Result<Self, Failure> {
         let bytes = parse_bytes(text).filter(|bytes| *bytes > 0);
-        let invalid = || refused(format!("size `{}` is not a quantity like `500Gi`", text.escape_debug()));
-        Ok(Self { text: text.to_owned(), bytes: bytes.ok_or_else(invalid)? })
+        let invalid = || {
+            refused(format!(
+                "size `{}` is not a quantity like `500Gi`",
+                text.escape_debug()
+            ))
+        };
+        Ok(Self {
+            text: text.to_owned(),
+            bytes: bytes.ok_or_else(invalid)?,
+        })
     }
 
     pub fn bytes(&self) -> u128 {
@@ -47,7 +55,9 @@ impl fmt::Display for Quantity {
 /// Parses a size and rounds it up to whole bytes. Exponents and units smaller than a byte are rejected.
 fn parse_bytes(text: &str) -> Option<u128> {
     let (number, suffix) = split_suffix(text);
-    let is_size = !number.starts_with('.') && !number.ends_with('.') && !suffix.ends_with(|c: char| c.is_ascii_digit());
+    let is_size = !number.starts_with('.')
+        && !number.ends_with('.')
+        && !suffix.ends_with(|c: char| c.is_ascii_digit());
     if !is_size || matches!(suffix, "n" | "u" | "m") {
         return None;
     }
@@ -66,15 +76,27 @@ pub fn parse_nanos(text: &str) -> Option<i128> {
     // Read the number as an integer, and account for the decimal point in the exponent.
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits = [whole, fraction.trim_end_matches('0')].concat();
-    let digits = if digits.is_empty() && number.contains('0') { 0 } else { digits.parse::<u128>().ok()? };
+    let digits = if digits.is_empty() && number.contains('0') {
+        0
+    } else {
+        digits.parse::<u128>().ok()?
+    };
     let decimal_places = i32::try_from(fraction.trim_end_matches('0').len()).ok()?;
 
     let shift = power_of_ten.checked_add(9)?.checked_sub(decimal_places)?;
     let power = 10u128.checked_pow(shift.unsigned_abs())?;
     let size = digits.checked_mul(1 << power_of_two)?;
-    let nanos = if shift < 0 { size.div_ceil(power) } else { size.checked_mul(power)? };
+    let nanos = if shift < 0 {
+        size.div_ceil(power)
+    } else {
+        size.checked_mul(power)?
+    };
 
-    let max = if power_of_two > 0 { u128::from(i64::MAX.unsigned_abs()) * NANOS_PER_UNIT } else { u128::MAX };
+    let max = if power_of_two > 0 {
+        u128::from(i64::MAX.unsigned_abs()) * NANOS_PER_UNIT
+    } else {
+        u128::MAX
+    };
     let nanos = i128::try_from(nanos.min(max)).ok()?;
     Some(if text.starts_with('-') { -nanos } else { nanos })
 }
@@ -84,7 +106,10 @@ fn parse_suffix(suffix: &str) -> Option<(u32, i32)> {
     if let Some((power, _)) = (1..).zip(BINARY_SUFFIXES).find(|(_, name)| *name == suffix) {
         return Some((10 * power, 0));
     }
-    if let Some((power, _)) = (-3..).zip(DECIMAL_SUFFIXES).find(|(_, name)| *name == suffix) {
+    if let Some((power, _)) = (-3..)
+        .zip(DECIMAL_SUFFIXES)
+        .find(|(_, name)| *name == suffix)
+    {
         return Some((0, 3 * power));
     }
 
@@ -93,7 +118,10 @@ fn parse_suffix(suffix: &str) -> Option<(u32, i32)> {
 }
 
 fn split_suffix(text: &str) -> (&str, &str) {
-    text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()))
+    text.split_at(
+        text.find(|c: char| !c.is_ascii_digit() && c != '.')
+            .unwrap_or(text.len()),
+    )
 }
 
 #[cfg(test)]
@@ -127,14 +155,46 @@ mod tests {
         ];
         for group in same {
             let nanos = group.map(parse_nanos);
-            assert!(nanos[0].is_some() && nanos.iter().all(|value| *value == nanos[0]), "{group:?} {nanos:?}");
+            assert!(
+                nanos[0].is_some() && nanos.iter().all(|value| *value == nanos[0]),
+                "{group:?} {nanos:?}"
+            );
         }
-        let distinct = ["1", "1k", "1Ki", "1m", "1M", "-1", "1.1", "0.3Gi", "9223372036854775807", "1Ei", "1E", "1e-9"]
-            .map(parse_nanos);
-        assert_eq!(std::collections::BTreeSet::from(distinct).len(), distinct.len());
-        for bad in
-            ["", ".", "-", "1.2.3", "Gi", "1 Gi", "1ki", "1e", "1e1.5", "--1", "+-1", "0x1", "1e99999999999", "٣"]
-        {
+        let distinct = [
+            "1",
+            "1k",
+            "1Ki",
+            "1m",
+            "1M",
+            "-1",
+            "1.1",
+            "0.3Gi",
+            "9223372036854775807",
+            "1Ei",
+            "1E",
+            "1e-9",
+        ]
+        .map(parse_nanos);
+        assert_eq!(
+            std::collections::BTreeSet::from(distinct).len(),
+            distinct.len()
+        );
+        for bad in [
+            "",
+            ".",
+            "-",
+            "1.2.3",
+            "Gi",
+            "1 Gi",
+            "1ki",
+            "1e",
+            "1e1.5",
+            "--1",
+            "+-1",
+            "0x1",
+            "1e99999999999",
+            "٣",
+        ] {
             assert_eq!(parse_nanos(bad), None, "{bad}");
         }
     }

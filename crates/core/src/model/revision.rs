@@ -48,7 +48,8 @@ impl Revision {
 
     /// Parses `targetRevision` of an Argo CD source.
     pub fn from_argo_target(target: Option<&str>) -> Self {
-        let is_commit = |text: &str| text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let is_commit =
+            |text: &str| text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         match target {
             None | Some("" | "HEAD") => Self::Default,
             Some(name) if name.starts_with("refs/") => Self::from_reference(name),
@@ -59,7 +60,12 @@ impl Revision {
 
     /// Parses `spec.ref` of a `GitRepository`, in Flux's order of precedence.
     pub fn from_flux_ref(reference: &Value) -> Self {
-        let text = |name: &str| reference.get(name).and_then(Value::as_str).filter(|text| !text.is_empty());
+        let text = |name: &str| {
+            reference
+                .get(name)
+                .and_then(Value::as_str)
+                .filter(|text| !text.is_empty())
+        };
         if let Some(commit) = text("commit") {
             return Self::Fixed(format!("the commit `{commit}`"));
         }

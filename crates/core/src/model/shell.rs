@@ -52,16 +52,29 @@ pub fn kubectl_line(verb: &str, id: &ObjectId) -> Option<String> {
 }
 
 fn object_arguments(kind: &str, name: &str, namespace: Option<&str>) -> Option<Arguments> {
-    if ![kind, name].into_iter().chain(namespace).all(is_safe_operand) {
+    if ![kind, name]
+        .into_iter()
+        .chain(namespace)
+        .all(is_safe_operand)
+    {
         return None;
     }
 
-    Some(Arguments::new().operand(kind.to_lowercase()).operand(name).optional_flag("-n", namespace))
+    Some(
+        Arguments::new()
+            .operand(kind.to_lowercase())
+            .operand(name)
+            .optional_flag("-n", namespace),
+    )
 }
 
 /// Returns `KIND.GROUP`, because several API groups can have a kind with the same name.
 fn qualified_kind(id: &ObjectId) -> String {
-    if id.group.is_empty() { id.kind.clone() } else { format!("{}.{}", id.kind, id.group) }
+    if id.group.is_empty() {
+        id.kind.clone()
+    } else {
+        format!("{}.{}", id.kind, id.group)
+    }
 }
 
 #[cfg(test)]
@@ -75,16 +88,28 @@ mod tests {
             let kind = kind.to_owned();
             let name = name.to_owned();
             let namespace = namespace.map(str::to_owned);
-            let id = ObjectId { group, version: "v1".to_owned(), kind, namespace, name };
+            let id = ObjectId {
+                group,
+                version: "v1".to_owned(),
+                kind,
+                namespace,
+                name,
+            };
             kubectl_command_for("get", &id).map(|command| command.to_string())
         };
         let line = |hint: &str| Some(hint.to_owned());
-        assert_eq!(get_command("", "ConfigMap", Some("a"), "x"), line("kubectl get configmap x -n a"));
+        assert_eq!(
+            get_command("", "ConfigMap", Some("a"), "x"),
+            line("kubectl get configmap x -n a")
+        );
         assert_eq!(
             get_command("apps", "Deployment", None, "x; reboot"),
             line("kubectl get deployment.apps 'x; reboot'")
         );
-        assert_eq!(get_command("", "ConfigMap", Some("a"), "--server=http://evil"), None);
+        assert_eq!(
+            get_command("", "ConfigMap", Some("a"), "--server=http://evil"),
+            None
+        );
         assert_eq!(get_command("", "-s", Some("a"), "x"), None);
         assert_eq!(get_command("", "ConfigMap", Some("--token"), "x"), None);
         assert_eq!(quoted_operand("--all"), None);

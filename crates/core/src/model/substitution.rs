@@ -41,8 +41,16 @@ enum ExpansionError {
 impl ExpansionError {
     fn into_field(self, pointer: String) -> UnresolvedField {
         match self {
-            Self::Unknown(reason) => UnresolvedField { pointer, reason, is_unset: false },
-            Self::Unset(reason) => UnresolvedField { pointer, reason, is_unset: true },
+            Self::Unknown(reason) => UnresolvedField {
+                pointer,
+                reason,
+                is_unset: false,
+            },
+            Self::Unset(reason) => UnresolvedField {
+                pointer,
+                reason,
+                is_unset: true,
+            },
         }
     }
 }
@@ -50,23 +58,42 @@ impl ExpansionError {
 impl Substitution {
     /// Parses `spec.postBuild`. Returns `None` if Flux would skip substitution.
     pub fn from_post_build(post_build: &Value) -> Option<Self> {
-        let inline = post_build.get("substitute").and_then(Value::as_object).into_iter().flatten();
-        let from = post_build.get("substituteFrom").and_then(Value::as_array).into_iter().flatten();
-        let text = |entry: &Value, name: &str| entry.get(name).and_then(Value::as_str).unwrap_or_default().to_owned();
+        let inline = post_build
+            .get("substitute")
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten();
+        let from = post_build
+            .get("substituteFrom")
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten();
+        let text = |entry: &Value, name: &str| {
+            entry
+                .get(name)
+                .and_then(Value::as_str)
+                .unwrap_or_default()
+                .to_owned()
+        };
         let substitution = Self {
             variables: inline
                 .filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))))
                 .collect(),
-            sources: from.map(|entry| format!("{}/{}", text(entry, "kind"), text(entry, "name"))).collect(),
+            sources: from
+                .map(|entry| format!("{}/{}", text(entry, "kind"), text(entry, "name")))
+                .collect(),
         };
-        let is_always = post_build.get("substituteStrategy").and_then(Value::as_str) == Some("Always");
-        (is_always || !substitution.variables.is_empty() || !substitution.sources.is_empty()).then_some(substitution)
+        let is_always =
+            post_build.get("substituteStrategy").and_then(Value::as_str) == Some("Always");
+        (is_always || !substitution.variables.is_empty() || !substitution.sources.is_empty())
+            .then_some(substitution)
     }
 
     /// Substitutes the variables in an object, and returns the fields that remain unresolved.
     pub fn apply(&self, object: &mut Value) -> Vec<UnresolvedField> {
         let is_disabled_in = |section: &str| {
-            object.pointer(&format!("/metadata/{section}/{OPT_OUT_KEY}")) == Some(&Value::from("disabled"))
+            object.pointer(&format!("/metadata/{section}/{OPT_OUT_KEY}"))
+                == Some(&Value::from("disabled"))
         };
         let mut unresolved = Vec::new();
         if !is_disabled_in("annotations") && !is_disabled_in("labels") {
@@ -80,7 +107,12 @@ impl Substitution {
         self.expand(text).unwrap_or_else(|_| text.to_owned())
     }
 
-    fn substitute_recursively(&self, value: &mut Value, pointer: &str, unresolved: &mut Vec<UnresolvedField>) {
+    fn substitute_recursively(
+        &self,
+        value: &mut Value,
+        pointer: &str,
+        unresolved: &mut Vec<UnresolvedField>,
+    ) {
         match value {
             Value::Object(fields) => {
                 if fields.keys().any(|key| key.contains("${")) {
@@ -91,7 +123,9 @@ impl Substitution {
                     }
 
                     let entries = std::mem::take(fields).into_iter();
-                    *fields = entries.map(|(key, child)| (self.expand(&key).unwrap_or(key), child)).collect();
+                    *fields = entries
+                        .map(|(key, child)| (self.expand(&key).unwrap_or(key), child))
+                        .collect();
                 }
                 for (key, value) in fields {
                     self.substitute_recursively(value, &child_pointer(pointer, key), unresolved);
@@ -121,8 +155,9 @@ impl Substitution {
                 expanded.push('$');
                 rest = &rest[2..];
             } else if let Some(expression) = rest.strip_prefix("${") {
-                let end =
-                    expression.find('}').ok_or_else(|| ExpansionError::Unknown("`${` without an end".to_owned()))?;
+                let end = expression
+                    .find('}')
+                    .ok_or_else(|| ExpansionError::Unknown("`${` without an end".to_owned()))?;
                 expanded.push_str(&self.evaluate(&expression[..end])?);
                 rest = &expression[end + 1..];
             } else {
@@ -136,20 +171,28 @@ impl Substitution {
 
     /// Evaluates the text between `${` and `}`, such as `name`, `name:=default` or `name:-default`.
     fn evaluate(&self, expression: &str) -> Result<String, ExpansionError> {
-        let end = expression.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(expression.len());
+        let end = expression
+            .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+            .unwrap_or(expression.len());
         let (name, rest) = expression.split_at(end);
-        let default = rest.strip_prefix(':').unwrap_or(rest).strip_prefix(['-', '=', '+', '?']);
+        let default = rest
+            .strip_prefix(':')
+            .unwrap_or(rest)
+            .strip_prefix(['-', '=', '+', '?']);
         let is_supported = default.map_or(rest.is_empty(), |default| !default.contains(['$', '{']));
         if name.is_empty() || !is_supported {
-            let reason =
-                format!("Flux replaces `${{{expression}}}` after the build, in a way that leeward does not evaluate");
+            let reason = format!(
+                "Flux replaces `${{{expression}}}` after the build, in a way that leeward does not evaluate"
+            );
             return Err(ExpansionError::Unknown(reason));
         }
         match (self.variables.get(name), default) {
             (Some(value), _) if !value.is_empty() => Ok(value.clone()),
             (None, _) if !self.sources.is_empty() => {
                 let sources = self.sources.join(", ");
-                Err(ExpansionError::Unknown(format!("Flux replaces `${{{name}}}` after the build, from {sources}")))
+                Err(ExpansionError::Unknown(format!(
+                    "Flux replaces `${{{name}}}` after the build, from {sources}"
+                )))
             }
             (_, Some(default)) => Ok(default.to_owned()),
             (Some(_), None) => Ok(String::new()),
@@ -164,7 +207,9 @@ impl Substitution {
 pub fn find_variable(value: &Value) -> Option<String> {
     let text = value.to_string();
     let from = text.find("${")?;
-    let end = text[from..].find('}').map_or(text.len(), |end| from + end + 1);
+    let end = text[from..]
+        .find('}')
+        .map_or(text.len(), |end| from + end + 1);
     Some(text[from..end].chars().take(40).collect())
 }
 
@@ -177,7 +222,9 @@ pub fn remove_newlines(value: &str) -> String {
 fn reparse_scalar(old: &str, new: String) -> Value {
     let is_whole = old.starts_with("${") && old.find('}') == Some(old.len() - 1);
     match serde_json::from_str::<Value>(&new) {
-        Ok(value) if is_whole && (value.is_number() || value.is_boolean() || value.is_null()) => value,
+        Ok(value) if is_whole && (value.is_number() || value.is_boolean() || value.is_null()) => {
+            value
+        }
         _ => Value::String(new),
     }
 }
@@ -198,20 +245,29 @@ mod tests {
         let expected = json!({"a": 3, "b": "http://minio:9000/${x}", "c": "${other}", "d": 5, "e": "$1", "minio": "x",
             "f": ["${n/3/4}"]});
         assert_eq!(value, expected);
-        let fields: Vec<_> = unresolved.iter().map(|field| (field.pointer.as_str(), field.is_unset)).collect();
+        let fields: Vec<_> = unresolved
+            .iter()
+            .map(|field| (field.pointer.as_str(), field.is_unset))
+            .collect();
         assert_eq!(fields, [("/c", true), ("/f/0", false)]);
         // The Secret could define any variable, including one that has a default.
         substitution.sources = vec!["Secret/keys".to_owned()];
         let unresolved = substitution.apply(&mut object.clone());
-        assert!(unresolved.iter().any(|field| field.pointer == "/d") && unresolved.iter().all(|field| !field.is_unset));
+        assert!(
+            unresolved.iter().any(|field| field.pointer == "/d")
+                && unresolved.iter().all(|field| !field.is_unset)
+        );
     }
 
     #[test]
     fn skips_substitution_when_flux_does() {
-        assert_eq!(Substitution::from_post_build(&json!({"substitute": {}})), None);
-        let always = Substitution::from_post_build(&json!({"substituteStrategy": "Always"})).unwrap();
-        let mut object =
-            json!({"metadata": {"labels": {"kustomize.toolkit.fluxcd.io/substitute": "disabled"}}, "a": "${b:-1}"});
+        assert_eq!(
+            Substitution::from_post_build(&json!({"substitute": {}})),
+            None
+        );
+        let always =
+            Substitution::from_post_build(&json!({"substituteStrategy": "Always"})).unwrap();
+        let mut object = json!({"metadata": {"labels": {"kustomize.toolkit.fluxcd.io/substitute": "disabled"}}, "a": "${b:-1}"});
         let before = object.clone();
         assert_eq!((always.apply(&mut object), &object), (Vec::new(), &before));
     }

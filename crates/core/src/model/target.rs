@@ -81,30 +81,48 @@ impl S3Target {
         let mut s3 = Map::new();
         s3.insert("bucket".to_owned(), json!(path));
         // Without a region, the operator's S3 clients use different defaults, and only MinIO accepts all of them.
-        let region = self.region.clone().or_else(|| region_from_url(self.endpoint.url()));
-        s3.insert("region".to_owned(), json!(region.as_deref().unwrap_or(DEFAULT_REGION)));
+        let region = self
+            .region
+            .clone()
+            .or_else(|| region_from_url(self.endpoint.url()));
+        s3.insert(
+            "region".to_owned(),
+            json!(region.as_deref().unwrap_or(DEFAULT_REGION)),
+        );
         s3.insert("endpointUrl".to_owned(), json!(self.endpoint.url()));
-        s3.insert("credentialsSecret".to_owned(), json!(self.credentials_secret));
+        s3.insert(
+            "credentialsSecret".to_owned(),
+            json!(self.credentials_secret),
+        );
         if let Some(ca) = &self.ca {
-            s3.insert("caBundle".to_owned(), json!({"name": ca.secret, "key": ca.key}));
+            s3.insert(
+                "caBundle".to_owned(),
+                json!({"name": ca.secret, "key": ca.key}),
+            );
         }
         json!({"type": "s3", "verifyTLS": self.verifies_tls, "s3": s3})
     }
 }
 
 fn has_only_name_characters(text: &str) -> bool {
-    text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'))
+    text.chars()
+        .all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'))
 }
 
 /// Validates a bucket name. It must not have a slash or be empty (docs/operator.md 1, "empty bucket is dangerous").
 pub fn parse_bucket(text: &str) -> Result<String, Failure> {
     if text.is_empty() {
-        return Err(refused("bucket is empty: the operator would write the backup into the pod and report success"));
+        return Err(refused(
+            "bucket is empty: the operator would write the backup into the pod and report success",
+        ));
     }
     if text.len() <= 255 && has_only_name_characters(text) {
         return Ok(text.to_owned());
     }
-    Err(refused(format!("bucket `{}` is not a bucket name (the prefix is a field of its own)", text.escape_debug())))
+    Err(refused(format!(
+        "bucket `{}` is not a bucket name (the prefix is a field of its own)",
+        text.escape_debug()
+    )))
 }
 
 /// Validates a prefix and removes its trailing slash.
@@ -113,9 +131,14 @@ pub fn parse_bucket(text: &str) -> Result<String, Failure> {
 /// (docs/operator.md 12.24).
 pub fn parse_prefix(text: &str) -> Result<String, Failure> {
     if text.starts_with('/') {
-        return Err(refused(format!("prefix `{}` starts with a slash", text.escape_debug())));
+        return Err(refused(format!(
+            "prefix `{}` starts with a slash",
+            text.escape_debug()
+        )));
     }
-    if !text.split('/').all(has_only_name_characters) || text.split('/').any(|part| part == "..") || text.contains("//")
+    if !text.split('/').all(has_only_name_characters)
+        || text.split('/').any(|part| part == "..")
+        || text.contains("//")
     {
         return Err(refused(format!(
             "prefix `{}` has characters other than letters, digits and `._-/`",
@@ -129,23 +152,34 @@ pub fn parse_region(text: &str) -> Result<String, Failure> {
     if !text.is_empty() && has_only_name_characters(text) {
         return Ok(text.to_owned());
     }
-    Err(refused(format!("region `{}` is not a region name", text.escape_debug())))
+    Err(refused(format!(
+        "region `{}` is not a region name",
+        text.escape_debug()
+    )))
 }
 
 impl SecretKeyRef {
     /// Fails if Kubernetes would reject the name or the key.
     pub fn new(secret: &str, key: &str) -> Result<Self, Failure> {
         if key.is_empty() || key.len() > 253 || !has_only_name_characters(key) {
-            return Err(refused(format!("key `{}` is not a key of a Secret", key.escape_debug())));
+            return Err(refused(format!(
+                "key `{}` is not a key of a Secret",
+                key.escape_debug()
+            )));
         }
-        Ok(Self { secret: parse_object_name("CA Secret", secret)?, key: key.to_owned() })
+        Ok(Self {
+            secret: parse_object_name("CA Secret", secret)?,
+            key: key.to_owned(),
+        })
     }
 
     /// Parses `NAME/KEY`.
     pub fn parse(text: &str) -> Result<Self, Failure> {
         let Some((secret, key)) = text.split_once('/') else {
             let message = format!("CA Secret `{}` is not `NAME/KEY`", text.escape_debug());
-            return Err(refused(message).hint(Hint::flag("--ca-secret", placeholder("NAME/ca.crt"))));
+            return Err(
+                refused(message).hint(Hint::flag("--ca-secret", placeholder("NAME/ca.crt")))
+            );
         };
         Self::new(secret, key)
     }
@@ -158,6 +192,12 @@ pub fn parse_access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
     if modes.is_empty() {
         return Ok(vec![KNOWN[0].to_owned()]);
     }
-    let Some(unknown) = modes.iter().find(|text| !KNOWN.contains(&text.as_str())) else { return Ok(modes.to_vec()) };
-    Err(refused(format!("access mode `{}` is not one of `{}`", unknown.escape_debug(), KNOWN.join("`, `"))))
+    let Some(unknown) = modes.iter().find(|text| !KNOWN.contains(&text.as_str())) else {
+        return Ok(modes.to_vec());
+    };
+    Err(refused(format!(
+        "access mode `{}` is not one of `{}`",
+        unknown.escape_debug(),
+        KNOWN.join("`, `")
+    )))
 }

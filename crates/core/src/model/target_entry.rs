@@ -9,7 +9,8 @@ use super::location::{Endpoint, canonical_endpoint_in_region, mask_user_info};
 use super::name::{parse_dns_label, parse_object_name};
 use super::quantity::Quantity;
 use super::target::{
-    FilesystemTarget, S3Target, SecretKeyRef, Target, parse_access_modes, parse_bucket, parse_prefix, parse_region,
+    FilesystemTarget, S3Target, SecretKeyRef, Target, parse_access_modes, parse_bucket,
+    parse_prefix, parse_region,
 };
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Hint, placeholder};
@@ -17,7 +18,15 @@ use crate::suggestion::{Hint, placeholder};
 /// The example value for a name that only the user knows.
 const NAME_PLACEHOLDER: &str = "NAME";
 
-const S3_FIELDS: [&str; 7] = ["endpoint", "bucket", "prefix", "region", "credentialsSecret", "ca", "verifyTLS"];
+const S3_FIELDS: [&str; 7] = [
+    "endpoint",
+    "bucket",
+    "prefix",
+    "region",
+    "credentialsSecret",
+    "ca",
+    "verifyTLS",
+];
 const FILESYSTEM_FIELDS: [&str; 4] = ["storageClass", "size", "accessModes", "quota"];
 
 /// The definition of a target.
@@ -87,7 +96,13 @@ impl TargetSyntax {
         match self {
             Self::Fields => format!("{field}:"),
             Self::Flags => {
-                let kebab = |c: char| if c.is_uppercase() { format!("-{}", c.to_lowercase()) } else { c.to_string() };
+                let kebab = |c: char| {
+                    if c.is_uppercase() {
+                        format!("-{}", c.to_lowercase())
+                    } else {
+                        c.to_string()
+                    }
+                };
                 format!("--{}", field.chars().map(kebab).collect::<String>())
             }
         }
@@ -107,15 +122,21 @@ impl TargetSyntax {
 impl TargetEntry {
     /// Returns the canonical `host:port` of an S3 target.
     pub fn canonical_endpoint(&self) -> Option<String> {
-        self.endpoint.as_deref().map(|url| canonical_endpoint_in_region(url, self.region.as_deref()))
+        self.endpoint
+            .as_deref()
+            .map(|url| canonical_endpoint_in_region(url, self.region.as_deref()))
     }
 
     /// Validates the entry. Fails if a field is missing, invalid or meant for the other type of target.
     pub fn to_target(&self, name: &str, syntax: TargetSyntax) -> Result<Target, Failure> {
-        let target = self.reject_fields_of_other_type().and_then(|()| match self.r#type {
-            TargetType::S3 => self.to_s3_target(name, syntax).map(Target::S3),
-            TargetType::Filesystem => self.to_filesystem_target(name, syntax).map(Target::Filesystem),
-        });
+        let target = self
+            .reject_fields_of_other_type()
+            .and_then(|()| match self.r#type {
+                TargetType::S3 => self.to_s3_target(name, syntax).map(Target::S3),
+                TargetType::Filesystem => self
+                    .to_filesystem_target(name, syntax)
+                    .map(Target::Filesystem),
+            });
         target.map_err(|failure| with_context(&format!("target `{name}`"), failure))
     }
 
@@ -126,21 +147,27 @@ impl TargetEntry {
         };
         let fields = serde_json::to_value(self).map_err(|error| refused(error.to_string()))?;
         match other_fields.iter().find(|field| !fields[**field].is_null()) {
-            Some(field) => Err(refused(format!("field `{field}` belongs to targets of type `{other_type}`"))),
+            Some(field) => Err(refused(format!(
+                "field `{field}` belongs to targets of type `{other_type}`"
+            ))),
             None => Ok(()),
         }
     }
 
     fn to_s3_target(&self, name: &str, syntax: TargetSyntax) -> Result<S3Target, Failure> {
-        let with_example = |field, value| move |error: Failure| error.hint(syntax.example_hint(field, value));
+        let with_example =
+            |field, value| move |error: Failure| error.hint(syntax.example_hint(field, value));
         let required = |field, value: &Option<String>| required(field, value.as_deref(), syntax);
         let non_empty = |value: &Option<String>| value.clone().filter(|text| !text.is_empty());
 
         let url = required("endpoint", &self.endpoint)?;
         // If only the scheme is missing, suggest the user's own URL with it.
         let with_scheme = format!("https://{url}");
-        let example_url =
-            if parse_endpoint(&with_scheme).is_ok() { with_scheme.as_str() } else { "https://minio.b.example:9000" };
+        let example_url = if parse_endpoint(&with_scheme).is_ok() {
+            with_scheme.as_str()
+        } else {
+            "https://minio.b.example:9000"
+        };
         Ok(S3Target {
             name: parse_dns_label("name", name)?,
             endpoint: parse_endpoint(&url).map_err(with_example("endpoint", example_url))?,
@@ -152,54 +179,92 @@ impl TargetEntry {
                 .map(|text| parse_region(&text))
                 .transpose()
                 .map_err(with_example("region", "us-east-1"))?,
-            credentials_secret: parse_object_name("Secret", &required("credentialsSecret", &self.credentials_secret)?)
-                .map_err(with_example("credentialsSecret", NAME_PLACEHOLDER))?,
-            ca: self.ca.as_ref().map(|ca| SecretKeyRef::new(&ca.secret, &ca.key)).transpose()?,
+            credentials_secret: parse_object_name(
+                "Secret",
+                &required("credentialsSecret", &self.credentials_secret)?,
+            )
+            .map_err(with_example("credentialsSecret", NAME_PLACEHOLDER))?,
+            ca: self
+                .ca
+                .as_ref()
+                .map(|ca| SecretKeyRef::new(&ca.secret, &ca.key))
+                .transpose()?,
             verifies_tls: self.verify_tls != Some(false),
         })
     }
 
-    fn to_filesystem_target(&self, name: &str, syntax: TargetSyntax) -> Result<FilesystemTarget, Failure> {
-        let with_example = |field, value| move |error: Failure| error.hint(syntax.example_hint(field, value));
+    fn to_filesystem_target(
+        &self,
+        name: &str,
+        syntax: TargetSyntax,
+    ) -> Result<FilesystemTarget, Failure> {
+        let with_example =
+            |field, value| move |error: Failure| error.hint(syntax.example_hint(field, value));
         let quota = self.quota.as_deref().filter(|text| !text.is_empty());
-        let class = self.storage_class.as_deref().filter(|text| !text.is_empty());
+        let class = self
+            .storage_class
+            .as_deref()
+            .filter(|text| !text.is_empty());
         Ok(FilesystemTarget {
             name: parse_dns_label("name", name)?,
             storage_class: class
                 .map(|text| parse_object_name("StorageClass", text))
                 .transpose()
                 .map_err(with_example("storageClass", NAME_PLACEHOLDER))?,
-            size: parse_volume_size("size", &required("size", self.size.as_deref(), syntax)?, syntax)?,
+            size: parse_volume_size(
+                "size",
+                &required("size", self.size.as_deref(), syntax)?,
+                syntax,
+            )?,
             access_modes: parse_access_modes(self.access_modes.as_deref().unwrap_or_default())?,
-            quota: quota.map(|text| parse_volume_size("quota", text, syntax)).transpose()?,
+            quota: quota
+                .map(|text| parse_volume_size("quota", text, syntax))
+                .transpose()?,
         })
     }
 }
 
 fn parse_endpoint(text: &str) -> Result<Endpoint, Failure> {
-    Endpoint::parse(text)
-        .map_err(|error| refused(format!("endpoint `{}` {error}", mask_user_info(text).escape_debug())))
+    Endpoint::parse(text).map_err(|error| {
+        refused(format!(
+            "endpoint `{}` {error}",
+            mask_user_info(text).escape_debug()
+        ))
+    })
 }
 
 /// Parses a size of at least 1 MiB. A smaller one usually lacks its unit, which Kubernetes reads as bytes.
 fn parse_volume_size(field: &str, text: &str, syntax: TargetSyntax) -> Result<Quantity, Failure> {
     let lacks_unit = !text.is_empty() && text.chars().all(|c| c.is_ascii_digit());
-    let example = syntax.example_hint(field, &if lacks_unit { format!("{text}Gi") } else { "500Gi".to_owned() });
+    let example = syntax.example_hint(
+        field,
+        &if lacks_unit {
+            format!("{text}Gi")
+        } else {
+            "500Gi".to_owned()
+        },
+    );
     match Quantity::parse(text) {
-        Ok(size) if size.bytes() < 1 << 20 => {
-            Err(refused(format!("{field} `{text}` means {} bytes, too little for a backup", size.bytes()))
-                .hint(example))
-        }
+        Ok(size) if size.bytes() < 1 << 20 => Err(refused(format!(
+            "{field} `{text}` means {} bytes, too little for a backup",
+            size.bytes()
+        ))
+        .hint(example)),
         size => size.map_err(|failure| failure.hint(example)),
     }
 }
 
 fn required(field: &str, value: Option<&str>, syntax: TargetSyntax) -> Result<String, Failure> {
-    let missing = || refused(format!("field `{field}` is missing")).hint(format!("{} …", syntax.spell(field)));
+    let missing = || {
+        refused(format!("field `{field}` is missing")).hint(format!("{} …", syntax.spell(field)))
+    };
     value.map(str::to_owned).ok_or_else(missing)
 }
 
 /// Prefixes the message with the part of the configuration that it is about.
 pub(super) fn with_context(context: &str, failure: Failure) -> Failure {
-    Failure { message: format!("{context}: {}", failure.message), ..failure }
+    Failure {
+        message: format!("{context}: {}", failure.message),
+        ..failure
+    }
 }

@@ -11,9 +11,17 @@ use crate::failure::{Failure, refused};
 use crate::suggestion::Hint;
 
 /// The oldest supported operator.
-const OLDEST: Version = Version { major: 1, minor: 10, patch: 0 };
+const OLDEST: Version = Version {
+    major: 1,
+    minor: 10,
+    patch: 0,
+};
 /// The newest operator whose behaviour this module describes.
-const NEWEST: Version = Version { major: 1, minor: 20, patch: 0 };
+const NEWEST: Version = Version {
+    major: 1,
+    minor: 20,
+    patch: 0,
+};
 
 /// A field of a storage, schedule or Backup that was added after 1.10 (docs/operator.md 1).
 struct NewerField {
@@ -25,22 +33,86 @@ struct NewerField {
 }
 
 const NEWER_FIELDS: &[NewerField] = &[
-    NewerField { name: "verifyTLS", operator: 11, cr: 0 },
-    NewerField { name: "azure", operator: 12, cr: 0 },
-    NewerField { name: "allowParallel", operator: 13, cr: 0 },
-    NewerField { name: "containerOptions", operator: 14, cr: 0 },
-    NewerField { name: "topologySpreadConstraints", operator: 14, cr: 0 },
-    NewerField { name: "activeDeadlineSeconds", operator: 16, cr: 16 },
-    NewerField { name: "startingDeadlineSeconds", operator: 17, cr: 0 },
-    NewerField { name: "suspendedDeadlineSeconds", operator: 17, cr: 0 },
-    NewerField { name: "retention", operator: 18, cr: 0 },
-    NewerField { name: "deleteFromStorage", operator: 18, cr: 18 },
-    NewerField { name: "runningDeadlineSeconds", operator: 19, cr: 0 },
-    NewerField { name: "caBundle", operator: 19, cr: 19 },
-    NewerField { name: "prefix", operator: 20, cr: 0 },
-    NewerField { name: "forcePathStyle", operator: 20, cr: 0 },
-    NewerField { name: "skipBucketExistsCheck", operator: 20, cr: 0 },
-    NewerField { name: "checksumAlgorithm", operator: 20, cr: 0 },
+    NewerField {
+        name: "verifyTLS",
+        operator: 11,
+        cr: 0,
+    },
+    NewerField {
+        name: "azure",
+        operator: 12,
+        cr: 0,
+    },
+    NewerField {
+        name: "allowParallel",
+        operator: 13,
+        cr: 0,
+    },
+    NewerField {
+        name: "containerOptions",
+        operator: 14,
+        cr: 0,
+    },
+    NewerField {
+        name: "topologySpreadConstraints",
+        operator: 14,
+        cr: 0,
+    },
+    NewerField {
+        name: "activeDeadlineSeconds",
+        operator: 16,
+        cr: 16,
+    },
+    NewerField {
+        name: "startingDeadlineSeconds",
+        operator: 17,
+        cr: 0,
+    },
+    NewerField {
+        name: "suspendedDeadlineSeconds",
+        operator: 17,
+        cr: 0,
+    },
+    NewerField {
+        name: "retention",
+        operator: 18,
+        cr: 0,
+    },
+    NewerField {
+        name: "deleteFromStorage",
+        operator: 18,
+        cr: 18,
+    },
+    NewerField {
+        name: "runningDeadlineSeconds",
+        operator: 19,
+        cr: 0,
+    },
+    NewerField {
+        name: "caBundle",
+        operator: 19,
+        cr: 19,
+    },
+    NewerField {
+        name: "prefix",
+        operator: 20,
+        cr: 0,
+    },
+    NewerField {
+        name: "forcePathStyle",
+        operator: 20,
+        cr: 0,
+    },
+    NewerField {
+        name: "skipBucketExistsCheck",
+        operator: 20,
+        cr: 0,
+    },
+    NewerField {
+        name: "checksumAlgorithm",
+        operator: 20,
+        cr: 0,
+    },
 ];
 
 /// A behaviour that only some versions have (docs/operator.md 12 and 13).
@@ -89,12 +161,28 @@ pub struct Version {
 impl Version {
     /// Parses `1.19.0`, `1.19`, `v1.19.1` or `1.19.0-rc1`.
     pub fn parse(text: &str) -> Result<Self, Failure> {
-        let number = text.strip_prefix('v').unwrap_or(text).split(['-', '+']).next().unwrap_or_default();
+        let number = text
+            .strip_prefix('v')
+            .unwrap_or(text)
+            .split(['-', '+'])
+            .next()
+            .unwrap_or_default();
         let parts: Option<Vec<u32>> = number.split('.').map(|part| part.parse().ok()).collect();
         match parts.as_deref() {
-            Some(&[major, minor]) => Ok(Self { major, minor, patch: 0 }),
-            Some(&[major, minor, patch]) => Ok(Self { major, minor, patch }),
-            _ => Err(refused(format!("operator version `{}` is not like `1.19.0`", text.escape_debug()))),
+            Some(&[major, minor]) => Ok(Self {
+                major,
+                minor,
+                patch: 0,
+            }),
+            Some(&[major, minor, patch]) => Ok(Self {
+                major,
+                minor,
+                patch,
+            }),
+            _ => Err(refused(format!(
+                "operator version `{}` is not like `1.19.0`",
+                text.escape_debug()
+            ))),
         }
     }
 }
@@ -144,14 +232,22 @@ impl VersionRules {
         if cr_from == VersionSource::Given && !is_supported(cr) {
             let failure = refused(format!("`crVersion` {cr} {unsupported}"));
             let raise = format!("raise `spec.crVersion` to {OLDEST} or newer");
-            return Err(if cr < OLDEST { failure.hint(raise) } else { failure });
+            return Err(if cr < OLDEST {
+                failure.hint(raise)
+            } else {
+                failure
+            });
         }
         if !is_supported(operator) {
-            return Err(
-                refused(format!("operator {operator} {unsupported}")).hint(Hint::flag("--operator-version", "1.19.0"))
-            );
+            return Err(refused(format!("operator {operator} {unsupported}"))
+                .hint(Hint::flag("--operator-version", "1.19.0")));
         }
-        Ok(Self { operator, operator_from, cr, cr_from })
+        Ok(Self {
+            operator,
+            operator_from,
+            cr,
+            cr_from,
+        })
     }
 
     pub fn is_newer_than_known(&self) -> bool {
@@ -165,7 +261,8 @@ impl VersionRules {
 
     /// Returns whether a field has an effect.
     pub fn honours(&self, field: &str) -> bool {
-        self.crd_has_field(field) && find_newer_field(field).is_none_or(|since| self.cr.minor >= since.cr)
+        self.crd_has_field(field)
+            && find_newer_field(field).is_none_or(|since| self.cr.minor >= since.cr)
     }
 
     pub fn has(&self, quirk: Quirk) -> bool {
@@ -214,18 +311,34 @@ mod tests {
     fn a_missing_version_defaults_to_the_other_one_or_the_newest() {
         let version = |text| Some(Version::parse(text).unwrap());
         let rules = VersionRules::new(None, version("1.18.0")).unwrap();
-        assert_eq!((rules.operator.minor, rules.operator_from), (18, VersionSource::Inferred));
+        assert_eq!(
+            (rules.operator.minor, rules.operator_from),
+            (18, VersionSource::Inferred)
+        );
         let rules = VersionRules::new(version("1.19.1"), None).unwrap();
-        assert_eq!((rules.cr.patch, rules.cr_from), (1, VersionSource::Inferred));
+        assert_eq!(
+            (rules.cr.patch, rules.cr_from),
+            (1, VersionSource::Inferred)
+        );
         let rules = VersionRules::new(None, None).unwrap();
-        assert_eq!((rules.operator.minor, rules.cr_from), (20, VersionSource::Assumed));
-        assert!(VersionRules::new(version("1.21.0"), None).unwrap().is_newer_than_known());
+        assert_eq!(
+            (rules.operator.minor, rules.cr_from),
+            (20, VersionSource::Assumed)
+        );
+        assert!(
+            VersionRules::new(version("1.21.0"), None)
+                .unwrap()
+                .is_newer_than_known()
+        );
     }
 
     #[test]
     fn refuses_versions_without_known_rules() {
         for bad in ["1.9.0", "2.0.0", "0.19.0"] {
-            assert!(VersionRules::new(Some(Version::parse(bad).unwrap()), None).is_err(), "{bad}");
+            assert!(
+                VersionRules::new(Some(Version::parse(bad).unwrap()), None).is_err(),
+                "{bad}"
+            );
         }
         assert!(Version::parse("latest").is_err());
     }
@@ -234,10 +347,14 @@ mod tests {
     fn a_field_can_depend_on_both_the_operator_and_the_cr_version() {
         let version = |text| Some(Version::parse(text).unwrap());
         let rules_for = |operator, cr| VersionRules::new(version(operator), version(cr)).unwrap();
-        let ca_support = |rules: VersionRules| (rules.crd_has_field("caBundle"), rules.honours("caBundle"));
+        let ca_support =
+            |rules: VersionRules| (rules.crd_has_field("caBundle"), rules.honours("caBundle"));
         assert_eq!(ca_support(rules_for("1.18.0", "1.18.0")), (false, false));
         assert_eq!(ca_support(rules_for("1.20.0", "1.18.0")), (true, false));
         assert_eq!(ca_support(rules_for("1.20.0", "1.19.0")), (true, true));
-        assert!(rules_for("1.10.0", "1.10.0").honours("nodeSelector"), "all versions support an unlisted field");
+        assert!(
+            rules_for("1.10.0", "1.10.0").honours("nodeSelector"),
+            "all versions support an unlisted field"
+        );
     }
 }

@@ -25,8 +25,11 @@ pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
     check_limits(text, MAX_MANIFEST_BYTES)?;
     let mut values = Vec::new();
     for document in serde_yaml::Deserializer::from_str(text) {
-        let mut value = serde_yaml::Value::deserialize(document).map_err(|error| syntax_failure(text, &error))?;
-        value.apply_merge().map_err(|error| syntax_failure(text, &error))?;
+        let mut value = serde_yaml::Value::deserialize(document)
+            .map_err(|error| syntax_failure(text, &error))?;
+        value
+            .apply_merge()
+            .map_err(|error| syntax_failure(text, &error))?;
         if !value.is_null() {
             values.push(serde_json::to_value(value).map_err(|error| refused(error.to_string()))?);
         }
@@ -38,7 +41,12 @@ pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
 /// separately, and the limits apply to each item.
 pub fn parse_kubectl_output(text: &str) -> Result<Vec<Value>, Failure> {
     static BOUNDARIES: LazyLock<[Regex; 4]> = LazyLock::new(|| {
-        let patterns = [r"(?m)^---(?:\s|$)", r"(?m)^items:\s*$", r"(?m)^- ", r"(?m)^[^\s-]"];
+        let patterns = [
+            r"(?m)^---(?:\s|$)",
+            r"(?m)^items:\s*$",
+            r"(?m)^- ",
+            r"(?m)^[^\s-]",
+        ];
         patterns.map(|pattern| Regex::new(pattern).expect("the patterns are constant"))
     });
     if text.len() <= MAX_MANIFEST_BYTES {
@@ -52,7 +60,9 @@ pub fn parse_kubectl_output(text: &str) -> Result<Vec<Value>, Failure> {
             continue;
         };
         let part = &part[start..];
-        let part = &part[..list_end.find(part).map_or(part.len(), |found| found.start())];
+        let part = &part[..list_end
+            .find(part)
+            .map_or(part.len(), |found| found.start())];
         for object in item_start.split(part) {
             // Spaces replace the dash, to keep the first line aligned with the rest.
             values.extend(parse_documents(&format!("  {}", object.trim_start()))?);
@@ -98,9 +108,14 @@ fn syntax_failure(text: &str, error: &serde_yaml::Error) -> Failure {
         _ => None,
     };
     let error_line = error.location().map_or(0, |location| location.line());
-    let explanation =
-        (1..).zip(text.lines()).filter(|(number, _)| error_line.abs_diff(*number) <= 1).find_map(|(number, line)| {
-            Some(format!("; line {number} has {}, which YAML does not take for a space", invisible_character(line)?))
+    let explanation = (1..)
+        .zip(text.lines())
+        .filter(|(number, _)| error_line.abs_diff(*number) <= 1)
+        .find_map(|(number, line)| {
+            Some(format!(
+                "; line {number} has {}, which YAML does not take for a space",
+                invisible_character(line)?
+            ))
         });
     refused(format!("{error}{}", explanation.unwrap_or_default()))
 }
@@ -118,7 +133,11 @@ pub fn check_aliases(text: &str) -> Result<(), Failure> {
 /// Rejects input that would take too much memory or time to parse.
 fn check_limits(text: &str, max_bytes: usize) -> Result<(), Failure> {
     if text.len() > max_bytes {
-        let message = format!("{} KiB exceed the limit of {} KiB", text.len().div_ceil(1 << 10), max_bytes >> 10);
+        let message = format!(
+            "{} KiB exceed the limit of {} KiB",
+            text.len().div_ceil(1 << 10),
+            max_bytes >> 10
+        );
         return Err(refused(message));
     }
     // If the expansion cannot be measured, assume that each alias expands to the whole text. `serde_yaml` has its own
@@ -137,17 +156,31 @@ mod tests {
 
     #[test]
     fn reads_every_document_and_drops_empty_ones() {
-        assert_eq!(parse_documents("a: 1\n---\n---\nb: x\n---\n").unwrap().len(), 2);
+        assert_eq!(
+            parse_documents("a: 1\n---\n---\nb: x\n---\n")
+                .unwrap()
+                .len(),
+            2
+        );
     }
 
     #[test]
     fn the_size_limit_applies_to_each_item_of_kubectl_output() {
         let item = |index: usize| {
-            format!("- kind: A\n  metadata: {{name: a{index}}}\n  text: |\n    - {}\n", "x".repeat(1 << 20))
+            format!(
+                "- kind: A\n  metadata: {{name: a{index}}}\n  text: |\n    - {}\n",
+                "x".repeat(1 << 20)
+            )
         };
-        let list =
-            format!("apiVersion: v1\nitems:\n{}kind: List\nmetadata: {{}}\n", (0..5).map(item).collect::<String>());
-        for text in [list.clone(), list.replace('\n', "\r\n"), format!("kind: B\n---\n{list}")] {
+        let list = format!(
+            "apiVersion: v1\nitems:\n{}kind: List\nmetadata: {{}}\n",
+            (0..5).map(item).collect::<String>()
+        );
+        for text in [
+            list.clone(),
+            list.replace('\n', "\r\n"),
+            format!("kind: B\n---\n{list}"),
+        ] {
             let found = parse_kubectl_output(&text).unwrap();
             assert_eq!(found.last().unwrap()["metadata"]["name"], "a4");
             assert!(found.iter().all(|value| value["kind"] != "List") && found.len() >= 5);
@@ -157,8 +190,14 @@ mod tests {
 
     #[test]
     fn ignores_a_byte_order_mark() {
-        assert_eq!(parse_documents("\u{feff}a: 1\n").unwrap(), parse_documents("a: 1\n").unwrap());
-        assert_eq!(parse::<Value>("\u{feff}a: 1\n").unwrap(), parse_documents("a: 1\n").unwrap()[0]);
+        assert_eq!(
+            parse_documents("\u{feff}a: 1\n").unwrap(),
+            parse_documents("a: 1\n").unwrap()
+        );
+        assert_eq!(
+            parse::<Value>("\u{feff}a: 1\n").unwrap(),
+            parse_documents("a: 1\n").unwrap()[0]
+        );
     }
 
     #[test]
@@ -169,7 +208,11 @@ mod tests {
 
     #[test]
     fn refuses_aliases_that_add_too_much_before_anything_expands_them() {
-        let wide = format!("a: &a [{}]\nb: [{}]\n", vec!["x"; 2_000].join(", "), vec!["*a"; 2_000].join(", "));
+        let wide = format!(
+            "a: &a [{}]\nb: [{}]\n",
+            vec!["x"; 2_000].join(", "),
+            vec!["*a"; 2_000].join(", ")
+        );
         let expected = "line 2: aliases make it grow by more than 1 MiB";
         assert_eq!(parse_documents(&wide).unwrap_err().message, expected);
         assert_eq!(parse::<Value>(&wide).unwrap_err().message, expected);

@@ -30,20 +30,33 @@ pub fn storage_endpoint(cluster: &Cluster, storage: &str) -> Option<String> {
 }
 
 /// Returns the affected storages. Refuses if they are unused, or if binlogs would stay behind on their endpoint.
-pub(super) fn find_affected(request: &StageRequest, subject: &PlanSubject) -> Result<AffectedSet, Finding> {
+pub(super) fn find_affected(
+    request: &StageRequest,
+    subject: &PlanSubject,
+) -> Result<AffectedSet, Finding> {
     let backup = &subject.without_overlay.backup;
     let storage = &subject.storage;
-    let failed = backup.storages.get(storage).ok_or_else(|| missing_storage_finding(backup, storage))?;
+    let failed = backup
+        .storages
+        .get(storage)
+        .ok_or_else(|| missing_storage_finding(backup, storage))?;
     let endpoint = failed.endpoint();
 
     // A rotation only affects the storages that use the same Secret.
     let shares_keys = |name: &str| {
-        request.action != Action::Rotate || backup.storages[name].credentials_secret() == failed.credentials_secret()
+        request.action != Action::Rotate
+            || backup.storages[name].credentials_secret() == failed.credentials_secret()
     };
-    let is_affected = |name: &&String| backup.storages[*name].endpoint() == endpoint && shares_keys(name);
+    let is_affected =
+        |name: &&String| backup.storages[*name].endpoint() == endpoint && shares_keys(name);
     let storages: Vec<String> = match request.scope {
         StorageScope::OnlyStorage => vec![storage.clone()],
-        StorageScope::Endpoint => backup.storages.keys().filter(is_affected).cloned().collect(),
+        StorageScope::Endpoint => backup
+            .storages
+            .keys()
+            .filter(is_affected)
+            .cloned()
+            .collect(),
     };
     if !storages.iter().any(|name| backup.uses(name)) {
         return Err(unused_storage_finding(&storages, backup, &subject.history));
@@ -57,32 +70,65 @@ pub(super) fn find_affected(request: &StageRequest, subject: &PlanSubject) -> Re
 fn missing_storage_finding(backup: &BackupSpec, storage: &str) -> Finding {
     let names: Vec<&str> = backup.storages.keys().map(String::as_str).collect();
     if names.is_empty() {
-        return Finding::refuse("storage-missing", "the cluster has no backup storage, so there is nothing to move");
+        return Finding::refuse(
+            "storage-missing",
+            "the cluster has no backup storage, so there is nothing to move",
+        );
     }
 
-    let message = format!("the cluster has no storage `{storage}`, only `{}`", names.join("`, `"));
+    let message = format!(
+        "the cluster has no storage `{storage}`, only `{}`",
+        names.join("`, `")
+    );
     let suggestion = ArgumentValue::known_or(closest_name(storage, names), "NAME");
     Finding::refuse("storage-missing", message).hint(Hint::flag("--storage", suggestion))
 }
 
-fn unused_storage_finding(storages: &[String], backup: &BackupSpec, history: &[Incident]) -> Finding {
-    let used: Vec<&str> = backup.storages.keys().map(String::as_str).filter(|name| backup.uses(name)).collect();
-    let alternatives = if used.is_empty() { String::new() } else { format!(", only `{}`", used.join("`, `")) };
+fn unused_storage_finding(
+    storages: &[String],
+    backup: &BackupSpec,
+    history: &[Incident],
+) -> Finding {
+    let used: Vec<&str> = backup
+        .storages
+        .keys()
+        .map(String::as_str)
+        .filter(|name| backup.uses(name))
+        .collect();
+    let alternatives = if used.is_empty() {
+        String::new()
+    } else {
+        format!(", only `{}`", used.join("`, `"))
+    };
 
-    let message = format!("no schedule and no point-in-time recovery uses `{}`{alternatives}", storages.join("`, `"));
+    let message = format!(
+        "no schedule and no point-in-time recovery uses `{}`{alternatives}",
+        storages.join("`, `")
+    );
     let suggestion = ArgumentValue::known_or(find_successor(storages, backup, history), "NAME");
     Finding::refuse("storage-unused", message).hint(Hint::flag("--storage", suggestion))
 }
 
-fn refuse_pitr_left_behind(action: Action, backup: &BackupSpec, affected: &AffectedSet) -> Result<(), Finding> {
-    let Some(name) = backup.active_pitr_storage() else { return Ok(()) };
-    let is_on_endpoint = backup.storages.get(name).is_some_and(|storage| storage.endpoint() == affected.endpoint);
+fn refuse_pitr_left_behind(
+    action: Action,
+    backup: &BackupSpec,
+    affected: &AffectedSet,
+) -> Result<(), Finding> {
+    let Some(name) = backup.active_pitr_storage() else {
+        return Ok(());
+    };
+    let is_on_endpoint = backup
+        .storages
+        .get(name)
+        .is_some_and(|storage| storage.endpoint() == affected.endpoint);
     if affected.contains(name) || !is_on_endpoint {
         return Ok(());
     }
 
     let message = if action.is_outage() {
-        format!("point-in-time recovery would stay on `{name}`, on the failed endpoint, and stop every backup")
+        format!(
+            "point-in-time recovery would stay on `{name}`, on the failed endpoint, and stop every backup"
+        )
     } else {
         format!("point-in-time recovery would stay on `{name}`, on the same endpoint")
     };
@@ -90,16 +136,19 @@ fn refuse_pitr_left_behind(action: Action, backup: &BackupSpec, affected: &Affec
 }
 
 /// Returns the current storage of a schedule that an earlier incident moved away from `storages`.
-fn find_successor<'a>(storages: &[String], backup: &'a BackupSpec, history: &[Incident]) -> Option<&'a str> {
+fn find_successor<'a>(
+    storages: &[String],
+    backup: &'a BackupSpec,
+    history: &[Incident],
+) -> Option<&'a str> {
     let moved_names: Vec<&str> = history
         .iter()
         .flat_map(|incident| &incident.schedules)
         .filter(|moved| storages.contains(&moved.original_storage))
         .map(|moved| moved.original_name.as_str())
         .collect();
-    let moved = backup
-        .schedules
-        .iter()
-        .find(|schedule| moved_names.contains(&schedule_name::original_name(&schedule.name, history)))?;
+    let moved = backup.schedules.iter().find(|schedule| {
+        moved_names.contains(&schedule_name::original_name(&schedule.name, history))
+    })?;
     Some(&moved.storage)
 }

@@ -26,13 +26,19 @@ impl<'a> BinlogDestination<'a> {
     pub(super) fn find(subject: &'a PlanSubject) -> Option<Self> {
         let pitr = &subject.without_overlay.backup.pitr;
         let storage = pitr.storage.as_deref()?;
-        let paused_by: Vec<&Incident> =
-            subject.history.iter().filter(|incident| has_paused_pitr(incident, storage)).collect();
+        let paused_by: Vec<&Incident> = subject
+            .history
+            .iter()
+            .filter(|incident| has_paused_pitr(incident, storage))
+            .collect();
         let state = if pitr.enabled {
             CollectorState::Enabled
         } else if paused_by.is_empty() {
             return None;
-        } else if paused_by.iter().any(|incident| incident.action == Action::Buffer) {
+        } else if paused_by
+            .iter()
+            .any(|incident| incident.action == Action::Buffer)
+        {
             CollectorState::PausedForBuffer
         } else {
             CollectorState::AwaitingResume
@@ -52,7 +58,10 @@ impl<'a> BinlogDestination<'a> {
 
 /// Returns whether the incident paused PITR and left it pointing at `storage`. A buffer keeps the original storage.
 fn has_paused_pitr(incident: &Incident, storage: &str) -> bool {
-    let destination =
-        if incident.action == Action::Buffer { &incident.pitr.original_storage } else { &incident.to.binlogs };
+    let destination = if incident.action == Action::Buffer {
+        &incident.pitr.original_storage
+    } else {
+        &incident.to.binlogs
+    };
     incident.stage == Stage::Protect && incident.pitr.was_enabled && destination == storage
 }

@@ -81,10 +81,14 @@ impl BackupChange {
 fn map_strings(value: &Value, transform: &dyn Fn(&str) -> String) -> Value {
     match value {
         Value::String(text) => Value::String(transform(text)),
-        Value::Array(items) => items.iter().map(|item| map_strings(item, transform)).collect(),
-        Value::Object(fields) => {
-            fields.iter().map(|(name, value)| (name.clone(), map_strings(value, transform))).collect()
-        }
+        Value::Array(items) => items
+            .iter()
+            .map(|item| map_strings(item, transform))
+            .collect(),
+        Value::Object(fields) => fields
+            .iter()
+            .map(|(name, value)| (name.clone(), map_strings(value, transform)))
+            .collect(),
         other => other.clone(),
     }
 }
@@ -103,19 +107,27 @@ pub(super) fn diff_specs(
 }
 
 /// Returns the new storages, with the one for binlogs last.
-fn added_storages(before: &BackupSpec, after: &BackupSpec, incident: &Incident) -> Vec<BackupChange> {
+fn added_storages(
+    before: &BackupSpec,
+    after: &BackupSpec,
+    incident: &Incident,
+) -> Vec<BackupChange> {
     let role = |name: &str, kind: &str| match kind {
         "filesystem" => StorageRole::Buffer,
         _ if name == incident.to.binlogs => StorageRole::Binlogs,
         _ => StorageRole::Backups,
     };
-    let new = after.storages.values().filter(|storage| !before.storages.contains_key(&storage.name));
+    let new = after
+        .storages
+        .values()
+        .filter(|storage| !before.storages.contains_key(&storage.name));
     let add = |storage: &Storage| BackupChange::AddStorage {
         name: storage.name.clone(),
         value: storage.value.clone(),
         role: role(&storage.name, storage.kind()),
     };
-    let (binlogs, backups): (Vec<_>, Vec<_>) = new.partition(|storage| storage.name == incident.to.binlogs);
+    let (binlogs, backups): (Vec<_>, Vec<_>) =
+        new.partition(|storage| storage.name == incident.to.binlogs);
     backups.into_iter().chain(binlogs).map(add).collect()
 }
 
@@ -127,7 +139,10 @@ fn changed_storage_fields(
     let mut changes = Vec::new();
     for (name, storage) in &before.storages {
         let Some(updated) = after.storages.get(name) else {
-            return Err(unexpected_difference(incident, &format!("storage `{name}` is gone")));
+            return Err(unexpected_difference(
+                incident,
+                &format!("storage `{name}` is gone"),
+            ));
         };
         let mut fields = Vec::new();
         diff_fields(&storage.value, &updated.value, &mut Vec::new(), &mut fields);
@@ -138,7 +153,12 @@ fn changed_storage_fields(
                     &format!("`{}` of storage `{name}` is gone", path.join("/")),
                 ));
             };
-            changes.push(BackupChange::SetStorageField { storage: name.clone(), field: path, was, now });
+            changes.push(BackupChange::SetStorageField {
+                storage: name.clone(),
+                field: path,
+                was,
+                now,
+            });
         }
     }
     Ok(changes)
@@ -152,7 +172,12 @@ struct FieldDifference {
 }
 
 /// Compares two mappings recursively. Lists are compared as a whole.
-fn diff_fields(before: &Value, after: &Value, path: &mut Vec<String>, differences: &mut Vec<FieldDifference>) {
+fn diff_fields(
+    before: &Value,
+    after: &Value,
+    path: &mut Vec<String>,
+    differences: &mut Vec<FieldDifference>,
+) {
     match (before.as_object(), after.as_object()) {
         (Some(before), Some(after)) => {
             for key in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
@@ -160,11 +185,18 @@ fn diff_fields(before: &Value, after: &Value, path: &mut Vec<String>, difference
                 match (before.get(key), after.get(key)) {
                     (Some(old), Some(new)) => diff_fields(old, new, path, differences),
                     (None, Some(new)) if new.is_object() => {
-                        diff_fields(&Value::Object(serde_json::Map::default()), new, path, differences);
+                        diff_fields(
+                            &Value::Object(serde_json::Map::default()),
+                            new,
+                            path,
+                            differences,
+                        );
                     }
-                    (old, new) => {
-                        differences.push(FieldDifference { path: path.clone(), was: old.cloned(), now: new.cloned() })
-                    }
+                    (old, new) => differences.push(FieldDifference {
+                        path: path.clone(),
+                        was: old.cloned(),
+                        now: new.cloned(),
+                    }),
                 }
                 path.pop();
             }
@@ -181,12 +213,28 @@ fn diff_fields(before: &Value, after: &Value, path: &mut Vec<String>, difference
 }
 
 /// Compares the schedules by position, since their names can change.
-fn moved_schedules(before: &BackupSpec, after: &BackupSpec, incident: &Incident) -> Result<Vec<BackupChange>, Finding> {
+fn moved_schedules(
+    before: &BackupSpec,
+    after: &BackupSpec,
+    incident: &Incident,
+) -> Result<Vec<BackupChange>, Finding> {
     if before.schedules.len() != after.schedules.len() {
-        return Err(unexpected_difference(incident, "the number of schedules differs"));
+        return Err(unexpected_difference(
+            incident,
+            "the number of schedules differs",
+        ));
     }
-    let pairs = before.schedules.iter().zip(&after.schedules).filter(|(was, now)| was != now);
-    Ok(pairs.map(|(was, now)| BackupChange::MoveSchedule { was: was.clone(), now: now.clone() }).collect())
+    let pairs = before
+        .schedules
+        .iter()
+        .zip(&after.schedules)
+        .filter(|(was, now)| was != now);
+    Ok(pairs
+        .map(|(was, now)| BackupChange::MoveSchedule {
+            was: was.clone(),
+            now: now.clone(),
+        })
+        .collect())
 }
 
 fn changed_pitr_fields(
@@ -195,12 +243,20 @@ fn changed_pitr_fields(
     incident: &Incident,
 ) -> Result<Vec<BackupChange>, Finding> {
     let mut fields = Vec::new();
-    diff_fields(&before.pitr.value, &after.pitr.value, &mut Vec::new(), &mut fields);
+    diff_fields(
+        &before.pitr.value,
+        &after.pitr.value,
+        &mut Vec::new(),
+        &mut fields,
+    );
     let change = |FieldDifference { path, was, now }| {
         let field = path.join("/");
         match (field.as_str(), now) {
             ("enabled" | "storageName", Some(now)) => Ok(BackupChange::SetPitr { field, was, now }),
-            _ => Err(unexpected_difference(incident, &format!("`{field}` of pitr differs"))),
+            _ => Err(unexpected_difference(
+                incident,
+                &format!("`{field}` of pitr differs"),
+            )),
         }
     };
     // The fields are sorted, so a reviewer sees `enabled` before `storageName`.

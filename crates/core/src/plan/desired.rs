@@ -30,5 +30,6 @@ pub(super) struct BackupDraft {
 
 /// Parses an edited `spec.backup`, and turns an error into a refusal.
 pub(super) fn parse_spec(block: &Value) -> Result<BackupSpec, Finding> {
-    BackupSpec::from_value(block).map_err(|failure| Finding::refuse("backup-block", failure.message))
+    BackupSpec::from_value(block)
+        .map_err(|failure| Finding::refuse("backup-block", failure.message))
 }

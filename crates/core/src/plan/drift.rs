@@ -18,13 +18,20 @@ pub fn find_returned_schedule<'a>(
     history: &[Incident],
 ) -> Option<&'a Schedule> {
     let mut schedules = backup.schedules.iter();
-    schedules.find(|schedule| is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history))
+    schedules.find(|schedule| {
+        is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history)
+    })
 }
 
 /// Warns about each schedule that was added on the old storage after the incident moved the others.
-pub fn check_added_schedules(incident: &Incident, backup: &BackupSpec, history: &[Incident]) -> Vec<Finding> {
-    let is_added =
-        |schedule: &&Schedule| !is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history);
+pub fn check_added_schedules(
+    incident: &Incident,
+    backup: &BackupSpec,
+    history: &[Incident],
+) -> Vec<Finding> {
+    let is_added = |schedule: &&Schedule| {
+        !is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history)
+    };
     let warn = |schedule: &Schedule| {
         let message = format!(
             "schedule `{}` of `{}` still writes to `{}`, which incident `{}` left",
@@ -33,14 +40,19 @@ pub fn check_added_schedules(incident: &Incident, backup: &BackupSpec, history: 
             schedule.storage,
             incident.id
         );
-        Finding::warn("schedule-left-behind", message).hint(suggest_move(incident, schedule, history))
+        Finding::warn("schedule-left-behind", message)
+            .hint(suggest_move(incident, schedule, history))
     };
 
     backup.schedules.iter().filter(is_added).map(warn).collect()
 }
 
 /// Returns whether a resumed incident lost something that only stage protect sets.
-pub(super) fn needs_protect_again(incident: &Incident, backup: &BackupSpec, history: &[Incident]) -> bool {
+pub(super) fn needs_protect_again(
+    incident: &Incident,
+    backup: &BackupSpec,
+    history: &[Incident],
+) -> bool {
     if incident.stage != Stage::Resume || history.iter().any(|later| later.supersedes(incident)) {
         return false;
     }
@@ -53,7 +65,10 @@ pub(super) fn needs_protect_again(incident: &Incident, backup: &BackupSpec, hist
 }
 
 fn is_recorded(incident: &Incident, schedule: &Schedule) -> bool {
-    incident.schedules.iter().any(|moved| moved.original_name == schedule.name || moved.new_name == schedule.name)
+    incident
+        .schedules
+        .iter()
+        .any(|moved| moved.original_name == schedule.name || moved.new_name == schedule.name)
 }
 
 fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> bool {
@@ -62,13 +77,22 @@ fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incide
             && other.action != Action::Rotate
             && other.destination_storages().contains(&schedule.storage)
     };
-    incident.has_moved() && incident.from.storages.contains(&schedule.storage) && !history.iter().any(has_moved_back)
+    incident.has_moved()
+        && incident.from.storages.contains(&schedule.storage)
+        && !history.iter().any(has_moved_back)
 }
 
 /// Returns the command that moves an added schedule to where the others are.
-fn suggest_move(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> SuggestedCommand {
+fn suggest_move(
+    incident: &Incident,
+    schedule: &Schedule,
+    history: &[Incident],
+) -> SuggestedCommand {
     let mut latest = incident;
-    while let Some(later) = history.iter().find(|later| later.has_moved() && later.supersedes(latest)) {
+    while let Some(later) = history
+        .iter()
+        .find(|later| later.has_moved() && later.supersedes(latest))
+    {
         latest = later;
     }
     if latest.id == incident.id && incident.stage == Stage::Protect {
@@ -81,5 +105,8 @@ fn suggest_move(incident: &Incident, schedule: &Schedule, history: &[Incident]) 
         .flag("--cluster", incident.cluster.to_selector())
         .flag("--storage", &schedule.storage)
         .flag("--to", &latest.to.target)
-        .optional_flag("--action", (incident.action == Action::Move).then_some("move"))
+        .optional_flag(
+            "--action",
+            (incident.action == Action::Move).then_some("move"),
+        )
 }

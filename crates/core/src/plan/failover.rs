@@ -37,15 +37,20 @@ pub(super) fn move_to_target(
     target.name().clone_into(&mut draft.to.target);
 
     let backup = &subject.without_overlay.backup;
-    let moved: Vec<&Schedule> =
-        backup.schedules.iter().filter(|schedule| affected.contains(&schedule.storage)).collect();
+    let moved: Vec<&Schedule> = backup
+        .schedules
+        .iter()
+        .filter(|schedule| affected.contains(&schedule.storage))
+        .collect();
     // Backups that start in the same second overwrite each other if they share a location (docs/operator.md 12.2).
     let needs_separate_storages =
         cluster_target.supports_subfolders() && can_any_coincide(&moved, subject, target.name());
     for schedule in &moved {
         let original = schedule_name::original_name(&schedule.name, &subject.history);
-        let entry = cluster_target
-            .schedule_storage(needs_separate_storages.then_some(original), &backup.storages[&schedule.storage])?;
+        let entry = cluster_target.schedule_storage(
+            needs_separate_storages.then_some(original),
+            &backup.storages[&schedule.storage],
+        )?;
         add_storage(&mut draft.block, &entry, subject.rules)?;
         move_schedule(request, subject, schedule, &entry.name, &mut draft)?;
         if !draft.to.storages.contains(&entry.name) {
@@ -66,17 +71,31 @@ fn refuse_same_endpoint(
     if cluster_target.endpoint().as_deref() != Some(&affected.endpoint) {
         return Ok(());
     }
-    let description = if action.is_outage() { "the failed endpoint" } else { "the endpoint that the backups leave" };
-    let message = format!("target `{name}` is on `{}`, {description}", affected.endpoint);
-    Err(Finding::refuse("target-is-failed-place", message).hint("choose a target on another endpoint"))
+    let description = if action.is_outage() {
+        "the failed endpoint"
+    } else {
+        "the endpoint that the backups leave"
+    };
+    let message = format!(
+        "target `{name}` is on `{}`, {description}",
+        affected.endpoint
+    );
+    Err(Finding::refuse("target-is-failed-place", message)
+        .hint("choose a target on another endpoint"))
 }
 
 /// Returns whether a moved schedule can start in the same minute as another one, or as a schedule already on `storage`.
 fn can_any_coincide(moved: &[&Schedule], subject: &PlanSubject, storage: &str) -> bool {
-    let existing: Vec<&Schedule> = subject.without_overlay.backup.schedules_on(storage).collect();
+    let existing: Vec<&Schedule> = subject
+        .without_overlay
+        .backup
+        .schedules_on(storage)
+        .collect();
     let has_overlap = |(index, schedule): (usize, &&Schedule)| {
         let others = moved[index + 1..].iter().chain(&existing);
-        others.into_iter().any(|other| cron::can_coincide(&schedule.cron, &other.cron))
+        others
+            .into_iter()
+            .any(|other| cron::can_coincide(&schedule.cron, &other.cron))
     };
     moved.iter().enumerate().any(has_overlap)
 }
@@ -89,16 +108,31 @@ fn add_storage(block: &mut Value, entry: &Storage, rules: VersionRules) -> Resul
     match storages.get(&entry.name) {
         None => {
             let mut value = entry.value.clone();
-            let is_needed = |field: &str| field == entry.kind() || field == "verifyTLS" && !entry.verifies_tls();
+            let is_needed = |field: &str| {
+                field == entry.kind() || field == "verifyTLS" && !entry.verifies_tls()
+            };
             if let Some(fields) = value.as_object_mut() {
                 fields.retain(|field, _| rules.crd_has_field(field) || is_needed(field));
             }
             storages.insert(entry.name.clone(), value);
             Ok(())
         }
-        Some(value) if is_equivalent(&Storage { name: entry.name.clone(), value: value.clone() }, entry) => Ok(()),
+        Some(value)
+            if is_equivalent(
+                &Storage {
+                    name: entry.name.clone(),
+                    value: value.clone(),
+                },
+                entry,
+            ) =>
+        {
+            Ok(())
+        }
         Some(_) => {
-            let message = format!("the cluster already has a storage `{}` with other settings", entry.name);
+            let message = format!(
+                "the cluster already has a storage `{}` with other settings",
+                entry.name
+            );
             Err(Finding::refuse("storage-taken", message).hint("rename the target in leeward.yaml"))
         }
     }
@@ -136,11 +170,20 @@ fn move_schedule(
         (original_name, new_name)
     };
     let mut original_retention = Value::Null;
-    let entries = draft.block.get_mut("schedule").and_then(Value::as_array_mut).into_iter().flatten();
+    let entries = draft
+        .block
+        .get_mut("schedule")
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten();
     for entry in entries.filter_map(Value::as_object_mut) {
         if entry.get("name").and_then(Value::as_str) == Some(&schedule.name) {
             retention::restore_after_buffer(entry, &subject.history);
-            original_retention = entry.get("retention").or(entry.get("keep")).cloned().unwrap_or_default();
+            original_retention = entry
+                .get("retention")
+                .or(entry.get("keep"))
+                .cloned()
+                .unwrap_or_default();
             entry.insert("name".to_owned(), json!(new_name));
             entry.insert("storageName".to_owned(), json!(storage));
             if !is_planned {
@@ -166,7 +209,9 @@ fn move_pitr(
     draft: &mut BackupDraft,
 ) -> Result<(), Finding> {
     let backup = &subject.without_overlay.backup;
-    let Some(binlogs) = BinlogDestination::find(subject) else { return Ok(()) };
+    let Some(binlogs) = BinlogDestination::find(subject) else {
+        return Ok(());
+    };
     let must_move = binlogs.must_move(affected);
     if binlogs.is_enabled() && (request.action == Action::Buffer || must_move) {
         ensure_mapping(&mut draft.block, "pitr").insert("enabled".to_owned(), Value::Bool(false));
@@ -174,11 +219,15 @@ fn move_pitr(
     if request.action == Action::Buffer || !must_move {
         return Ok(());
     }
-    let failed = backup.storages.get(binlogs.storage).unwrap_or(&backup.storages[&subject.storage]);
+    let failed = backup
+        .storages
+        .get(binlogs.storage)
+        .unwrap_or(&backup.storages[&subject.storage]);
     let mut entry = cluster_target.binlog_storage(failed)?;
 
     // An existing storage may already have a `NAME-binlogs` companion with older binlogs.
-    let is_taken = |existing: &Storage| existing.name == entry.name && !is_equivalent(existing, &entry);
+    let is_taken =
+        |existing: &Storage| existing.name == entry.name && !is_equivalent(existing, &entry);
     if cluster_target.is_listed() && backup.storages.values().any(is_taken) {
         entry.name = format!("{}-{}", entry.name, request.incident);
     }

@@ -10,7 +10,10 @@ pub fn protect_command(incident: &Incident) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Propose)
         .flag("--incident", &incident.id)
         .flag("--cluster", incident.cluster.to_selector())
-        .optional_flag("--credentials-secret", has_new_secret.then_some(&incident.to.target))
+        .optional_flag(
+            "--credentials-secret",
+            has_new_secret.then_some(&incident.to.target),
+        )
 }
 
 /// Returns the command that proposes the current stage of an incident again, which restores its overlay.
@@ -30,11 +33,17 @@ pub fn repair_command(incident: &Incident) -> SuggestedCommand {
 pub(super) fn leave_buffer_command(buffer: &Incident) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Propose)
         .flag("--cluster", buffer.cluster.to_selector())
-        .flag("--storage", ArgumentValue::known_or(buffer.to.storages.first(), "STORAGE"))
+        .flag(
+            "--storage",
+            ArgumentValue::known_or(buffer.to.storages.first(), "STORAGE"),
+        )
         .flag("--to", placeholder("TARGET"))
 }
 
-pub(super) fn test_backup_command(incident_id: &str, cluster: &IncidentCluster) -> SuggestedCommand {
+pub(super) fn test_backup_command(
+    incident_id: &str,
+    cluster: &IncidentCluster,
+) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Verify)
         .flag("--incident", incident_id)
         .flag("--cluster", cluster.to_selector())

@@ -32,7 +32,9 @@ pub use failover::target_from_patch;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
 pub use hints::{protect_command, repair_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
-pub use request::{BackupProof, PlanSubject, PriorStorageFailure, StageRequest, StorageRecovery, StorageScope};
+pub use request::{
+    BackupProof, PlanSubject, PriorStorageFailure, StageRequest, StorageRecovery, StorageScope,
+};
 pub use stage::cleanup::keep_storages;
 
 use desired::DesiredState;
@@ -94,7 +96,9 @@ impl ClusterPlan {
     }
 
     pub fn is_refused(&self) -> bool {
-        self.findings.iter().any(|finding| finding.level == Level::Refuse)
+        self.findings
+            .iter()
+            .any(|finding| finding.level == Level::Refuse)
     }
 }
 
@@ -107,13 +111,23 @@ impl Plan {
 
 /// Plans the requested stage for each subject. `others` are the repository's remaining clusters, for conflict checks.
 pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluster]) -> Plan {
-    let targets: Vec<Option<Target>> = subjects.iter().map(|subject| subject.target.clone()).collect();
-    let mut clusters: Vec<ClusterPlan> = subjects.into_iter().map(|subject| plan_cluster(request, subject)).collect();
+    let targets: Vec<Option<Target>> = subjects
+        .iter()
+        .map(|subject| subject.target.clone())
+        .collect();
+    let mut clusters: Vec<ClusterPlan> = subjects
+        .into_iter()
+        .map(|subject| plan_cluster(request, subject))
+        .collect();
     if matches!(request.stage, Stage::Protect | Stage::Resume) {
         // Warnings are about existing conflicts. They are irrelevant to a cluster that could not be planned, and to the
         // first stage of a planned move, which only adds a storage.
         let only_adds_storage = request.action == Action::Move && request.stage == Stage::Protect;
-        for PlanFinding { plan_index, finding } in guard::check_conflicts(&clusters, &targets, others) {
+        for PlanFinding {
+            plan_index,
+            finding,
+        } in guard::check_conflicts(&clusters, &targets, others)
+        {
             let cluster = &mut clusters[plan_index];
             let shows_warnings = !only_adds_storage && cluster.incident.is_some();
             if finding.level == Level::Refuse || shows_warnings {
@@ -124,7 +138,12 @@ pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluste
     for cluster in &mut clusters {
         cluster.findings.sort_by_key(|finding| finding.level);
     }
-    Plan { action: request.action, stage: request.stage, incident: request.incident.clone(), clusters }
+    Plan {
+        action: request.action,
+        stage: request.stage,
+        incident: request.incident.clone(),
+        clusters,
+    }
 }
 
 /// Plans one cluster. A refusal becomes a finding instead of an error, so that the other clusters are still reported.
@@ -137,7 +156,8 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
     let effect = merge_effect(request.stage, &subject.current.backup, &desired);
 
     // Point-in-time recovery is not paused if the user's own manifests have turned it off since.
-    let is_pitr_enabled = desired.backup.pitr.enabled || !subject.without_overlay.backup.pitr.enabled;
+    let is_pitr_enabled =
+        desired.backup.pitr.enabled || !subject.without_overlay.backup.pitr.enabled;
     let state = IncidentState::at_stage(&desired.incident, request.stage, is_pitr_enabled);
     ClusterPlan {
         cluster: subject.without_overlay,
@@ -151,15 +171,33 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
     }
 }
 
-fn check_cluster(request: &StageRequest, subject: &PlanSubject, desired: &DesiredState) -> Vec<Finding> {
+fn check_cluster(
+    request: &StageRequest,
+    subject: &PlanSubject,
+    desired: &DesiredState,
+) -> Vec<Finding> {
     let mut findings = match request.stage {
-        Stage::Protect | Stage::Resume => guard::check(&GuardContext { request, subject, desired }),
+        Stage::Protect | Stage::Resume => guard::check(&GuardContext {
+            request,
+            subject,
+            desired,
+        }),
         Stage::Failback => stage::failback::check(subject, desired),
         Stage::Cleanup => stage::cleanup::check(request, subject, desired),
     };
-    if subject.incident_in_base.is_some() && matches!(request.stage, Stage::Resume | Stage::Cleanup) {
-        let history: Vec<Incident> = subject.history.iter().chain([&desired.incident]).cloned().collect();
-        for incident in subject.underlying_incidents.iter().chain([&desired.incident]) {
+    if subject.incident_in_base.is_some() && matches!(request.stage, Stage::Resume | Stage::Cleanup)
+    {
+        let history: Vec<Incident> = subject
+            .history
+            .iter()
+            .chain([&desired.incident])
+            .cloned()
+            .collect();
+        for incident in subject
+            .underlying_incidents
+            .iter()
+            .chain([&desired.incident])
+        {
             findings.extend(check_added_schedules(incident, &desired.backup, &history));
         }
     }

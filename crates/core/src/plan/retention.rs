@@ -17,14 +17,23 @@ const DEFAULT_BUFFER_RETENTION: u32 = 2;
 
 /// Gives a schedule back the retention that it had before a buffer shortened it.
 pub(super) fn restore_after_buffer(schedule: &mut Map<String, Value>, history: &[Incident]) {
-    let buffers = history.iter().filter(|incident| incident.action == Action::Buffer);
+    let buffers = history
+        .iter()
+        .filter(|incident| incident.action == Action::Buffer);
     let has_name = |name: &str| schedule.get("name").is_some_and(|current| current == name);
-    let Some(moved) = buffers.flat_map(|buffer| &buffer.schedules).find(|moved| has_name(&moved.new_name)) else {
+    let Some(moved) = buffers
+        .flat_map(|buffer| &buffer.schedules)
+        .find(|moved| has_name(&moved.new_name))
+    else {
         return;
     };
     schedule.retain(|field, _| field != "retention" && field != "keep");
     if !moved.original_retention.is_null() {
-        let field = if moved.original_retention.is_number() { "keep" } else { "retention" };
+        let field = if moved.original_retention.is_number() {
+            "keep"
+        } else {
+            "retention"
+        };
         schedule.insert(field.to_owned(), moved.original_retention.clone());
     }
 }
@@ -45,28 +54,63 @@ pub(super) fn set_retention(
 }
 
 /// Writes a complete `retention` block, based on the existing one or on the deprecated `keep`.
-fn write_retention_block(schedule: &mut Map<String, Value>, action: Action, requested: Option<u32>) {
-    let original = schedule.get("retention").filter(|value| value.is_object()).cloned();
-    let keep = schedule.get("keep").and_then(Value::as_u64).filter(|count| *count > 0);
-    let field = |name: &str| original.as_ref().and_then(|original| original.get(name)).cloned();
-    let Some(count) = requested.map(Value::from).or_else(|| field("count")).or_else(|| keep.map(Value::from)) else {
+fn write_retention_block(
+    schedule: &mut Map<String, Value>,
+    action: Action,
+    requested: Option<u32>,
+) {
+    let original = schedule
+        .get("retention")
+        .filter(|value| value.is_object())
+        .cloned();
+    let keep = schedule
+        .get("keep")
+        .and_then(Value::as_u64)
+        .filter(|count| *count > 0);
+    let field = |name: &str| {
+        original
+            .as_ref()
+            .and_then(|original| original.get(name))
+            .cloned()
+    };
+    let Some(count) = requested
+        .map(Value::from)
+        .or_else(|| field("count"))
+        .or_else(|| keep.map(Value::from))
+    else {
         return;
     };
     // A buffer must delete from storage. From 1.19 on, its volumes have no owner reference, so nothing else removes them
     // (docs/operator.md 3).
-    let delete = if action == Action::Buffer { None } else { field("deleteFromStorage") };
+    let delete = if action == Action::Buffer {
+        None
+    } else {
+        field("deleteFromStorage")
+    };
     let kind = field("type").unwrap_or_else(|| json!("count"));
     let delete = delete.unwrap_or(Value::Bool(true));
-    schedule.insert("retention".to_owned(), json!({"type": kind, "count": count, "deleteFromStorage": delete}));
+    schedule.insert(
+        "retention".to_owned(),
+        json!({"type": kind, "count": count, "deleteFromStorage": delete}),
+    );
     schedule.remove("keep");
 }
 
 /// Warns that old backups are pruned again after a failback, because the schedules get their original names back.
-pub(super) fn check_pruning_resumes(subject: &PlanSubject, desired: &DesiredState) -> Option<Finding> {
-    let resumes_pruning =
-        |schedule: &&Schedule| subject.current.backup.schedule(&schedule.name).is_none() && schedule.retention().1;
-    let names: Vec<&str> =
-        desired.backup.schedules.iter().filter(resumes_pruning).map(|schedule| schedule.name.as_str()).collect();
+pub(super) fn check_pruning_resumes(
+    subject: &PlanSubject,
+    desired: &DesiredState,
+) -> Option<Finding> {
+    let resumes_pruning = |schedule: &&Schedule| {
+        subject.current.backup.schedule(&schedule.name).is_none() && schedule.retention().1
+    };
+    let names: Vec<&str> = desired
+        .backup
+        .schedules
+        .iter()
+        .filter(resumes_pruning)
+        .map(|schedule| schedule.name.as_str())
+        .collect();
     let message = format!(
         "retention of `{}` counts the backups from before the incident again: each new one deletes the oldest",
         names.join("`, `")
@@ -79,7 +123,12 @@ mod tests {
     use super::*;
     use crate::model::version::Version;
 
-    fn with_retention(schedule: &Value, action: Action, requested: Option<u32>, version: &str) -> Value {
+    fn with_retention(
+        schedule: &Value,
+        action: Action,
+        requested: Option<u32>,
+        version: &str,
+    ) -> Value {
         let rules = VersionRules::new(Some(Version::parse(version).unwrap()), None).unwrap();
         let mut schedule = schedule.as_object().unwrap().clone();
         set_retention(&mut schedule, action, requested, rules);
@@ -88,28 +137,57 @@ mod tests {
 
     #[test]
     fn writes_defaults_explicitly() {
-        let explicit = json!({"retention": {"type": "count", "count": 7, "deleteFromStorage": true}});
+        let explicit =
+            json!({"retention": {"type": "count", "count": 7, "deleteFromStorage": true}});
         assert_eq!(
-            with_retention(&json!({"retention": {"type": "count", "count": 7}}), Action::Failover, None, "1.20"),
+            with_retention(
+                &json!({"retention": {"type": "count", "count": 7}}),
+                Action::Failover,
+                None,
+                "1.20"
+            ),
             explicit
         );
-        assert_eq!(with_retention(&json!({"keep": 7}), Action::Failover, None, "1.18"), explicit);
-        let frozen = json!({"retention": {"type": "count", "count": 7, "deleteFromStorage": false}});
-        assert_eq!(with_retention(&frozen, Action::Failover, None, "1.19"), frozen);
-        assert_eq!(with_retention(&json!({}), Action::Failover, None, "1.19"), json!({}));
+        assert_eq!(
+            with_retention(&json!({"keep": 7}), Action::Failover, None, "1.18"),
+            explicit
+        );
+        let frozen =
+            json!({"retention": {"type": "count", "count": 7, "deleteFromStorage": false}});
+        assert_eq!(
+            with_retention(&frozen, Action::Failover, None, "1.19"),
+            frozen
+        );
+        assert_eq!(
+            with_retention(&json!({}), Action::Failover, None, "1.19"),
+            json!({})
+        );
     }
 
     #[test]
     fn a_buffer_keeps_two_backups_and_deletes_older_volumes() {
         let two = json!({"retention": {"type": "count", "count": 2, "deleteFromStorage": true}});
-        assert_eq!(with_retention(&json!({"keep": 30}), Action::Buffer, None, "1.19"), two);
-        let leaking = json!({"retention": {"type": "count", "count": 9, "deleteFromStorage": false}});
-        assert_eq!(with_retention(&leaking, Action::Buffer, Some(2), "1.19"), two);
+        assert_eq!(
+            with_retention(&json!({"keep": 30}), Action::Buffer, None, "1.19"),
+            two
+        );
+        let leaking =
+            json!({"retention": {"type": "count", "count": 9, "deleteFromStorage": false}});
+        assert_eq!(
+            with_retention(&leaking, Action::Buffer, Some(2), "1.19"),
+            two
+        );
     }
 
     #[test]
     fn uses_keep_for_an_operator_without_retention() {
-        assert_eq!(with_retention(&json!({"keep": 7}), Action::Failover, None, "1.17"), json!({"keep": 7}));
-        assert_eq!(with_retention(&json!({"keep": 7}), Action::Buffer, None, "1.17"), json!({"keep": 2}));
+        assert_eq!(
+            with_retention(&json!({"keep": 7}), Action::Failover, None, "1.17"),
+            json!({"keep": 7})
+        );
+        assert_eq!(
+            with_retention(&json!({"keep": 7}), Action::Buffer, None, "1.17"),
+            json!({"keep": 2})
+        );
     }
 }

@@ -21,15 +21,29 @@ pub(super) fn rotate_keys(
 ) -> Result<BackupDraft, Finding> {
     let failed = &subject.without_overlay.backup.storages[&subject.storage];
     let Some(old_secret) = failed.credentials_secret() else {
-        let message = format!("storage `{}` has no Secret: its keys come from the node's role", failed.name);
+        let message = format!(
+            "storage `{}` has no Secret: its keys come from the node's role",
+            failed.name
+        );
         return Err(Finding::refuse("secret-absent", message));
     };
-    let to = IncidentTarget { storages: affected.storages.clone(), ..draft.to };
+    let to = IncidentTarget {
+        storages: affected.storages.clone(),
+        ..draft.to
+    };
     match request.new_secret.as_deref() {
-        Some(new_secret) if new_secret != old_secret => {
-            Ok(switch_secret(subject, affected, new_secret, BackupDraft { to, ..draft }))
-        }
-        _ => Ok(restart_collector(request, subject, affected, BackupDraft { to, ..draft })),
+        Some(new_secret) if new_secret != old_secret => Ok(switch_secret(
+            subject,
+            affected,
+            new_secret,
+            BackupDraft { to, ..draft },
+        )),
+        _ => Ok(restart_collector(
+            request,
+            subject,
+            affected,
+            BackupDraft { to, ..draft },
+        )),
     }
 }
 
@@ -40,7 +54,12 @@ fn restart_collector(
     affected: &AffectedSet,
     mut draft: BackupDraft,
 ) -> BackupDraft {
-    if let Some(storage) = subject.without_overlay.backup.active_pitr_storage().filter(|name| affected.contains(name)) {
+    if let Some(storage) = subject
+        .without_overlay
+        .backup
+        .active_pitr_storage()
+        .filter(|name| affected.contains(name))
+    {
         let entry = &mut draft.block["storages"][storage];
         if !entry.get("annotations").is_some_and(Value::is_object) {
             entry["annotations"] = json!({});
@@ -57,7 +76,15 @@ fn switch_secret(
     new_secret: &str,
     mut draft: BackupDraft,
 ) -> BackupDraft {
-    let kind = |name: &str| subject.without_overlay.backup.storages.get(name).map(Storage::kind).unwrap_or_default();
+    let kind = |name: &str| {
+        subject
+            .without_overlay
+            .backup
+            .storages
+            .get(name)
+            .map(Storage::kind)
+            .unwrap_or_default()
+    };
     for name in &affected.storages {
         draft.block["storages"][name][kind(name)]["credentialsSecret"] = json!(new_secret);
     }

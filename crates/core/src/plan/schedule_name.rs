@@ -42,8 +42,14 @@ pub(super) fn shorten_name(name: &str, limit: usize) -> String {
 /// Returns the names that existing backups can have: those of the current schedules and those in other incidents.
 fn used_names<'a>(backup: &'a BackupSpec, history: &'a [Incident]) -> Vec<&'a str> {
     let moved = history.iter().flat_map(|incident| &incident.schedules);
-    let moved = moved.flat_map(|schedule| [schedule.original_name.as_str(), schedule.new_name.as_str()]);
-    backup.schedules.iter().map(|schedule| schedule.name.as_str()).chain(moved).collect()
+    let moved =
+        moved.flat_map(|schedule| [schedule.original_name.as_str(), schedule.new_name.as_str()]);
+    backup
+        .schedules
+        .iter()
+        .map(|schedule| schedule.name.as_str())
+        .chain(moved)
+        .collect()
 }
 
 /// Refuses a schedule that has never run because its name is too long. A shortened name would start it.
@@ -53,18 +59,25 @@ pub(super) fn check_length(name: &str) -> Result<(), Finding> {
             "schedule name `{name}` has {} characters, but the operator runs only names up to {SCHEDULE_NAME_MAX}",
             name.len()
         );
-        return Err(Finding::refuse("schedule-name-long", message).hint("shorten the name of the schedule"));
+        return Err(
+            Finding::refuse("schedule-name-long", message).hint("shorten the name of the schedule")
+        );
     }
     Ok(())
 }
 
 /// Refuses a new name that is taken.
-pub(super) fn check_unused(name: &str, backup: &BackupSpec, history: &[Incident]) -> Result<(), Finding> {
+pub(super) fn check_unused(
+    name: &str,
+    backup: &BackupSpec,
+    history: &[Incident],
+) -> Result<(), Finding> {
     if used_names(backup, history).contains(&name) {
         let message = format!(
             "schedule name `{name}` is taken: the operator prunes by name, and would delete backups on both storages"
         );
-        return Err(Finding::refuse("schedule-name-taken", message).hint(Hint::flag("--incident", placeholder("ID"))));
+        return Err(Finding::refuse("schedule-name-taken", message)
+            .hint(Hint::flag("--incident", placeholder("ID"))));
     }
     Ok(())
 }

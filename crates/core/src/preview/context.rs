@@ -20,14 +20,19 @@ pub(crate) struct RootContext<'a> {
 impl RootContext<'_> {
     /// Returns whether the root creates the object's namespace, with a manifest or with `CreateNamespace=true`.
     pub(crate) fn creates_namespace(&self, id: &ObjectId) -> bool {
-        let is_namespace = |other: &ObjectId| other.kind == "Namespace" && Some(&other.name) == id.namespace.as_ref();
-        self.after.iter().any(is_namespace) || self.controller.argo.has_option("CreateNamespace=true")
+        let is_namespace = |other: &ObjectId| {
+            other.kind == "Namespace" && Some(&other.name) == id.namespace.as_ref()
+        };
+        self.after.iter().any(is_namespace)
+            || self.controller.argo.has_option("CreateNamespace=true")
     }
 
     /// Returns whether the root contains a CRD of the object's API group. Controllers apply CRDs first.
     pub(crate) fn creates_kind(&self, id: &ObjectId) -> bool {
         let suffix = format!(".{}", id.group);
-        self.after.iter().any(|other| other.kind == "CustomResourceDefinition" && other.name.ends_with(&suffix))
+        self.after
+            .iter()
+            .any(|other| other.kind == "CustomResourceDefinition" && other.name.ends_with(&suffix))
     }
 
     /// Returns whether the root creates the object's namespace or CRD. A dry run of the object alone would miss those.

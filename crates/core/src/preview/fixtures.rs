@@ -3,7 +3,10 @@
 use serde_json::{Value, json};
 
 use super::controller::find_controller;
-use super::{ApplyMethod, MergeTarget, ObjectAction, PreviewOptions, RootChange, RootPreview, SecretReading, preview};
+use super::{
+    ApplyMethod, MergeTarget, ObjectAction, PreviewOptions, RootChange, RootPreview, SecretReading,
+    preview,
+};
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -40,8 +43,17 @@ pub(crate) fn owner(method: ApplyMethod) -> Value {
 pub(crate) fn fields_v1(value: &Value) -> Value {
     match value {
         Value::Object(map) if !map.is_empty() => {
-            let skip =
-                |key: &str| ["apiVersion", "kind", "name", "namespace", "managedFields", "status"].contains(&key);
+            let skip = |key: &str| {
+                [
+                    "apiVersion",
+                    "kind",
+                    "name",
+                    "namespace",
+                    "managedFields",
+                    "status",
+                ]
+                .contains(&key)
+            };
             let mut all: serde_json::Map<String, Value> = map
                 .iter()
                 .filter(|(key, _)| !skip(key))
@@ -60,12 +72,14 @@ pub(crate) fn applied(manifest: &Value, method: ApplyMethod) -> Value {
     let id = Object::new(manifest.clone()).id;
     let metadata = live["metadata"].as_object_mut().unwrap();
     if method.is_flux() {
-        let labels =
-            json!({"kustomize.toolkit.fluxcd.io/name": "pxc", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
+        let labels = json!({"kustomize.toolkit.fluxcd.io/name": "pxc", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
         metadata.insert("labels".into(), labels);
     } else {
         let text = format!("pxc:{}/{}:pxc/{}", id.group, id.kind, id.name);
-        metadata.insert("annotations".into(), json!({"argocd.argoproj.io/tracking-id": text}));
+        metadata.insert(
+            "annotations".into(),
+            json!({"argocd.argoproj.io/tracking-id": text}),
+        );
     }
     let sent = live.clone();
     let (manager, operation) = match method {
@@ -84,11 +98,20 @@ pub(crate) fn applied(manifest: &Value, method: ApplyMethod) -> Value {
 }
 
 pub(crate) fn default_options() -> PreviewOptions {
-    PreviewOptions { secrets: SecretReading::NotRead, operator: None, merge_target: MergeTarget::default() }
+    PreviewOptions {
+        secrets: SecretReading::NotRead,
+        operator: None,
+        merge_target: MergeTarget::default(),
+    }
 }
 
 pub(crate) fn changed_root(before: &[&Value], after: &[&Value]) -> RootChange {
-    let objects = |values: &[&Value]| values.iter().map(|value| Object::new((*value).clone())).collect();
+    let objects = |values: &[&Value]| {
+        values
+            .iter()
+            .map(|value| Object::new((*value).clone()))
+            .collect()
+    };
     RootChange {
         path: RepoPath::parse("pxc").unwrap(),
         before: objects(before),
@@ -102,7 +125,8 @@ pub(crate) fn changed_root(before: &[&Value], after: &[&Value]) -> RootChange {
 pub(crate) fn live_state(objects: &[Value], owner: Value) -> LiveData {
     let mut live = LiveData::default();
     for value in objects.iter().cloned().chain([owner]) {
-        live.objects.insert(Object::new(value.clone()).id, ReadResult::Found(value));
+        live.objects
+            .insert(Object::new(value.clone()).id, ReadResult::Found(value));
     }
     live
 }
@@ -119,12 +143,21 @@ pub(crate) fn run_preview(
     preview(root_change, &controller, live, options)
 }
 
-pub(crate) const METHODS: [ApplyMethod; 3] = [ApplyMethod::Flux, ApplyMethod::ArgoCd, ApplyMethod::ArgoCdSsa];
+pub(crate) const METHODS: [ApplyMethod; 3] = [
+    ApplyMethod::Flux,
+    ApplyMethod::ArgoCd,
+    ApplyMethod::ArgoCdSsa,
+];
 
 /// Returns whether any object is created, changed or deleted, or has drifted.
 pub(crate) fn has_differences(preview: &RootPreview) -> bool {
     preview.objects.iter().any(|object| {
-        let acts = matches!(object.action, ObjectAction::Create | ObjectAction::Change | ObjectAction::Delete);
-        acts || [&object.intended, &object.effective, &object.drift].iter().any(|changes| !changes.is_empty())
+        let acts = matches!(
+            object.action,
+            ObjectAction::Create | ObjectAction::Change | ObjectAction::Delete
+        );
+        acts || [&object.intended, &object.effective, &object.drift]
+            .iter()
+            .any(|changes| !changes.is_empty())
     })
 }

@@ -38,12 +38,20 @@ pub(crate) fn pair_manifests(root_change: &RootChange) -> Vec<ManifestPair<'_>> 
     let mut indexes: HashMap<UnversionedKey<&str>, usize> = HashMap::new();
     for object in &root_change.before {
         indexes.entry(object.id.key()).or_insert(pairs.len());
-        pairs.push(ManifestPair { id: &object.id, before: Some(&object.value), after: None });
+        pairs.push(ManifestPair {
+            id: &object.id,
+            before: Some(&object.value),
+            after: None,
+        });
     }
     for object in &root_change.after {
         let index = *indexes.entry(object.id.key()).or_insert(pairs.len());
         if index == pairs.len() {
-            pairs.push(ManifestPair { id: &object.id, before: None, after: None });
+            pairs.push(ManifestPair {
+                id: &object.id,
+                before: None,
+                after: None,
+            });
         }
         pairs[index].id = &object.id;
         pairs[index].after = Some(&object.value);
@@ -53,12 +61,27 @@ pub(crate) fn pair_manifests(root_change: &RootChange) -> Vec<ManifestPair<'_>> 
 
 /// Looks up the result of reading an object, falling back to other API versions.
 pub(crate) fn find_reading<'a>(live: &'a LiveData, id: &ObjectId) -> Option<&'a ReadResult> {
-    let by_key = || live.objects.iter().find(|(other, _)| is_same(other, id)).map(|(_, reading)| reading);
+    let by_key = || {
+        live.objects
+            .iter()
+            .find(|(other, _)| is_same(other, id))
+            .map(|(_, reading)| reading)
+    };
     // If Git leaves the namespace to the controller, the result may be stored under an ID without one.
-    let id_without_namespace = ObjectId { namespace: None, ..id.clone() };
-    let without_namespace =
-        || live.objects.iter().find(|(other, _)| is_same(other, &id_without_namespace)).map(|(_, found)| found);
-    live.objects.get(id).or_else(by_key).or_else(|| without_namespace().filter(|found| matches_namespace(found, id)))
+    let id_without_namespace = ObjectId {
+        namespace: None,
+        ..id.clone()
+    };
+    let without_namespace = || {
+        live.objects
+            .iter()
+            .find(|(other, _)| is_same(other, &id_without_namespace))
+            .map(|(_, found)| found)
+    };
+    live.objects
+        .get(id)
+        .or_else(by_key)
+        .or_else(|| without_namespace().filter(|found| matches_namespace(found, id)))
 }
 
 /// Returns whether a result that is stored without a namespace can belong to `id`.

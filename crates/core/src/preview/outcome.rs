@@ -84,25 +84,41 @@ pub struct ObjectPreview {
 impl FieldChange {
     /// Converts a change that may not happen.
     pub(crate) fn into_unsure(self, why: &str) -> UnsureField {
-        UnsureField { pointer: self.pointer, path: self.path, why: why.to_owned() }
+        UnsureField {
+            pointer: self.pointer,
+            path: self.path,
+            why: why.to_owned(),
+        }
     }
 
     /// Returns the strings to redact, apart from the two values.
     pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        [&mut self.pointer, &mut self.path].into_iter().chain(&mut self.by)
+        [&mut self.pointer, &mut self.path]
+            .into_iter()
+            .chain(&mut self.by)
     }
 }
 
 impl ObjectPreview {
     pub fn changes_mut(&mut self) -> impl Iterator<Item = &mut FieldChange> {
-        self.intended.iter_mut().chain(&mut self.drift).chain(&mut self.effective)
+        self.intended
+            .iter_mut()
+            .chain(&mut self.drift)
+            .chain(&mut self.effective)
     }
 
     /// Returns the strings to redact, apart from those in changes.
     pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        let unsure = self.unsure.iter_mut().flat_map(|field| [&mut field.pointer, &mut field.path, &mut field.why]);
+        let unsure = self
+            .unsure
+            .iter_mut()
+            .flat_map(|field| [&mut field.pointer, &mut field.path, &mut field.why]);
         let findings = self.findings.iter_mut().flat_map(Finding::texts_mut);
-        self.trouble.iter_mut().flat_map(RequestError::texts_mut).chain(unsure).chain(findings)
+        self.trouble
+            .iter_mut()
+            .flat_map(RequestError::texts_mut)
+            .chain(unsure)
+            .chain(findings)
     }
 }
 
@@ -128,7 +144,12 @@ pub struct RootPreview {
 impl RootPreview {
     /// Returns whether a required read failed.
     pub fn has_failure(&self) -> bool {
-        let errors = self.objects.iter().filter_map(|object| object.trouble.as_ref());
-        errors.chain(&self.trouble).any(|error| error.reason.is_failure())
+        let errors = self
+            .objects
+            .iter()
+            .filter_map(|object| object.trouble.as_ref());
+        errors
+            .chain(&self.trouble)
+            .any(|error| error.reason.is_failure())
     }
 }

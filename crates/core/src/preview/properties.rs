@@ -10,12 +10,13 @@ use super::api_server::client_side_apply;
 use super::controller::{desired, find_controller};
 use super::diff::normalize;
 use super::fixtures::{
-    METHODS, applied, changed_root, default_options, fields_v1, has_differences, kustomization, live_state, owner,
-    run_preview,
+    METHODS, applied, changed_root, default_options, fields_v1, has_differences, kustomization,
+    live_state, owner, run_preview,
 };
 use super::object::prediction;
 use super::{
-    ApplyMethod, ObjectAction, PreviewOptions, RootController, RootPreview, SecretReading, diff, preview, schema,
+    ApplyMethod, ObjectAction, PreviewOptions, RootController, RootPreview, SecretReading, diff,
+    preview, schema,
 };
 use crate::model::live::{Absence, ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
@@ -30,12 +31,14 @@ fn any_value() -> impl Strategy<Value = Value> {
     ];
     leaf.prop_recursive(3, 20, 4, |inner| {
         // Maps are never empty: an emptied map becomes null on the first apply and empty on the second.
-        prop::collection::btree_map("[a-d]", inner, 1..4).prop_map(|map| Value::Object(map.into_iter().collect()))
+        prop::collection::btree_map("[a-d]", inner, 1..4)
+            .prop_map(|map| Value::Object(map.into_iter().collect()))
     })
 }
 
 pub(crate) fn any_spec() -> impl Strategy<Value = Value> {
-    prop::collection::btree_map("[a-d]", any_value(), 1..4).prop_map(|map| Value::Object(map.into_iter().collect()))
+    prop::collection::btree_map("[a-d]", any_value(), 1..4)
+        .prop_map(|map| Value::Object(map.into_iter().collect()))
 }
 
 /// Returns an object of a kind that has no schema.
@@ -44,12 +47,20 @@ pub(crate) fn thing(spec: &Value) -> Value {
 }
 
 /// Merges `spec` into a live object, and records `manager` as the owner of those fields.
-pub(crate) fn with_spec_edit(mut live: Value, manager: &str, operation: &str, spec: &Value) -> Value {
+pub(crate) fn with_spec_edit(
+    mut live: Value,
+    manager: &str,
+    operation: &str,
+    spec: &Value,
+) -> Value {
     let before = live.clone();
     live = client_side_apply::three_way_merge(&Value::Null, &json!({"spec": spec}), &live, None);
     let fields = fields_v1(&json!({"spec": spec}));
     let entry = json!({"manager": manager, "operation": operation, "time": "2026-11-20T08:00:00Z", "fieldsV1": fields});
-    live["metadata"]["managedFields"].as_array_mut().unwrap().push(entry);
+    live["metadata"]["managedFields"]
+        .as_array_mut()
+        .unwrap()
+        .push(entry);
     assert!(live != before);
     live
 }
@@ -70,7 +81,14 @@ fn predict_apply(controller: &RootController, manifest: &Value, live: &Value) ->
     let id = Object::new(manifest.clone()).id;
     let schema = schema::KindSchema::unknown();
     let sent = desired::desired_object(manifest, &id, controller, Some(live)).value;
-    let input = prediction::ApplyInput { id: &id, before: Some(&sent), sent: &sent, live, schema: &schema, controller };
+    let input = prediction::ApplyInput {
+        id: &id,
+        before: Some(&sent),
+        sent: &sent,
+        live,
+        schema: &schema,
+        controller,
+    };
     prediction::predict(&input).value
 }
 
@@ -79,10 +97,17 @@ fn record_apply(method: ApplyMethod, manifest: &Value, mut after: Value) -> Valu
     let fresh = applied(manifest, method);
     let is_replaced = |entry: &Value| {
         let name = entry["manager"].as_str().unwrap_or_default();
-        name == fresh["metadata"]["managedFields"][0]["manager"] || (method.is_flux() && name.starts_with("kubectl"))
+        name == fresh["metadata"]["managedFields"][0]["manager"]
+            || (method.is_flux() && name.starts_with("kubectl"))
     };
-    let entries = after["metadata"]["managedFields"].as_array().cloned().unwrap_or_default();
-    let mut remaining: Vec<Value> = entries.into_iter().filter(|entry| !is_replaced(entry)).collect();
+    let entries = after["metadata"]["managedFields"]
+        .as_array()
+        .cloned()
+        .unwrap_or_default();
+    let mut remaining: Vec<Value> = entries
+        .into_iter()
+        .filter(|entry| !is_replaced(entry))
+        .collect();
     remaining.push(fresh["metadata"]["managedFields"][0].clone());
     after["metadata"]["managedFields"] = remaining.into();
     if method == ApplyMethod::ArgoCd {
@@ -244,18 +269,42 @@ fn distinguishes_an_absent_owner_from_an_unread_one() {
     let outcome_with = |reading: Option<ReadResult>| {
         let mut live = live_state(&[applied(&manifest, ApplyMethod::Flux)], kustomization());
         live.objects.remove(&Object::new(kustomization()).id);
-        live.objects.extend(reading.map(|reading| (Object::new(kustomization()).id, reading)));
-        let preview =
-            run_preview(&changed_root(&[&manifest], &[&manifest]), &live, ApplyMethod::Flux, &default_options());
-        (preview.has_failure(), preview.findings.iter().map(|finding| finding.message.clone()).collect::<Vec<_>>())
+        live.objects
+            .extend(reading.map(|reading| (Object::new(kustomization()).id, reading)));
+        let preview = run_preview(
+            &changed_root(&[&manifest], &[&manifest]),
+            &live,
+            ApplyMethod::Flux,
+            &default_options(),
+        );
+        (
+            preview.has_failure(),
+            preview
+                .findings
+                .iter()
+                .map(|finding| finding.message.clone())
+                .collect::<Vec<_>>(),
+        )
     };
     let git = "assuming its settings from Git, the live ones may differ";
     let forbidden = ReadResult::Unread(RequestError::new(ErrorReason::Forbidden, "no right"));
     let id = "`Kustomization flux-system/pxc`";
-    assert_eq!(outcome_with(Some(forbidden)), (true, vec![format!("{id} was not read (no right): {git}")]));
-    assert_eq!(outcome_with(None), (false, vec![format!("{id} was not read (not requested): {git}")]));
+    assert_eq!(
+        outcome_with(Some(forbidden)),
+        (true, vec![format!("{id} was not read (no right): {git}")])
+    );
+    assert_eq!(
+        outcome_with(None),
+        (
+            false,
+            vec![format!("{id} was not read (not requested): {git}")]
+        )
+    );
     let absent = format!("{id} is not in the cluster: assuming its settings from Git");
-    assert_eq!(outcome_with(Some(ReadResult::Absent(Absence::Object))), (false, vec![absent]));
+    assert_eq!(
+        outcome_with(Some(ReadResult::Absent(Absence::Object))),
+        (false, vec![absent])
+    );
 }
 
 /// Returns objects that contain `secret` as Secret data, in a template and in an environment variable.
@@ -269,17 +318,26 @@ fn secret_objects(secret: &str) -> Vec<Value> {
     };
     let data = json!({"key": normalize::encode_base64(secret.as_bytes())});
     let template = json!({"target": {"template": {"data": {"key": secret}}}});
-    let env =
-        json!({"env": [{"name": "AWS_SECRET_ACCESS_KEY", "value": secret}], "note": format!("uses {secret} here")});
+    let env = json!({"env": [{"name": "AWS_SECRET_ACCESS_KEY", "value": secret}], "note": format!("uses {secret} here")});
     vec![
-        with(manifest("Secret", "v1"), [("data", data), ("stringData", json!({"other": secret}))].into()),
-        with(manifest("ExternalSecret", "external-secrets.io/v1"), [("spec", template)].into()),
+        with(
+            manifest("Secret", "v1"),
+            [("data", data), ("stringData", json!({"other": secret}))].into(),
+        ),
+        with(
+            manifest("ExternalSecret", "external-secrets.io/v1"),
+            [("spec", template)].into(),
+        ),
         with(manifest("Thing", "example.org/v1"), [("spec", env)].into()),
     ]
 }
 
 fn encodings(secret: &str) -> Vec<String> {
-    vec![secret.to_owned(), normalize::encode_base64(secret.as_bytes()), crate::model::percent::encode_segment(secret)]
+    vec![
+        secret.to_owned(),
+        normalize::encode_base64(secret.as_bytes()),
+        crate::model::percent::encode_segment(secret),
+    ]
 }
 
 #[test]
@@ -294,7 +352,10 @@ fn secret_that_is_a_common_word_does_not_garble_messages() {
     owner["spec"]["ignore"] = json!([{"paths": ["/spec/a/happen"]}]);
     let mut reading = live_state(&[applied(&before, ApplyMethod::Flux)], owner.clone());
     let id = Object::new(secret("x")).id;
-    reading.objects.insert(id, ReadResult::Unread(RequestError::new(ErrorReason::NotAsked, "no")));
+    reading.objects.insert(
+        id,
+        ReadResult::Unread(RequestError::new(ErrorReason::NotAsked, "no")),
+    );
     let words = ["happen", "manual", "change", "intended", "leaves"].map(secret);
     for word in &words {
         let root_change = changed_root(&[&before, word], &[&after, word]);
@@ -303,7 +364,10 @@ fn secret_that_is_a_common_word_does_not_garble_messages() {
         let message = &preview.objects[0].findings[0].message;
         assert!(message.contains("` will not change: "), "{message}");
         let value = word["stringData"]["key"].as_str().unwrap();
-        assert!(!format!("{:?}", preview.objects[0].intended).contains(&format!("\"{value}\"")), "{preview:?}");
+        assert!(
+            !format!("{:?}", preview.objects[0].intended).contains(&format!("\"{value}\"")),
+            "{preview:?}"
+        );
     }
 }
 
@@ -312,16 +376,43 @@ fn a_changed_secret_shows_as_changed() {
     let before = &secret_objects("open sesame one")[0];
     let after = &secret_objects("open sesame two")[0];
     let live = live_state(&[applied(before, ApplyMethod::Flux)], kustomization());
-    let digest = PreviewOptions { secrets: SecretReading::KeyedDigest(vec![7; 32]), ..default_options() };
-    let preview = run_preview(&changed_root(&[before], &[after]), &live, ApplyMethod::Flux, &digest);
+    let digest = PreviewOptions {
+        secrets: SecretReading::KeyedDigest(vec![7; 32]),
+        ..default_options()
+    };
+    let preview = run_preview(
+        &changed_root(&[before], &[after]),
+        &live,
+        ApplyMethod::Flux,
+        &digest,
+    );
     let object = &preview.objects[0];
     assert_eq!(object.action, ObjectAction::Change);
     assert_eq!(object.effective.len(), 2);
-    assert!(object.effective.iter().all(|change| change.before.is_some() && change.before != change.after));
-    let preview = run_preview(&changed_root(&[before], &[after]), &live, ApplyMethod::Flux, &default_options());
+    assert!(
+        object
+            .effective
+            .iter()
+            .all(|change| change.before.is_some() && change.before != change.after)
+    );
+    let preview = run_preview(
+        &changed_root(&[before], &[after]),
+        &live,
+        ApplyMethod::Flux,
+        &default_options(),
+    );
     let object = &preview.objects[0];
-    assert_eq!((object.action, object.effective.len()), (ObjectAction::CannotTell, 0));
-    let values: Vec<_> =
-        object.intended.iter().map(|finding| (finding.before.clone(), finding.after.clone())).collect();
-    assert_eq!(values, vec![(Some(json!("*** (before)")), Some(json!("*** (after)"))); 2]);
+    assert_eq!(
+        (object.action, object.effective.len()),
+        (ObjectAction::CannotTell, 0)
+    );
+    let values: Vec<_> = object
+        .intended
+        .iter()
+        .map(|finding| (finding.before.clone(), finding.after.clone()))
+        .collect();
+    assert_eq!(
+        values,
+        vec![(Some(json!("*** (before)")), Some(json!("*** (after)"))); 2]
+    );
 }

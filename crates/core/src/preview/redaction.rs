@@ -22,9 +22,19 @@ pub(crate) struct PreviewRedactor {
 
 impl PreviewRedactor {
     /// Collects the secrets in `objects`.
-    pub(crate) fn from_objects<'a>(objects: impl Iterator<Item = &'a Value>, secrets: &SecretReading) -> Self {
-        let key = if let SecretReading::KeyedDigest(key) = secrets { Some(key.clone()) } else { None };
-        Self { redactor: Redactor::from_objects(objects), key }
+    pub(crate) fn from_objects<'a>(
+        objects: impl Iterator<Item = &'a Value>,
+        secrets: &SecretReading,
+    ) -> Self {
+        let key = if let SecretReading::KeyedDigest(key) = secrets {
+            Some(key.clone())
+        } else {
+            None
+        };
+        Self {
+            redactor: Redactor::from_objects(objects),
+            key,
+        }
     }
 
     /// Redacts messages, but keeps leeward's fixed phrases readable.
@@ -38,7 +48,9 @@ impl PreviewRedactor {
 
     pub(crate) fn redact_object(&self, object: &mut ObjectPreview) {
         let id = object.id.clone();
-        object.changes_mut().for_each(|change| self.redact_change(&id, change));
+        object
+            .changes_mut()
+            .for_each(|change| self.redact_change(&id, change));
         self.redact_messages(object.texts_mut());
     }
 
@@ -46,24 +58,39 @@ impl PreviewRedactor {
     pub(crate) fn redact_change(&self, id: &ObjectId, change: &mut FieldChange) {
         let is_secret = is_secret_field(id, &change.pointer);
         let is_changed = change.before != change.after;
-        for value in [&mut change.before, &mut change.after].into_iter().flatten() {
-            *value = if is_secret { self.redact_entirely(value) } else { self.redactor.redact_json(value) };
+        for value in [&mut change.before, &mut change.after]
+            .into_iter()
+            .flatten()
+        {
+            *value = if is_secret {
+                self.redact_entirely(value)
+            } else {
+                self.redactor.redact_json(value)
+            };
         }
         if is_changed && change.before.is_some() && change.before == change.after {
             label_redacted(&mut change.before, "before");
             label_redacted(&mut change.after, "after");
         }
-        change.texts_mut().for_each(|text| *text = self.redactor.redact(text));
+        change
+            .texts_mut()
+            .for_each(|text| *text = self.redactor.redact(text));
     }
 
     /// Redacts every text and number in a value of a Secret.
     fn redact_entirely(&self, value: &Value) -> Value {
         match value {
             Value::Null | Value::Bool(_) => value.clone(),
-            Value::Array(items) => items.iter().map(|item| self.redact_entirely(item)).collect(),
-            Value::Object(fields) => {
-                Value::Object(fields.iter().map(|(key, value)| (key.clone(), self.redact_entirely(value))).collect())
-            }
+            Value::Array(items) => items
+                .iter()
+                .map(|item| self.redact_entirely(item))
+                .collect(),
+            Value::Object(fields) => Value::Object(
+                fields
+                    .iter()
+                    .map(|(key, value)| (key.clone(), self.redact_entirely(value)))
+                    .collect(),
+            ),
             Value::String(text) => self.placeholder(text).into(),
             Value::Number(number) => self.placeholder(&number.to_string()).into(),
         }
@@ -71,11 +98,16 @@ impl PreviewRedactor {
 
     /// Returns `***`, followed by a short digest of `text` if there is a key.
     fn placeholder(&self, text: &str) -> String {
-        let Some(key) = &self.key else { return REDACTED.to_owned() };
+        let Some(key) = &self.key else {
+            return REDACTED.to_owned();
+        };
         let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("any length is a key");
         mac.update(text.as_bytes());
         let digest = mac.finalize().into_bytes();
-        let number = digest.iter().take(4).fold(0_u32, |number, byte| (number << 8) | u32::from(*byte));
+        let number = digest
+            .iter()
+            .take(4)
+            .fold(0_u32, |number, byte| (number << 8) | u32::from(*byte));
         format!("{REDACTED} ({number:08x})")
     }
 }
@@ -97,15 +129,20 @@ fn label_redacted(value: &mut Option<Value>, side: &str) {
 
 /// Returns whether a field holds the data of a Secret, or of a template for one.
 fn is_secret_field(id: &ObjectId, pointer: &str) -> bool {
-    let overlaps_any =
-        |outer: &[&str]| outer.iter().any(|outer| is_within(pointer, outer) || is_within(outer, pointer));
+    let overlaps_any = |outer: &[&str]| {
+        outer
+            .iter()
+            .any(|outer| is_within(pointer, outer) || is_within(outer, pointer))
+    };
     match (id.group.as_str(), id.kind.as_str()) {
         _ if id.is_secret() => overlaps_any(&["/data", "/stringData"]) || pointer.is_empty(),
         ("external-secrets.io", _) => {
-            overlaps_any(&["/spec/target/template/data"]) && is_within(pointer, "/spec/target/template")
+            overlaps_any(&["/spec/target/template/data"])
+                && is_within(pointer, "/spec/target/template")
         }
         ("bitnami.com", "SealedSecret") => {
-            overlaps_any(&["/spec/template/data", "/spec/template/stringData"]) && is_within(pointer, "/spec/template")
+            overlaps_any(&["/spec/template/data", "/spec/template/stringData"])
+                && is_within(pointer, "/spec/template")
         }
         _ => false,
     }
@@ -120,7 +157,8 @@ mod tests {
     #[test]
     fn redacts_a_secret_word_everywhere_except_in_fixed_phrases() {
         let secret = json!({"apiVersion": "v1", "kind": "Secret", "stringData": {"a": "change", "b": "x moves"}});
-        let redactor = PreviewRedactor::from_objects([&secret].into_iter(), &SecretReading::NotRead);
+        let redactor =
+            PreviewRedactor::from_objects([&secret].into_iter(), &SecretReading::NotRead);
         for (message, expected) in [
             (
                 "`spec.change` will not change: another field manager owns it",

@@ -15,7 +15,9 @@ use super::identity::{ManifestPair, find_reading, pair_manifests};
 use super::object::preview_object;
 use super::phrases::{DELETES, EMPTY_NOT_ALLOWED, NOT_AUTOMATED, SUSPENDED};
 use super::shared::SharedPreviewData;
-use super::{ApplyMethod, ObjectAction, ObjectPreview, PreviewOptions, RootChange, RootPreview, argocd, flux};
+use super::{
+    ApplyMethod, ObjectAction, ObjectPreview, PreviewOptions, RootChange, RootPreview, argocd, flux,
+};
 use crate::model::finding::Finding;
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::{Object, ObjectId};
@@ -41,17 +43,36 @@ pub fn preview_among(
     options: &PreviewOptions,
     shared: &SharedPreviewData<'_>,
 ) -> RootPreview {
-    let in_git: Vec<ObjectId> = pair_manifests(root_change).iter().map(|pair| pair.id.clone()).collect();
+    let in_git: Vec<ObjectId> = pair_manifests(root_change)
+        .iter()
+        .map(|pair| pair.id.clone())
+        .collect();
     let mut pairs = pair_manifests(root_change);
-    pairs.extend(inventory::stale_objects(&in_git, root_change, controller).map(|id| ManifestPair {
-        id,
-        before: None,
-        after: None,
-    }));
-    let after: Vec<ObjectId> = pairs.iter().filter(|pair| pair.after.is_some()).map(|pair| pair.id.clone()).collect();
+    pairs.extend(
+        inventory::stale_objects(&in_git, root_change, controller).map(|id| ManifestPair {
+            id,
+            before: None,
+            after: None,
+        }),
+    );
+    let after: Vec<ObjectId> = pairs
+        .iter()
+        .filter(|pair| pair.after.is_some())
+        .map(|pair| pair.id.clone())
+        .collect();
 
-    let context = RootContext { root: root_change, controller, live, options, shared, after: &after };
-    let mut objects: Vec<ObjectPreview> = pairs.iter().map(|pair| preview_object(*pair, &context)).collect();
+    let context = RootContext {
+        root: root_change,
+        controller,
+        live,
+        options,
+        shared,
+        after: &after,
+    };
+    let mut objects: Vec<ObjectPreview> = pairs
+        .iter()
+        .map(|pair| preview_object(*pair, &context))
+        .collect();
     let refusal = stop_after_refusal(controller, &pairs, &mut objects);
     let source = check_source(controller, &root_change.path, live, &options.merge_target);
     source_check::discard_unreached_effects(&source, &mut objects);
@@ -66,9 +87,17 @@ pub fn preview_among(
             findings.extend(project::findings(controller, live));
             findings.extend(refusal);
             if let Some(substitution) = &controller.flux.substitution {
-                findings.extend(variables::check_variables(substitution, &pairs, &mut objects));
+                findings.extend(variables::check_variables(
+                    substitution,
+                    &pairs,
+                    &mut objects,
+                ));
             }
-            findings.extend(inventory::omitted_objects_finding(&in_git, root_change, controller));
+            findings.extend(inventory::omitted_objects_finding(
+                &in_git,
+                root_change,
+                controller,
+            ));
         }
         SourceCheck::OtherRevision(finding) | SourceCheck::OtherRepository(finding) => {
             findings.insert(0, finding);
@@ -76,7 +105,9 @@ pub fn preview_among(
     }
     shared.redactor.redact_findings(&mut findings);
     let mut error = match &controller.trouble {
-        Some(owner_error) if owner_error.reason.is_failure() || related_error.is_none() => Some(owner_error.clone()),
+        Some(owner_error) if owner_error.reason.is_failure() || related_error.is_none() => {
+            Some(owner_error.clone())
+        }
         _ => related_error,
     };
     if let Some(error) = &mut error {
@@ -95,15 +126,28 @@ pub fn preview_among(
 
 /// Returns the objects to read for a preview: those in Git, and those that remain only in Flux's inventory.
 pub fn objects_to_read(root_change: &RootChange, controller: &RootController) -> Vec<ObjectId> {
-    let in_git: Vec<ObjectId> = pair_manifests(root_change).iter().map(|pair| pair.id.clone()).collect();
-    let stale_objects: Vec<ObjectId> = inventory::stale_objects(&in_git, root_change, controller).cloned().collect();
+    let in_git: Vec<ObjectId> = pair_manifests(root_change)
+        .iter()
+        .map(|pair| pair.id.clone())
+        .collect();
+    let stale_objects: Vec<ObjectId> = inventory::stale_objects(&in_git, root_change, controller)
+        .cloned()
+        .collect();
     in_git.into_iter().chain(stale_objects).collect()
 }
 
 /// Returns the objects that the controller sends for the head commit, without hooks and excluded objects.
-pub fn objects_to_dry_run(root_change: &RootChange, controller: &RootController, live: &LiveData) -> Vec<Object> {
+pub fn objects_to_dry_run(
+    root_change: &RootChange,
+    controller: &RootController,
+    live: &LiveData,
+) -> Vec<Object> {
     let is_skipped = |value: &Value| {
-        if controller.method.is_flux() { flux::is_excluded(value) } else { argocd::hook_type(value).is_some() }
+        if controller.method.is_flux() {
+            flux::is_excluded(value)
+        } else {
+            argocd::hook_type(value).is_some()
+        }
     };
     let mut objects = Vec::new();
     for pair in pair_manifests(root_change) {
@@ -111,44 +155,73 @@ pub fn objects_to_dry_run(root_change: &RootChange, controller: &RootController,
         let live_object = find_reading(live, pair.id).and_then(ReadResult::found);
         let value = desired_object(manifest, pair.id, controller, live_object).value;
         if !is_skipped(&value) && !live_object.is_some_and(is_skipped) {
-            objects.push(Object { id: pair.id.clone(), value });
+            objects.push(Object {
+                id: pair.id.clone(),
+                value,
+            });
         }
     }
     objects
 }
 
 /// Returns findings about the controller's settings and the number of deletions.
-fn root_findings(controller: &RootController, objects: &[ObjectPreview], is_emptied: bool) -> Vec<Finding> {
+fn root_findings(
+    controller: &RootController,
+    objects: &[ObjectPreview],
+    is_emptied: bool,
+) -> Vec<Finding> {
     let mut findings = controller.findings.clone();
     findings.extend(paused_finding(controller, is_emptied));
     findings.extend(unmodelled::findings(controller));
-    let count = objects.iter().filter(|object| object.action == ObjectAction::Delete).count();
+    let count = objects
+        .iter()
+        .filter(|object| object.action == ObjectAction::Delete)
+        .count();
     if count > 0 {
-        findings.push(Finding::warn("deletes-objects", format!("{DELETES}{count} objects")));
+        findings.push(Finding::warn(
+            "deletes-objects",
+            format!("{DELETES}{count} objects"),
+        ));
     }
     findings
 }
 
 /// Warns if the controller will not apply the merge automatically. `is_emptied` means that the root has no objects left.
 fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Finding> {
-    let owner = controller.owner.as_deref().unwrap_or("the controller's object");
-    let caveat = if controller.trouble.is_some() { "as Git has it, " } else { "" };
+    let owner = controller
+        .owner
+        .as_deref()
+        .unwrap_or("the controller's object");
+    let caveat = if controller.trouble.is_some() {
+        "as Git has it, "
+    } else {
+        ""
+    };
     match controller.method {
         ApplyMethod::Flux if controller.flux.is_suspended => {
             let message = format!("{caveat}`{owner}`{SUSPENDED}");
-            let hint = controller.flux.identity.as_ref().and_then(|OwnerName { name, namespace }| {
-                Some(format!(
-                    "flux resume kustomization {} --namespace {}",
-                    quoted_operand(name)?,
-                    quoted_operand(namespace)?
-                ))
-            });
+            let hint =
+                controller
+                    .flux
+                    .identity
+                    .as_ref()
+                    .and_then(|OwnerName { name, namespace }| {
+                        Some(format!(
+                            "flux resume kustomization {} --namespace {}",
+                            quoted_operand(name)?,
+                            quoted_operand(namespace)?
+                        ))
+                    });
             Some(Finding::warn("suspended", message).optional_hint(hint))
         }
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
-            let empty_reason = (is_emptied && controller.argo.forbids_empty).then_some(EMPTY_NOT_ALLOWED);
+            let empty_reason =
+                (is_emptied && controller.argo.forbids_empty).then_some(EMPTY_NOT_ALLOWED);
             let why = controller.argo.pause_reason.as_deref().or(empty_reason)?;
-            Some(Finding::warn("not-automated", format!("{caveat}{why}{NOT_AUTOMATED}`{owner}`")))
+            Some(Finding::warn(
+                "not-automated",
+                format!("{caveat}{why}{NOT_AUTOMATED}`{owner}`"),
+            ))
         }
         ApplyMethod::Flux => None,
     }

@@ -32,30 +32,58 @@ pub struct SharedPreviewData<'a> {
 }
 
 impl<'a> SharedPreviewData<'a> {
-    pub fn new(roots: &[(&'a RootChange, &'a RootController)], live: &LiveData, options: &PreviewOptions) -> Self {
-        let dry_run_results = live.dry_runs.values().filter_map(|answer| answer.as_ref().ok());
+    pub fn new(
+        roots: &[(&'a RootChange, &'a RootController)],
+        live: &LiveData,
+        options: &PreviewOptions,
+    ) -> Self {
+        let dry_run_results = live
+            .dry_runs
+            .values()
+            .filter_map(|answer| answer.as_ref().ok());
         let live_objects = live.objects.values().filter_map(ReadResult::found);
-        let in_git = || roots.iter().flat_map(|(root, _)| root.before.iter().chain(&root.after));
+        let in_git = || {
+            roots
+                .iter()
+                .flat_map(|(root, _)| root.before.iter().chain(&root.after))
+        };
         let values = in_git().map(|object| &object.value);
-        let redactor =
-            PreviewRedactor::from_objects(values.chain(live_objects).chain(dry_run_results), &options.secrets);
+        let redactor = PreviewRedactor::from_objects(
+            values.chain(live_objects).chain(dry_run_results),
+            &options.secrets,
+        );
 
         let mut schemas: BTreeMap<SchemaKey, KindSchema> = BTreeMap::new();
         for id in in_git().map(|object| &object.id).chain(live.objects.keys()) {
-            schemas.entry(schema_key(id)).or_insert_with(|| load_schema(id, live, options));
+            schemas
+                .entry(schema_key(id))
+                .or_insert_with(|| load_schema(id, live, options));
         }
-        let roots = roots.iter().map(|&(root, controller)| ControlledRoot { root, controller }).collect();
-        Self { schemas, redactor, roots }
+        let roots = roots
+            .iter()
+            .map(|&(root, controller)| ControlledRoot { root, controller })
+            .collect();
+        Self {
+            schemas,
+            redactor,
+            roots,
+        }
     }
 
     /// Returns the schema of an object's kind.
     pub(crate) fn schema(&self, id: &ObjectId) -> KindSchema {
-        self.schemas.get(&schema_key(id)).cloned().unwrap_or_else(KindSchema::unknown)
+        self.schemas
+            .get(&schema_key(id))
+            .cloned()
+            .unwrap_or_else(KindSchema::unknown)
     }
 }
 
 fn schema_key(id: &ObjectId) -> SchemaKey {
-    SchemaKey { api_version: id.api_version(), kind: id.kind.clone() }
+    SchemaKey {
+        api_version: id.api_version(),
+        kind: id.kind.clone(),
+    }
 }
 
 /// Prefers the cluster's OpenAPI document to the embedded schemas.
@@ -63,5 +91,7 @@ fn load_schema(id: &ObjectId, live: &LiveData, options: &PreviewOptions) -> Kind
     let document: Option<&Value> = live.documents.get(&id.api_version());
     let from_cluster = document.and_then(|document| KindSchema::from_openapi(document, id));
     let embedded = || KindSchema::embedded(id, options.operator.as_deref());
-    from_cluster.or_else(embedded).unwrap_or_else(KindSchema::unknown)
+    from_cluster
+        .or_else(embedded)
+        .unwrap_or_else(KindSchema::unknown)
 }

@@ -6,15 +6,24 @@ use serde_json::{Value, json};
 use super::controller::find_controller;
 use super::diff::{crosscheck, field_path, normalize};
 use super::fixtures::{
-    METHODS, application, applied, changed_root, cluster, default_options, fields_v1, has_differences, kustomization,
-    live_state, owner, run_preview,
+    METHODS, application, applied, changed_root, cluster, default_options, fields_v1,
+    has_differences, kustomization, live_state, owner, run_preview,
 };
-use super::{ApplyMethod, Basis, MergeTarget, ObjectAction, ObjectPreview, PreviewOptions, SecretReading, preview};
+use super::{
+    ApplyMethod, Basis, MergeTarget, ObjectAction, ObjectPreview, PreviewOptions, SecretReading,
+    preview,
+};
 use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use crate::model::object::Object;
 
 /// Sets a field of a live object, and records `manager` as its owner.
-fn with_edit(mut live: Value, manager: &str, operation: &str, pointer: &str, value: &Value) -> Value {
+fn with_edit(
+    mut live: Value,
+    manager: &str,
+    operation: &str,
+    pointer: &str,
+    value: &Value,
+) -> Value {
     let path = field_path::FieldPath::parse(pointer);
     path.set(&mut live, value.clone());
     let mut set = fields_v1(value);
@@ -22,7 +31,10 @@ fn with_edit(mut live: Value, manager: &str, operation: &str, pointer: &str, val
         set = json!({format!("f:{step}"): set});
     }
     let entry = json!({"manager": manager, "operation": operation, "time": "2026-11-20T08:00:00Z", "fieldsV1": set});
-    live["metadata"]["managedFields"].as_array_mut().unwrap().push(entry);
+    live["metadata"]["managedFields"]
+        .as_array_mut()
+        .unwrap()
+        .push(entry);
     live
 }
 
@@ -32,7 +44,14 @@ fn effective(object: &ObjectPreview) -> Vec<String> {
     object
         .effective
         .iter()
-        .map(|change| format!("{} {} → {}", change.path, text(&change.before), text(&change.after)))
+        .map(|change| {
+            format!(
+                "{} {} → {}",
+                change.path,
+                text(&change.before),
+                text(&change.after)
+            )
+        })
         .collect()
 }
 
@@ -41,7 +60,12 @@ fn reapply_after(method: ApplyMethod, change: impl Fn(Value) -> Value) -> Vec<St
     let manifest = cluster(3, &json!({"a": {"type": "s3"}}));
     let object = change(applied(&manifest, method));
     let root_change = changed_root(&[&manifest], &[&manifest]);
-    let preview = run_preview(&root_change, &live_state(&[object], owner(method)), method, &default_options());
+    let preview = run_preview(
+        &root_change,
+        &live_state(&[object], owner(method)),
+        method,
+        &default_options(),
+    );
     assert_eq!(preview.objects[0].trouble, None);
     effective(&preview.objects[0])
 }
@@ -55,8 +79,19 @@ fn reapplying_an_untouched_object_changes_nothing() {
 
 #[test]
 fn only_flux_removes_a_storage_added_with_kubectl() {
-    let add = |live| with_edit(live, "kubectl-patch", "Update", "/spec/backup/storages/b", &json!({"type": "s3"}));
-    assert_eq!(reapply_after(ApplyMethod::Flux, add), ["spec.backup.storages.b {\"type\":\"s3\"} → none"]);
+    let add = |live| {
+        with_edit(
+            live,
+            "kubectl-patch",
+            "Update",
+            "/spec/backup/storages/b",
+            &json!({"type": "s3"}),
+        )
+    };
+    assert_eq!(
+        reapply_after(ApplyMethod::Flux, add),
+        ["spec.backup.storages.b {\"type\":\"s3\"} → none"]
+    );
     assert_eq!(reapply_after(ApplyMethod::ArgoCd, add), [""; 0]);
     assert_eq!(reapply_after(ApplyMethod::ArgoCdSsa, add), [""; 0]);
 }
@@ -64,7 +99,15 @@ fn only_flux_removes_a_storage_added_with_kubectl() {
 #[test]
 fn a_storage_that_another_manager_added_stays() {
     for (manager, operation) in [("my-operator", "Update"), ("ops", "Apply")] {
-        let add = |live| with_edit(live, manager, operation, "/spec/backup/storages/b", &json!({"type": "s3"}));
+        let add = |live| {
+            with_edit(
+                live,
+                manager,
+                operation,
+                "/spec/backup/storages/b",
+                &json!({"type": "s3"}),
+            )
+        };
         for method in METHODS {
             assert_eq!(reapply_after(method, add), [""; 0], "{method:?}");
         }
@@ -76,7 +119,11 @@ fn field_in_git_is_reset_regardless_of_its_manager() {
     for manager in ["kubectl-edit", "my-operator", "ops"] {
         let change = |live| with_edit(live, manager, "Update", "/spec/pxc/size", &json!(5));
         for method in METHODS {
-            assert_eq!(reapply_after(method, change), ["spec.pxc.size 5 → 3"], "{method:?}");
+            assert_eq!(
+                reapply_after(method, change),
+                ["spec.pxc.size 5 → 3"],
+                "{method:?}"
+            );
         }
     }
 }
@@ -85,7 +132,13 @@ fn field_in_git_is_reset_regardless_of_its_manager() {
 fn a_list_is_reset_and_a_removed_key_comes_back() {
     let append = |live| {
         let list = json!([{"name": "daily"}, {"name": "mine"}]);
-        with_edit(live, "kubectl-edit", "Update", "/spec/backup/schedule", &list)
+        with_edit(
+            live,
+            "kubectl-edit",
+            "Update",
+            "/spec/backup/schedule",
+            &list,
+        )
     };
     let remove = |mut live: Value| {
         live["spec"]["pxc"].as_object_mut().unwrap().remove("size");
@@ -93,14 +146,29 @@ fn a_list_is_reset_and_a_removed_key_comes_back() {
     };
     for method in METHODS {
         assert_eq!(reapply_after(method, append).len(), 1, "{method:?}");
-        assert_eq!(reapply_after(method, remove), ["spec.pxc.size none → 3"], "{method:?}");
+        assert_eq!(
+            reapply_after(method, remove),
+            ["spec.pxc.size none → 3"],
+            "{method:?}"
+        );
     }
 }
 
 #[test]
 fn only_flux_removes_an_annotation_added_with_kubectl() {
-    let add = |live| with_edit(live, "kubectl-edit", "Update", "/metadata/annotations/note", &json!("x"));
-    assert_eq!(reapply_after(ApplyMethod::Flux, add), ["metadata.annotations {\"note\":\"x\"} → none"]);
+    let add = |live| {
+        with_edit(
+            live,
+            "kubectl-edit",
+            "Update",
+            "/metadata/annotations/note",
+            &json!("x"),
+        )
+    };
+    assert_eq!(
+        reapply_after(ApplyMethod::Flux, add),
+        ["metadata.annotations {\"note\":\"x\"} → none"]
+    );
     assert_eq!(reapply_after(ApplyMethod::ArgoCd, add), [""; 0]);
     assert_eq!(reapply_after(ApplyMethod::ArgoCdSsa, add), [""; 0]);
 }
@@ -111,10 +179,22 @@ fn a_storage_that_leaves_git_leaves_the_cluster() {
     let after = cluster(3, &json!({"a": {"type": "s3"}}));
     for method in METHODS {
         let live = live_state(&[applied(&before, method)], owner(method));
-        let preview = run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options());
+        let preview = run_preview(
+            &changed_root(&[&before], &[&after]),
+            &live,
+            method,
+            &default_options(),
+        );
         let object = &preview.objects[0];
-        assert_eq!(effective(object), ["spec.backup.storages.b {\"type\":\"s3\"} → none"], "{method:?}");
-        assert_eq!((object.action, object.intended.len(), object.findings.len()), (ObjectAction::Change, 1, 0));
+        assert_eq!(
+            effective(object),
+            ["spec.backup.storages.b {\"type\":\"s3\"} → none"],
+            "{method:?}"
+        );
+        assert_eq!(
+            (object.action, object.intended.len(), object.findings.len()),
+            (ObjectAction::Change, 1, 0)
+        );
     }
 }
 
@@ -123,17 +203,40 @@ fn manual_change_is_reported_as_drift_with_a_revert_warning() {
     let before = cluster(3, &json!({}));
     let after = cluster(3, &json!({"b": {"type": "s3"}}));
     for method in METHODS {
-        let object = with_edit(applied(&before, method), "kubectl-edit", "Update", "/spec/pxc/size", &json!(5));
+        let object = with_edit(
+            applied(&before, method),
+            "kubectl-edit",
+            "Update",
+            "/spec/pxc/size",
+            &json!(5),
+        );
         let live = live_state(&[object], owner(method));
-        let preview = run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options());
+        let preview = run_preview(
+            &changed_root(&[&before], &[&after]),
+            &live,
+            method,
+            &default_options(),
+        );
         let object = &preview.objects[0];
-        let drift: Vec<_> = object.drift.iter().map(|change| (change.path.as_str(), change.by.as_deref())).collect();
+        let drift: Vec<_> = object
+            .drift
+            .iter()
+            .map(|change| (change.path.as_str(), change.by.as_deref()))
+            .collect();
         assert_eq!(drift, [("spec.pxc.size", Some("kubectl-edit, 2026-11-20"))]);
         assert_eq!(
-            object.intended.iter().map(|change| change.path.as_str()).collect::<Vec<_>>(),
+            object
+                .intended
+                .iter()
+                .map(|change| change.path.as_str())
+                .collect::<Vec<_>>(),
             ["spec.backup.storages.b"]
         );
-        let messages: Vec<_> = object.findings.iter().map(|finding| (finding.id, finding.message.as_str())).collect();
+        let messages: Vec<_> = object
+            .findings
+            .iter()
+            .map(|finding| (finding.id, finding.message.as_str()))
+            .collect();
         let message = "merging this also reverts a manual change: spec.pxc.size 5 → 3 (kubectl-edit, 2026-11-20)";
         assert_eq!(messages, [("effective-beyond-intended", message)]);
     }
@@ -144,11 +247,29 @@ fn without_last_applied_nothing_is_removed_and_that_is_a_warning() {
     let before = cluster(3, &json!({"b": {"type": "s3"}}));
     let after = cluster(3, &json!({}));
     let mut object = applied(&before, ApplyMethod::ArgoCd);
-    object["metadata"]["annotations"].as_object_mut().unwrap().remove(normalize::LAST_APPLIED);
+    object["metadata"]["annotations"]
+        .as_object_mut()
+        .unwrap()
+        .remove(normalize::LAST_APPLIED);
     let live = live_state(&[object], owner(ApplyMethod::ArgoCd));
-    let preview = run_preview(&changed_root(&[&before], &[&after]), &live, ApplyMethod::ArgoCd, &default_options());
-    let ids: Vec<_> = preview.objects[0].findings.iter().map(|finding| finding.id).collect();
-    assert_eq!((preview.objects[0].action, ids), (ObjectAction::Unchanged, vec!["intended-vanishes", "left-alone"]));
+    let preview = run_preview(
+        &changed_root(&[&before], &[&after]),
+        &live,
+        ApplyMethod::ArgoCd,
+        &default_options(),
+    );
+    let ids: Vec<_> = preview.objects[0]
+        .findings
+        .iter()
+        .map(|finding| finding.id)
+        .collect();
+    assert_eq!(
+        (preview.objects[0].action, ids),
+        (
+            ObjectAction::Unchanged,
+            vec!["intended-vanishes", "left-alone"]
+        )
+    );
 }
 
 #[test]
@@ -156,12 +277,27 @@ fn unread_object_has_an_unknown_outcome() {
     let before = cluster(3, &json!({}));
     let after = cluster(5, &json!({}));
     let id = Object::new(before.clone()).id;
-    for reading in [Some(ReadResult::Unread(RequestError::new(ErrorReason::Forbidden, "no"))), None] {
+    for reading in [
+        Some(ReadResult::Unread(RequestError::new(
+            ErrorReason::Forbidden,
+            "no",
+        ))),
+        None,
+    ] {
         let mut live = live_state(&[], owner(ApplyMethod::Flux));
-        live.objects.extend(reading.clone().map(|reading| (id.clone(), reading)));
-        let preview = run_preview(&changed_root(&[&before], &[&after]), &live, ApplyMethod::Flux, &default_options());
+        live.objects
+            .extend(reading.clone().map(|reading| (id.clone(), reading)));
+        let preview = run_preview(
+            &changed_root(&[&before], &[&after]),
+            &live,
+            ApplyMethod::Flux,
+            &default_options(),
+        );
         let object = &preview.objects[0];
-        assert_eq!((object.action, object.basis, object.intended.len()), (ObjectAction::CannotTell, Basis::Nothing, 1));
+        assert_eq!(
+            (object.action, object.basis, object.intended.len()),
+            (ObjectAction::CannotTell, Basis::Nothing, 1)
+        );
         assert_eq!(preview.has_failure(), reading.is_some());
     }
 }
@@ -175,29 +311,62 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
             let mut object = applied(&claim, method);
             change(&mut object);
             let live = live_state(&[object], owner(method));
-            let preview = run_preview(&changed_root(&[&claim], &[]), &live, method, &default_options());
-            let ids: Vec<&str> = preview.objects[0].findings.iter().map(|finding| finding.id).collect();
+            let preview = run_preview(
+                &changed_root(&[&claim], &[]),
+                &live,
+                method,
+                &default_options(),
+            );
+            let ids: Vec<&str> = preview.objects[0]
+                .findings
+                .iter()
+                .map(|finding| finding.id)
+                .collect();
             (preview.objects[0].action, ids)
         };
-        assert_eq!(outcome_with(&|_| {}), (ObjectAction::Delete, vec!["deletes-data"]));
+        assert_eq!(
+            outcome_with(&|_| {}),
+            (ObjectAction::Delete, vec!["deletes-data"])
+        );
         let keep = |object: &mut Value| {
-            object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/prune"] = "disabled".into();
-            object["metadata"]["annotations"]["argocd.argoproj.io/sync-options"] = "Prune=false".into();
+            object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/prune"] =
+                "disabled".into();
+            object["metadata"]["annotations"]["argocd.argoproj.io/sync-options"] =
+                "Prune=false".into();
         };
-        assert_eq!(outcome_with(&keep), (ObjectAction::Unchanged, vec!["not-pruned"]));
+        assert_eq!(
+            outcome_with(&keep),
+            (ObjectAction::Unchanged, vec!["not-pruned"])
+        );
         let ignore = |object: &mut Value| {
             object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/ssa"] = "Ignore".into();
         };
-        let expected = if method.is_flux() { ObjectAction::Unchanged } else { ObjectAction::Delete };
+        let expected = if method.is_flux() {
+            ObjectAction::Unchanged
+        } else {
+            ObjectAction::Delete
+        };
         assert_eq!(outcome_with(&ignore).0, expected);
         let add_owner = |object: &mut Value| {
-            object["metadata"]["ownerReferences"] = json!([{"kind": "StatefulSet", "name": "cluster1-pxc"}]);
+            object["metadata"]["ownerReferences"] =
+                json!([{"kind": "StatefulSet", "name": "cluster1-pxc"}]);
         };
-        let expected = if method.is_flux() { ObjectAction::Delete } else { ObjectAction::Unchanged };
+        let expected = if method.is_flux() {
+            ObjectAction::Delete
+        } else {
+            ObjectAction::Unchanged
+        };
         assert_eq!(outcome_with(&add_owner).0, expected);
-        let remove_tracking =
-            |object: &mut Value| drop((object["metadata"]["labels"].take(), object["metadata"]["annotations"].take()));
-        assert_eq!(outcome_with(&remove_tracking), (ObjectAction::Unchanged, vec!["not-pruned"]));
+        let remove_tracking = |object: &mut Value| {
+            drop((
+                object["metadata"]["labels"].take(),
+                object["metadata"]["annotations"].take(),
+            ))
+        };
+        assert_eq!(
+            outcome_with(&remove_tracking),
+            (ObjectAction::Unchanged, vec!["not-pruned"])
+        );
     }
 }
 
@@ -209,16 +378,34 @@ fn a_refused_change_stops_the_stage_in_flux() {
     };
     let before = cluster(3, &json!({}));
     let after = cluster(5, &json!({}));
-    for (method, expected) in
-        METHODS.into_iter().zip([ObjectAction::Unchanged, ObjectAction::Change, ObjectAction::Change])
-    {
+    for (method, expected) in METHODS.into_iter().zip([
+        ObjectAction::Unchanged,
+        ObjectAction::Change,
+        ObjectAction::Change,
+    ]) {
         let objects = [applied(&before, method), applied(&claim("fast"), method)];
         let root_change = changed_root(&[&before, &claim("fast")], &[&after, &claim("slow")]);
-        let preview = run_preview(&root_change, &live_state(&objects, owner(method)), method, &default_options());
-        let actions: Vec<ObjectAction> = preview.objects.iter().map(|object| object.action).collect();
+        let preview = run_preview(
+            &root_change,
+            &live_state(&objects, owner(method)),
+            method,
+            &default_options(),
+        );
+        let actions: Vec<ObjectAction> =
+            preview.objects.iter().map(|object| object.action).collect();
         assert_eq!(actions, [expected, ObjectAction::Unchanged], "{method:?}");
-        assert!(preview.objects[1].findings.iter().any(|finding| finding.id == "immutable-field"));
-        assert!(preview.findings.iter().any(|finding| finding.id == "apply-refused"));
+        assert!(
+            preview.objects[1]
+                .findings
+                .iter()
+                .any(|finding| finding.id == "immutable-field")
+        );
+        assert!(
+            preview
+                .findings
+                .iter()
+                .any(|finding| finding.id == "apply-refused")
+        );
     }
 }
 
@@ -231,12 +418,34 @@ fn absent_object_is_created_with_warnings_about_missing_prerequisites() {
         (Absence::Kind, vec!["kind-missing"]),
     ] {
         let mut live = live_state(&[], owner(ApplyMethod::Flux));
-        live.objects.insert(Object::new(manifest.clone()).id, ReadResult::Absent(absence));
-        let preview = run_preview(&changed_root(&[], &[&manifest]), &live, ApplyMethod::Flux, &default_options());
+        live.objects.insert(
+            Object::new(manifest.clone()).id,
+            ReadResult::Absent(absence),
+        );
+        let preview = run_preview(
+            &changed_root(&[], &[&manifest]),
+            &live,
+            ApplyMethod::Flux,
+            &default_options(),
+        );
         let object = &preview.objects[0];
-        assert_eq!(object.findings.iter().map(|finding| finding.id).collect::<Vec<_>>(), ids);
-        let paths: Vec<&str> = object.effective.iter().map(|change| change.path.as_str()).collect();
-        assert_eq!((object.action, paths), (ObjectAction::Create, vec!["metadata.labels", "spec"]));
+        assert_eq!(
+            object
+                .findings
+                .iter()
+                .map(|finding| finding.id)
+                .collect::<Vec<_>>(),
+            ids
+        );
+        let paths: Vec<&str> = object
+            .effective
+            .iter()
+            .map(|change| change.path.as_str())
+            .collect();
+        assert_eq!(
+            (object.action, paths),
+            (ObjectAction::Create, vec!["metadata.labels", "spec"])
+        );
     }
 }
 
@@ -249,8 +458,17 @@ fn defaults_in_the_items_of_a_list_are_no_drift() {
         let mut object = applied(&manifest, method);
         object["spec"]["template"]["spec"]["containers"][0]["imagePullPolicy"] = "Always".into();
         let reading = live_state(&[object], owner(method));
-        let preview = run_preview(&changed_root(&[&manifest], &[&manifest]), &reading, method, &default_options());
-        assert!(!has_differences(&preview), "{method:?} {:?}", preview.objects[0]);
+        let preview = run_preview(
+            &changed_root(&[&manifest], &[&manifest]),
+            &reading,
+            method,
+            &default_options(),
+        );
+        assert!(
+            !has_differences(&preview),
+            "{method:?} {:?}",
+            preview.objects[0]
+        );
     }
 }
 
@@ -264,8 +482,12 @@ fn flux_build_metadata_is_not_a_difference() {
     object["metadata"]["managedFields"][0]["fieldsV1"] = fields_v1(&object);
     let live = live_state(&[object], owner.clone());
     let root_change = changed_root(&[&manifest], &[&manifest]);
-    let preview =
-        preview(&root_change, &find_controller(&[owner], &live, &root_change, None), &live, &default_options());
+    let preview = preview(
+        &root_change,
+        &find_controller(&[owner], &live, &root_change, None),
+        &live,
+        &default_options(),
+    );
     assert!(!has_differences(&preview), "{:?}", preview.objects[0]);
 }
 
@@ -278,25 +500,55 @@ fn argo_cd_does_not_track_crds_and_keeps_the_installation_id() {
     object["metadata"]["annotations"]["argocd.argoproj.io/installation-id"] = "one".into();
     object["metadata"]["managedFields"][0]["fieldsV1"] = fields_v1(&object);
     let mut live_definition = applied(&definition, ApplyMethod::ArgoCdSsa);
-    live_definition["metadata"].as_object_mut().unwrap().remove("annotations");
+    live_definition["metadata"]
+        .as_object_mut()
+        .unwrap()
+        .remove("annotations");
     let root_change = changed_root(&[&manifest, &definition], &[&manifest, &definition]);
     let live = live_state(&[object, live_definition], owner(ApplyMethod::ArgoCdSsa));
-    let preview = run_preview(&root_change, &live, ApplyMethod::ArgoCdSsa, &default_options());
+    let preview = run_preview(
+        &root_change,
+        &live,
+        ApplyMethod::ArgoCdSsa,
+        &default_options(),
+    );
     assert!(!has_differences(&preview), "{:?}", preview.objects);
-    assert!(preview.objects.iter().all(|object| object.findings.is_empty()), "{:?}", preview.objects);
+    assert!(
+        preview
+            .objects
+            .iter()
+            .all(|object| object.findings.is_empty()),
+        "{:?}",
+        preview.objects
+    );
 }
 
 #[test]
 fn a_hook_that_is_gone_since_the_last_sync_is_no_difference() {
-    for (annotation, is_hook) in
-        [("argocd.argoproj.io/hook", true), ("helm.sh/hook", true), ("example.test/hook", false)]
-    {
+    for (annotation, is_hook) in [
+        ("argocd.argoproj.io/hook", true),
+        ("helm.sh/hook", true),
+        ("example.test/hook", false),
+    ] {
         let job = json!({"apiVersion": "batch/v1", "kind": "Job",
             "metadata": {"name": "check", "namespace": "pxc", "annotations": {annotation: "test"}}, "spec": {}});
         let mut live = live_state(&[], owner(ApplyMethod::ArgoCd));
-        live.objects.insert(Object::new(job.clone()).id, ReadResult::Absent(Absence::Object));
-        let preview = run_preview(&changed_root(&[&job], &[&job]), &live, ApplyMethod::ArgoCd, &default_options());
-        assert_eq!(has_differences(&preview), !is_hook, "{annotation}: {:?}", preview.objects[0]);
+        live.objects.insert(
+            Object::new(job.clone()).id,
+            ReadResult::Absent(Absence::Object),
+        );
+        let preview = run_preview(
+            &changed_root(&[&job], &[&job]),
+            &live,
+            ApplyMethod::ArgoCd,
+            &default_options(),
+        );
+        assert_eq!(
+            has_differences(&preview),
+            !is_hook,
+            "{annotation}: {:?}",
+            preview.objects[0]
+        );
     }
 }
 
@@ -308,9 +560,16 @@ fn argo_cd_does_not_prune_its_last_object_by_itself() {
         owner["spec"]["syncPolicy"]["automated"]["allowEmpty"] = allows_empty.into();
         let live = live_state(&[applied(&manifest, ApplyMethod::ArgoCd)], owner.clone());
         let root_change = changed_root(&[&manifest], &[]);
-        let preview =
-            preview(&root_change, &find_controller(&[owner], &live, &root_change, None), &live, &default_options());
-        preview.findings.iter().any(|finding| finding.id == "not-automated")
+        let preview = preview(
+            &root_change,
+            &find_controller(&[owner], &live, &root_change, None),
+            &live,
+            &default_options(),
+        );
+        preview
+            .findings
+            .iter()
+            .any(|finding| finding.id == "not-automated")
     };
     assert!(warns(false) && !warns(true));
 }
@@ -325,15 +584,29 @@ fn a_map_that_git_empties_is_refused_on_the_server() {
         operator: Some("1.20.0".into()),
         merge_target: MergeTarget::default(),
     };
-    for (method, expected) in
-        METHODS.into_iter().zip([ObjectAction::Unchanged, ObjectAction::Change, ObjectAction::Unchanged])
-    {
+    for (method, expected) in METHODS.into_iter().zip([
+        ObjectAction::Unchanged,
+        ObjectAction::Change,
+        ObjectAction::Unchanged,
+    ]) {
         let reading = live_state(&[applied(&before, method)], owner(method));
-        let preview = run_preview(&changed_root(&[&before], &[&after]), &reading, method, &with_schema);
+        let preview = run_preview(
+            &changed_root(&[&before], &[&after]),
+            &reading,
+            method,
+            &with_schema,
+        );
         let object = &preview.objects[0];
         assert_eq!(object.action, expected, "{method:?}");
-        let is_refused = object.findings.iter().any(|finding| finding.id == "null-refused");
-        assert_eq!(is_refused, expected == ObjectAction::Unchanged, "{method:?}");
+        let is_refused = object
+            .findings
+            .iter()
+            .any(|finding| finding.id == "null-refused");
+        assert_eq!(
+            is_refused,
+            expected == ObjectAction::Unchanged,
+            "{method:?}"
+        );
     }
 }
 
@@ -344,9 +617,16 @@ fn missing_tracking_metadata_is_not_a_manual_change() {
         let mut object = applied(&manifest, method);
         let metadata = object["metadata"].as_object_mut().unwrap();
         for section in ["labels", "annotations"] {
-            let keys = ["kustomize.toolkit.fluxcd.io/name", "kustomize.toolkit.fluxcd.io/namespace"];
-            let Some(section) = metadata.get_mut(section).and_then(Value::as_object_mut) else { continue };
-            section.retain(|key, _| !keys.contains(&key.as_str()) && key != "argocd.argoproj.io/tracking-id");
+            let keys = [
+                "kustomize.toolkit.fluxcd.io/name",
+                "kustomize.toolkit.fluxcd.io/namespace",
+            ];
+            let Some(section) = metadata.get_mut(section).and_then(Value::as_object_mut) else {
+                continue;
+            };
+            section.retain(|key, _| {
+                !keys.contains(&key.as_str()) && key != "argocd.argoproj.io/tracking-id"
+            });
         }
         metadata.retain(|_, value| value.as_object().is_none_or(|fields| !fields.is_empty()));
         let preview = run_preview(
@@ -355,14 +635,22 @@ fn missing_tracking_metadata_is_not_a_manual_change() {
             method,
             &default_options(),
         );
-        let ids: Vec<_> = preview.objects[0].findings.iter().map(|finding| finding.id).collect();
+        let ids: Vec<_> = preview.objects[0]
+            .findings
+            .iter()
+            .map(|finding| finding.id)
+            .collect();
         assert_eq!(ids, ["marks-missing"], "{method:?}");
     }
 }
 
 #[test]
 fn warns_about_a_terminating_object_and_lists_its_finalizers() {
-    for method in [ApplyMethod::ArgoCd, ApplyMethod::ArgoCdSsa, ApplyMethod::Flux] {
+    for method in [
+        ApplyMethod::ArgoCd,
+        ApplyMethod::ArgoCdSsa,
+        ApplyMethod::Flux,
+    ] {
         let manifest = cluster(3, &json!({}));
         let mut terminating = applied(&manifest, method);
         terminating["metadata"]["deletionTimestamp"] = json!("2026-11-22T10:00:00Z");
@@ -373,7 +661,11 @@ fn warns_about_a_terminating_object_and_lists_its_finalizers() {
             method,
             &default_options(),
         );
-        let finding = preview.objects[0].findings.iter().find(|finding| finding.id == "being-deleted").unwrap();
+        let finding = preview.objects[0]
+            .findings
+            .iter()
+            .find(|finding| finding.id == "being-deleted")
+            .unwrap();
         let message = "`PerconaXtraDBCluster pxc/cluster1` is being deleted since 2026-11-22T10:00:00Z and waits for `percona.com/delete-pvc`: changes to it will be lost";
         assert_eq!(
             (finding.level, finding.message.as_str()),

@@ -17,21 +17,33 @@ pub(super) fn update(
     external: &Object,
     store: &Result<Object, String>,
 ) -> Result<DeliverySteps, String> {
-    let store_name = external.string_at("/spec/secretStoreRef/name").unwrap_or_default();
+    let store_name = external
+        .string_at("/spec/secretStoreRef/name")
+        .unwrap_or_default();
     let references = resolve_fields(request, &external.value["spec"])
         .map_err(|reason| format!("{reason}: write the key to store `{store_name}` yourself"))?;
     let fields = || request.fields().iter().zip(&references);
 
     let advise = |reason: &str| {
-        let entries: Vec<_> = fields().map(|(field, reference)| format!("`{field}` to {reference}")).collect();
-        format!("{reason}: write {} in store `{store_name}`", entries.join(", "))
+        let entries: Vec<_> = fields()
+            .map(|(field, reference)| format!("`{field}` to {reference}"))
+            .collect();
+        format!(
+            "{reason}: write {} in store `{store_name}`",
+            entries.join(", ")
+        )
     };
     let provider = &store.as_ref().map_err(|reason| advise(reason))?.value["spec"]["provider"];
 
-    let mut steps = DeliverySteps { commands: Vec::new(), note: store::account_note(provider) };
+    let mut steps = DeliverySteps {
+        commands: Vec::new(),
+        note: store::account_note(provider),
+    };
     for (field, reference) in fields() {
         let write = store::write_command(provider, reference).map_err(|reason| advise(&reason))?;
-        steps.commands.push(format!("{} | {write}", request.print_value(field)));
+        steps
+            .commands
+            .push(format!("{} | {write}", request.print_value(field)));
     }
 
     match refresh_command(request, external) {
@@ -44,24 +56,36 @@ pub(super) fn update(
 /// Identifies the entry that holds the secret key. Without a certain address, equal references count as one entry.
 pub(super) fn store_entry_id(external: &Object, store: Option<&Object>) -> String {
     let spec = &external.value["spec"];
-    let provider = store.map_or(&spec["secretStoreRef"]["name"], |store| &store.value["spec"]["provider"]);
+    let provider = store.map_or(&spec["secretStoreRef"]["name"], |store| {
+        &store.value["spec"]["provider"]
+    });
 
     match resolve_field(spec, SECRET_KEY) {
-        Ok(reference) => {
-            store::write_command(provider, &reference).unwrap_or_else(|_| format!("{provider} {reference}"))
-        }
+        Ok(reference) => store::write_command(provider, &reference)
+            .unwrap_or_else(|_| format!("{provider} {reference}")),
         Err(_) => format!("{provider} {} {}", spec["data"], spec["dataFrom"]),
     }
 }
 
-fn resolve_fields<'a>(request: &DeliveryRequest<'_>, spec: &'a Value) -> Result<Vec<RemoteRef<'a>>, String> {
-    let reads_token =
-        find_data(spec, SESSION_TOKEN).is_some() || spec["target"]["template"]["data"].get(SESSION_TOKEN).is_some();
+fn resolve_fields<'a>(
+    request: &DeliveryRequest<'_>,
+    spec: &'a Value,
+) -> Result<Vec<RemoteRef<'a>>, String> {
+    let reads_token = find_data(spec, SESSION_TOKEN).is_some()
+        || spec["target"]["template"]["data"]
+            .get(SESSION_TOKEN)
+            .is_some();
     if reads_token && !request.has_token {
-        return Err(format!("it reads `{SESSION_TOKEN}`, which the new key does not have"));
+        return Err(format!(
+            "it reads `{SESSION_TOKEN}`, which the new key does not have"
+        ));
     }
 
-    let references = request.fields().iter().map(|field| resolve_field(spec, field)).collect::<Result<Vec<_>, _>>()?;
+    let references = request
+        .fields()
+        .iter()
+        .map(|field| resolve_field(spec, field))
+        .collect::<Result<Vec<_>, _>>()?;
     if references.iter().collect::<BTreeSet<_>>().len() < references.len() {
         return Err("it reads two fields from one value".to_owned());
     }
@@ -70,31 +94,56 @@ fn resolve_fields<'a>(request: &DeliveryRequest<'_>, spec: &'a Value) -> Result<
 
 /// Returns the entry whose latest value becomes a field of the Secret unchanged.
 fn resolve_field<'a>(spec: &'a Value, field: &'a str) -> Result<RemoteRef<'a>, String> {
-    let name =
-        resolve_template(&spec["target"]["template"], field).ok_or_else(|| format!("a template decides `{field}`"))?;
+    let name = resolve_template(&spec["target"]["template"], field)
+        .ok_or_else(|| format!("a template decides `{field}`"))?;
     let unclear = || format!("Git does not show which entry holds `{field}`");
 
-    let (entry, reference, property) = match (find_data(spec, name), spec["dataFrom"].as_array().map(Vec::as_slice)) {
-        (Some(entry), _) => (entry, &entry["remoteRef"], entry["remoteRef"]["property"].as_str().unwrap_or_default()),
-        (None, Some([entry])) if entry["extract"].get("property").is_none() => (entry, &entry["extract"], name),
+    let (entry, reference, property) = match (
+        find_data(spec, name),
+        spec["dataFrom"].as_array().map(Vec::as_slice),
+    ) {
+        (Some(entry), _) => (
+            entry,
+            &entry["remoteRef"],
+            entry["remoteRef"]["property"].as_str().unwrap_or_default(),
+        ),
+        (None, Some([entry])) if entry["extract"].get("property").is_none() => {
+            (entry, &entry["extract"], name)
+        }
         (None, _) => return Err(unclear()),
     };
 
-    if let Some(option) = ["sourceRef", "rewrite"].iter().find(|option| entry.get(option).is_some()) {
+    if let Some(option) = ["sourceRef", "rewrite"]
+        .iter()
+        .find(|option| entry.get(option).is_some())
+    {
         return Err(format!("it reads `{field}` with `{option}`"));
     }
-    for (option, neutral) in [("version", "latest"), ("decodingStrategy", "None"), ("metadataPolicy", "None")] {
-        if reference.get(option).is_some_and(|value| value != neutral && value != "") {
+    for (option, neutral) in [
+        ("version", "latest"),
+        ("decodingStrategy", "None"),
+        ("metadataPolicy", "None"),
+    ] {
+        if reference
+            .get(option)
+            .is_some_and(|value| value != neutral && value != "")
+        {
             return Err(format!("it reads `{field}` with `{option}`"));
         }
     }
 
-    Ok(RemoteRef { key: reference["key"].as_str().ok_or_else(unclear)?, property })
+    Ok(RemoteRef {
+        key: reference["key"].as_str().ok_or_else(unclear)?,
+        property,
+    })
 }
 
 /// Returns the entry of `spec.data` for a name. A later entry overrides an earlier one.
 fn find_data<'a>(spec: &'a Value, name: &str) -> Option<&'a Value> {
-    spec["data"].as_array()?.iter().rfind(|entry| entry["secretKey"] == name)
+    spec["data"]
+        .as_array()?
+        .iter()
+        .rfind(|entry| entry["secretKey"] == name)
 }
 
 /// Returns the name of the fetched value that a template copies to a field, or `None` if it does more than copy.
@@ -103,11 +152,19 @@ fn resolve_template<'a>(template: &'a Value, field: &'a str) -> Option<&'a str> 
         return None;
     }
     let Some(text) = template["data"].get(field) else {
-        return (template.get("data").is_none() || template["mergePolicy"] == "Merge").then_some(field);
+        return (template.get("data").is_none() || template["mergePolicy"] == "Merge")
+            .then_some(field);
     };
 
-    let name = text.as_str()?.strip_prefix("{{")?.strip_suffix("}}")?.trim().strip_prefix('.')?;
-    name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_').then_some(name)
+    let name = text
+        .as_str()?
+        .strip_prefix("{{")?
+        .strip_suffix("}}")?
+        .trim()
+        .strip_prefix('.')?;
+    name.chars()
+        .all(|c| c.is_ascii_alphanumeric() || c == '_')
+        .then_some(name)
 }
 
 fn refresh_command(request: &DeliveryRequest<'_>, external: &Object) -> Result<String, String> {
@@ -130,13 +187,20 @@ fn refresh_command(request: &DeliveryRequest<'_>, external: &Object) -> Result<S
 /// Returns the setting that keeps the operator from updating the Secret.
 fn find_refresh_blocker(spec: &Value) -> Option<&'static str> {
     // An interval with a `$` variable may have any value.
-    let is_zero = |interval: &Value| !interval.to_string().contains(|c| matches!(c, '1'..='9' | '$'));
+    let is_zero = |interval: &Value| {
+        !interval
+            .to_string()
+            .contains(|c| matches!(c, '1'..='9' | '$'))
+    };
 
     match spec["refreshPolicy"].as_str() {
         _ if spec["target"]["immutable"] == true => Some("immutable: true"),
         _ if spec["target"]["creationPolicy"] == "None" => Some("creationPolicy: None"),
         Some("CreatedOnce") => Some("refreshPolicy: CreatedOnce"),
         Some("OnChange") => None,
-        _ => spec.get("refreshInterval").is_some_and(is_zero).then_some("refreshInterval: 0"),
+        _ => spec
+            .get("refreshInterval")
+            .is_some_and(is_zero)
+            .then_some("refreshInterval: 0"),
     }
 }

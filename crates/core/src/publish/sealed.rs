@@ -2,7 +2,10 @@
 //!
 //! Sealing for the wrong site gives no error, so the commands never rely on the current kubeconfig context.
 
-use super::{DeliveryRequest, DeliverySteps, KEY_FIELDS, KubeContext, SESSION_TOKEN, UNKNOWN_CONTEXT, quote_path};
+use super::{
+    DeliveryRequest, DeliverySteps, KEY_FIELDS, KubeContext, SESSION_TOKEN, UNKNOWN_CONTEXT,
+    quote_path,
+};
 use crate::discovery::SecretSource;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -18,42 +21,80 @@ pub(super) fn update(
     let deployed = &source.object;
     let spec = &deployed.value["spec"];
     if !request.has_token && spec["encryptedData"].get(SESSION_TOKEN).is_some() {
-        return Err(format!("seal the key yourself, and remove the old `{SESSION_TOKEN}`"));
+        return Err(format!(
+            "seal the key yourself, and remove the old `{SESSION_TOKEN}`"
+        ));
     }
-    if KEY_FIELDS.iter().any(|field| spec["template"]["data"].get(field).is_some()) {
+    if KEY_FIELDS
+        .iter()
+        .any(|field| spec["template"]["data"].get(field).is_some())
+    {
         return Err("a template computes the key: seal its inputs yourself".to_owned());
     }
 
     let annotations = &deployed.value["metadata"]["annotations"];
     let is_set = |scope: &&str| annotations[format!("sealedsecrets.bitnami.com/{scope}")] == "true";
     let scope = ["cluster-wide", "namespace-wide"].into_iter().find(is_set);
-    let scope_flag = scope.map(|scope| format!(" --scope {scope}")).unwrap_or_default();
+    let scope_flag = scope
+        .map(|scope| format!(" --scope {scope}"))
+        .unwrap_or_default();
 
     // `--merge-into` drops other objects, and seals for the name and namespace that the file has.
     let is_renamed = written.id.name != deployed.id.name
-        || written.id.namespace.as_deref().is_some_and(|namespace| Some(namespace) != request.namespace);
+        || written
+            .id
+            .namespace
+            .as_deref()
+            .is_some_and(|namespace| Some(namespace) != request.namespace);
     if is_shared || (is_renamed && scope != Some("cluster-wide")) {
         let steps = seal(request, &deployed.id.name, &scope_flag)?;
-        return Ok(steps.with_note("copy the values of `encryptedData` that this prints into the file"));
+        return Ok(
+            steps.with_note("copy the values of `encryptedData` that this prints into the file")
+        );
     }
 
-    seal(request, &deployed.id.name, &format!("{scope_flag} --merge-into {}", quote_path(&source.file)))
+    seal(
+        request,
+        &deployed.id.name,
+        &format!("{scope_flag} --merge-into {}", quote_path(&source.file)),
+    )
 }
 
-pub(super) fn create(request: &DeliveryRequest<'_>, file: &RepoPath) -> Result<DeliverySteps, String> {
-    seal(request, request.secret, &format!(" --sealed-secret-file {}", quote_path(file)))
+pub(super) fn create(
+    request: &DeliveryRequest<'_>,
+    file: &RepoPath,
+) -> Result<DeliverySteps, String> {
+    seal(
+        request,
+        request.secret,
+        &format!(" --sealed-secret-file {}", quote_path(file)),
+    )
 }
 
-fn seal(request: &DeliveryRequest<'_>, name: &str, output_flags: &str) -> Result<DeliverySteps, String> {
+fn seal(
+    request: &DeliveryRequest<'_>,
+    name: &str,
+    output_flags: &str,
+) -> Result<DeliverySteps, String> {
     let has_context = matches!(request.context, KubeContext::Named(_));
-    let connection = if has_context { request.connection_flags()? } else { String::new() };
+    let connection = if has_context {
+        request.connection_flags()?
+    } else {
+        String::new()
+    };
     let manifest = request.print_manifest(name, Some(request.require_namespace()?), &connection)?;
     let command = |flags: &str| {
-        DeliverySteps::single(format!("{manifest} | kubeseal{connection} --format yaml{flags}{output_flags}"))
+        DeliverySteps::single(format!(
+            "{manifest} | kubeseal{connection} --format yaml{flags}{output_flags}"
+        ))
     };
 
     // A certificate in the repository's top folder may belong to any site, so prefer asking the site's controller.
-    let certificate = request.sealing.certificate.as_ref().filter(|file| !has_context || file.as_str().contains('/'));
+    let certificate = request
+        .sealing
+        .certificate
+        .as_ref()
+        .filter(|file| !has_context || file.as_str().contains('/'));
     match (certificate, &request.sealing.controller) {
         (Some(file), _) => Ok(command(&format!(" --cert {}", quote_path(file)))),
         (None, _) if !has_context => Err(format!("Git has no certificate for this site, and {UNKNOWN_CONTEXT}")),

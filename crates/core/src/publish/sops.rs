@@ -14,11 +14,20 @@ use crate::suggestion::quoted;
 /// The sections of a Secret with values. The first one overrides the second.
 const SECTIONS: [&str; 2] = ["stringData", "data"];
 /// The metadata that `sops encrypt` reproduces from the flags of [`encrypt_command`].
-const REPRODUCIBLE: [&str; 6] = ["age", "pgp", "encrypted_regex", "lastmodified", "mac", "version"];
+const REPRODUCIBLE: [&str; 6] = [
+    "age",
+    "pgp",
+    "encrypted_regex",
+    "lastmodified",
+    "mac",
+    "version",
+];
 
 /// Returns whether SOPS manages a Secret and does not leave its secret key readable.
 pub(super) fn is_encrypted(secret: &Object) -> bool {
-    let mut values = SECTIONS.iter().filter_map(|section| secret.value[section].get(SECRET_KEY));
+    let mut values = SECTIONS
+        .iter()
+        .filter_map(|section| secret.value[section].get(SECRET_KEY));
     secret.value.get("sops").is_some()
         && values.all(|value| value.as_str().is_some_and(|text| text.starts_with("ENC[")))
 }
@@ -34,21 +43,33 @@ pub(super) fn update_manifest(
         && holds_only_key(&secret.value)
         && let Some(encrypt) = encrypt_command(file, secret)
     {
-        let manifest = request.print_manifest(&secret.id.name, secret.id.namespace.as_deref(), "")?;
+        let manifest =
+            request.print_manifest(&secret.id.name, secret.id.namespace.as_deref(), "")?;
         return Ok(DeliverySteps::single(format!("{manifest} | {encrypt}")));
     }
 
     Ok(set_values(request, file, secret, manifest_format(file)))
 }
 
-pub(super) fn update_env_file(request: &DeliveryRequest<'_>, source: &SecretSource) -> DeliverySteps {
+pub(super) fn update_env_file(
+    request: &DeliveryRequest<'_>,
+    source: &SecretSource,
+) -> DeliverySteps {
     set_values(request, &source.file, &source.object, SopsFormat::Dotenv)
 }
 
 /// Writes a new file with the recipients and rules of the Secret `model`.
-pub(super) fn create(request: &DeliveryRequest<'_>, file: &RepoPath, model: &Object) -> Result<DeliverySteps, String> {
-    let encrypt = encrypt_command(file, model)
-        .ok_or_else(|| format!("create the file, and encrypt it like the Secret `{}`", model.id.name))?;
+pub(super) fn create(
+    request: &DeliveryRequest<'_>,
+    file: &RepoPath,
+    model: &Object,
+) -> Result<DeliverySteps, String> {
+    let encrypt = encrypt_command(file, model).ok_or_else(|| {
+        format!(
+            "create the file, and encrypt it like the Secret `{}`",
+            model.id.name
+        )
+    })?;
     let manifest = request.print_manifest(request.secret, request.namespace, "")?;
     Ok(DeliverySteps::single(format!("{manifest} | {encrypt}")))
 }
@@ -77,16 +98,30 @@ impl SopsFormat {
 }
 
 fn manifest_format(file: &RepoPath) -> SopsFormat {
-    if file.name().rsplit('.').next() == Some("json") { SopsFormat::Json } else { SopsFormat::Yaml }
+    if file.name().rsplit('.').next() == Some("json") {
+        SopsFormat::Json
+    } else {
+        SopsFormat::Yaml
+    }
 }
 
-fn set_values(request: &DeliveryRequest<'_>, file: &RepoPath, secret: &Object, format: SopsFormat) -> DeliverySteps {
-    let set =
-        format!("sops set --input-type {0} --output-type {0} --value-stdin {1}", format.as_str(), quote_path(file));
+fn set_values(
+    request: &DeliveryRequest<'_>,
+    file: &RepoPath,
+    secret: &Object,
+    format: SopsFormat,
+) -> DeliverySteps {
+    let set = format!(
+        "sops set --input-type {0} --output-type {0} --value-stdin {1}",
+        format.as_str(),
+        quote_path(file)
+    );
 
     let mut commands = Vec::new();
     for field in KEY_FIELDS {
-        let section = SECTIONS.into_iter().find(|section| secret.value[section].get(field).is_some());
+        let section = SECTIONS
+            .into_iter()
+            .find(|section| secret.value[section].get(field).is_some());
         let section = match (section, request.fields().contains(&field)) {
             (Some(section), true) => section,
             (None, false) => continue,
@@ -101,17 +136,27 @@ fn set_values(request: &DeliveryRequest<'_>, file: &RepoPath, secret: &Object, f
             _ => (r#"["stringData"]"#, ""),
         };
         let value = request.print_value(field);
-        commands.push(format!(r#"{value}{encode} | sed 's/.*/"&"/' | {set} '{parent}["{field}"]'"#));
+        commands.push(format!(
+            r#"{value}{encode} | sed 's/.*/"&"/' | {set} '{parent}["{field}"]'"#
+        ));
     }
 
-    DeliverySteps { commands, note: None }.with_note("needs sops 3.11 and a key that decrypts the file")
+    DeliverySteps {
+        commands,
+        note: None,
+    }
+    .with_note("needs sops 3.11 and a key that decrypts the file")
 }
 
 /// Returns the command that encrypts the output of `kubectl create secret` like `secret`, if flags can express that.
 fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
     let metadata = &secret.value["sops"];
     let is_unset = |value: &Value| value.is_null() || value.as_array().is_some_and(Vec::is_empty);
-    if !metadata.as_object()?.iter().all(|(name, value)| REPRODUCIBLE.contains(&name.as_str()) || is_unset(value)) {
+    if !metadata
+        .as_object()?
+        .iter()
+        .all(|(name, value)| REPRODUCIBLE.contains(&name.as_str()) || is_unset(value))
+    {
         return None;
     }
 
@@ -124,7 +169,9 @@ fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
     let mut recipients = Vec::new();
     for (kind, field) in [("age", "recipient"), ("pgp", "fp")] {
         let entries = metadata[kind].as_array().into_iter().flatten();
-        let names: Vec<&str> = entries.map(|entry| entry[field].as_str()).collect::<Option<_>>()?;
+        let names: Vec<&str> = entries
+            .map(|entry| entry[field].as_str())
+            .collect::<Option<_>>()?;
         if !names.is_empty() {
             recipients.push(format!("--{kind} {}", quoted(&names.join(","))));
         }
@@ -144,11 +191,29 @@ fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
 /// Returns whether `kubectl create secret` reproduces everything in a manifest but the key.
 fn holds_only_key(secret: &Value) -> bool {
     let has_only = |value: &Value, allowed: &[&str]| {
-        value.as_object().into_iter().flatten().all(|(name, _)| allowed.contains(&name.as_str()))
+        value
+            .as_object()
+            .into_iter()
+            .flatten()
+            .all(|(name, _)| allowed.contains(&name.as_str()))
     };
 
-    has_only(secret, &["apiVersion", "kind", "metadata", "type", "data", "stringData", "sops"])
-        && has_only(&secret["metadata"], &["name", "namespace", "creationTimestamp"])
-        && secret.get("type").is_none_or(|kind| kind == "Opaque")
-        && SECTIONS.iter().all(|section| has_only(&secret[section], &KEY_FIELDS))
+    has_only(
+        secret,
+        &[
+            "apiVersion",
+            "kind",
+            "metadata",
+            "type",
+            "data",
+            "stringData",
+            "sops",
+        ],
+    ) && has_only(
+        &secret["metadata"],
+        &["name", "namespace", "creationTimestamp"],
+    ) && secret.get("type").is_none_or(|kind| kind == "Opaque")
+        && SECTIONS
+            .iter()
+            .all(|section| has_only(&secret[section], &KEY_FIELDS))
 }

@@ -26,12 +26,18 @@ impl fmt::Display for RemoteRef<'_> {
 
 /// Returns the command that writes its standard input to a store, or the reason why there is none.
 pub(super) fn write_command(provider: &Value, reference: &RemoteRef<'_>) -> Result<String, String> {
-    match provider.as_object().and_then(|fields| fields.iter().next()).map(|(kind, spec)| (kind.as_str(), spec)) {
+    match provider
+        .as_object()
+        .and_then(|fields| fields.iter().next())
+        .map(|(kind, spec)| (kind.as_str(), spec))
+    {
         Some(("vault", vault)) => write_to_vault(vault, reference),
         Some(("aws" | "gcpsm", _)) if !reference.property.is_empty() => {
             Err("a command would replace the other values of the entry".to_owned())
         }
-        Some(("aws", aws)) if aws["service"] == "SecretsManager" => write_to_aws(aws, reference.key),
+        Some(("aws", aws)) if aws["service"] == "SecretsManager" => {
+            write_to_aws(aws, reference.key)
+        }
         Some(("gcpsm", google)) if google.get("location").is_none() => Ok(format!(
             "gcloud secrets versions add {} --project {} --data-file=-",
             quote_literal(reference.key)?,
@@ -43,7 +49,9 @@ pub(super) fn write_command(provider: &Value, reference: &RemoteRef<'_>) -> Resu
 
 /// Returns a reminder for stores whose account depends on the user's credentials.
 pub(super) fn account_note(provider: &Value) -> Option<String> {
-    provider.get("aws").map(|_| "use credentials of the store's AWS account".to_owned())
+    provider
+        .get("aws")
+        .map(|_| "use credentials of the store's AWS account".to_owned())
 }
 
 fn write_to_vault(vault: &Value, reference: &RemoteRef<'_>) -> Result<String, String> {
@@ -51,7 +59,11 @@ fn write_to_vault(vault: &Value, reference: &RemoteRef<'_>) -> Result<String, St
         return Err("only version 2 of Vault's KV engine can change a single value".to_owned());
     }
     let property = reference.property;
-    if property.is_empty() || !property.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-')) {
+    if property.is_empty()
+        || !property
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-'))
+    {
         return Err("the value is not a plain property of the entry".to_owned());
     }
 
@@ -65,8 +77,8 @@ fn write_to_vault(vault: &Value, reference: &RemoteRef<'_>) -> Result<String, St
         Some(_) => format!(" -namespace={}", quote_setting(vault, "namespace")?),
         None => String::new(),
     };
-    let (mount, path) =
-        split_vault_key(vault["path"].as_str(), reference.key).ok_or("the path in Vault is ambiguous")?;
+    let (mount, path) = split_vault_key(vault["path"].as_str(), reference.key)
+        .ok_or("the path in Vault is ambiguous")?;
 
     Ok(format!(
         "vault kv patch -address={address}{namespace} -mount={} {} {}=-",
@@ -78,30 +90,47 @@ fn write_to_vault(vault: &Value, reference: &RemoteRef<'_>) -> Result<String, St
 
 /// Returns whether an address is not evidently a Kubernetes Service, which is another server on each site.
 fn is_external(server: &Endpoint) -> bool {
-    let host = server.authority().rsplit_once(':').map_or(server.authority(), |(host, _)| host);
+    let host = server
+        .authority()
+        .rsplit_once(':')
+        .map_or(server.authority(), |(host, _)| host);
     let labels: Vec<&str> = host.split('.').collect();
-    !matches!(labels[..], [_] | [_, "vault" | "default"] | [_, _, "svc", ..])
+    !matches!(
+        labels[..],
+        [_] | [_, "vault" | "default"] | [_, _, "svc", ..]
+    )
 }
 
 /// Returns the mount and the path below it. External Secrets accepts a key with or without `MOUNT/` and `MOUNT/data/`.
 fn split_vault_key<'a>(mount: Option<&'a str>, key: &'a str) -> Option<(&'a str, &'a str)> {
     let (mount, path) = match mount {
         Some(mount) => {
-            let below = key.strip_prefix(mount).and_then(|rest| rest.strip_prefix('/'));
-            (mount, below.map_or(key, |rest| rest.strip_prefix("data/").unwrap_or(rest)))
+            let below = key
+                .strip_prefix(mount)
+                .and_then(|rest| rest.strip_prefix('/'));
+            (
+                mount,
+                below.map_or(key, |rest| rest.strip_prefix("data/").unwrap_or(rest)),
+            )
         }
         None => key.split_once("/data/").or_else(|| key.split_once('/'))?,
     };
 
     let path = path.trim_start_matches('/');
-    let is_clean = mount.split('/').chain(path.split('/')).all(|part| !matches!(part, "" | "." | ".."));
+    let is_clean = mount
+        .split('/')
+        .chain(path.split('/'))
+        .all(|part| !matches!(part, "" | "." | ".."));
     (is_clean && !path.starts_with("data/") && !mount.ends_with("/data")).then_some((mount, path))
 }
 
 fn write_to_aws(aws: &Value, key: &str) -> Result<String, String> {
     let id = format!("{}{key}", aws["prefix"].as_str().unwrap_or_default());
     if aws.get("role").is_some() && !id.starts_with("arn:") {
-        return Err("the store assumes a role, which may belong to another AWS account than yours".to_owned());
+        return Err(
+            "the store assumes a role, which may belong to another AWS account than yours"
+                .to_owned(),
+        );
     }
     // The aws CLI would read the name from such a URL.
     if id.contains("://") {
@@ -116,7 +145,11 @@ fn write_to_aws(aws: &Value, key: &str) -> Result<String, String> {
 }
 
 fn quote_setting(provider: &Value, field: &str) -> Result<String, String> {
-    quote_literal(provider[field].as_str().ok_or_else(|| format!("the store has no `{field}`"))?)
+    quote_literal(
+        provider[field]
+            .as_str()
+            .ok_or_else(|| format!("the store has no `{field}`"))?,
+    )
 }
 
 /// Quotes a part of an address, unless a controller or a template fills it in later.

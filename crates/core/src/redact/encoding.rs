@@ -30,19 +30,32 @@ const ESCAPES: [(&str, &str); 12] = [
 /// Returns the forms in which a secret can appear: plain, escaped, split into lines, URL-encoded and in base64.
 pub(super) fn encodings(secret: &str) -> Vec<String> {
     let url_encoded = percent::encode_segment(secret);
-    let with_lowercase_escapes =
-        url_encoded.split('%').enumerate().map(|(index, part)| match part.split_at_checked(2) {
+    let with_lowercase_escapes = url_encoded
+        .split('%')
+        .enumerate()
+        .map(|(index, part)| match part.split_at_checked(2) {
             Some((code, rest)) if index > 0 => format!("%{}{rest}", code.to_lowercase()),
             _ => part.to_owned(),
         });
     let base64 = STANDARD.encode(secret);
-    let mut forms =
-        vec![with_lowercase_escapes.collect(), url_encoded, base64.trim_end_matches('=').to_owned(), base64];
+    let mut forms = vec![
+        with_lowercase_escapes.collect(),
+        url_encoded,
+        base64.trim_end_matches('=').to_owned(),
+        base64,
+    ];
 
-    let lines = secret.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LENGTH);
+    let lines = secret
+        .lines()
+        .map(str::trim)
+        .filter(|line| line.len() >= MIN_SECRET_LENGTH);
     for text in once(secret).chain(lines) {
         let json = Value::from(text).to_string();
-        forms.extend([text.to_owned(), text.replace('\'', "''"), text.escape_debug().to_string()]);
+        forms.extend([
+            text.to_owned(),
+            text.replace('\'', "''"),
+            text.escape_debug().to_string(),
+        ]);
         forms.push(json[1..json.len() - 1].to_owned());
     }
     forms

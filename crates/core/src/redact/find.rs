@@ -13,14 +13,20 @@ pub(super) struct SecretFinder(NFA);
 
 impl SecretFinder {
     pub(super) fn new<'a>(secrets: impl Iterator<Item = &'a String>) -> Self {
-        Self(NFA::new(secrets).expect("input limits keep the secrets below the automaton's size limit"))
+        Self(
+            NFA::new(secrets)
+                .expect("input limits keep the secrets below the automaton's size limit"),
+        )
     }
 
     /// Returns the sorted byte ranges of all secrets in `text`, with overlapping matches merged.
     /// A match that lies entirely inside an `exempt` range is skipped.
     pub(super) fn ranges(&self, text: &str, exempt: &[Range<usize>]) -> Vec<Range<usize>> {
-        let is_exempt =
-            |found: &Range<usize>| exempt.iter().any(|range| range.start <= found.start && found.end <= range.end);
+        let is_exempt = |found: &Range<usize>| {
+            exempt
+                .iter()
+                .any(|range| range.start <= found.start && found.end <= range.end)
+        };
         let mut ranges: Vec<Range<usize>> = Vec::new();
         for mut found in self.longest_matches(text).filter(|found| !is_exempt(found)) {
             while let Some(last) = ranges.pop_if(|last| last.end > found.start) {
@@ -33,7 +39,10 @@ impl SecretFinder {
 
     /// Returns the longest match that ends at each byte. Shorter matches with the same end lie inside it and add nothing.
     fn longest_matches(&self, text: &str) -> impl Iterator<Item = Range<usize>> {
-        let mut state = self.0.start_state(Anchored::No).expect("every automaton starts without an anchor");
+        let mut state = self
+            .0
+            .start_state(Anchored::No)
+            .expect("every automaton starts without an anchor");
         text.bytes().enumerate().filter_map(move |(offset, byte)| {
             state = self.0.next_state(Anchored::No, state, byte);
             // A state lists its longest pattern first.

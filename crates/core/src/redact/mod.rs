@@ -39,7 +39,9 @@ struct KnownSecrets {
 
 impl Redactor {
     pub fn new(secrets: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
-        let forms = secrets.into_iter().flat_map(|secret| encodings(secret.as_ref()));
+        let forms = secrets
+            .into_iter()
+            .flat_map(|secret| encodings(secret.as_ref()));
         let forms: HashSet<String> = forms.filter(|form| !form.is_empty()).collect();
         if forms.is_empty() {
             return Self::default();
@@ -85,14 +87,23 @@ impl Redactor {
     /// The result is one line without control characters, truncated after `max_chars`.
     pub fn external_message(&self, text: &str, max_chars: usize) -> String {
         // Use the most decoded form that contains a known secret, if there is one.
-        let decoded = decodings(text).into_iter().rev().find(|decoded| self.replace_known(decoded, &[]) != *decoded);
+        let decoded = decodings(text)
+            .into_iter()
+            .rev()
+            .find(|decoded| self.replace_known(decoded, &[]) != *decoded);
         // Redact again after joining the lines, because a secret may have been split across them.
-        self.single_line(&self.external_output(decoded.as_deref().unwrap_or(text)), max_chars)
+        self.single_line(
+            &self.external_output(decoded.as_deref().unwrap_or(text)),
+            max_chars,
+        )
     }
 
     /// Redacts a text and returns it as one line without control characters, truncated after `max_chars`.
     pub fn single_line(&self, text: &str, max_chars: usize) -> String {
-        let words: Vec<&str> = text.split(is_invisible).filter(|word| !word.is_empty()).collect();
+        let words: Vec<&str> = text
+            .split(is_invisible)
+            .filter(|word| !word.is_empty())
+            .collect();
         let line = self.redact(&words.join(" "));
         match line.char_indices().nth(max_chars) {
             Some((offset, _)) => format!("{}…", &line[..offset]),
@@ -104,11 +115,16 @@ impl Redactor {
     pub fn redact_json(&self, value: &Value) -> Value {
         match value {
             Value::String(text) => Value::String(self.redact(text)),
-            Value::Number(number) if self.replace_known(&number.to_string(), &[]) == REDACTED => REDACTED.into(),
-            Value::Array(items) => items.iter().map(|item| self.redact_json(item)).collect(),
-            Value::Object(fields) => {
-                Value::Object(fields.iter().map(|(key, value)| (self.redact(key), self.redact_json(value))).collect())
+            Value::Number(number) if self.replace_known(&number.to_string(), &[]) == REDACTED => {
+                REDACTED.into()
             }
+            Value::Array(items) => items.iter().map(|item| self.redact_json(item)).collect(),
+            Value::Object(fields) => Value::Object(
+                fields
+                    .iter()
+                    .map(|(key, value)| (self.redact(key), self.redact_json(value)))
+                    .collect(),
+            ),
             _ => value.clone(),
         }
     }
@@ -122,21 +138,30 @@ impl Redactor {
         let mut output = String::with_capacity(text.len());
         let mut copied_to = 0;
         for event in Parser::new_from_str(text) {
-            let Ok((event, span)) = event else { return String::new() };
-            let Event::Scalar(value, style, ..) = event else { continue };
+            let Ok((event, span)) = event else {
+                return String::new();
+            };
+            let Event::Scalar(value, style, ..) = event else {
+                continue;
+            };
             let redacted = self.redact(&value);
             if *value == *redacted {
                 continue;
             }
-            if let (Some(&start), Some(&end)) = (offsets.get(span.start.index()), offsets.get(span.end.index())) {
-                let (Some(before), Some(source_text)) = (text.get(copied_to..start), text.get(start..end)) else {
+            if let (Some(&start), Some(&end)) = (
+                offsets.get(span.start.index()),
+                offsets.get(span.end.index()),
+            ) {
+                let (Some(before), Some(source_text)) =
+                    (text.get(copied_to..start), text.get(start..end))
+                else {
                     return String::new();
                 };
                 let indent = before.rsplit('\n').next().unwrap_or_default();
                 let redacted = match style {
-                    ScalarStyle::Literal | ScalarStyle::Folded => {
-                        redacted.trim_end().replace('\n', &format!("\n{}", " ".repeat(indent.chars().count())))
-                    }
+                    ScalarStyle::Literal | ScalarStyle::Folded => redacted
+                        .trim_end()
+                        .replace('\n', &format!("\n{}", " ".repeat(indent.chars().count()))),
                     _ => redacted.escape_debug().to_string(),
                 };
                 let trailing_space = &source_text[source_text.trim_end().len()..];
@@ -149,7 +174,9 @@ impl Redactor {
 
     /// Replaces the known secrets. Overlapping secrets become one placeholder.
     fn replace_known(&self, text: &str, exempt_phrases: &[&str]) -> String {
-        let Some(known) = &self.0 else { return text.to_owned() };
+        let Some(known) = &self.0 else {
+            return text.to_owned();
+        };
         if known.forms.contains(text) {
             return REDACTED.to_owned();
         }

@@ -19,7 +19,12 @@ const ENCODINGS: [fn(&str) -> String; 11] = [
     |secret| format!("{secret:?}"),
     |secret| format!("'{}'", secret.replace('\'', "''")),
     |secret| Value::from(secret).to_string().replace('/', "\\/"),
-    |secret| secret.replace('&', "&amp;").replace('+', "&#43;").replace('/', "&#x2F;"),
+    |secret| {
+        secret
+            .replace('&', "&amp;")
+            .replace('+', "&#43;")
+            .replace('/', "&#x2F;")
+    },
     |secret| format!("https://user:{secret}@minio:9000/b"),
 ];
 
@@ -69,9 +74,18 @@ fn redacts_overlapping_secrets_completely() {
 #[test]
 fn redacts_only_the_userinfo_of_urls() {
     for (text, redacted) in [
-        ("see https://u:p/q@minio:9000, then", "see https://***@minio:9000, then"),
-        ("https://git.example:8443/org/repo@v1", "https://git.example:8443/org/repo@v1"),
-        ("https://user:p@ss@h/a.git and ssh://git@h/b", "https://***@h/a.git and ssh://***@h/b"),
+        (
+            "see https://u:p/q@minio:9000, then",
+            "see https://***@minio:9000, then",
+        ),
+        (
+            "https://git.example:8443/org/repo@v1",
+            "https://git.example:8443/org/repo@v1",
+        ),
+        (
+            "https://user:p@ss@h/a.git and ssh://git@h/b",
+            "https://***@h/a.git and ssh://***@h/b",
+        ),
         ("http://minio a@b", "http://minio a@b"),
     ] {
         assert_eq!(Redactor::default().redact(text), redacted);
@@ -82,19 +96,40 @@ fn redacts_only_the_userinfo_of_urls() {
 fn a_message_is_one_line_without_controls_and_credentials() {
     let redactor = Redactor::new(["sesame+token/=="]);
     for (input, expected) in [
-        ("error:\r\n  GH006: no\u{1b}[31m\u{202e}!", "error: GH006: no [31m !"),
+        (
+            "error:\r\n  GH006: no\u{1b}[31m\u{202e}!",
+            "error: GH006: no [31m !",
+        ),
         ("Authorization: Bearer abc.def", "Authorization: Bearer ***"),
-        ("found ghp_0123456789abcdefghij in line 3", "found *** in line 3"),
+        (
+            "found ghp_0123456789abcdefghij in line 3",
+            "found *** in line 3",
+        ),
         ("password=hunter2", "password=***"),
-        ("see https://h/x?private_token=abc&y=1", "see https://h/x?private_token=***"),
-        ("login?rd=X-Amz-Security-Token%253Dsesame%252btoken%252F%253D%253D", "login?rd=X-Amz-Security-Token=***"),
+        (
+            "see https://h/x?private_token=abc&y=1",
+            "see https://h/x?private_token=***",
+        ),
+        (
+            "login?rd=X-Amz-Security-Token%253Dsesame%252btoken%252F%253D%253D",
+            "login?rd=X-Amz-Security-Token=***",
+        ),
         ("{\"t\":\"sesame+token\\/==\"}", "{\"t\":\"***\"}"),
-        ("<a href=\"?t=sesame&#43;token&#x2F;==\">", "<a href=\"?t=***\">"),
+        (
+            "<a href=\"?t=sesame&#43;token&#x2F;==\">",
+            "<a href=\"?t=***\">",
+        ),
         ("100% of a+b", "100% of a+b"),
     ] {
         assert_eq!(redactor.external_message(input, 99), expected);
     }
-    assert_eq!(redactor.external_message(&"ä".repeat(99), 9).chars().count(), 10);
+    assert_eq!(
+        redactor
+            .external_message(&"ä".repeat(99), 9)
+            .chars()
+            .count(),
+        10
+    );
 }
 
 #[test]
@@ -102,6 +137,9 @@ fn values_are_redacted_however_yaml_writes_them() {
     let redactor = Redactor::new(["it's a: 'sec' !", "one two", "first\nsecond\n"]);
     let text = "a: 'it''s a: ''sec'' !'\nb: \"one\n  two\"\nc: |\n  first\n  second\nd:\n- e: |-\n    first\n    second\n\n    x\nf: g\n";
     let redacted = redactor.redact_yaml(text);
-    assert_eq!(redacted, "a: ***\nb: ***\nc: |\n  ***\nd:\n- e: |-\n    ***\n    x\nf: g\n");
+    assert_eq!(
+        redacted,
+        "a: ***\nb: ***\nc: |\n  ***\nd:\n- e: |-\n    ***\n    x\nf: g\n"
+    );
     assert_eq!(redactor.redact_yaml("a: ["), "");
 }

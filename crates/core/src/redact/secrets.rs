@@ -20,12 +20,23 @@ pub const FORGE_TOKENS: [&str; 8] = [
     "CI_JOB_TOKEN",
 ];
 /// Words in the name of a variable or an option that make its value a secret.
-const VARIABLE_KEYWORDS: [&str; 8] = ["KEY", "SECRET", "TOKEN", "PASS", "PWD", "CREDENTIAL", "AUTH", "PRIVATE"];
+const VARIABLE_KEYWORDS: [&str; 8] = [
+    "KEY",
+    "SECRET",
+    "TOKEN",
+    "PASS",
+    "PWD",
+    "CREDENTIAL",
+    "AUTH",
+    "PRIVATE",
+];
 /// Words in a normalized field name that make its value a secret.
 const FIELD_KEYWORDS: &str = "TOKEN PASS PWD SECRETKEY SECRETACCESSKEY ACCESSKEY PRIVATEKEY APIKEY CLIENTSECRET CREDENTIAL \
                          AUTHORIZATION BEARER";
 /// Suffixes of field names that refer to a secret or describe it, such as `secretName`, without holding it.
-const REFERENCE_SUFFIXES: [&str; 9] = ["SECRET", "SECRETS", "NAME", "REF", "PATH", "FILE", "TYPE", "POLICY", "SECONDS"];
+const REFERENCE_SUFFIXES: [&str; 9] = [
+    "SECRET", "SECRETS", "NAME", "REF", "PATH", "FILE", "TYPE", "POLICY", "SECONDS",
+];
 /// Values that are never treated as secrets.
 const TRIVIAL_VALUES: [&str; 8] = ["true", "false", "yes", "no", "on", "off", "null", "none"];
 
@@ -51,11 +62,19 @@ pub fn secret_values(value: &Value) -> Vec<String> {
 pub(super) fn collect_words(value: &Value, is_sensitive: bool, found: &mut Vec<String>) {
     match value {
         Value::String(text) if is_sensitive => {
-            found.extend(text.split_whitespace().filter(|word| word.len() >= MIN_SECRET_LENGTH).map(str::to_owned));
+            found.extend(
+                text.split_whitespace()
+                    .filter(|word| word.len() >= MIN_SECRET_LENGTH)
+                    .map(str::to_owned),
+            );
         }
-        Value::Array(items) => items.iter().for_each(|item| collect_words(item, is_sensitive, found)),
+        Value::Array(items) => items
+            .iter()
+            .for_each(|item| collect_words(item, is_sensitive, found)),
         Value::Object(fields) => {
-            fields.iter().for_each(|(key, field)| collect_words(field, is_sensitive || is_sensitive_key(key), found));
+            fields.iter().for_each(|(key, field)| {
+                collect_words(field, is_sensitive || is_sensitive_key(key), found)
+            });
         }
         _ => {}
     }
@@ -76,7 +95,10 @@ fn collect_from_value(value: &Value, found: &mut Vec<String>) {
             }
         }
         Value::Array(items) => {
-            let texts: Vec<&str> = items.iter().map(|item| item.as_str().unwrap_or_default()).collect();
+            let texts: Vec<&str> = items
+                .iter()
+                .map(|item| item.as_str().unwrap_or_default())
+                .collect();
             collect_from_arguments(&texts, found);
             for item in items {
                 collect_from_value(item, found);
@@ -92,17 +114,27 @@ fn collect_from_value(value: &Value, found: &mut Vec<String>) {
 fn secret_data(object: &Value) -> Vec<String> {
     let texts = |fields: &Value| -> Vec<String> {
         let fields = fields.as_object().into_iter().flatten();
-        fields.filter_map(|(_, value)| value.as_str().map(str::to_owned)).collect()
+        fields
+            .filter_map(|(_, value)| value.as_str().map(str::to_owned))
+            .collect()
     };
     let mut found = texts(&object["stringData"]);
     let fields = object.as_object().into_iter().flatten();
     let templates = fields.filter(|(key, _)| key.to_lowercase().ends_with("template"));
     found.extend(templates.flat_map(|(_, template)| texts(&template["data"])));
     found.retain(|text| !text.contains("{{") || is_secret(object));
-    for text in texts(&object["data"]).into_iter().filter(|_| is_secret(object)) {
+    for text in texts(&object["data"])
+        .into_iter()
+        .filter(|_| is_secret(object))
+    {
         // The `base64` command wraps its output, and Kubernetes accepts that.
         let encoded: String = text.split_whitespace().collect();
-        found.extend(STANDARD.decode(encoded).ok().and_then(|bytes| String::from_utf8(bytes).ok()));
+        found.extend(
+            STANDARD
+                .decode(encoded)
+                .ok()
+                .and_then(|bytes| String::from_utf8(bytes).ok()),
+        );
         found.push(text);
     }
     found
@@ -114,7 +146,9 @@ fn collect_from_arguments(items: &[&str], found: &mut Vec<String>) {
         let ends_name = |c: char| c == '=' || (item.starts_with('-') && c.is_whitespace());
         if let Some((name, value)) = item.split_once(ends_name) {
             found.extend(option_secrets(name, value.trim()));
-        } else if let Some(value) = items.get(index + 1).filter(|next| item.starts_with('-') && !next.starts_with("--"))
+        } else if let Some(value) = items
+            .get(index + 1)
+            .filter(|next| item.starts_with('-') && !next.starts_with("--"))
         {
             found.extend(option_secrets(item, value));
         }
@@ -125,10 +159,22 @@ fn collect_from_arguments(items: &[&str], found: &mut Vec<String>) {
 /// with and without a scheme such as `Bearer`.
 fn option_secrets(name: &str, value: &str) -> Vec<String> {
     let is_header = name.to_ascii_uppercase().contains("HEADER") || name == "-H";
-    let header = value.split_once([':', '=']).filter(|_| is_header).map(|(_, content)| content.trim().to_owned());
-    let token = header.as_ref().and_then(|content| content.split_once(' ')).map(|(_, token)| token.trim().to_owned());
-    let parts = [header, token].into_iter().flatten().filter(|part| !part.is_empty());
-    variable_secret(name, value).into_iter().chain(parts).collect()
+    let header = value
+        .split_once([':', '='])
+        .filter(|_| is_header)
+        .map(|(_, content)| content.trim().to_owned());
+    let token = header
+        .as_ref()
+        .and_then(|content| content.split_once(' '))
+        .map(|(_, token)| token.trim().to_owned());
+    let parts = [header, token]
+        .into_iter()
+        .flatten()
+        .filter(|part| !part.is_empty());
+    variable_secret(name, value)
+        .into_iter()
+        .chain(parts)
+        .collect()
 }
 
 /// Collects secrets inside a string: embedded JSON, bearer tokens, and options or settings in a script.
@@ -142,20 +188,34 @@ fn collect_from_text(text: &str, found: &mut Vec<String>) {
     for line in text.lines() {
         let words: Vec<String> = line.split_whitespace().map(trimmed).collect();
         let bearer_pairs = words.windows(2).filter(|pair| {
-            let word = pair[0].rsplit([':', '=']).next().unwrap_or_default().trim_start_matches(['"', '\'']);
+            let word = pair[0]
+                .rsplit([':', '='])
+                .next()
+                .unwrap_or_default()
+                .trim_start_matches(['"', '\'']);
             word.eq_ignore_ascii_case("bearer")
         });
         let mut candidates: Vec<String> = bearer_pairs.map(|pair| pair[1].clone()).collect();
         // A list item that is a single option was already handled by `collect_from_arguments`.
         if words.len() > 1 && !words[0].contains('=') && !words[0].starts_with('-') {
-            collect_from_arguments(&words.iter().map(String::as_str).collect::<Vec<_>>(), &mut candidates);
-            let setting = line.split_once('=').map(|(name, value)| (name.trim(), value.trim()));
+            collect_from_arguments(
+                &words.iter().map(String::as_str).collect::<Vec<_>>(),
+                &mut candidates,
+            );
+            let setting = line
+                .split_once('=')
+                .map(|(name, value)| (name.trim(), value.trim()));
             let setting = setting.filter(|(name, _)| !name.contains(char::is_whitespace));
-            candidates.extend(setting.and_then(|(name, value)| variable_secret(name, &trimmed(value))));
+            candidates
+                .extend(setting.and_then(|(name, value)| variable_secret(name, &trimmed(value))));
         } else if text.contains('\n') {
             collect_from_arguments(&[line.trim()], &mut candidates);
         }
-        found.extend(candidates.into_iter().filter(|part| part.len() >= MIN_SECRET_LENGTH));
+        found.extend(
+            candidates
+                .into_iter()
+                .filter(|part| part.len() >= MIN_SECRET_LENGTH),
+        );
     }
 }
 
@@ -164,11 +224,14 @@ fn field_secret(key: &str, value: &Value) -> Option<String> {
     let last = key.rsplit('/').next().unwrap_or(key);
     let upper = normalize_key(last);
     let is_annotation = last.len() < key.len() && upper == "SECRET";
-    let is_reference = REFERENCE_SUFFIXES.iter().any(|end| upper.ends_with(end)) && !upper.ends_with("CLIENTSECRET");
+    let is_reference = REFERENCE_SUFFIXES.iter().any(|end| upper.ends_with(end))
+        && !upper.ends_with("CLIENTSECRET");
     let is_secret_key = is_annotation || (!is_reference && has_field_keyword(&upper));
     let text = match value {
         Value::String(text) => text.clone(),
-        Value::Number(number) => Some(number.to_string()).filter(|text| text.len() >= MIN_SECRET_LENGTH)?,
+        Value::Number(number) => {
+            Some(number.to_string()).filter(|text| text.len() >= MIN_SECRET_LENGTH)?
+        }
         _ => return None,
     };
     (is_secret_key && may_be_secret(&text)).then_some(text)
@@ -176,31 +239,46 @@ fn field_secret(key: &str, value: &Value) -> Option<String> {
 
 /// Returns a key without its punctuation, in upper case.
 fn normalize_key(key: &str) -> String {
-    key.chars().filter(|c| c.is_alphanumeric()).collect::<String>().to_ascii_uppercase()
+    key.chars()
+        .filter(|c| c.is_alphanumeric())
+        .collect::<String>()
+        .to_ascii_uppercase()
 }
 
 fn has_field_keyword(normalized_key: &str) -> bool {
-    FIELD_KEYWORDS.split(' ').any(|word| normalized_key.contains(word))
+    FIELD_KEYWORDS
+        .split(' ')
+        .any(|word| normalized_key.contains(word))
 }
 
 /// Rules out empty values, booleans and variable references such as `$(NAME)`.
 fn may_be_secret(value: &str) -> bool {
     let is_variable = value.starts_with('$') && value.ends_with([')', '}']);
-    !value.is_empty() && !is_variable && !TRIVIAL_VALUES.contains(&value.to_ascii_lowercase().as_str())
+    !value.is_empty()
+        && !is_variable
+        && !TRIVIAL_VALUES.contains(&value.to_ascii_lowercase().as_str())
 }
 
 /// Returns the `user:password` part of a URL, and the password alone.
 fn url_secrets(url: &str) -> Vec<String> {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let Some((user, _)) = rest.rsplit_once('@') else { return Vec::new() };
+    let Some((user, _)) = rest.rsplit_once('@') else {
+        return Vec::new();
+    };
     let password = user.split_once(':').map(|(_, password)| password);
-    [Some(user), password].into_iter().flatten().filter(|text| !text.is_empty()).map(str::to_owned).collect()
+    [Some(user), password]
+        .into_iter()
+        .flatten()
+        .filter(|text| !text.is_empty())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Returns the value of a variable or option if its name is sensitive.
 fn variable_secret(name: &str, value: &str) -> Option<String> {
     let upper = name.to_ascii_uppercase();
-    let is_secret = may_be_secret(value) && VARIABLE_KEYWORDS.iter().any(|word| upper.contains(word));
+    let is_secret =
+        may_be_secret(value) && VARIABLE_KEYWORDS.iter().any(|word| upper.contains(word));
     is_secret.then(|| value.to_owned())
 }
 

@@ -124,11 +124,27 @@ pub fn render_copy_restore(
         #[serde(flatten)]
         source: &'a RestoreSource,
     }
-    let destination =
-        format!("s3://{}/{object_prefix}", source.s3.get("bucket").and_then(Value::as_str).unwrap_or_default());
+    let destination = format!(
+        "s3://{}/{object_prefix}",
+        source
+            .s3
+            .get("bucket")
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+    );
     let name = restore_name("copy", cluster, &format!("{namespace}/{backup}"));
-    let context = RestoreContext { backup, name, namespace, cluster, destination, source };
-    Ok(String::from_utf8(template::render("restore-copy.yaml.j2", &context)?)?)
+    let context = RestoreContext {
+        backup,
+        name,
+        namespace,
+        cluster,
+        destination,
+        source,
+    };
+    Ok(String::from_utf8(template::render(
+        "restore-copy.yaml.j2",
+        &context,
+    )?)?)
 }
 
 /// Returns the part of a manifest that restores with the copied binlogs of a storage.
@@ -142,5 +158,8 @@ pub fn render_pitr_section(storage: &str, source: &RestoreSource) -> anyhow::Res
         #[serde(flatten)]
         source: &'a RestoreSource,
     }
-    Ok(String::from_utf8(template::render("restore-binlogs.yaml.j2", &PitrContext { storage, source })?)?)
+    Ok(String::from_utf8(template::render(
+        "restore-binlogs.yaml.j2",
+        &PitrContext { storage, source },
+    )?)?)
 }

@@ -13,10 +13,14 @@ use crate::model::object::child_pointer;
 use crate::plan::BackupChange;
 
 /// A schedule's `retention` replaces the older field `keep`.
-pub const SCHEDULE_RENAMES: &[KeyRename] = &[KeyRename { from: "keep", to: "retention" }];
+pub const SCHEDULE_RENAMES: &[KeyRename] = &[KeyRename {
+    from: "keep",
+    to: "retention",
+}];
 
 /// The comment of a patch that sets `schedule`.
-const SCHEDULES_COMMENT: &str = "# Edit its schedules here: this list replaces that of the manifest.\n";
+const SCHEDULES_COMMENT: &str =
+    "# Edit its schedules here: this list replaces that of the manifest.\n";
 
 /// A JSON merge patch (RFC 7386) of a backup spec.
 pub struct MergePatch(Value);
@@ -31,11 +35,22 @@ impl MergePatch {
 
         for change in changes {
             match change {
-                BackupChange::AddStorage { name, value, .. } => patch["storages"][name] = value.clone(),
+                BackupChange::AddStorage { name, value, .. } => {
+                    patch["storages"][name] = value.clone()
+                }
                 BackupChange::RemoveStorage { name } if spec["storages"].get(name).is_none() => {}
                 BackupChange::RemoveStorage { name } => patch["storages"][name] = Value::Null,
-                BackupChange::SetStorageField { storage, field, now, .. } => {
-                    *field.iter().fold(&mut patch["storages"][storage], |parent, key| &mut parent[key]) = now.clone();
+                BackupChange::SetStorageField {
+                    storage,
+                    field,
+                    now,
+                    ..
+                } => {
+                    *field
+                        .iter()
+                        .fold(&mut patch["storages"][storage], |parent, key| {
+                            &mut parent[key]
+                        }) = now.clone();
                 }
                 BackupChange::SetPitr { field, now, .. } => patch["pitr"][field] = now.clone(),
                 BackupChange::MoveSchedule { was, now } => {
@@ -68,13 +83,20 @@ impl MergePatch {
             "kind": object.kind,
             "metadata": {"name": object.name},
         });
-        *split_pointer(carrier).into_iter().fold(&mut document, |parent, key| &mut parent[key]) = self.0.clone();
+        *split_pointer(carrier)
+            .into_iter()
+            .fold(&mut document, |parent, key| &mut parent[key]) = self.0.clone();
 
         self.render_file(&document, cluster_name)
     }
 
     /// Returns a file with a JSON 6902 patch that has the same effect on `spec`.
-    pub fn render_operations(&self, carrier: &BackupSource, spec: &Value, cluster_name: &str) -> Vec<u8> {
+    pub fn render_operations(
+        &self,
+        carrier: &BackupSource,
+        spec: &Value,
+        cluster_name: &str,
+    ) -> Vec<u8> {
         let mut operations = Vec::new();
         collect_operations(&self.0, spec, &carrier.block, &mut operations);
 
@@ -84,7 +106,9 @@ impl MergePatch {
     /// Adds the patch to a file that [`Self::render`] wrote earlier. Returns `None` if its lines cannot be edited.
     pub fn extend_file(&self, file: &[u8], carrier: &BackupSource) -> Option<Vec<u8>> {
         let mut file = YamlFile::parse(file)?;
-        let [document] = file.documents() else { return None };
+        let [document] = file.documents() else {
+            return None;
+        };
         let mut document = document.clone();
         merge_values(document.pointer_mut(&carrier.block)?, &self.0);
 
@@ -93,10 +117,18 @@ impl MergePatch {
     }
 
     fn render_file(&self, document: &Value, cluster_name: &str) -> Vec<u8> {
-        let title =
-            format!("# Where the backups of {} go, over what its manifest says.\n", cluster_name.escape_debug());
-        let note = if self.0["schedule"].is_null() { "" } else { SCHEDULES_COMMENT };
-        [&title, note, &write_document(document)].concat().into_bytes()
+        let title = format!(
+            "# Where the backups of {} go, over what its manifest says.\n",
+            cluster_name.escape_debug()
+        );
+        let note = if self.0["schedule"].is_null() {
+            ""
+        } else {
+            SCHEDULES_COMMENT
+        };
+        [&title, note, &write_document(document)]
+            .concat()
+            .into_bytes()
     }
 }
 
@@ -107,10 +139,20 @@ fn split_pointer(carrier: &BackupSource) -> Vec<&str> {
 
 /// Changes the fields of a schedule that differ between `old` and `new`. Later build steps may set the others.
 fn move_schedule(schedules: &mut Value, old: &Schedule, new: &Schedule) -> Result<(), Failure> {
-    let is_moved = |schedule: &&mut Value| schedule["name"] == old.name || schedule["name"] == new.name;
-    let schedule = schedules.as_array_mut().into_iter().flatten().find(is_moved).and_then(Value::as_object_mut);
-    let schedule = schedule
-        .ok_or_else(|| refused(format!("schedule `{}` is not in the cluster as the patch sees it", old.name)))?;
+    let is_moved =
+        |schedule: &&mut Value| schedule["name"] == old.name || schedule["name"] == new.name;
+    let schedule = schedules
+        .as_array_mut()
+        .into_iter()
+        .flatten()
+        .find(is_moved)
+        .and_then(Value::as_object_mut);
+    let schedule = schedule.ok_or_else(|| {
+        refused(format!(
+            "schedule `{}` is not in the cluster as the patch sees it",
+            old.name
+        ))
+    })?;
 
     schedule.retain(|field, _| new.value.get(field).is_some() || old.value.get(field).is_none());
     for (field, value) in new.value.as_object().into_iter().flatten() {
@@ -137,13 +179,20 @@ fn collect_operations(patch: &Value, target: &Value, pointer: &str, operations: 
     match patch {
         Value::Object(fields) if target.is_object() => {
             for (key, value) in fields {
-                collect_operations(value, &target[key], &child_pointer(pointer, key), operations);
+                collect_operations(
+                    value,
+                    &target[key],
+                    &child_pointer(pointer, key),
+                    operations,
+                );
             }
         }
         // `remove` alone would fail once the base no longer has the field.
         Value::Null => {
-            operations
-                .extend([json!({"op": "add", "path": pointer, "value": {}}), json!({"op": "remove", "path": pointer})]);
+            operations.extend([
+                json!({"op": "add", "path": pointer, "value": {}}),
+                json!({"op": "remove", "path": pointer}),
+            ]);
         }
         _ => operations.push(json!({"op": "add", "path": pointer, "value": patch})),
     }

@@ -66,7 +66,11 @@ pub fn render_overlay(
         (placement.folder.join("backup-patch.yaml")?, patch),
         (placement.folder.join("incident.yaml")?, record),
     ]);
-    let relative = placement.folder.relative_to(placement.root).unwrap_or_default().to_owned();
+    let relative = placement
+        .folder
+        .relative_to(placement.root)
+        .unwrap_or_default()
+        .to_owned();
     let item = match method {
         ActivationMethod::Component => {
             let context = json!({
@@ -74,11 +78,15 @@ pub fn render_overlay(
             });
             let kustomization = template::render("overlay-kustomization.yaml.j2", &context)?;
             files.insert(placement.folder.join("kustomization.yaml")?, kustomization);
-            KustomizationItem { path: relative, target: None }
+            KustomizationItem {
+                path: relative,
+                target: None,
+            }
         }
-        ActivationMethod::Append => {
-            KustomizationItem { path: format!("{relative}/backup-patch.yaml"), target: Some(target) }
-        }
+        ActivationMethod::Append => KustomizationItem {
+            path: format!("{relative}/backup-patch.yaml"),
+            target: Some(target),
+        },
     };
     Ok(Overlay { files, item })
 }
@@ -86,7 +94,12 @@ pub fn render_overlay(
 /// Returns the target that selects `object`. kustomize reads the name and namespace as anchored regular expressions.
 pub fn patch_target(object: &ObjectId) -> PatchTarget {
     // Names may still contain Flux variables such as `${NAME}`.
-    let escape = |text: &str| text.replace('.', r"\.").replace('$', r"\$").replace('{', r"\{").replace('}', r"\}");
+    let escape = |text: &str| {
+        text.replace('.', r"\.")
+            .replace('$', r"\$")
+            .replace('{', r"\{")
+            .replace('}', r"\}")
+    };
     PatchTarget {
         group: object.group.clone(),
         // An upgrade of the operator to 1.12 changes `v1-11-0` to `v1`: the patch has to go on matching.
@@ -103,7 +116,11 @@ pub fn patch_target(object: &ObjectId) -> PatchTarget {
 /// without any namespace would also select a cluster of the same name that is added in another namespace later.
 pub fn lenient_patch_target(object: &ObjectId) -> PatchTarget {
     let mut target = patch_target(object);
-    if let Some(namespace) = target.namespace.as_mut().filter(|namespace| *namespace != "default") {
+    if let Some(namespace) = target
+        .namespace
+        .as_mut()
+        .filter(|namespace| *namespace != "default")
+    {
         *namespace = format!("({namespace}|default)");
     }
     target
@@ -114,5 +131,8 @@ pub fn lenient_patch_target(object: &ObjectId) -> PatchTarget {
 /// # Errors
 /// Fails if the template rejects a value.
 pub fn render_new_kustomization(resources: &[String]) -> anyhow::Result<Vec<u8>> {
-    template::render("created-kustomization.yaml.j2", &json!({"resources": resources}))
+    template::render(
+        "created-kustomization.yaml.j2",
+        &json!({"resources": resources}),
+    )
 }

@@ -47,9 +47,15 @@ pub fn render_backup_patch(
     cluster: &Cluster,
     cluster_name: &str,
 ) -> anyhow::Result<Vec<u8>> {
-    let mut builder = PatchBuilder { cluster, spec_pointer: &cluster.backup_source.block, created_parents: Vec::new() };
-    let steps: Vec<PatchStep> =
-        changes.iter().map(|change| builder.build_step(incident, change)).collect::<anyhow::Result<_>>()?;
+    let mut builder = PatchBuilder {
+        cluster,
+        spec_pointer: &cluster.backup_source.block,
+        created_parents: Vec::new(),
+    };
+    let steps: Vec<PatchStep> = changes
+        .iter()
+        .map(|change| builder.build_step(incident, change))
+        .collect::<anyhow::Result<_>>()?;
     let mut steps = merge_steps(steps);
     if steps.is_empty() {
         steps.push(no_op_step(cluster));
@@ -67,19 +73,36 @@ pub fn render_backup_patch(
 fn summary(incident: &Incident, cluster_name: &str) -> String {
     let from = describe_failed_storage(incident);
     match incident.action {
-        Action::Failover => format!("backups of {cluster_name} go to {} while {from} is down", incident.to.target),
+        Action::Failover => format!(
+            "backups of {cluster_name} go to {} while {from} is down",
+            incident.to.target
+        ),
         Action::Buffer => {
-            format!("backups of {cluster_name} go to volumes of {} while {from} is down", incident.to.target)
+            format!(
+                "backups of {cluster_name} go to volumes of {} while {from} is down",
+                incident.to.target
+            )
         }
         Action::Rotate if incident.stage == Stage::Failback => {
             format!("{cluster_name} has its old keys for {from} again")
         }
-        Action::Rotate if incident.to.target.is_empty() => format!("{cluster_name} takes up new keys for {from}"),
-        Action::Rotate => format!("{cluster_name} takes its keys for {from} from Secret {}", incident.to.target),
-        Action::Move if incident.has_moved() => {
-            format!("backups of {cluster_name} go to {}, not to {from}", incident.to.target)
+        Action::Rotate if incident.to.target.is_empty() => {
+            format!("{cluster_name} takes up new keys for {from}")
         }
-        Action::Move => format!("{cluster_name} gets storage {} beside {from}; nothing moves yet", incident.to.target),
+        Action::Rotate => format!(
+            "{cluster_name} takes its keys for {from} from Secret {}",
+            incident.to.target
+        ),
+        Action::Move if incident.has_moved() => {
+            format!(
+                "backups of {cluster_name} go to {}, not to {from}",
+                incident.to.target
+            )
+        }
+        Action::Move => format!(
+            "{cluster_name} gets storage {} beside {from}; nothing moves yet",
+            incident.to.target
+        ),
     }
 }
 
@@ -109,7 +132,10 @@ fn no_op_step(cluster: &Cluster) -> PatchStep {
 fn merge_steps(steps: Vec<PatchStep>) -> Vec<PatchStep> {
     let mut merged: Vec<PatchStep> = Vec::new();
     for step in steps.into_iter().filter(|step| !step.ops.is_empty()) {
-        match merged.last_mut().filter(|last| last.comment == step.comment) {
+        match merged
+            .last_mut()
+            .filter(|last| last.comment == step.comment)
+        {
             Some(last) => last.ops.extend(step.ops),
             None => merged.push(step),
         }
@@ -128,16 +154,23 @@ struct PatchBuilder<'a> {
 }
 
 impl PatchBuilder<'_> {
-    fn build_step(&mut self, incident: &Incident, change: &BackupChange) -> anyhow::Result<PatchStep> {
+    fn build_step(
+        &mut self,
+        incident: &Incident,
+        change: &BackupChange,
+    ) -> anyhow::Result<PatchStep> {
         match change {
             BackupChange::AddStorage { name, value, role } => self.add_storage(name, value, *role),
             BackupChange::RemoveStorage { name } => Ok(PatchStep {
                 comment: "No backup is there any more.".to_owned(),
                 ops: self.remove(&["storages", name]),
             }),
-            BackupChange::SetStorageField { storage, field, now, .. } => {
-                Ok(self.set_storage_field(incident, storage, field, now))
-            }
+            BackupChange::SetStorageField {
+                storage,
+                field,
+                now,
+                ..
+            } => Ok(self.set_storage_field(incident, storage, field, now)),
             BackupChange::MoveSchedule { was, now } => self.move_schedule(was, now),
             BackupChange::SetPitr { field, now, .. } => Ok(self.set_pitr(incident, field, now)),
         }
@@ -145,7 +178,12 @@ impl PatchBuilder<'_> {
 
     /// Adds a storage. If the overlay of a shared base already added it, it is replaced, because its location belongs
     /// to another cluster.
-    fn add_storage(&mut self, name: &str, value: &Value, role: StorageRole) -> anyhow::Result<PatchStep> {
+    fn add_storage(
+        &mut self,
+        name: &str,
+        value: &Value,
+        role: StorageRole,
+    ) -> anyhow::Result<PatchStep> {
         let comment = match role {
             StorageRole::Backups => {
                 "The secondary, beside the old storage: old backups keep pointing at where they are.".to_owned()
@@ -158,33 +196,62 @@ impl PatchBuilder<'_> {
             }
         };
         let mut ops = self.create_parents(&["storages"]);
-        ops.push(storage::add_operation(&child_pointer(&format!("{}/storages", self.spec_pointer), name), value)?);
+        ops.push(storage::add_operation(
+            &child_pointer(&format!("{}/storages", self.spec_pointer), name),
+            value,
+        )?);
         Ok(PatchStep { comment, ops })
     }
 
-    fn set_storage_field(&mut self, incident: &Incident, storage: &str, field: &[String], new: &Value) -> PatchStep {
+    fn set_storage_field(
+        &mut self,
+        incident: &Incident,
+        storage: &str,
+        field: &[String],
+        new: &Value,
+    ) -> PatchStep {
         let comment = match (incident.action, field.last().map(String::as_str)) {
             (Action::Rotate, Some("credentialsSecret")) => {
                 "The new keys come under a new Secret name; the old Secret stays while backups name it."
             }
-            (_, Some(EXPIRY_ANNOTATION)) => "The key ends on this day: `leeward status` warns before.",
+            (_, Some(EXPIRY_ANNOTATION)) => {
+                "The key ends on this day: `leeward status` warns before."
+            }
             (Action::Rotate, _) => {
                 "Rolls the binlog collector, which alone would keep the old keys; backup jobs read the Secret when they start."
             }
-            _ => "A location of its own, apart from that of the cluster whose base this one shares.",
+            _ => {
+                "A location of its own, apart from that of the cluster whose base this one shares."
+            }
         };
         let mut path = vec!["storages", storage];
         path.extend(field.iter().map(String::as_str));
         let mut ops = self.create_parents(&path[..path.len() - 1]);
         ops.extend(self.set(&path, new).unwrap_or_default());
-        PatchStep { comment: format!("{comment} ({})", incident.from.storages.join(", ")), ops }
+        PatchStep {
+            comment: format!("{comment} ({})", incident.from.storages.join(", ")),
+            ops,
+        }
     }
 
     /// Sets the name, the storage and the retention of a schedule.
     fn move_schedule(&mut self, old: &Schedule, new: &Schedule) -> anyhow::Result<PatchStep> {
-        let position = |name: &str| self.cluster.backup.schedules.iter().position(|schedule| schedule.name == name);
-        let not_found = || refused(format!("schedule `{}` is not in the cluster as the patch sees it", old.name));
-        let index = position(&old.name).or_else(|| position(&new.name)).ok_or_else(not_found)?;
+        let position = |name: &str| {
+            self.cluster
+                .backup
+                .schedules
+                .iter()
+                .position(|schedule| schedule.name == name)
+        };
+        let not_found = || {
+            refused(format!(
+                "schedule `{}` is not in the cluster as the patch sees it",
+                old.name
+            ))
+        };
+        let index = position(&old.name)
+            .or_else(|| position(&new.name))
+            .ok_or_else(not_found)?;
         let is_renamed = self.cluster.backup.schedules[index].name == new.name;
         let index = index.to_string();
         let new = &new.value;
@@ -192,10 +259,17 @@ impl PatchBuilder<'_> {
         if is_renamed {
             // The overlay of a shared base already moved the schedule. This patch must fail if that overlay is removed.
             let path = format!("{}/schedule/{index}/name", self.spec_pointer);
-            ops.push(PatchOperation { kind: "test", path, value: new["name"].clone() });
+            ops.push(PatchOperation {
+                kind: "test",
+                path,
+                value: new["name"].clone(),
+            });
         }
         for field in ["name", "storageName"] {
-            ops.extend(self.set(&["schedule", &index, field], &new[field]).unwrap_or_default());
+            ops.extend(
+                self.set(&["schedule", &index, field], &new[field])
+                    .unwrap_or_default(),
+            );
         }
         ops.extend(self.set_retention(&index, new));
         let comment = if old.name == new["name"] {
@@ -265,7 +339,11 @@ impl PatchBuilder<'_> {
     /// Returns the operations that test the current value of a field and set it. Returns `None` if it is already `new`.
     fn set(&self, path: &[&str], new: &Value) -> Option<Vec<PatchOperation>> {
         let full_path = format!("{}{}", self.spec_pointer, pointer(path));
-        let op = |kind, value: &Value| PatchOperation { kind, path: full_path.clone(), value: value.clone() };
+        let op = |kind, value: &Value| PatchOperation {
+            kind,
+            path: full_path.clone(),
+            value: value.clone(),
+        };
         match self.current_value(path) {
             Some(old) if old == new => None,
             Some(old) => Some(vec![op("test", old), op("replace", new)]),
@@ -276,10 +354,20 @@ impl PatchBuilder<'_> {
     /// Returns the operations that test the current value of a field and remove it, if it exists.
     fn remove(&self, path: &[&str]) -> Vec<PatchOperation> {
         let full_path = format!("{}{}", self.spec_pointer, pointer(path));
-        let Some(old) = self.current_value(path) else { return Vec::new() };
+        let Some(old) = self.current_value(path) else {
+            return Vec::new();
+        };
         vec![
-            PatchOperation { kind: "test", path: full_path.clone(), value: old.clone() },
-            PatchOperation { kind: "remove", path: full_path, value: Value::Null },
+            PatchOperation {
+                kind: "test",
+                path: full_path.clone(),
+                value: old.clone(),
+            },
+            PatchOperation {
+                kind: "remove",
+                path: full_path,
+                value: Value::Null,
+            },
         ]
     }
 
@@ -288,7 +376,12 @@ impl PatchBuilder<'_> {
         let mut ops = Vec::new();
         for length in 0..=path.len() {
             let parent = pointer(&path[..length]);
-            let exists = self.cluster.backup.value.pointer(&parent).is_some_and(|value| !value.is_null());
+            let exists = self
+                .cluster
+                .backup
+                .value
+                .pointer(&parent)
+                .is_some_and(|value| !value.is_null());
             if !exists && !self.created_parents.contains(&parent) {
                 ops.push(PatchOperation {
                     kind: "add",
@@ -303,5 +396,6 @@ impl PatchBuilder<'_> {
 }
 
 fn pointer(path: &[&str]) -> String {
-    path.iter().fold(String::new(), |pointer, part| child_pointer(&pointer, part))
+    path.iter()
+        .fold(String::new(), |pointer, part| child_pointer(&pointer, part))
 }

@@ -12,7 +12,8 @@ use crate::model::object::{Object, ObjectId, child_pointer};
 use crate::plan::ClusterPlan;
 
 const CHANGES_APPLIED: &str = "every change is in effect";
-const STORAGES_EXIST: &str = "every schedule, and point-in-time recovery where it is on, names an existing storage";
+const STORAGES_EXIST: &str =
+    "every schedule, and point-in-time recovery where it is on, names an existing storage";
 const STORAGES_HAVE_LOCATION: &str = "every storage in use has a bucket or a claim";
 const SECRETS_KNOWN: &str = "every Secret named is produced, declared or was named before";
 const OTHER_SCHEDULES_UNCHANGED: &str = "the schedules that do not move did not change";
@@ -59,7 +60,11 @@ pub struct ProofInput<'a> {
 /// # Errors
 /// Returns the first condition that does not hold.
 pub fn prove(input: &ProofInput) -> Result<(), Box<Mismatch>> {
-    let after: BTreeMap<&ObjectId, &Object> = input.after.iter().map(|object| (&object.id, *object)).collect();
+    let after: BTreeMap<&ObjectId, &Object> = input
+        .after
+        .iter()
+        .map(|object| (&object.id, *object))
+        .collect();
     for plan in input.plans {
         let carrier = &plan.cluster.backup_source;
         let object = after.get(&carrier.object).ok_or_else(|| {
@@ -77,26 +82,43 @@ pub fn prove(input: &ProofInput) -> Result<(), Box<Mismatch>> {
     check_rest_unchanged(input, &after)
 }
 
-fn check_backup_spec(input: &ProofInput, plan: &ClusterPlan, found: &Value) -> Result<(), Box<Mismatch>> {
+fn check_backup_spec(
+    input: &ProofInput,
+    plan: &ClusterPlan,
+    found: &Value,
+) -> Result<(), Box<Mismatch>> {
     let carrier = &plan.cluster.backup_source;
-    let mismatch = |condition: &'static str, path: &str, wanted: Option<&Value>, found: Option<&Value>| {
-        Box::new(Mismatch {
-            condition,
-            object: carrier.object.to_string(),
-            path: format!("{}{path}", carrier.block),
-            wanted: wanted.cloned(),
-            found: found.cloned(),
-        })
-    };
+    let mismatch =
+        |condition: &'static str, path: &str, wanted: Option<&Value>, found: Option<&Value>| {
+            Box::new(Mismatch {
+                condition,
+                object: carrier.object.to_string(),
+                path: format!("{}{path}", carrier.block),
+                wanted: wanted.cloned(),
+                found: found.cloned(),
+            })
+        };
 
-    if let Some(difference) = first_difference(Some(&plan.desired.value), Some(found), String::new()) {
-        return Err(mismatch(CHANGES_APPLIED, &difference.path, difference.wanted, difference.found));
+    if let Some(difference) =
+        first_difference(Some(&plan.desired.value), Some(found), String::new())
+    {
+        return Err(mismatch(
+            CHANGES_APPLIED,
+            &difference.path,
+            difference.wanted,
+            difference.found,
+        ));
     }
 
     let backup = BackupSpec::from_value(found)
         .map_err(|_| mismatch(CHANGES_APPLIED, "", Some(&plan.desired.value), Some(found)))?;
     if let Some(name) = find_missing_storage(&backup) {
-        return Err(mismatch(STORAGES_EXIST, &format!("/storages/{name}"), None, None));
+        return Err(mismatch(
+            STORAGES_EXIST,
+            &format!("/storages/{name}"),
+            None,
+            None,
+        ));
     }
     for storage in backup.storages.values() {
         if backup.uses(&storage.name) && !storage.has_location() {
@@ -109,34 +131,67 @@ fn check_backup_spec(input: &ProofInput, plan: &ClusterPlan, found: &Value) -> R
         }
     }
     if let Some(secret) = find_unknown_secret(input, plan, &backup) {
-        return Err(mismatch(SECRETS_KNOWN, "/storages", Some(&Value::String(secret)), None));
+        return Err(mismatch(
+            SECRETS_KNOWN,
+            "/storages",
+            Some(&Value::String(secret)),
+            None,
+        ));
     }
     if let Some(difference) = find_unplanned_schedule_change(plan, &backup) {
-        return Err(mismatch(OTHER_SCHEDULES_UNCHANGED, &difference.path, difference.wanted, difference.found));
+        return Err(mismatch(
+            OTHER_SCHEDULES_UNCHANGED,
+            &difference.path,
+            difference.wanted,
+            difference.found,
+        ));
     }
     Ok(())
 }
 
 /// Returns a storage that is used but not defined.
 fn find_missing_storage(backup: &BackupSpec) -> Option<&str> {
-    let mut referenced =
-        backup.schedules.iter().map(|schedule| schedule.storage.as_str()).chain(backup.active_pitr_storage());
+    let mut referenced = backup
+        .schedules
+        .iter()
+        .map(|schedule| schedule.storage.as_str())
+        .chain(backup.active_pitr_storage());
     referenced.find(|name| !backup.storages.contains_key(*name))
 }
 
 /// Returns a newly referenced Secret that the build does not produce and the user did not declare.
-fn find_unknown_secret(input: &ProofInput, plan: &ClusterPlan, backup: &BackupSpec) -> Option<String> {
-    let referenced =
-        |backup: &BackupSpec| -> BTreeSet<String> { backup.storages.values().flat_map(referenced_secrets).collect() };
+fn find_unknown_secret(
+    input: &ProofInput,
+    plan: &ClusterPlan,
+    backup: &BackupSpec,
+) -> Option<String> {
+    let referenced = |backup: &BackupSpec| -> BTreeSet<String> {
+        backup
+            .storages
+            .values()
+            .flat_map(referenced_secrets)
+            .collect()
+    };
     let produced = produced_secrets(input.after, plan.cluster.id.namespace.as_deref());
     let before = referenced(&plan.cluster.backup);
-    let is_known = |name: &String| produced.contains(name) || input.declared.contains(name) || before.contains(name);
+    let is_known = |name: &String| {
+        produced.contains(name) || input.declared.contains(name) || before.contains(name)
+    };
     referenced(backup).into_iter().find(|name| !is_known(name))
 }
 
 fn referenced_secrets(storage: &Storage) -> Vec<String> {
-    let ca = storage.value.pointer("/s3/caBundle/name").and_then(Value::as_str).filter(|name| !name.is_empty());
-    storage.credentials_secret().into_iter().chain(ca).map(str::to_owned).collect()
+    let ca = storage
+        .value
+        .pointer("/s3/caBundle/name")
+        .and_then(Value::as_str)
+        .filter(|name| !name.is_empty());
+    storage
+        .credentials_secret()
+        .into_iter()
+        .chain(ca)
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Returns the names of the Secrets that a build creates in a namespace, directly or through a secrets operator.
@@ -153,29 +208,60 @@ pub fn produced_secrets(objects: &[&Object], namespace: Option<&str>) -> BTreeSe
         .collect()
 }
 
-fn find_unplanned_schedule_change<'a>(plan: &'a ClusterPlan, after: &'a BackupSpec) -> Option<ValueDifference<'a>> {
-    let moved: BTreeSet<&str> =
-        plan.incident.iter().flat_map(|incident| &incident.schedules).map(|moved| moved.new_name.as_str()).collect();
-    for (index, (old, new)) in plan.cluster.backup.schedules.iter().zip(&after.schedules).enumerate() {
+fn find_unplanned_schedule_change<'a>(
+    plan: &'a ClusterPlan,
+    after: &'a BackupSpec,
+) -> Option<ValueDifference<'a>> {
+    let moved: BTreeSet<&str> = plan
+        .incident
+        .iter()
+        .flat_map(|incident| &incident.schedules)
+        .map(|moved| moved.new_name.as_str())
+        .collect();
+    for (index, (old, new)) in plan
+        .cluster
+        .backup
+        .schedules
+        .iter()
+        .zip(&after.schedules)
+        .enumerate()
+    {
         if old != new && !moved.contains(new.name.as_str()) {
             let path = format!("/schedule/{index}");
-            return Some(ValueDifference { path, wanted: Some(&old.value), found: Some(&new.value) });
+            return Some(ValueDifference {
+                path,
+                wanted: Some(&old.value),
+                found: Some(&new.value),
+            });
         }
     }
     None
 }
 
 /// Checks that nothing changed outside the backup specs of the planned clusters.
-fn check_rest_unchanged(input: &ProofInput, after: &BTreeMap<&ObjectId, &Object>) -> Result<(), Box<Mismatch>> {
+fn check_rest_unchanged(
+    input: &ProofInput,
+    after: &BTreeMap<&ObjectId, &Object>,
+) -> Result<(), Box<Mismatch>> {
     let spec_pointers: BTreeMap<&ObjectId, &str> = input
         .plans
         .iter()
-        .map(|plan| (&plan.cluster.backup_source.object, plan.cluster.backup_source.block.as_str()))
+        .map(|plan| {
+            (
+                &plan.cluster.backup_source.object,
+                plan.cluster.backup_source.block.as_str(),
+            )
+        })
         .collect();
-    let before: BTreeMap<&ObjectId, &Object> = input.before.iter().map(|object| (&object.id, *object)).collect();
+    let before: BTreeMap<&ObjectId, &Object> = input
+        .before
+        .iter()
+        .map(|object| (&object.id, *object))
+        .collect();
     let ids: BTreeSet<&ObjectId> = before.keys().chain(after.keys()).copied().collect();
     for id in ids.into_iter().filter(|id| before.get(id) != after.get(id)) {
-        let strip = |object: &&Object| without_backup_spec(&object.value, spec_pointers.get(id).copied());
+        let strip =
+            |object: &&Object| without_backup_spec(&object.value, spec_pointers.get(id).copied());
         let old = before.get(id).map_or(Value::Null, strip);
         let new = after.get(id).map_or(Value::Null, strip);
         if let Some(difference) = first_difference(Some(&old), Some(&new), String::new()) {
@@ -214,15 +300,25 @@ fn first_difference<'a>(
     match (wanted, found) {
         (Some(Value::Object(wanted)), Some(Value::Object(found))) => {
             let keys: BTreeSet<&String> = wanted.keys().chain(found.keys()).collect();
-            keys.into_iter()
-                .find_map(|key| first_difference(wanted.get(key), found.get(key), child_pointer(&path, key)))
+            keys.into_iter().find_map(|key| {
+                first_difference(wanted.get(key), found.get(key), child_pointer(&path, key))
+            })
         }
         (Some(Value::Array(wanted)), Some(Value::Array(found))) => {
             let length = wanted.len().max(found.len());
-            (0..length)
-                .find_map(|index| first_difference(wanted.get(index), found.get(index), format!("{path}/{index}")))
+            (0..length).find_map(|index| {
+                first_difference(
+                    wanted.get(index),
+                    found.get(index),
+                    format!("{path}/{index}"),
+                )
+            })
         }
         _ if wanted == found => None,
-        _ => Some(ValueDifference { path, wanted, found }),
+        _ => Some(ValueDifference {
+            path,
+            wanted,
+            found,
+        }),
     }
 }

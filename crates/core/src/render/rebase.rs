@@ -13,7 +13,9 @@ use crate::model::yaml;
 ///
 /// Returns `None` if a moved schedule may have been renamed, or if leeward did not write the patch.
 pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Option<Vec<u8>> {
-    let document = yaml::parse_documents(std::str::from_utf8(patch).ok()?).ok()?.pop()?;
+    let document = yaml::parse_documents(std::str::from_utf8(patch).ok()?)
+        .ok()?
+        .pop()?;
     let prefix = format!("{}/schedule/", cluster.backup_source.block);
     let index_of = |operation| split_path(operation, &prefix).map(|(index, _)| index);
     let field_of = |operation| split_path(operation, &prefix).map_or("", |(_, field)| field);
@@ -22,7 +24,10 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
     let schedules = &cluster.backup.schedules;
     let has_unmoved_schedule = schedules.iter().any(|schedule| {
         incident.from.storages.contains(&schedule.storage)
-            && !incident.schedules.iter().any(|moved| moved.original_name == schedule.name)
+            && !incident
+                .schedules
+                .iter()
+                .any(|moved| moved.original_name == schedule.name)
     });
 
     let mut rebased = Vec::new();
@@ -34,8 +39,15 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
         }
 
         // The patch of a planned move does not name its schedules. They are in the order of the incident's record.
-        let tests = || group.iter().copied().filter(|operation| operation["op"] == "test");
-        let tested_name = tests().find(|test| field_of(*test) == "name").and_then(|test| test["value"].as_str());
+        let tests = || {
+            group
+                .iter()
+                .copied()
+                .filter(|operation| operation["op"] == "test")
+        };
+        let tested_name = tests()
+            .find(|test| field_of(*test) == "name")
+            .and_then(|test| test["value"].as_str());
         let name = tested_name.unwrap_or(&recorded.next()?.original_name);
         let index = match schedules.iter().position(|schedule| schedule.name == name) {
             Some(index) => index,
@@ -45,11 +57,16 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
 
         // A retention that was edited since wins over that of the overlay.
         let is_retention = |operation| matches!(field_of(operation), "retention" | "keep");
-        let is_edited =
-            tests().any(|test| is_retention(test) && schedules[index].value[field_of(test)] != test["value"]);
+        let is_edited = tests().any(|test| {
+            is_retention(test) && schedules[index].value[field_of(test)] != test["value"]
+        });
 
         rebased.push(json!({"op": "test", "path": format!("{prefix}{index}/name"), "value": name}));
-        for operation in group.iter().copied().filter(|operation| !(is_edited && is_retention(*operation))) {
+        for operation in group
+            .iter()
+            .copied()
+            .filter(|operation| !(is_edited && is_retention(*operation)))
+        {
             let mut moved = operation.clone();
             moved["path"] = format!("{prefix}{index}/{}", field_of(operation)).into();
             rebased.push(moved);
@@ -61,5 +78,8 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
 
 /// Returns the index and the field of the schedule that an operation applies to.
 fn split_path<'a>(operation: &'a Value, prefix: &str) -> Option<(&'a str, &'a str)> {
-    operation["path"].as_str()?.strip_prefix(prefix)?.split_once('/')
+    operation["path"]
+        .as_str()?
+        .strip_prefix(prefix)?
+        .split_once('/')
 }

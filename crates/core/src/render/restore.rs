@@ -31,22 +31,35 @@ pub struct RestoreManifest {
 pub fn restore_name(label: &str, incident: &str, backup: &str) -> String {
     let short_id: String = incident.chars().take(MAX_INCIDENT_CHARS).collect();
     let checksum = crc32fast::hash(backup.as_bytes()) >> 12;
-    format!("restore-{label}-{}-{checksum:05x}", short_id.trim_end_matches('-'))
+    format!(
+        "restore-{label}-{}-{checksum:05x}",
+        short_id.trim_end_matches('-')
+    )
 }
 
 /// Renders the restores of a cluster as one file. All but the first are commented out, so applying it starts only one.
 ///
 /// # Errors
 /// Fails if a value for a comment contains a line break or another control character.
-pub fn render_restores(cluster: &str, namespace: &str, restores: &[RestoreManifest]) -> anyhow::Result<Vec<u8>> {
+pub fn render_restores(
+    cluster: &str,
+    namespace: &str,
+    restores: &[RestoreManifest],
+) -> anyhow::Result<Vec<u8>> {
     #[derive(Serialize)]
     struct RestoresContext<'a> {
         cluster: &'a str,
         namespace: &'a str,
         restores: &'a [RestoreManifest],
     }
-    let file =
-        String::from_utf8(template::render("restore.yaml.j2", &RestoresContext { cluster, namespace, restores })?)?;
+    let file = String::from_utf8(template::render(
+        "restore.yaml.j2",
+        &RestoresContext {
+            cluster,
+            namespace,
+            restores,
+        },
+    )?)?;
 
     let mut output = String::new();
     let mut document_count = 0;
@@ -73,9 +86,15 @@ mod tests {
             binlogs: binlogs.to_owned(),
             no_binlogs_reason: reason.to_owned(),
         };
-        let file =
-            render_restores("cluster1", "pxc", &[restore("minio-b-binlogs", ""), restore("", "no binlogs reach back")])
-                .unwrap();
+        let file = render_restores(
+            "cluster1",
+            "pxc",
+            &[
+                restore("minio-b-binlogs", ""),
+                restore("", "no binlogs reach back"),
+            ],
+        )
+        .unwrap();
         let expected = "\
 # Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
 # One restore at a time: the first is as it would be applied, the other has a mark before each line.
@@ -107,8 +126,15 @@ spec:
 ";
         assert_eq!(String::from_utf8(file).unwrap(), expected);
         assert!(
-            render_restores("c", "n", &[RestoreManifest { description: "a\nb".to_owned(), ..restore("", "") }])
-                .is_err()
+            render_restores(
+                "c",
+                "n",
+                &[RestoreManifest {
+                    description: "a\nb".to_owned(),
+                    ..restore("", "")
+                }]
+            )
+            .is_err()
         );
     }
 }

@@ -9,7 +9,8 @@ use anyhow::{Context as _, anyhow};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::Value;
 use minijinja::{
-    AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, default_auto_escape_callback, escape_formatter,
+    AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, default_auto_escape_callback,
+    escape_formatter,
 };
 use serde::Serialize;
 
@@ -17,26 +18,54 @@ use crate::suggestion::quoted;
 
 /// Every template by name; a test compares this table with the folder.
 const TEMPLATES: [(&str, &str); 8] = [
-    ("backup-patch.yaml.j2", include_str!("../../templates/backup-patch.yaml.j2")),
+    (
+        "backup-patch.yaml.j2",
+        include_str!("../../templates/backup-patch.yaml.j2"),
+    ),
     ("copy.sh.j2", include_str!("../../templates/copy.sh.j2")),
-    ("created-kustomization.yaml.j2", include_str!("../../templates/created-kustomization.yaml.j2")),
-    ("incident.yaml.j2", include_str!("../../templates/incident.yaml.j2")),
-    ("overlay-kustomization.yaml.j2", include_str!("../../templates/overlay-kustomization.yaml.j2")),
-    ("restore-binlogs.yaml.j2", include_str!("../../templates/restore-binlogs.yaml.j2")),
-    ("restore-copy.yaml.j2", include_str!("../../templates/restore-copy.yaml.j2")),
-    ("restore.yaml.j2", include_str!("../../templates/restore.yaml.j2")),
+    (
+        "created-kustomization.yaml.j2",
+        include_str!("../../templates/created-kustomization.yaml.j2"),
+    ),
+    (
+        "incident.yaml.j2",
+        include_str!("../../templates/incident.yaml.j2"),
+    ),
+    (
+        "overlay-kustomization.yaml.j2",
+        include_str!("../../templates/overlay-kustomization.yaml.j2"),
+    ),
+    (
+        "restore-binlogs.yaml.j2",
+        include_str!("../../templates/restore-binlogs.yaml.j2"),
+    ),
+    (
+        "restore-copy.yaml.j2",
+        include_str!("../../templates/restore-copy.yaml.j2"),
+    ),
+    (
+        "restore.yaml.j2",
+        include_str!("../../templates/restore.yaml.j2"),
+    ),
 ];
 
 /// The templates, parsed once.
 static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
-    let syntax = SyntaxConfig::builder().keep_trailing_newline(true).build().expect("the syntax is constant");
+    let syntax = SyntaxConfig::builder()
+        .keep_trailing_newline(true)
+        .build()
+        .expect("the syntax is constant");
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_syntax(syntax);
     environment.add_filter("comment", comment_filter);
     environment.set_auto_escape_callback(|name| {
         let is_script = name.ends_with(".sh.j2");
-        if is_script { AutoEscape::Custom("shell".into()) } else { default_auto_escape_callback(name) }
+        if is_script {
+            AutoEscape::Custom("shell".into())
+        } else {
+            default_auto_escape_callback(name)
+        }
     });
     environment.set_formatter(|output, state, value| match state.auto_escape() {
         AutoEscape::Custom(_) if value.is_safe() => Ok(output.write_str(&value.to_string())?),
@@ -44,7 +73,9 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
         _ => escape_formatter(output, state, value),
     });
     for (name, source) in TEMPLATES {
-        environment.add_template(name, source).expect("the templates are constant");
+        environment
+            .add_template(name, source)
+            .expect("the templates are constant");
     }
     environment
 });
@@ -54,11 +85,19 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
 /// # Errors
 /// Fails if a field is missing from `context`, or if a value for a comment contains a line break.
 pub(super) fn render(name: &str, context: &impl Serialize) -> anyhow::Result<Vec<u8>> {
-    let rendered =
-        ENVIRONMENT.get_template(name).and_then(|template| template.render(minijinja::value::Serde(context)));
-    let text =
-        rendered.map_err(|error| anyhow!("{} in line {}", describe_error(&error), error.line().unwrap_or_default()));
-    Ok(text.with_context(|| format!("failed to render template `{name}`"))?.into_bytes())
+    let rendered = ENVIRONMENT
+        .get_template(name)
+        .and_then(|template| template.render(minijinja::value::Serde(context)));
+    let text = rendered.map_err(|error| {
+        anyhow!(
+            "{} in line {}",
+            describe_error(&error),
+            error.line().unwrap_or_default()
+        )
+    });
+    Ok(text
+        .with_context(|| format!("failed to render template `{name}`"))?
+        .into_bytes())
 }
 
 /// Describes an error without the values of the context.
@@ -71,7 +110,10 @@ fn describe_error(error: &Error) -> String {
 
 /// The `comment` filter. Writes text unquoted, and rejects characters that could end the comment.
 fn comment_filter(text: &str) -> Result<Value, Error> {
-    if text.chars().any(|c| c.is_control() || matches!(c, '\u{85}' | '\u{2028}' | '\u{2029}' | '\u{feff}')) {
+    if text
+        .chars()
+        .any(|c| c.is_control() || matches!(c, '\u{85}' | '\u{2028}' | '\u{2029}' | '\u{feff}'))
+    {
         return Err(Error::new(
             ErrorKind::InvalidOperation,
             "a text for a comment has a line break or control character",
@@ -87,7 +129,9 @@ mod tests {
     #[test]
     fn every_template_file_is_embedded() {
         let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/templates")).unwrap();
-        let mut files: Vec<String> = folder.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+        let mut files: Vec<String> = folder
+            .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+            .collect();
         files.sort();
         assert_eq!(files, TEMPLATES.map(|(name, _)| name));
     }
@@ -95,7 +139,10 @@ mod tests {
     #[test]
     fn no_template_turns_off_escaping() {
         for (name, source) in TEMPLATES {
-            assert!(!source.contains("safe") && !source.contains("autoescape"), "{name}");
+            assert!(
+                !source.contains("safe") && !source.contains("autoescape"),
+                "{name}"
+            );
         }
     }
 

@@ -29,7 +29,8 @@ impl Variables<'_> {
         for change in &mut changes {
             match change {
                 BackupChange::AddStorage { value, .. } => self.restore_storage(value, incident),
-                BackupChange::RemoveStorage { name } | BackupChange::SetStorageField { storage: name, .. } => {
+                BackupChange::RemoveStorage { name }
+                | BackupChange::SetStorageField { storage: name, .. } => {
                     *name = self.storage_key(name).to_owned();
                 }
                 BackupChange::MoveSchedule { was, now } => self.restore_schedule(was, now),
@@ -47,7 +48,8 @@ impl Variables<'_> {
         let target = source(&incident.to.target);
         if let Some(written) = target["s3"]["bucket"].as_str()
             && let Some(Value::String(bucket)) = storage.pointer_mut("/s3/bucket")
-            && let Some(folder) = bucket.strip_prefix(&format!("{}/", self.substitute_text(written)))
+            && let Some(folder) =
+                bucket.strip_prefix(&format!("{}/", self.substitute_text(written)))
         {
             *bucket = format!("{written}/{folder}");
         }
@@ -64,7 +66,8 @@ impl Variables<'_> {
 
     fn restore_schedule(&self, old: &mut Schedule, new: &mut Schedule) {
         let schedules = self.spec["schedule"].as_array().into_iter().flatten();
-        let mut by_name = schedules.filter_map(|schedule| Some((schedule["name"].as_str()?, schedule)));
+        let mut by_name =
+            schedules.filter_map(|schedule| Some((schedule["name"].as_str()?, schedule)));
         let Some((name, written)) =
             by_name.find(|(name, _)| [&old.name, &new.name].contains(&&self.substitute_text(name)))
         else {
@@ -112,12 +115,19 @@ impl Variables<'_> {
 
     /// Returns the key of `storages` that becomes `name`.
     fn storage_key<'a>(&'a self, name: &'a str) -> &'a str {
-        let mut keys = self.spec["storages"].as_object().into_iter().flat_map(|storages| storages.keys());
-        keys.find(|key| self.substitute_text(key) == name).map_or(name, String::as_str)
+        let mut keys = self.spec["storages"]
+            .as_object()
+            .into_iter()
+            .flat_map(|storages| storages.keys());
+        keys.find(|key| self.substitute_text(key) == name)
+            .map_or(name, String::as_str)
     }
 
     fn substitute_text(&self, text: &str) -> String {
-        self.substitution.map_or_else(|| text.to_owned(), |substitution| substitution.apply_to_str(text))
+        self.substitution.map_or_else(
+            || text.to_owned(),
+            |substitution| substitution.apply_to_str(text),
+        )
     }
 }
 
@@ -126,15 +136,24 @@ pub fn find_replaced(before: &Value, after: &Value) -> BTreeSet<String> {
     let schedules = before["schedule"].as_array().into_iter().flatten();
     let schedules = schedules.zip(after["schedule"].as_array().into_iter().flatten());
     let storages = before["storages"].as_object().into_iter().flatten();
-    let storages = storages.filter_map(|(name, storage)| Some((storage, after["storages"].get(name)?)));
+    let storages =
+        storages.filter_map(|(name, storage)| Some((storage, after["storages"].get(name)?)));
 
-    let parts = schedules.chain(storages).chain([(&before["pitr"], &after["pitr"])]);
-    parts.flat_map(|(before, after)| &list_variables(before) - &list_variables(after)).collect()
+    let parts = schedules
+        .chain(storages)
+        .chain([(&before["pitr"], &after["pitr"])]);
+    parts
+        .flat_map(|(before, after)| &list_variables(before) - &list_variables(after))
+        .collect()
 }
 
 /// Returns the names of the variables in a value. Their defaults are left out, since they may be secret.
 fn list_variables(value: &Value) -> BTreeSet<String> {
     let text = value.to_string().replace("$$", "");
-    let read_name = |rest: &str| rest.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '_').collect();
+    let read_name = |rest: &str| {
+        rest.chars()
+            .take_while(|c| c.is_ascii_alphanumeric() || *c == '_')
+            .collect()
+    };
     text.split("${").skip(1).map(read_name).collect()
 }

@@ -106,15 +106,26 @@ impl RetainedBackupLine {
 impl StorageLine {
     /// Summarizes the backups on the storage `name`.
     pub fn new(name: &str, is_used: bool, retained: &[RetainedBackup]) -> Self {
-        let on_storage: Vec<&RetainedBackup> =
-            retained.iter().filter(|retained| retained.backup.storage == name).collect();
+        let on_storage: Vec<&RetainedBackup> = retained
+            .iter()
+            .filter(|retained| retained.backup.storage == name)
+            .collect();
         Self {
             name: name.to_owned(),
             is_used,
             backups: on_storage.len(),
-            kept_indefinitely: on_storage.iter().filter(|retained| retained.reason.needs_manual_deletion()).count(),
-            estimated_deletion: on_storage.iter().filter_map(|retained| retained.estimated_deletion).max(),
-            secrets: on_storage.iter().flat_map(|retained| retained.secrets.clone()).collect(),
+            kept_indefinitely: on_storage
+                .iter()
+                .filter(|retained| retained.reason.needs_manual_deletion())
+                .count(),
+            estimated_deletion: on_storage
+                .iter()
+                .filter_map(|retained| retained.estimated_deletion)
+                .max(),
+            secrets: on_storage
+                .iter()
+                .flat_map(|retained| retained.secrets.clone())
+                .collect(),
         }
     }
 
@@ -122,7 +133,11 @@ impl StorageLine {
     fn describe_remaining_backups(&self) -> String {
         let mut parts = Vec::new();
         if self.kept_indefinitely > 0 {
-            parts.push(pluralize(self.kept_indefinitely, "stays until you delete it", "stay until you delete them"));
+            parts.push(pluralize(
+                self.kept_indefinitely,
+                "stays until you delete it",
+                "stay until you delete them",
+            ));
         }
 
         let expiring = self.backups - self.kept_indefinitely;
@@ -135,7 +150,11 @@ impl StorageLine {
         }
 
         let backups = pluralize(self.backups, "backup needs it", "backups need it");
-        format!("{}: nothing writes there any more. {backups}: {}", self.name, parts.join(", "))
+        format!(
+            "{}: nothing writes there any more. {backups}: {}",
+            self.name,
+            parts.join(", ")
+        )
     }
 }
 
@@ -145,25 +164,51 @@ fn format_day(time: Timestamp) -> String {
 }
 
 fn describe_retention(retained: &RetainedBackup) -> String {
-    let schedule = retained.backup.schedule.as_deref().filter(|name| !name.is_empty()).unwrap_or("its schedule");
-    let description = match (retained.reason, retained.runs_left, retained.estimated_deletion) {
-        (RetentionReason::Retention, Some(0), _) => format!("retention of {schedule} deletes it now"),
+    let schedule = retained
+        .backup
+        .schedule
+        .as_deref()
+        .filter(|name| !name.is_empty())
+        .unwrap_or("its schedule");
+    let description = match (
+        retained.reason,
+        retained.runs_left,
+        retained.estimated_deletion,
+    ) {
+        (RetentionReason::Retention, Some(0), _) => {
+            format!("retention of {schedule} deletes it now")
+        }
         (RetentionReason::Retention, _, Some(time)) => {
             format!("about {}, by retention of {schedule}", format_day(time))
         }
         (RetentionReason::Retention, runs, None) => {
-            format!("{} of {schedule}", pluralize(runs.unwrap_or_default(), "more good backup", "more good backups"))
+            format!(
+                "{} of {schedule}",
+                pluralize(
+                    runs.unwrap_or_default(),
+                    "more good backup",
+                    "more good backups"
+                )
+            )
         }
         (RetentionReason::Unfinished, ..) => "not finished".to_owned(),
         (RetentionReason::Deleting, ..) => "being deleted; needs its storage for that".to_owned(),
         (RetentionReason::OnDemand, ..) => "you delete it: on-demand".to_owned(),
         (RetentionReason::Failed, ..) => "you delete it: failed".to_owned(),
-        (RetentionReason::ScheduleGone, ..) => format!("you delete it: {schedule} is no schedule any more"),
-        (RetentionReason::LegacyLabels, ..) => "you delete it: retention ignores its old labels".to_owned(),
+        (RetentionReason::ScheduleGone, ..) => {
+            format!("you delete it: {schedule} is no schedule any more")
+        }
+        (RetentionReason::LegacyLabels, ..) => {
+            "you delete it: retention ignores its old labels".to_owned()
+        }
         (RetentionReason::NoLimit, ..) => format!("you delete it: {schedule} keeps all"),
     };
     let keeps_data = retained.reason == RetentionReason::Retention && retained.leaves_data;
-    if keeps_data { format!("{description}; its data stays") } else { description }
+    if keeps_data {
+        format!("{description}; its data stays")
+    } else {
+        description
+    }
 }
 
 impl Report for BackupsReport {
@@ -185,14 +230,22 @@ impl Report for BackupsReport {
             writer.sentence(&storage.describe_remaining_backups());
         }
         let age = |line: &RetainedBackupLine| {
-            line.created.map(|time| format_duration(self.at.duration_since(time).as_secs()))
+            line.created
+                .map(|time| format_duration(self.at.duration_since(time).as_secs()))
         };
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
         let row = |line: &RetainedBackupLine| {
             let name = line.name.clone();
             let storage = line.storage.clone();
             let state = line.state.clone();
-            vec![name, storage, state, or_dash(age(line)), or_dash(line.bytes.map(format_size)), line.until.clone()]
+            vec![
+                name,
+                storage,
+                state,
+                or_dash(age(line)),
+                or_dash(line.bytes.map(format_size)),
+                line.until.clone(),
+            ]
         };
         if !self.backups.is_empty() {
             writer.table(&HEADERS, self.backups.iter().map(row));
@@ -214,7 +267,8 @@ mod tests {
     fn describes_how_long_each_backup_is_kept() {
         let describe = |kept, runs_left, about: Option<&str>, leaves_data| {
             let labels = json!({"percona.com/backup-ancestor": "1a2b3-daily"});
-            let backup = BackupObject::from_value(&json!({"metadata": {"name": "b", "labels": labels}}));
+            let backup =
+                BackupObject::from_value(&json!({"metadata": {"name": "b", "labels": labels}}));
             let about = about.map(|at| at.parse().unwrap());
             describe_retention(&RetainedBackup {
                 backup,
@@ -234,14 +288,29 @@ mod tests {
             describe(RetentionReason::Retention, Some(1), day, true),
             "about 2026-11-23, by retention of daily; its data stays"
         );
-        assert_eq!(describe(RetentionReason::Retention, Some(2), None, false), "2 more good backups of daily");
-        assert_eq!(describe(RetentionReason::Retention, Some(0), day, false), "retention of daily deletes it now");
+        assert_eq!(
+            describe(RetentionReason::Retention, Some(2), None, false),
+            "2 more good backups of daily"
+        );
+        assert_eq!(
+            describe(RetentionReason::Retention, Some(0), day, false),
+            "retention of daily deletes it now"
+        );
         assert_eq!(
             describe(RetentionReason::ScheduleGone, None, None, true),
             "you delete it: daily is no schedule any more"
         );
-        assert_eq!(describe(RetentionReason::NoLimit, None, None, false), "you delete it: daily keeps all");
-        assert_eq!(describe(RetentionReason::Deleting, None, None, false), "being deleted; needs its storage for that");
-        assert_eq!(describe(RetentionReason::Unfinished, None, None, false), "not finished");
+        assert_eq!(
+            describe(RetentionReason::NoLimit, None, None, false),
+            "you delete it: daily keeps all"
+        );
+        assert_eq!(
+            describe(RetentionReason::Deleting, None, None, false),
+            "being deleted; needs its storage for that"
+        );
+        assert_eq!(
+            describe(RetentionReason::Unfinished, None, None, false),
+            "not finished"
+        );
     }
 }

@@ -27,7 +27,10 @@ pub struct ClockReport {
 
 impl ClockReport {
     pub fn new(clock: &RiskClock, cluster: &str) -> Self {
-        Self { cluster: cluster.to_owned(), clock: clock.clone() }
+        Self {
+            cluster: cluster.to_owned(),
+            clock: clock.clone(),
+        }
     }
 }
 
@@ -56,8 +59,20 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
     entries.extend(describe_risk(clock).map(|text| ("at risk now", text)));
     entries.extend(describe_newest_backup(clock).map(|text| ("newest backup", text)));
     entries.push(("point in time", describe_pitr(clock)));
-    entries.extend(clock.schedules.iter().filter_map(describe_missed_runs).map(|text| ("missed", text)));
-    let next_run = |schedule: &ScheduleClock| Some(format!("`{}` {}", schedule.name, format_time(schedule.next?)));
+    entries.extend(
+        clock
+            .schedules
+            .iter()
+            .filter_map(describe_missed_runs)
+            .map(|text| ("missed", text)),
+    );
+    let next_run = |schedule: &ScheduleClock| {
+        Some(format!(
+            "`{}` {}",
+            schedule.name,
+            format_time(schedule.next?)
+        ))
+    };
     let next_runs: Vec<String> = clock.schedules.iter().filter_map(next_run).collect();
     if !next_runs.is_empty() {
         entries.push(("due next", next_runs.join(", ")));
@@ -66,45 +81,92 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
     if !clock.being_deleted.is_empty() {
         entries.push((
             "being deleted",
-            format!("{}: the data is lost once the storage answers", quote_names(&clock.being_deleted)),
+            format!(
+                "{}: the data is lost once the storage answers",
+                quote_names(&clock.being_deleted)
+            ),
         ));
     }
-    if clock.schedules.iter().any(|schedule| schedule.keeps.is_some()) {
+    if clock
+        .schedules
+        .iter()
+        .any(|schedule| schedule.keeps.is_some())
+    {
         let retention = "deletes nothing while backups fail";
         entries.push(("retention", retention.to_owned()));
     }
     entries.extend(describe_bucket_lifecycle(clock).map(|text| ("lifecycle", text)));
     entries.extend(describe_binlog_expiry(clock).map(|text| ("binlogs", text)));
     entries.extend(clock.unknown.iter().map(|text| ("not known", text.clone())));
-    entries.extend(clock.assumptions.iter().map(|text| ("assumed", text.clone())));
-    entries.into_iter().map(|(topic, text)| format!("{topic}: {text}")).collect()
+    entries.extend(
+        clock
+            .assumptions
+            .iter()
+            .map(|text| ("assumed", text.clone())),
+    );
+    entries
+        .into_iter()
+        .map(|(topic, text)| format!("{topic}: {text}"))
+        .collect()
 }
 
 /// Writes the clusters without a backup, the risk and deadline of the cluster with the least time, and every warning.
-pub(super) fn write_summary<'a>(writer: &mut TextWriter, clocks: impl IntoIterator<Item = &'a ClockReport>) {
+pub(super) fn write_summary<'a>(
+    writer: &mut TextWriter,
+    clocks: impl IntoIterator<Item = &'a ClockReport>,
+) {
     let clocks: Vec<&ClockReport> = clocks.into_iter().collect();
-    let lacks_backup = |report: &&ClockReport| report.clock.from != ClockFrom::Git && report.clock.restorable.is_none();
-    let unprotected: Vec<&str> =
-        clocks.iter().copied().filter(lacks_backup).map(|report| report.cluster.as_str()).collect();
+    let lacks_backup = |report: &&ClockReport| {
+        report.clock.from != ClockFrom::Git && report.clock.restorable.is_none()
+    };
+    let unprotected: Vec<&str> = clocks
+        .iter()
+        .copied()
+        .filter(lacks_backup)
+        .map(|report| report.cluster.as_str())
+        .collect();
     let lists_unprotected = clocks.len() > 1 && !unprotected.is_empty();
-    writer.rows("at risk", lists_unprotected.then(|| format!("{}: {NO_BACKUP}", unprotected.join(", "))));
+    writer.rows(
+        "at risk",
+        lists_unprotected.then(|| format!("{}: {NO_BACKUP}", unprotected.join(", "))),
+    );
 
-    let deadline =
-        |report: &&&ClockReport| report.clock.act_before.as_ref().map_or(Timestamp::MAX, |deadline| deadline.at);
+    let deadline = |report: &&&ClockReport| {
+        report
+            .clock
+            .act_before
+            .as_ref()
+            .map_or(Timestamp::MAX, |deadline| deadline.at)
+    };
     if let Some(most_urgent) = clocks.iter().min_by_key(deadline) {
-        let prefix = if clocks.len() > 1 { format!("{}: ", most_urgent.cluster) } else { String::new() };
-        let risk = describe_risk(&most_urgent.clock).filter(|_| !(lists_unprotected && lacks_backup(most_urgent)));
+        let prefix = if clocks.len() > 1 {
+            format!("{}: ", most_urgent.cluster)
+        } else {
+            String::new()
+        };
+        let risk = describe_risk(&most_urgent.clock)
+            .filter(|_| !(lists_unprotected && lacks_backup(most_urgent)));
         writer.rows("at risk", risk.map(|text| format!("{prefix}{text}")));
-        writer.rows("act by", describe_deadline(&most_urgent.clock).map(|text| format!("{prefix}{text}")));
+        writer.rows(
+            "act by",
+            describe_deadline(&most_urgent.clock).map(|text| format!("{prefix}{text}")),
+        );
     }
-    let warnings: BTreeSet<&String> = clocks.iter().flat_map(|report| &report.clock.warnings).collect();
+    let warnings: BTreeSet<&String> = clocks
+        .iter()
+        .flat_map(|report| &report.clock.warnings)
+        .collect();
     writer.repeat_label();
     writer.rows(WARNING, warnings);
 }
 
 fn describe_deadline(clock: &RiskClock) -> Option<String> {
     let deadline = clock.act_before.as_ref()?;
-    Some(format!("{}: {}", format_time(deadline.at), explain_deadline(deadline.reason, deadline.is_past)))
+    Some(format!(
+        "{}: {}",
+        format_time(deadline.at),
+        explain_deadline(deadline.reason, deadline.is_past)
+    ))
 }
 
 fn explain_deadline(reason: FirstLoss, is_past: bool) -> &'static str {
@@ -115,8 +177,12 @@ fn explain_deadline(reason: FirstLoss, is_past: bool) -> &'static str {
         (FirstLoss::BinlogsPurged, true) => {
             "nodes may have purged binlogs that no storage has: take a full backup, no point in between can be restored"
         }
-        (FirstLoss::NewestExpires, false) => "after that, the bucket's lifecycle rule deletes the newest good backup",
-        (FirstLoss::NewestExpires, true) => "the bucket's lifecycle rule may have deleted the newest good backup",
+        (FirstLoss::NewestExpires, false) => {
+            "after that, the bucket's lifecycle rule deletes the newest good backup"
+        }
+        (FirstLoss::NewestExpires, true) => {
+            "the bucket's lifecycle rule may have deleted the newest good backup"
+        }
     }
 }
 
@@ -129,29 +195,54 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
         return Some(NO_BACKUP.to_owned());
     };
     let describe_point = |point: &RestorePoint| {
-        let source = if point.by_binlogs { "binlogs after" } else { "end of" };
+        let source = if point.by_binlogs {
+            "binlogs after"
+        } else {
+            "end of"
+        };
         format!("{} ({source} `{}`)", format_time(point.at), point.backup)
     };
-    let risk =
-        format!("the changes of the last {}. You can restore to {}", format_duration(seconds), describe_point(point));
-    let Some(failed_storage) = &point.needs else { return Some(risk) };
+    let risk = format!(
+        "the changes of the last {}. You can restore to {}",
+        format_duration(seconds),
+        describe_point(point)
+    );
+    let Some(failed_storage) = &point.needs else {
+        return Some(risk);
+    };
     let fallback = clock.restorable_without_failed.as_ref();
-    let otherwise = fallback
-        .map_or_else(|| "nothing can be restored".to_owned(), |point| format!("only to {}", describe_point(point)));
-    Some(format!("{risk} once `{failed_storage}` is back. Until then {otherwise}"))
+    let otherwise = fallback.map_or_else(
+        || "nothing can be restored".to_owned(),
+        |point| format!("only to {}", describe_point(point)),
+    );
+    Some(format!(
+        "{risk} once `{failed_storage}` is back. Until then {otherwise}"
+    ))
 }
 
 /// Describes the newest backup, and the newest one outside the failed storage.
 fn describe_newest_backup(clock: &RiskClock) -> Option<String> {
     let describe_backup = |backup: &SuccessfulBackup| {
         let schedule = backup.schedule.as_deref().filter(|name| !name.is_empty());
-        let schedule = schedule.map(|name| format!("`{name}` ")).unwrap_or_default();
-        format!("{} ({schedule}on `{}`)", format_time(backup.at), backup.storage)
+        let schedule = schedule
+            .map(|name| format!("`{name}` "))
+            .unwrap_or_default();
+        format!(
+            "{} ({schedule}on `{}`)",
+            format_time(backup.at),
+            backup.storage
+        )
     };
     let newest = describe_backup(clock.newest_backup.as_ref()?);
-    let is_on_failed = clock.restorable.as_ref().is_some_and(|point| point.needs.is_some());
+    let is_on_failed = clock
+        .restorable
+        .as_ref()
+        .is_some_and(|point| point.needs.is_some());
     Some(match &clock.newest_elsewhere {
-        Some(other) => format!("{newest}; the newest on another storage {}", describe_backup(other)),
+        Some(other) => format!(
+            "{newest}; the newest on another storage {}",
+            describe_backup(other)
+        ),
         None if is_on_failed && clock.restorable_without_failed.is_none() => {
             format!("{newest}; none on another storage")
         }
@@ -161,13 +252,18 @@ fn describe_newest_backup(clock: &RiskClock) -> Option<String> {
 
 fn describe_pitr(clock: &RiskClock) -> String {
     let pitr = &clock.point_in_time;
-    let failed_storage_note =
-        pitr.failed_storage.as_ref().map(|name| format!(", into `{name}`, which failed")).unwrap_or_default();
+    let failed_storage_note = pitr
+        .failed_storage
+        .as_ref()
+        .map(|name| format!(", into `{name}`, which failed"))
+        .unwrap_or_default();
     let reach = match (pitr.state, pitr.until, &pitr.backup) {
         (PitrState::Off, ..) => "off".to_owned(),
         (PitrState::Until, Some(until), _) => format!("reaches to {}", format_time(until)),
         (PitrState::Gap, _, Some(backup)) => {
-            format!("binlogs after `{backup}` have a gap: it does not work until the next full backup")
+            format!(
+                "binlogs after `{backup}` have a gap: it does not work until the next full backup"
+            )
         }
         (PitrState::Unknown, ..) => "on; no Backup shows how far it reaches".to_owned(),
         _ => "on".to_owned(),
@@ -178,29 +274,56 @@ fn describe_pitr(clock: &RiskClock) -> String {
 fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
     let missed = schedule.missed.as_ref()?;
     let describe_runs = |count: u32, singular: &str, plural: &str, first: Option<Timestamp>| {
-        let since = first.map(|first| format!(" (first {})", format_time(first))).unwrap_or_default();
+        let since = first
+            .map(|first| format!(" (first {})", format_time(first)))
+            .unwrap_or_default();
         (count > 0).then(|| pluralize(count, singular, plural) + &since)
     };
-    let failed = describe_runs(missed.failed, "backup failed", "backups failed", missed.first_failed);
-    let not_started =
-        describe_runs(missed.without_backup, "run did not start", "runs did not start", missed.first_without);
+    let failed = describe_runs(
+        missed.failed,
+        "backup failed",
+        "backups failed",
+        missed.first_failed,
+    );
+    let not_started = describe_runs(
+        missed.without_backup,
+        "run did not start",
+        "runs did not start",
+        missed.first_without,
+    );
     let parts: Vec<String> = failed.into_iter().chain(not_started).collect();
     (!parts.is_empty()).then(|| format!("`{}`: {}", schedule.name, parts.join(", ")))
 }
 
 fn describe_bucket_lifecycle(clock: &RiskClock) -> Option<String> {
     let rule = clock.lifecycle.as_ref()?;
-    let newest = rule.newest.map(|time| format!(": the newest good backup not before {}", format_time(time)));
-    Some(format!("after {} days{}", rule.days, newest.unwrap_or_default()))
+    let newest = rule
+        .newest
+        .map(|time| format!(": the newest good backup not before {}", format_time(time)));
+    Some(format!(
+        "after {} days{}",
+        rule.days,
+        newest.unwrap_or_default()
+    ))
 }
 
 fn describe_binlog_expiry(clock: &RiskClock) -> Option<String> {
     let binlogs = clock.binlogs.as_ref()?;
-    let Some(kept) = binlogs.expiry.seconds.and_then(|seconds| i64::try_from(seconds).ok()).map(format_duration) else {
+    let Some(kept) = binlogs
+        .expiry
+        .seconds
+        .and_then(|seconds| i64::try_from(seconds).ok())
+        .map(format_duration)
+    else {
         return Some("the nodes never purge them by age".to_owned());
     };
-    let safe = binlogs.safe_until.map(|time| format!(", the ones that are needed until {}", format_time(time)));
-    Some(format!("the nodes keep them for {kept}{}", safe.unwrap_or_default()))
+    let safe = binlogs
+        .safe_until
+        .map(|time| format!(", the ones that are needed until {}", format_time(time)));
+    Some(format!(
+        "the nodes keep them for {kept}{}",
+        safe.unwrap_or_default()
+    ))
 }
 
 #[cfg(test)]

@@ -5,7 +5,13 @@
 /// Replaces unsafe characters, including line breaks, with escapes such as `\u{1b}`.
 pub fn escaped(text: &str) -> String {
     text.chars()
-        .map(|c| if is_unsafe(c) { c.escape_unicode().to_string().replace("\\u{a}", "\\n") } else { c.into() })
+        .map(|c| {
+            if is_unsafe(c) {
+                c.escape_unicode().to_string().replace("\\u{a}", "\\n")
+            } else {
+                c.into()
+            }
+        })
         .collect()
 }
 
@@ -15,13 +21,20 @@ pub(super) fn escaped_json(text: String) -> String {
     if !text.contains(needs_escape) {
         return text;
     }
-    let escape = |c: char| if needs_escape(c) { format!("\\u{:04x}", u32::from(c)) } else { c.into() };
+    let escape = |c: char| {
+        if needs_escape(c) {
+            format!("\\u{:04x}", u32::from(c))
+        } else {
+            c.into()
+        }
+    };
     text.chars().map(escape).collect()
 }
 
 /// Returns whether `c` is a control character, a line separator or a bidirectional mark.
 fn is_unsafe(c: char) -> bool {
-    c.is_control() || matches!(c, '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    c.is_control()
+        || matches!(c, '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 #[cfg(test)]
@@ -30,7 +43,13 @@ mod tests {
 
     #[test]
     fn escapes_control_characters_and_bidirectional_marks() {
-        assert_eq!(escaped("a\u{1b}[2J\nb\u{9b}\u{202e}ö💥"), "a\\u{1b}[2J\\nb\\u{9b}\\u{202e}ö💥");
-        assert_eq!(escaped_json("\"a\u{9b}\u{202e}\"\n".to_owned()), "\"a\\u009b\\u202e\"\n");
+        assert_eq!(
+            escaped("a\u{1b}[2J\nb\u{9b}\u{202e}ö💥"),
+            "a\\u{1b}[2J\\nb\\u{9b}\\u{202e}ö💥"
+        );
+        assert_eq!(
+            escaped_json("\"a\u{9b}\u{202e}\"\n".to_owned()),
+            "\"a\\u009b\\u202e\"\n"
+        );
     }
 }

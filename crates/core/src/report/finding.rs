@@ -28,18 +28,37 @@ pub struct FindingLine {
 const MAX_WARNINGS_PER_ID: usize = 6;
 const SAMPLE_SIZE: usize = 2;
 /// These warnings are never sampled, because each may name a cluster without working backups.
-const ALWAYS_LISTED: [&str; 3] = ["cluster-left-out", "kustomization-unreadable", "root-unbuildable"];
+const ALWAYS_LISTED: [&str; 3] = [
+    "cluster-left-out",
+    "kustomization-unreadable",
+    "root-unbuildable",
+];
 /// The level of a failed read. It appears only in text output.
 const UNREAD: &str = "unread";
 
 impl FindingLine {
     pub(super) fn read_error(fact: &str, hint: Option<&Hint>) -> Self {
-        Self { id: String::new(), level: UNREAD.to_owned(), message: fact.to_owned(), hint: hint.cloned() }
+        Self {
+            id: String::new(),
+            level: UNREAD.to_owned(),
+            message: fact.to_owned(),
+            hint: hint.cloned(),
+        }
     }
 
     pub fn new(finding: &Finding) -> Self {
-        let Finding { id, level, message: fact, hint } = finding.clone();
-        Self { id: id.to_owned(), level: level.as_str().to_owned(), message: fact, hint }
+        let Finding {
+            id,
+            level,
+            message: fact,
+            hint,
+        } = finding.clone();
+        Self {
+            id: id.to_owned(),
+            level: level.as_str().to_owned(),
+            message: fact,
+            hint,
+        }
     }
     fn label(&self) -> Label {
         match self.level.as_str() {
@@ -88,7 +107,10 @@ impl TextWriter {
             let separator = if finding.id.is_empty() { "" } else { ": " };
 
             self.repeat_label();
-            self.rows(finding.label(), [format!("{}{separator}{}", finding.id, finding.message)]);
+            self.rows(
+                finding.label(),
+                [format!("{}{separator}{}", finding.id, finding.message)],
+            );
             self.hint(INDENT, finding.hint.as_ref());
         }
     }
@@ -103,9 +125,15 @@ impl TextWriter {
         findings: impl IntoIterator<Item = (&'a str, FindingLine)>,
     ) {
         let mut merged = BTreeMap::new();
-        for (subject, finding) in findings.into_iter().filter(|(_, finding)| finding.level != "note") {
+        for (subject, finding) in findings
+            .into_iter()
+            .filter(|(_, finding)| finding.level != "note")
+        {
             let key = (finding.rank(), finding.id.clone(), finding.message.clone());
-            let shared = merged.entry(key).or_insert(SharedFinding { finding, subjects: Vec::new() });
+            let shared = merged.entry(key).or_insert(SharedFinding {
+                finding,
+                subjects: Vec::new(),
+            });
             if !subject.is_empty() {
                 shared.subjects.push(subject);
             }
@@ -117,11 +145,18 @@ impl TextWriter {
             let is_sampled = same_id.len() > MAX_WARNINGS_PER_ID
                 && first.level != "refuse"
                 && !ALWAYS_LISTED.contains(&first.id.as_str());
-            let (listed, omitted) = same_id.split_at(if is_sampled { SAMPLE_SIZE } else { same_id.len() });
+            let (listed, omitted) = same_id.split_at(if is_sampled {
+                SAMPLE_SIZE
+            } else {
+                same_id.len()
+            });
 
             self.findings(listed.iter().map(|shared| shared.to_line(subject_count)));
             if !omitted.is_empty() {
-                self.rows(WARNING, [format!("… and {} more like this: --details", omitted.len())]);
+                self.rows(
+                    WARNING,
+                    [format!("… and {} more like this: --details", omitted.len())],
+                );
             }
         }
     }

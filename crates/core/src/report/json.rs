@@ -27,12 +27,30 @@ struct FailureBody<'a> {
     hint: Option<&'a str>,
 }
 
-pub fn failure_json(kind: FailureKind, error: &str, causes: &[String], hint: Option<&str>) -> String {
-    to_document("Failure", &FailureBody { reason: kind.as_str(), exit_code: kind.exit_code(), error, causes, hint })
+pub fn failure_json(
+    kind: FailureKind,
+    error: &str,
+    causes: &[String],
+    hint: Option<&str>,
+) -> String {
+    to_document(
+        "Failure",
+        &FailureBody {
+            reason: kind.as_str(),
+            exit_code: kind.exit_code(),
+            error,
+            causes,
+            hint,
+        },
+    )
 }
 
 /// Returns pretty-printed JSON with a final line break.
 pub(super) fn to_document<T: Serialize>(kind: &str, body: &T) -> String {
-    let text = serde_json::to_string_pretty(&Envelope { version: VERSION, kind, body });
+    let text = serde_json::to_string_pretty(&Envelope {
+        version: VERSION,
+        kind,
+        body,
+    });
     escape::escaped_json(text.expect("reports have only string keys")) + "\n"
 }

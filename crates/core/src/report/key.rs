@@ -71,7 +71,11 @@ impl KeyCall {
             Ok(Err(code)) => ("refused", Some(code)),
             Err(why) => ("unknown", Some(why)),
         };
-        Self { operation, answer, why }
+        Self {
+            operation,
+            answer,
+            why,
+        }
     }
 
     fn describe(&self) -> String {
@@ -86,42 +90,79 @@ impl KeyCall {
 impl KeyReport {
     /// Returns whether the key works, or `None` if no call was refused but some had no clear response.
     pub fn verdict(places: &[KeyFolder]) -> Option<bool> {
-        let any_call_is =
-            |answer: &str| places.iter().flat_map(|folder| &folder.calls).any(|call| call.answer == answer);
-        if any_call_is("refused") { Some(false) } else { (!any_call_is("unknown")).then_some(true) }
+        let any_call_is = |answer: &str| {
+            places
+                .iter()
+                .flat_map(|folder| &folder.calls)
+                .any(|call| call.answer == answer)
+        };
+        if any_call_is("refused") {
+            Some(false)
+        } else {
+            (!any_call_is("unknown")).then_some(true)
+        }
     }
 
     /// Describes whether the key works, and if not, which call fails in which folders.
     fn describe_verdict(&self) -> String {
-        let Self { storage, file, places, .. } = self;
-        let calls = places.iter().flat_map(|folder| folder.calls.iter().map(|call| (call, folder.path.as_str())));
-        let deciding_answer = if self.works.is_none() { "unknown" } else { "refused" };
+        let Self {
+            storage,
+            file,
+            places,
+            ..
+        } = self;
+        let calls = places
+            .iter()
+            .flat_map(|folder| folder.calls.iter().map(|call| (call, folder.path.as_str())));
+        let deciding_answer = if self.works.is_none() {
+            "unknown"
+        } else {
+            "refused"
+        };
         let grouped = group_by_key(calls);
-        let Some((call, folders)) = grouped.iter().find(|(call, _)| call.answer == deciding_answer) else {
+        let Some((call, folders)) = grouped
+            .iter()
+            .find(|(call, _)| call.answer == deciding_answer)
+        else {
             let folders = pluralize(places.len(), "folder", "folders");
             return match self.operation {
-                "made" => format!("Made a key and wrote it to {file}. It works on {storage}, in {folders}"),
+                "made" => format!(
+                    "Made a key and wrote it to {file}. It works on {storage}, in {folders}"
+                ),
                 _ => format!("The key in {file} works on {storage}, in {folders}"),
             };
         };
-        let folders =
-            if folders.len() == places.len() && places.len() > 1 { "every folder" } else { &abbreviate_list(folders) };
+        let folders = if folders.len() == places.len() && places.len() > 1 {
+            "every folder"
+        } else {
+            &abbreviate_list(folders)
+        };
         let operation = call.operation;
         let why = call.why.as_deref().unwrap_or_default();
         match self.works {
             None => {
-                format!("Cannot tell if the key in {file} works on {storage}: {operation} in {folders} failed: {why}")
+                format!(
+                    "Cannot tell if the key in {file} works on {storage}: {operation} in {folders} failed: {why}"
+                )
             }
-            _ => format!("The key in {file} does not work on {storage}: {operation} is refused in {folders} ({why})"),
+            _ => format!(
+                "The key in {file} does not work on {storage}: {operation} is refused in {folders} ({why})"
+            ),
         }
     }
 
     fn describe_revocation(&self, with_details: bool) -> StyledText {
         let mut writer = TextWriter::default();
-        let outcome =
-            if self.operation == "revoked" { "Disabled the old key" } else { "The old key was disabled already" };
+        let outcome = if self.operation == "revoked" {
+            "Disabled the old key"
+        } else {
+            "The old key was disabled already"
+        };
         let clusters = pluralize(self.clusters.len(), "cluster", "clusters");
-        writer.sentence(&format!("{outcome}: {}. No Secret of {clusters} has it", self.storage));
+        writer.sentence(&format!(
+            "{outcome}: {}. No Secret of {clusters} has it",
+            self.storage
+        ));
         writer.rows(WARNING, &self.warnings);
         if with_details {
             writer.rows("read", [self.secrets.join(", ")]);
@@ -134,9 +175,20 @@ impl KeyReport {
         if self.deliveries.is_empty() {
             return;
         }
-        let is_in_git = self.deliveries.iter().any(|delivery| delivery.file.is_some());
-        let commit = if is_in_git { ", in the top folder of the repository, and commit the files" } else { "" };
-        let instruction = if self.next.is_some() { "First put" } else { "Put" };
+        let is_in_git = self
+            .deliveries
+            .iter()
+            .any(|delivery| delivery.file.is_some());
+        let commit = if is_in_git {
+            ", in the top folder of the repository, and commit the files"
+        } else {
+            ""
+        };
+        let instruction = if self.next.is_some() {
+            "First put"
+        } else {
+            "Put"
+        };
         writer.sentence(&format!("{instruction} it into its Secrets{commit}:"));
         let (listed, omitted) = self.deliveries.split_at(if with_details {
             self.deliveries.len()
@@ -145,7 +197,10 @@ impl KeyReport {
         });
         for delivery in listed {
             writer.sentence(&format!("  {}", delivery.summary()));
-            delivery.commands.iter().for_each(|command| writer.line(&format!("    {command}")));
+            delivery
+                .commands
+                .iter()
+                .for_each(|command| writer.line(&format!("    {command}")));
         }
         if !omitted.is_empty() {
             writer.line(&format!("  … and {} more: --details", omitted.len()));
@@ -170,27 +225,53 @@ impl Report for KeyReport {
             let note = "a key can do no more than the admin credentials that made it: use others, and another file";
             writer.rows("note", [note]);
         }
-        if self.places.iter().any(|folder| folder.is_wider == Some(true)) {
-            writer.rows("note", ["the key can also list names outside these folders"]);
+        if self
+            .places
+            .iter()
+            .any(|folder| folder.is_wider == Some(true))
+        {
+            writer.rows(
+                "note",
+                ["the key can also list names outside these folders"],
+            );
         }
-        let leftovers: Vec<&str> = self.places.iter().filter_map(|folder| folder.left.as_deref()).collect();
+        let leftovers: Vec<&str> = self
+            .places
+            .iter()
+            .filter_map(|folder| folder.left.as_deref())
+            .collect();
         if !leftovers.is_empty() {
             writer.rows(
                 WARNING,
-                [format!("the test could not remove what it wrote, delete it: {}", leftovers.join(", "))],
+                [format!(
+                    "the test could not remove what it wrote, delete it: {}",
+                    leftovers.join(", ")
+                )],
             );
         }
         if with_details {
-            writer.rows("clusters", [self.clusters.join(", ")].iter().filter(|names| !names.is_empty()));
+            writer.rows(
+                "clusters",
+                [self.clusters.join(", ")]
+                    .iter()
+                    .filter(|names| !names.is_empty()),
+            );
             // Folders with the same results share a table.
-            for ((calls, is_wider), folders) in
-                group_by_key(self.places.iter().map(|folder| ((&folder.calls, folder.is_wider), folder.path.as_str())))
-            {
+            for ((calls, is_wider), folders) in group_by_key(
+                self.places
+                    .iter()
+                    .map(|folder| ((&folder.calls, folder.is_wider), folder.path.as_str())),
+            ) {
                 writer.rows("folders", [folders.join(", ")]);
-                let scope_check =
-                    (is_wider == Some(false)).then_some(["ListObjectsV2 elsewhere", "refused, as it should be"]);
-                let rows = calls.iter().map(|call| vec![call.operation.to_owned(), call.describe()]);
-                writer.table(&HEADERS, rows.chain(scope_check.map(|row| row.map(str::to_owned).into())));
+                let scope_check = (is_wider == Some(false))
+                    .then_some(["ListObjectsV2 elsewhere", "refused, as it should be"]);
+                let rows = calls
+                    .iter()
+                    .map(|call| vec![call.operation.to_owned(), call.describe()]);
+                writer.table(
+                    &HEADERS,
+                    rows.chain(scope_check.map(|row| row.map(str::to_owned).into())),
+                );
             }
         }
         writer.rows(WARNING, &self.warnings);
@@ -208,7 +289,10 @@ mod tests {
     fn output(answers: &[[CallResult; 2]]) -> String {
         let folder = |(number, [list, put]): (usize, &[CallResult; 2])| KeyFolder {
             path: format!("b/c{number}"),
-            calls: vec![KeyCall::new("ListObjects", list.clone()), KeyCall::new("PutObject", put.clone())],
+            calls: vec![
+                KeyCall::new("ListObjects", list.clone()),
+                KeyCall::new("PutObject", put.clone()),
+            ],
             is_wider: None,
             left: None,
         };
@@ -226,7 +310,11 @@ mod tests {
             warnings: Vec::new(),
             next: None,
         };
-        report.text(false).split_whitespace().collect::<Vec<_>>().join(" ")
+        report
+            .text(false)
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     #[test]
@@ -235,13 +323,19 @@ mod tests {
         let refused = Ok(Err("AccessDenied".to_owned()));
         let timed_out = Err("late".to_owned());
         let good = [allowed.clone(), allowed.clone()];
-        assert_eq!(output(&[good.clone(), good.clone()]), "The key in new.env works on minio-a, in 2 folders");
+        assert_eq!(
+            output(&[good.clone(), good.clone()]),
+            "The key in new.env works on minio-a, in 2 folders"
+        );
         assert_eq!(
             output(&[good.clone(), [timed_out.clone(), refused.clone()]]),
             "The key in new.env does not work on minio-a: PutObject is refused in b/c1 (AccessDenied)"
         );
         assert_eq!(
-            output(&[[allowed.clone(), refused.clone()], [allowed.clone(), refused]]),
+            output(&[
+                [allowed.clone(), refused.clone()],
+                [allowed.clone(), refused]
+            ]),
             "The key in new.env does not work on minio-a: PutObject is refused in every folder (AccessDenied)"
         );
         assert_eq!(

@@ -7,7 +7,8 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 /// Matches a run of backticks that would need a longer fence than `MARKUP_BYTES` allows for.
-static LONG_BACKTICK_RUN: LazyLock<Regex> = LazyLock::new(|| Regex::new("`{65,}").expect("the pattern is constant"));
+static LONG_BACKTICK_RUN: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new("`{65,}").expect("the pattern is constant"));
 /// The bytes that are reserved in each part for the marker, the heading, the fences and the `details` element.
 pub(super) const MARKUP_BYTES: usize = 400;
 const MIN_COMMENT_BYTES: usize = 2_000;
@@ -15,7 +16,11 @@ const TRUNCATION_NOTICE: &str = "\nCut to fit.\n";
 
 /// Wraps `text` in a code fence that is longer than any run of backticks in it.
 pub(super) fn fenced(language: &str, text: &str) -> String {
-    let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or_default();
+    let longest = text
+        .split(|c| c != '`')
+        .map(str::len)
+        .max()
+        .unwrap_or_default();
     let fence = "`".repeat(longest.max(2) + 1);
     format!("{fence}{language}\n{}\n{fence}\n", text.trim_matches('\n'))
 }
@@ -23,16 +28,29 @@ pub(super) fn fenced(language: &str, text: &str) -> String {
 /// Returns a report in at most `limit` bytes, with a notice if it had to be truncated.
 pub(super) fn page(heading: &str, short: &str, details: &str, limit: usize) -> String {
     let mut parts = paginate(short, details, limit);
-    let notice = if parts.len() > 1 { TRUNCATION_NOTICE } else { "" };
+    let notice = if parts.len() > 1 {
+        TRUNCATION_NOTICE
+    } else {
+        ""
+    };
     format!("## {heading}\n\n{}{notice}", parts.swap_remove(0))
 }
 
 /// Splits a report into comments of at most `limit` bytes. An HTML comment marks each one, so a later run can update it.
-pub(super) fn comments(command: &str, heading: &str, short: &str, details: &str, limit: usize) -> Vec<String> {
+pub(super) fn comments(
+    command: &str,
+    heading: &str,
+    short: &str,
+    details: &str,
+    limit: usize,
+) -> Vec<String> {
     let parts = paginate(short, details, limit.max(MIN_COMMENT_BYTES));
     let total = parts.len();
     let comment = |(number, part): (usize, &String)| {
-        format!("<!-- leeward:{command} part={} of={total} -->\n## {heading}\n\n{part}", number + 1)
+        format!(
+            "<!-- leeward:{command} part={} of={total} -->\n## {heading}\n\n{part}",
+            number + 1
+        )
     };
     parts.iter().enumerate().map(comment).collect()
 }
@@ -40,13 +58,25 @@ pub(super) fn comments(command: &str, heading: &str, short: &str, details: &str,
 /// Returns Markdown parts of at most `limit` bytes. The short text takes up to half of the first one.
 fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
     let short_parts = split(short, limit / 2);
-    let first = fenced("text", &short_parts[0]) + if short_parts.len() > 1 { TRUNCATION_NOTICE } else { "" };
+    let first = fenced("text", &short_parts[0])
+        + if short_parts.len() > 1 {
+            TRUNCATION_NOTICE
+        } else {
+            ""
+        };
     if short == details {
         return vec![first];
     }
-    let collapse =
-        |part: &String| format!("<details><summary>Details</summary>\n\n{}\n</details>\n", fenced("text", part));
-    let mut parts: Vec<String> = split(details, limit.saturating_sub(first.len())).iter().map(collapse).collect();
+    let collapse = |part: &String| {
+        format!(
+            "<details><summary>Details</summary>\n\n{}\n</details>\n",
+            fenced("text", part)
+        )
+    };
+    let mut parts: Vec<String> = split(details, limit.saturating_sub(first.len()))
+        .iter()
+        .map(collapse)
+        .collect();
     parts[0].insert_str(0, &format!("{first}\n"));
     parts
 }
@@ -57,8 +87,15 @@ fn split(text: &str, limit: usize) -> Vec<String> {
     let mut parts = vec![String::new()];
     for line in LONG_BACKTICK_RUN.replace_all(text, "…").lines() {
         let end = line.floor_char_boundary(capacity.saturating_sub("…\n".len()));
-        let line = if end < line.len() { format!("{}…\n", &line[..end]) } else { format!("{line}\n") };
-        match parts.last_mut().filter(|part| part.is_empty() || part.len() + line.len() <= capacity) {
+        let line = if end < line.len() {
+            format!("{}…\n", &line[..end])
+        } else {
+            format!("{line}\n")
+        };
+        match parts
+            .last_mut()
+            .filter(|part| part.is_empty() || part.len() + line.len() <= capacity)
+        {
             Some(part) => part.push_str(&line),
             None => parts.push(line),
         }

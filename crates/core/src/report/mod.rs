@@ -33,13 +33,16 @@ pub use key::{KeyCall, KeyFolder, KeyReport};
 pub use overview::{Overview, OverviewError, render_overview};
 pub use phrases::abbreviate_list;
 pub use plan::{
-    BuildProof, ClusterReport, FileLine, PlanReport, ProposalLine, PullRequestResult, RefusalLine, changed_lines,
-    unified_diff,
+    BuildProof, ClusterReport, FileLine, PlanReport, ProposalLine, PullRequestResult, RefusalLine,
+    changed_lines, unified_diff,
 };
 pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::{ClusterFollowUp, FollowUp, pull_body, pull_title};
 pub use revision::RevisionLine;
-pub use status::{IncidentGitState, IncidentLine, LiveBackup, LiveLine, ProposedLine, PullRequestLine, StatusReport};
+pub use status::{
+    IncidentGitState, IncidentLine, LiveBackup, LiveLine, ProposedLine, PullRequestLine,
+    StatusReport,
+};
 pub use styled::{Style, StyledText};
 pub use verdict::{BackupLine, ClusterLine, VerdictReport, parse_verdict};
 pub use withdrawal::{RemoteLine, Removal, WithdrawalReport};
@@ -67,11 +70,22 @@ pub trait Report: Serialize + Sized {
     }
 
     fn markdown(&self, max_bytes: usize) -> String {
-        markdown::page(&self.heading(), &self.text(false), &self.text(true), max_bytes)
+        markdown::page(
+            &self.heading(),
+            &self.text(false),
+            &self.text(true),
+            max_bytes,
+        )
     }
 
     /// Returns the report as pull request comments of at most `max_bytes` each, marked with the name of `command`.
     fn comments(&self, command: &str, max_bytes: usize) -> Vec<String> {
-        markdown::comments(command, &self.heading(), &self.text(false), &self.text(true), max_bytes)
+        markdown::comments(
+            command,
+            &self.heading(),
+            &self.text(false),
+            &self.text(true),
+            max_bytes,
+        )
     }
 }

@@ -31,8 +31,13 @@ pub(super) struct Next {
 }
 
 #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
-pub(super) fn serialize<S: Serializer>(next: &Option<Hint>, serializer: S) -> Result<S::Ok, S::Error> {
-    let next = next.clone().map(|hint| hint.redacted(redact::url_credentials));
+pub(super) fn serialize<S: Serializer>(
+    next: &Option<Hint>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let next = next
+        .clone()
+        .map(|hint| hint.redacted(redact::url_credentials));
     let next_step = match &next {
         Some(Hint::Command(command)) => describe(command),
         _ => None,
@@ -41,7 +46,9 @@ pub(super) fn serialize<S: Serializer>(next: &Option<Hint>, serializer: S) -> Re
     Next { next, next_step }.serialize(serializer)
 }
 
-pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Hint>, D::Error> {
+pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<Hint>, D::Error> {
     Next::deserialize(deserializer).map(|fields| fields.next)
 }
 
@@ -69,7 +76,9 @@ mod tests {
     #[test]
     fn describes_both_commands_of_a_pipe() {
         let logs = SuggestedCommand::kubectl("logs").operand(placeholder("POD"));
-        let command = SuggestedCommand::leeward(Subcommand::Diagnose).flag("--log", "-").piped_from(logs);
+        let command = SuggestedCommand::leeward(Subcommand::Diagnose)
+            .flag("--log", "-")
+            .piped_from(logs);
 
         let expected = json!({
             "next": "kubectl logs POD | leeward diagnose --log -",
@@ -87,16 +96,22 @@ mod tests {
     fn does_not_describe_a_command_with_unknown_effects() {
         let reset = SuggestedCommand::git("reset").switch("--hard");
 
-        assert_eq!(to_json(reset), json!({"next": "git reset --hard", "next_step": null}));
+        assert_eq!(
+            to_json(reset),
+            json!({"next": "git reset --hard", "next_step": null})
+        );
     }
 
     #[test]
     fn replaces_a_secret_with_a_placeholder() {
-        let command =
-            SuggestedCommand::leeward(Subcommand::Plan).flag("--endpoint", "https://admin:hunter22@s3.example");
+        let command = SuggestedCommand::leeward(Subcommand::Plan)
+            .flag("--endpoint", "https://admin:hunter22@s3.example");
 
         let fields = to_json(command);
         assert!(!fields.to_string().contains("hunter22"), "{fields}");
-        assert_eq!(fields["next_step"]["placeholders"], json!([fields["next_step"]["args"][3]]));
+        assert_eq!(
+            fields["next_step"]["placeholders"],
+            json!([fields["next_step"]["args"][3]])
+        );
     }
 }

@@ -33,14 +33,24 @@ pub fn render_overview(report: &Overview) -> String {
         let clusters = match (report.clusters, report.storages.as_slice()) {
             (0, _) if !report.unmanaged.is_empty() => String::new(),
             (0, _) => "No cluster was found.".to_owned(),
-            (count, []) => format!("{}.", pluralize(count, "cluster has no backups", "clusters have no backups")),
+            (count, []) => format!(
+                "{}.",
+                pluralize(count, "cluster has no backups", "clusters have no backups")
+            ),
             (count, storages) => {
-                format!("{} to {}.", pluralize(count, "cluster backs up", "clusters back up"), quote_names(storages))
+                format!(
+                    "{} to {}.",
+                    pluralize(count, "cluster backs up", "clusters back up"),
+                    quote_names(storages)
+                )
             }
         };
         writer.sentence(&format!("No open incident. {clusters}"));
     }
-    report.expiring_keys.iter().for_each(|message| writer.sentence(&format!("warning: {message}")));
+    report
+        .expiring_keys
+        .iter()
+        .for_each(|message| writer.sentence(&format!("warning: {message}")));
     for cluster in &report.unmanaged {
         writer.sentence(&format!("leeward cannot change {cluster}."));
     }
@@ -49,6 +59,9 @@ pub fn render_overview(report: &Overview) -> String {
         writer.hint(0, hint.as_ref());
     }
     writer.line("Do backups fail? Find the cause:");
-    report.next.iter().for_each(|command| writer.line(&format!("  {command}")));
+    report
+        .next
+        .iter()
+        .for_each(|command| writer.line(&format!("  {command}")));
     writer.finish().to_string()
 }

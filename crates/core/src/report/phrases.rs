@@ -6,8 +6,15 @@ use std::fmt::Display;
 const MAX_NAMES: usize = 4;
 
 /// Returns, for example, `1 backup failed` or `2 backups failed`.
-pub(super) fn pluralize(count: impl Copy + Display + From<u8> + PartialEq, singular: &str, plural: &str) -> String {
-    format!("{count} {}", if count == 1.into() { singular } else { plural })
+pub(super) fn pluralize(
+    count: impl Copy + Display + From<u8> + PartialEq,
+    singular: &str,
+    plural: &str,
+) -> String {
+    format!(
+        "{count} {}",
+        if count == 1.into() { singular } else { plural }
+    )
 }
 
 /// Returns the names in backticks, separated by commas.
@@ -17,14 +24,28 @@ pub(super) fn quote_names(names: &[String]) -> String {
 
 /// Joins names with commas, and shortens a long list to `a, b, c … and 5 more`.
 pub fn abbreviate_list(names: &[impl AsRef<str>]) -> String {
-    let (listed, omitted) = names.split_at(if names.len() > MAX_NAMES { MAX_NAMES - 1 } else { names.len() });
-    let listed = listed.iter().map(AsRef::as_ref).collect::<Vec<&str>>().join(", ");
+    let (listed, omitted) = names.split_at(if names.len() > MAX_NAMES {
+        MAX_NAMES - 1
+    } else {
+        names.len()
+    });
+    let listed = listed
+        .iter()
+        .map(AsRef::as_ref)
+        .collect::<Vec<&str>>()
+        .join(", ");
 
-    if omitted.is_empty() { listed } else { format!("{listed} … and {} more", omitted.len()) }
+    if omitted.is_empty() {
+        listed
+    } else {
+        format!("{listed} … and {} more", omitted.len())
+    }
 }
 
 /// Groups values by their keys, in the order in which the keys first appear.
-pub(super) fn group_by_key<K: PartialEq, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
+pub(super) fn group_by_key<K: PartialEq, V>(
+    pairs: impl IntoIterator<Item = (K, V)>,
+) -> Vec<(K, Vec<V>)> {
     let mut groups: Vec<(K, Vec<V>)> = Vec::new();
     for (key, value) in pairs {
         match groups.iter_mut().find(|(existing, _)| *existing == key) {

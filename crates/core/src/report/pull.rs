@@ -14,10 +14,17 @@ pub fn pull_title(report: &PlanReport) -> String {
         [only] => only.cluster.clone(),
         several => format!("{} clusters", several.len()),
     };
-    let to = if report.target.is_empty() { String::new() } else { format!(" to {}", report.target) };
+    let to = if report.target.is_empty() {
+        String::new()
+    } else {
+        format!(" to {}", report.target)
+    };
     let action = report.action.as_str();
     let from = &report.storage;
-    escaped(&format!("backup: {action} of {clusters} from {from}{to}, stage {}", report.stage.as_str()))
+    escaped(&format!(
+        "backup: {action} of {clusters} from {from}{to}, stage {}",
+        report.stage.as_str()
+    ))
 }
 
 /// Returns the body in at most `max_bytes`. If it is too long, the diffs of the objects are dropped first.
@@ -39,14 +46,19 @@ pub fn pull_body(
         preview
     });
     let text = |report: &PlanReport, with_details: bool| {
-        let live = preview.as_ref().map(|preview| format!("\nlive cluster: {}", preview.text(with_details)));
+        let live = preview
+            .as_ref()
+            .map(|preview| format!("\nlive cluster: {}", preview.text(with_details)));
         report.text(with_details) + &live.unwrap_or_default()
     };
     let short = text(&report, false);
     let closing_sections = follow_up.to_markdown(&report);
     let max_bytes = max_bytes.saturating_sub(closing_sections.len());
     if short.len() + text(&report, true).len() + markdown::MARKUP_BYTES > max_bytes {
-        report.clusters.iter_mut().for_each(|cluster| cluster.diff.clear());
+        report
+            .clusters
+            .iter_mut()
+            .for_each(|cluster| cluster.diff.clear());
     }
     markdown::page(&report.heading(), &short, &text(&report, true), max_bytes) + &closing_sections
 }

@@ -23,7 +23,9 @@ pub struct StyledText {
 
 impl StyledText {
     pub fn plain(text: String) -> Self {
-        Self { spans: vec![(Style::Plain, text)] }
+        Self {
+            spans: vec![(Style::Plain, text)],
+        }
     }
 
     pub fn push(&mut self, style: Style, text: &str) {
@@ -35,7 +37,9 @@ impl StyledText {
     }
 
     pub fn spans(&self) -> impl Iterator<Item = (Style, &str)> {
-        self.spans.iter().map(|(style, text)| (*style, text.as_str()))
+        self.spans
+            .iter()
+            .map(|(style, text)| (*style, text.as_str()))
     }
 
     /// Applies `redact` to the text. Drops the styles if a secret reaches across spans.
@@ -45,12 +49,17 @@ impl StyledText {
             *text = redact(text);
         }
 
-        if self.to_string() == redacted { self } else { Self::plain(redacted) }
+        if self.to_string() == redacted {
+            self
+        } else {
+            Self::plain(redacted)
+        }
     }
 }
 
 impl fmt::Display for StyledText {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.spans().try_for_each(|(_, text)| formatter.write_str(text))
+        self.spans()
+            .try_for_each(|(_, text)| formatter.write_str(text))
     }
 }

@@ -52,7 +52,11 @@ impl Report for WithdrawalReport {
     const KIND: &'static str = "Withdrawal";
 
     fn heading(&self) -> String {
-        format!("Withdrawn: incident {}, stage {}", self.incident, self.stage.as_str())
+        format!(
+            "Withdrawn: incident {}, stage {}",
+            self.incident,
+            self.stage.as_str()
+        )
     }
 
     fn styled_text(&self, _with_details: bool) -> StyledText {
@@ -60,21 +64,35 @@ impl Report for WithdrawalReport {
         let locations_with = |wanted: Removal| {
             let local_branch = (self.local == wanted).then(|| "here".to_owned());
             let remote = self.remote.iter().filter(|remote| remote.branch == wanted);
-            local_branch.into_iter().chain(remote.map(|remote| format!("on {}", remote.name))).collect::<Vec<_>>()
+            local_branch
+                .into_iter()
+                .chain(remote.map(|remote| format!("on {}", remote.name)))
+                .collect::<Vec<_>>()
         };
         // Many forges close a pull request themselves when its branch is deleted.
-        let is_closed =
-            |pull: &&PullRequestResult| pull.state == "closed" && (self.commit.is_some() || pull.operation == "closed");
+        let is_closed = |pull: &&PullRequestResult| {
+            pull.state == "closed" && (self.commit.is_some() || pull.operation == "closed")
+        };
         let closed = self.pull_request.as_ref().filter(is_closed);
         match &self.commit {
             Some(commit) => {
                 let locations = locations_with(Removal::Removed).join(" and ");
-                writer.line(&format!("removed   {} {locations}, was {}", self.branch, abbreviate_commit(commit)));
+                writer.line(&format!(
+                    "removed   {} {locations}, was {}",
+                    self.branch,
+                    abbreviate_commit(commit)
+                ));
             }
             None if closed.is_none() => {
                 let locations = locations_with(Removal::Absent).join(" or ");
-                writer.line(&format!("nothing to withdraw: no open proposal on {} {locations}", self.branch));
-                writer.rows("open", (!self.open.is_empty()).then(|| abbreviate_list(&self.open)));
+                writer.line(&format!(
+                    "nothing to withdraw: no open proposal on {} {locations}",
+                    self.branch
+                ));
+                writer.rows(
+                    "open",
+                    (!self.open.is_empty()).then(|| abbreviate_list(&self.open)),
+                );
             }
             None => {}
         }
@@ -92,7 +110,12 @@ mod tests {
 
     #[test]
     fn says_where_the_branch_was_and_where_it_was_not() {
-        let remote = |branch| Some(RemoteLine { name: "origin".to_owned(), branch });
+        let remote = |branch| {
+            Some(RemoteLine {
+                name: "origin".to_owned(),
+                branch,
+            })
+        };
         let report = |commit: Option<&str>, local, remote| WithdrawalReport {
             incident: "a-1122".to_owned(),
             stage: Stage::Protect,

@@ -20,8 +20,14 @@ pub(super) const WIDTH: usize = 100;
 /// The column at which the text of a row starts.
 pub(super) const INDENT: usize = 12;
 
-pub(super) const WARNING: Label = Label { text: "warning", style: Style::Warning };
-pub(super) const REFUSED: Label = Label { text: "refused", style: Style::Error };
+pub(super) const WARNING: Label = Label {
+    text: "warning",
+    style: Style::Warning,
+};
+pub(super) const REFUSED: Label = Label {
+    text: "refused",
+    style: Style::Error,
+};
 
 /// The word in front of a row. A string converts into a plain label.
 #[derive(Clone, Copy, PartialEq)]
@@ -32,7 +38,10 @@ pub(super) struct Label {
 
 impl From<&'static str> for Label {
     fn from(text: &'static str) -> Self {
-        Self { text, style: Style::Plain }
+        Self {
+            text,
+            style: Style::Plain,
+        }
     }
 }
 
@@ -71,7 +80,11 @@ impl TextWriter {
     }
 
     /// Writes each text as a wrapped row.
-    pub(super) fn rows(&mut self, label: impl Into<Label> + Copy, texts: impl IntoIterator<Item = impl AsRef<str>>) {
+    pub(super) fn rows(
+        &mut self,
+        label: impl Into<Label> + Copy,
+        texts: impl IntoIterator<Item = impl AsRef<str>>,
+    ) {
         for text in texts {
             self.unwrapped_rows(label, wrapped(text.as_ref(), WIDTH - INDENT));
         }
@@ -89,7 +102,11 @@ impl TextWriter {
 
     pub(super) fn styled_row(&mut self, label: impl Into<Label>, style: Style, line: &str) {
         let label = label.into();
-        let prefix = if self.previous_label == Some(label) { String::new() } else { format!("  {}", label.text) };
+        let prefix = if self.previous_label == Some(label) {
+            String::new()
+        } else {
+            format!("  {}", label.text)
+        };
         let padding = " ".repeat(INDENT.saturating_sub(prefix.len()).max(1));
 
         self.output.push(label.style, &prefix);
@@ -114,18 +131,31 @@ impl TextWriter {
     pub(super) fn table(&mut self, headers: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
         let header_row = headers.iter().map(ToString::to_string).collect();
         let rows: Vec<Vec<String>> = std::iter::once(header_row).chain(rows).collect();
-        let column_width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default();
+        let column_width = |column: usize| {
+            rows.iter()
+                .map(|row| row[column].chars().count())
+                .max()
+                .unwrap_or_default()
+        };
         let widths: Vec<usize> = (0..headers.len()).map(column_width).collect();
 
         for row in &rows {
-            let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
+            let cells = row
+                .iter()
+                .zip(&widths)
+                .map(|(cell, width)| format!("{cell:<width$}"));
             self.line(&cells.collect::<Vec<_>>().join("  "));
         }
     }
 
     /// Writes pairs of a name and a message. Names with the same message share a line.
-    pub(super) fn grouped_messages(&mut self, messages: impl IntoIterator<Item = (String, String)>) {
-        for (message, names) in group_by_key(messages.into_iter().map(|(name, message)| (message, name))) {
+    pub(super) fn grouped_messages(
+        &mut self,
+        messages: impl IntoIterator<Item = (String, String)>,
+    ) {
+        for (message, names) in
+            group_by_key(messages.into_iter().map(|(name, message)| (message, name)))
+        {
             if !message.is_empty() {
                 self.sentence(&format!("  {}: {message}", abbreviate_list(&names)));
             }
@@ -134,15 +164,19 @@ impl TextWriter {
 
     /// Writes `Next:` with the commands, on the same line if there is only one and it fits.
     pub(super) fn next_commands<'a>(&mut self, commands: impl IntoIterator<Item = &'a Hint>) {
-        let commands: Vec<String> =
-            commands.into_iter().map(|hint| hint.clone().redacted(redact::url_credentials).to_string()).collect();
+        let commands: Vec<String> = commands
+            .into_iter()
+            .map(|hint| hint.clone().redacted(redact::url_credentials).to_string())
+            .collect();
         if commands.is_empty() {
             return;
         }
 
         self.output.push(Style::Hint, "Next");
         match commands.as_slice() {
-            [only] if only.chars().count() + "Next: ".len() <= WIDTH => self.line(&format!(": {only}")),
+            [only] if only.chars().count() + "Next: ".len() <= WIDTH => {
+                self.line(&format!(": {only}"))
+            }
             _ => {
                 self.line(":");
                 for command in &commands {
@@ -166,7 +200,9 @@ pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in content.split(' ') {
         match lines.last_mut() {
-            Some(line) if line.chars().count() + 1 + word.chars().count() <= width => line.extend([" ", word]),
+            Some(line) if line.chars().count() + 1 + word.chars().count() <= width => {
+                line.extend([" ", word])
+            }
             _ => lines.push(format!("{indent}{word}")),
         }
     }

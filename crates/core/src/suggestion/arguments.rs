@@ -13,7 +13,10 @@ pub struct ArgumentValue {
 
 /// Returns a value that the user has to fill in, such as `NAME` or `https://HOST:PORT`.
 pub fn placeholder(text: impl Into<String>) -> ArgumentValue {
-    ArgumentValue { text: text.into(), is_placeholder: true }
+    ArgumentValue {
+        text: text.into(),
+        is_placeholder: true,
+    }
 }
 
 impl ArgumentValue {
@@ -36,7 +39,10 @@ impl ArgumentValue {
 
 impl<T: fmt::Display> From<T> for ArgumentValue {
     fn from(value: T) -> Self {
-        Self { text: value.to_string(), is_placeholder: false }
+        Self {
+            text: value.to_string(),
+            is_placeholder: false,
+        }
     }
 }
 
@@ -108,7 +114,11 @@ impl Arguments {
 
     /// Removes the flags with these names, together with their values.
     pub fn without(mut self, names: &[&str]) -> Self {
-        self.0.retain(|argument| argument.flag_name().is_none_or(|name| !names.contains(&name)));
+        self.0.retain(|argument| {
+            argument
+                .flag_name()
+                .is_none_or(|name| !names.contains(&name))
+        });
         self
     }
 
@@ -140,7 +150,9 @@ impl Arguments {
 
     pub(super) fn placeholders(&self) -> impl Iterator<Item = String> {
         let values = self.0.iter().filter_map(Argument::value);
-        values.filter(|value| value.is_placeholder).map(|value| value.text.clone())
+        values
+            .filter(|value| value.is_placeholder)
+            .map(|value| value.text.clone())
     }
 
     /// Applies `redact` to each value. A value that changes becomes a placeholder.

@@ -57,8 +57,13 @@ impl Subcommand {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Program {
     Leeward(Subcommand),
-    Git { subcommand: &'static str, repo: Option<PathBuf> },
-    Kubectl { subcommand: &'static str },
+    Git {
+        subcommand: &'static str,
+        repo: Option<PathBuf>,
+    },
+    Kubectl {
+        subcommand: &'static str,
+    },
     Other(&'static str),
 }
 
@@ -73,7 +78,11 @@ pub struct SuggestedCommand {
 
 impl SuggestedCommand {
     fn new(program: Program) -> Self {
-        Self { program, arguments: Arguments::new(), input: None }
+        Self {
+            program,
+            arguments: Arguments::new(),
+            input: None,
+        }
     }
 
     pub fn leeward(subcommand: Subcommand) -> Self {
@@ -82,7 +91,10 @@ impl SuggestedCommand {
 
     /// Returns a `git` command that has to run in the user's repository.
     pub fn git(subcommand: &'static str) -> Self {
-        Self::new(Program::Git { subcommand, repo: None })
+        Self::new(Program::Git {
+            subcommand,
+            repo: None,
+        })
     }
 
     pub fn kubectl(subcommand: &'static str) -> Self {
@@ -144,7 +156,9 @@ impl SuggestedCommand {
                     self = self.optional_flag("--base", base);
                 }
             }
-            Program::Git { repo: repo @ None, .. } => *repo = path.map(Path::to_owned),
+            Program::Git {
+                repo: repo @ None, ..
+            } => *repo = path.map(Path::to_owned),
             Program::Git { .. } | Program::Kubectl { .. } | Program::Other(_) => {}
         }
 
@@ -157,7 +171,8 @@ impl SuggestedCommand {
 
         matches!(
             self.program,
-            Program::Git { .. } | Program::Leeward(Key | Plan | Preview | Propose | Status | Verify | Withdraw)
+            Program::Git { .. }
+                | Program::Leeward(Key | Plan | Preview | Propose | Status | Verify | Withdraw)
         )
     }
 
@@ -165,9 +180,20 @@ impl SuggestedCommand {
     pub fn args(&self) -> Vec<String> {
         let mut args: Vec<String> = match &self.program {
             Program::Leeward(subcommand) => vec!["leeward".into(), subcommand.name().into()],
-            Program::Git { subcommand, repo: None } => vec!["git".into(), (*subcommand).into()],
-            Program::Git { subcommand, repo: Some(repo) } => {
-                vec!["git".into(), "-C".into(), repo.display().to_string(), (*subcommand).into()]
+            Program::Git {
+                subcommand,
+                repo: None,
+            } => vec!["git".into(), (*subcommand).into()],
+            Program::Git {
+                subcommand,
+                repo: Some(repo),
+            } => {
+                vec![
+                    "git".into(),
+                    "-C".into(),
+                    repo.display().to_string(),
+                    (*subcommand).into(),
+                ]
             }
             Program::Kubectl { subcommand } => vec!["kubectl".into(), (*subcommand).into()],
             Program::Other(name) => vec![(*name).into()],

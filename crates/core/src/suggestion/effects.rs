@@ -48,7 +48,11 @@ fn unconditional_writes(subcommand: Subcommand) -> &'static [Writes] {
 /// Returns the flags that add effects to a subcommand.
 pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'static [Writes])] {
     match subcommand {
-        Subcommand::Diagnose => &[("--save", &[Files]), ("--write-probe", &[Storage]), ("--as-target", &[Storage])],
+        Subcommand::Diagnose => &[
+            ("--save", &[Files]),
+            ("--write-probe", &[Storage]),
+            ("--as-target", &[Storage]),
+        ],
         Subcommand::Plan => &[("--out", &[Files])],
         Subcommand::Preview => &[
             ("--comment", &[PullRequest]),
@@ -104,8 +108,16 @@ impl SuggestedCommand {
                     }
                 }
             }
-            Program::Git { subcommand: "push", .. } => writes.extend([Remote]),
-            Program::Git { subcommand: "log" | "show", .. } | Program::Kubectl { subcommand: "get" | "logs" } => {}
+            Program::Git {
+                subcommand: "push", ..
+            } => writes.extend([Remote]),
+            Program::Git {
+                subcommand: "log" | "show",
+                ..
+            }
+            | Program::Kubectl {
+                subcommand: "get" | "logs",
+            } => {}
             Program::Git { .. } | Program::Kubectl { .. } | Program::Other(_) => return None,
         }
 

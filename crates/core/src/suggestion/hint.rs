@@ -37,10 +37,13 @@ impl Hint {
     #[must_use]
     pub fn in_repository(self, path: &Path, base: Option<&str>) -> Self {
         match self {
-            Self::Command(command) if command.requires_repository() => command.in_repository(path, base).into(),
-            Self::RepositoryScript(script) if path != Path::new(".") => {
-                Self::Advice(format!("cd {} && {script}", quoted(&path.to_string_lossy())))
+            Self::Command(command) if command.requires_repository() => {
+                command.in_repository(path, base).into()
             }
+            Self::RepositoryScript(script) if path != Path::new(".") => Self::Advice(format!(
+                "cd {} && {script}",
+                quoted(&path.to_string_lossy())
+            )),
             other => other,
         }
     }
@@ -48,7 +51,11 @@ impl Hint {
     /// Returns the free text and the argument values of the hint, for masking them in place.
     pub fn texts_mut(&mut self) -> Vec<&mut String> {
         match self {
-            Self::Command(command) => command.values_mut().into_iter().map(ArgumentValue::text_mut).collect(),
+            Self::Command(command) => command
+                .values_mut()
+                .into_iter()
+                .map(ArgumentValue::text_mut)
+                .collect(),
             Self::Flags(flags) => flags.values_mut().map(ArgumentValue::text_mut).collect(),
             Self::RepositoryScript(text) | Self::Advice(text) => vec![text],
         }
@@ -58,7 +65,10 @@ impl Hint {
     #[must_use]
     pub fn redacted(mut self, redact: impl Fn(&str) -> String) -> Self {
         match &mut self {
-            Self::Command(command) => command.values_mut().into_iter().for_each(|value| value.redact(&redact)),
+            Self::Command(command) => command
+                .values_mut()
+                .into_iter()
+                .for_each(|value| value.redact(&redact)),
             Self::Flags(flags) => flags.redact(&redact),
             Self::RepositoryScript(text) | Self::Advice(text) => *text = redact(text),
         }

@@ -16,21 +16,43 @@ fn quotes_only_words_that_need_it() {
 
 #[test]
 fn a_shell_reads_the_same_arguments_from_the_line() {
-    let values = ["it's | down", "$(echo x) `echo y`", "", "a\nb", "*", "~", "\\", "\"ä\" #"];
+    let values = [
+        "it's | down",
+        "$(echo x) `echo y`",
+        "",
+        "a\nb",
+        "*",
+        "~",
+        "\\",
+        "\"ä\" #",
+    ];
     let mut command = SuggestedCommand::program("printf").operand("%s\\0");
     for value in values {
         command = command.operand(value);
     }
 
-    let output = std::process::Command::new("sh").arg("-c").arg(command.to_string()).output().unwrap();
+    let output = std::process::Command::new("sh")
+        .arg("-c")
+        .arg(command.to_string())
+        .output()
+        .unwrap();
 
-    assert_eq!(String::from_utf8(output.stdout).unwrap(), values.join("\0") + "\0");
+    assert_eq!(
+        String::from_utf8(output.stdout).unwrap(),
+        values.join("\0") + "\0"
+    );
 }
 
 #[test]
 fn effects_depend_on_the_subcommand_and_its_flags() {
-    let writes =
-        |subcommand, flag| Vec::from_iter(SuggestedCommand::leeward(subcommand).switch(flag).writes().unwrap());
+    let writes = |subcommand, flag| {
+        Vec::from_iter(
+            SuggestedCommand::leeward(subcommand)
+                .switch(flag)
+                .writes()
+                .unwrap(),
+        )
+    };
 
     assert_eq!(writes(Diagnose, "--as-target"), [Storage]);
     assert_eq!(writes(Key, "--revoke"), [Files, Storage]);
@@ -41,9 +63,14 @@ fn effects_depend_on_the_subcommand_and_its_flags() {
 
 #[test]
 fn a_value_is_never_taken_for_a_flag_or_a_placeholder() {
-    let command = SuggestedCommand::leeward(Plan).flag("--reason", "--out").flag("--storage", "NAME");
+    let command = SuggestedCommand::leeward(Plan)
+        .flag("--reason", "--out")
+        .flag("--storage", "NAME");
 
-    assert_eq!(command.to_string(), "leeward plan --reason=--out --storage NAME");
+    assert_eq!(
+        command.to_string(),
+        "leeward plan --reason=--out --storage NAME"
+    );
     assert!(command.writes().unwrap().is_empty());
     assert!(command.placeholders().is_empty());
 }
@@ -54,10 +81,20 @@ fn hints_that_need_the_repository_name_it_once() {
     let render = |hint: Hint| relocate(relocate(hint)).to_string();
 
     assert_eq!(
-        render(SuggestedCommand::leeward(Plan).flag("--reason", "a --repo b").into()),
+        render(
+            SuggestedCommand::leeward(Plan)
+                .flag("--reason", "a --repo b")
+                .into()
+        ),
         "leeward plan --reason 'a --repo b' --repo 'my repo' --base main"
     );
-    assert_eq!(render(SuggestedCommand::git("fetch").into()), "git -C 'my repo' fetch");
-    assert_eq!(render(Hint::RepositoryScript("git gc && git fsck".into())), "cd 'my repo' && git gc && git fsck");
+    assert_eq!(
+        render(SuggestedCommand::git("fetch").into()),
+        "git -C 'my repo' fetch"
+    );
+    assert_eq!(
+        render(Hint::RepositoryScript("git gc && git fsck".into())),
+        "cd 'my repo' && git gc && git fsck"
+    );
     assert_eq!(render(Hint::switch("--all")), "--all");
 }

@@ -36,7 +36,9 @@ impl ControllerState<'_> {
         match self {
             Self::Flux(flux) => flux.commits(),
             Self::Argo(argo) => argo.commits(),
-            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread(..) | Self::Unknown => Vec::new(),
+            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread(..) | Self::Unknown => {
+                Vec::new()
+            }
         }
     }
 
@@ -51,26 +53,43 @@ impl ControllerState<'_> {
 }
 
 /// Runs the check. `commits` says for each of the controller's commits whether it contains the change.
-pub fn check_applied(controller: &ControllerState<'_>, commits: &BTreeMap<String, ContainsChange>) -> Check {
+pub fn check_applied(
+    controller: &ControllerState<'_>,
+    commits: &BTreeMap<String, ContainsChange>,
+) -> Check {
     let has_change = |id: &str| commits.get(id).copied().unwrap_or(ContainsChange::Unknown);
     match controller {
         ControllerState::Flux(flux) => flux.check(&has_change),
         ControllerState::Argo(argo) => argo.check(&has_change),
         ControllerState::Absent(name) => {
-            let message = format!("`{name}`, which applies this root according to Git, is not on this cluster");
-            Check::failed(CheckName::Applied, message).hint(Hint::flag("--context", placeholder("NAME")))
+            let message = format!(
+                "`{name}`, which applies this root according to Git, is not on this cluster"
+            );
+            Check::failed(CheckName::Applied, message)
+                .hint(Hint::flag("--context", placeholder("NAME")))
         }
         ControllerState::Mismatched { name, manifest } => {
-            let message =
-                format!("`{name}` on this cluster applies another folder, or to another cluster, than Git says");
-            let ObjectId { kind, name, namespace, .. } = Object::new((*manifest).clone()).id;
-            let describe = namespace.and_then(|namespace| kubectl_command("describe", &kind, &name, Some(&namespace)));
+            let message = format!(
+                "`{name}` on this cluster applies another folder, or to another cluster, than Git says"
+            );
+            let ObjectId {
+                kind,
+                name,
+                namespace,
+                ..
+            } = Object::new((*manifest).clone()).id;
+            let describe = namespace
+                .and_then(|namespace| kubectl_command("describe", &kind, &name, Some(&namespace)));
             Check::failed(CheckName::Applied, message).optional_hint(describe)
         }
-        ControllerState::Unread(name, error) => Check::unread(CheckName::Applied, &format!("`{name}`"), error),
+        ControllerState::Unread(name, error) => {
+            Check::unread(CheckName::Applied, &format!("`{name}`"), error)
+        }
         ControllerState::Unknown => {
             let message = "no Flux or Argo CD object is known that applies this root";
-            let list_controllers = SuggestedCommand::kubectl("get").operand("kustomizations,applications").switch("-A");
+            let list_controllers = SuggestedCommand::kubectl("get")
+                .operand("kustomizations,applications")
+                .switch("-A");
             Check::cannot_tell(CheckName::Applied, message).hint(list_controllers)
         }
     }

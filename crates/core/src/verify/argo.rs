@@ -28,21 +28,40 @@ pub struct ArgoApplication<'a> {
 impl<'a> ArgoApplication<'a> {
     /// Returns the commits that the status refers to.
     pub fn commits(&self) -> Vec<String> {
-        let revisions = [self.compared_revision(), self.synced_revision(), self.deployed_revision()];
-        revisions.into_iter().flatten().filter_map(commit_id).map(str::to_owned).collect()
+        let revisions = [
+            self.compared_revision(),
+            self.synced_revision(),
+            self.deployed_revision(),
+        ];
+        revisions
+            .into_iter()
+            .flatten()
+            .filter_map(commit_id)
+            .map(str::to_owned)
+            .collect()
     }
 
     fn name(&self) -> String {
-        let name =
-            format!("{}/{}", text_at(self.object, "/metadata/namespace"), text_at(self.object, "/metadata/name"));
+        let name = format!(
+            "{}/{}",
+            text_at(self.object, "/metadata/namespace"),
+            text_at(self.object, "/metadata/name")
+        );
         format!("Argo CD `Application {name}`")
     }
 
     /// Returns this root's revision from a section of the status.
     fn revision(&self, section: &'a Value) -> Option<&'a str> {
         let normalize = |path: &str| path.trim_start_matches("./").trim_matches('/').to_owned();
-        let is_root_source = |source: &Value| source["path"].as_str().is_some_and(|path| normalize(path) == self.root);
-        let sources = self.object.pointer("/spec/sources").and_then(Value::as_array);
+        let is_root_source = |source: &Value| {
+            source["path"]
+                .as_str()
+                .is_some_and(|path| normalize(path) == self.root)
+        };
+        let sources = self
+            .object
+            .pointer("/spec/sources")
+            .and_then(Value::as_array);
         let found = match sources.and_then(|sources| sources.iter().position(is_root_source)) {
             Some(index) => section["revisions"].get(index).and_then(Value::as_str),
             None => section["revision"].as_str(),
@@ -51,7 +70,11 @@ impl<'a> ArgoApplication<'a> {
 
         // With the source hydrator, the status names a generated commit. Map it back to the original one.
         let hydrated = &self.object["status"]["sourceHydrator"]["lastSuccessfulOperation"];
-        if hydrated["hydratedSHA"] == found { hydrated["drySHA"].as_str() } else { Some(found) }
+        if hydrated["hydratedSHA"] == found {
+            hydrated["drySHA"].as_str()
+        } else {
+            Some(found)
+        }
     }
 
     /// Returns the revision that the live objects were last compared with.
@@ -69,40 +92,64 @@ impl<'a> ArgoApplication<'a> {
     }
 
     fn latest_history_entry(&self) -> Option<&'a Value> {
-        let history = self.object.pointer("/status/history").and_then(Value::as_array)?;
-        history.iter().max_by_key(|entry| (time_at(entry, "/deployedAt"), entry["id"].as_i64()))
+        let history = self
+            .object
+            .pointer("/status/history")
+            .and_then(Value::as_array)?;
+        history
+            .iter()
+            .max_by_key(|entry| (time_at(entry, "/deployedAt"), entry["id"].as_i64()))
     }
 
     /// Returns when the last sync finished.
     pub(super) fn applied_at(&self) -> Option<Timestamp> {
-        let deployed_at = self.latest_history_entry().and_then(|entry| time_at(entry, "/deployedAt"));
+        let deployed_at = self
+            .latest_history_entry()
+            .and_then(|entry| time_at(entry, "/deployedAt"));
         deployed_at.max(time_at(self.object, "/status/operationState/finishedAt"))
     }
 
     pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> ContainsChange) -> Check {
-        let revision_has_change = |revision: Option<&str>| revision.and_then(commit_id).map(commit_has_change);
-        let operation = self.object.pointer("/status/operationState").unwrap_or(&Value::Null);
+        let revision_has_change =
+            |revision: Option<&str>| revision.and_then(commit_id).map(commit_has_change);
+        let operation = self
+            .object
+            .pointer("/status/operationState")
+            .unwrap_or(&Value::Null);
         let phase = text_at(operation, "/phase");
-        let is_syncing = self.object.get("operation").is_some() || matches!(phase, "Running" | "Terminating");
-        let sync_has_change = revision_has_change(self.synced_revision()) == Some(ContainsChange::Yes);
+        let is_syncing =
+            self.object.get("operation").is_some() || matches!(phase, "Running" | "Terminating");
+        let sync_has_change =
+            revision_has_change(self.synced_revision()) == Some(ContainsChange::Yes);
         if sync_has_change && phase == "Succeeded" && self.sync_includes_cluster(operation) {
-            return self.passed("synced", self.synced_revision(), time_at(operation, "/finishedAt"));
+            return self.passed(
+                "synced",
+                self.synced_revision(),
+                time_at(operation, "/finishedAt"),
+            );
         }
         if revision_has_change(self.deployed_revision()) == Some(ContainsChange::Yes) {
             let check = self.passed(
                 "deployed",
                 self.deployed_revision(),
-                self.latest_history_entry().and_then(|entry| time_at(entry, "/deployedAt")),
+                self.latest_history_entry()
+                    .and_then(|entry| time_at(entry, "/deployedAt")),
             );
             let later_failure = if matches!(phase, "Failed" | "Error") && sync_has_change {
                 self.describe_sync_failure(operation)
             } else {
                 String::new()
             };
-            return Check { message: check.message + &later_failure, ..check };
+            return Check {
+                message: check.message + &later_failure,
+                ..check
+            };
         }
         let is_synced = text_at(self.object, "/status/sync/status") == "Synced";
-        if is_synced && revision_has_change(self.compared_revision()) == Some(ContainsChange::Yes) && !is_syncing {
+        if is_synced
+            && revision_has_change(self.compared_revision()) == Some(ContainsChange::Yes)
+            && !is_syncing
+        {
             let message = format!(
                 "{} is Synced at {} without a sync of it",
                 self.name(),
@@ -127,11 +174,15 @@ impl<'a> ArgoApplication<'a> {
         if is_dry_run(operation) {
             return false;
         }
-        let selected = operation.pointer("/operation/sync/resources").and_then(Value::as_array);
+        let selected = operation
+            .pointer("/operation/sync/resources")
+            .and_then(Value::as_array);
         if selected.is_none_or(Vec::is_empty) {
             return true;
         }
-        let results = operation.pointer("/syncResult/resources").and_then(Value::as_array);
+        let results = operation
+            .pointer("/syncResult/resources")
+            .and_then(Value::as_array);
         let is_synced_cluster = |resource: &Value| {
             resource["kind"] == "PerconaXtraDBCluster"
                 && resource["name"] == self.cluster
@@ -142,7 +193,11 @@ impl<'a> ArgoApplication<'a> {
 
     fn passed(&self, verb: &str, revision: Option<&str>, when: Option<Timestamp>) -> Check {
         let sync_status = text_at(self.object, "/status/sync/status");
-        let drift_note = if sync_status == "OutOfSync" { ", but is OutOfSync again" } else { "" };
+        let drift_note = if sync_status == "OutOfSync" {
+            ", but is OutOfSync again"
+        } else {
+            ""
+        };
         let message = format!(
             "{} {verb} {}{}{drift_note}",
             self.name(),
@@ -154,12 +209,23 @@ impl<'a> ArgoApplication<'a> {
 
     /// Returns the sync error as the end of a message. An error about the cluster's object takes precedence.
     fn describe_sync_failure(&self, operation: &Value) -> String {
-        let mut resources = operation.pointer("/syncResult/resources").and_then(Value::as_array).into_iter().flatten();
-        let cluster_result =
-            resources.find(|resource| resource["status"] == "SyncFailed" && resource["name"] == self.cluster);
-        let message = cluster_result
-            .map_or_else(|| text_at(operation, "/message"), |cluster_result| text_at(cluster_result, "/message"));
-        format!("; the last sync {}: {}", text_at(operation, "/phase"), object_status::quote_message(message))
+        let mut resources = operation
+            .pointer("/syncResult/resources")
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten();
+        let cluster_result = resources.find(|resource| {
+            resource["status"] == "SyncFailed" && resource["name"] == self.cluster
+        });
+        let message = cluster_result.map_or_else(
+            || text_at(operation, "/message"),
+            |cluster_result| text_at(cluster_result, "/message"),
+        );
+        format!(
+            "; the last sync {}: {}",
+            text_at(operation, "/phase"),
+            object_status::quote_message(message)
+        )
     }
 
     fn explain_not_applied(
@@ -168,11 +234,18 @@ impl<'a> ArgoApplication<'a> {
         revision_has_change: &dyn Fn(Option<&str>) -> Option<ContainsChange>,
     ) -> Check {
         let name = self.name();
-        let waiting = |message: String| Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"));
+        let waiting = |message: String| {
+            Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"))
+        };
         let compared = display_revision(self.compared_revision());
         let error = condition(self.object, "ComparisonError");
         let error = error
-            .map(|error| format!("; ComparisonError: {}", object_status::quote_message(error.message)))
+            .map(|error| {
+                format!(
+                    "; ComparisonError: {}",
+                    object_status::quote_message(error.message)
+                )
+            })
             .unwrap_or_default();
         if is_syncing {
             return waiting(format!(
@@ -182,13 +255,14 @@ impl<'a> ArgoApplication<'a> {
         }
         if text_at(self.object, SKIP_RECONCILE) == "true" {
             let message = format!("{name} is skipped (`skip-reconcile`) at {compared}");
-            return Check::failed(CheckName::Applied, message).hint("remove the annotation `skip-reconcile`");
+            return Check::failed(CheckName::Applied, message)
+                .hint("remove the annotation `skip-reconcile`");
         }
         match revision_has_change(self.compared_revision()) {
             Some(ContainsChange::Yes) => self.explain_out_of_sync(&error),
-            Some(ContainsChange::No) => {
-                waiting(format!("{name} is at {compared}, which does not have the change{error}"))
-            }
+            Some(ContainsChange::No) => waiting(format!(
+                "{name} is at {compared}, which does not have the change{error}"
+            )),
             Some(ContainsChange::Unknown) => {
                 let message = format!("{name} is at {compared}, which is not in this clone{error}");
                 Check::cannot_tell(CheckName::Applied, message).hint(SuggestedCommand::git("fetch"))
@@ -203,11 +277,21 @@ impl<'a> ArgoApplication<'a> {
 
     /// Handles a revision with the change that Argo CD has seen but not synced.
     fn explain_out_of_sync(&self, error: &str) -> Check {
-        let message = format!("{} is OutOfSync at {}{error}", self.name(), display_revision(self.compared_revision()));
-        let automated = self.object.pointer("/spec/syncPolicy/automated").filter(|automated| automated.is_object());
+        let message = format!(
+            "{} is OutOfSync at {}{error}",
+            self.name(),
+            display_revision(self.compared_revision())
+        );
+        let automated = self
+            .object
+            .pointer("/spec/syncPolicy/automated")
+            .filter(|automated| automated.is_object());
         let is_automated = automated.is_some_and(|automated| automated["enabled"] != false);
         if is_automated {
-            let operation = self.object.pointer("/status/operationState").unwrap_or(&Value::Null);
+            let operation = self
+                .object
+                .pointer("/status/operationState")
+                .unwrap_or(&Value::Null);
             let note = if is_dry_run(operation) {
                 "; the last sync was a dry run"
             } else if self.sync_includes_cluster(operation) {
@@ -215,9 +299,13 @@ impl<'a> ArgoApplication<'a> {
             } else {
                 "; the last sync included only other objects"
             };
-            return Check::waiting(CheckName::Applied, message + note).hint(Hint::switch("--reconcile"));
+            return Check::waiting(CheckName::Applied, message + note)
+                .hint(Hint::switch("--reconcile"));
         }
-        self.with_sync_hint(Check::failed(CheckName::Applied, format!("{message}, and it does not sync by itself")))
+        self.with_sync_hint(Check::failed(
+            CheckName::Applied,
+            format!("{message}, and it does not sync by itself"),
+        ))
     }
 
     fn with_sync_hint(&self, check: Check) -> Check {
@@ -225,7 +313,12 @@ impl<'a> ArgoApplication<'a> {
         if !is_safe_operand(name) {
             return check;
         }
-        check.hint(SuggestedCommand::program("argocd").operand("app").operand("sync").operand(name))
+        check.hint(
+            SuggestedCommand::program("argocd")
+                .operand("app")
+                .operand("sync")
+                .operand(name),
+        )
     }
 }
 

@@ -58,12 +58,14 @@ pub struct FailingPod {
 pub fn check_backup(followed: &FollowedBackup, now: Timestamp) -> Check {
     match followed {
         FollowedBackup::Found(backup, pods) => check_existing(backup, pods, now),
-        FollowedBackup::Unrelated(namespace, message) => {
-            with_list_hint(namespace, Check::failed(CheckName::Backup, message.as_str()))
-        }
-        FollowedBackup::Absent(namespace, name) => {
-            with_list_hint(namespace, Check::failed(CheckName::Backup, format!("there is no Backup `{name}`")))
-        }
+        FollowedBackup::Unrelated(namespace, message) => with_list_hint(
+            namespace,
+            Check::failed(CheckName::Backup, message.as_str()),
+        ),
+        FollowedBackup::Absent(namespace, name) => with_list_hint(
+            namespace,
+            Check::failed(CheckName::Backup, format!("there is no Backup `{name}`")),
+        ),
         FollowedBackup::Unread(subject, error) => Check::unread(CheckName::Backup, subject, error),
         FollowedBackup::Earlier(backup, pods) => {
             let message = format!(
@@ -74,12 +76,15 @@ pub fn check_backup(followed: &FollowedBackup, now: Timestamp) -> Check {
             Check::waiting(CheckName::Backup, message)
         }
         FollowedBackup::NotRequested(storages, since) => no_backup_yet(storages, *since, now),
-        FollowedBackup::NameTaken(name) => {
-            Check::waiting(CheckName::Backup, format!("`{name}` was created for another cluster in the meantime"))
-        }
+        FollowedBackup::NameTaken(name) => Check::waiting(
+            CheckName::Backup,
+            format!("`{name}` was created for another cluster in the meantime"),
+        ),
         FollowedBackup::CreationFailed(error) => {
-            let check =
-                Check::cannot_tell(CheckName::Backup, format!("the test backup was not created: {}", error.message));
+            let check = Check::cannot_tell(
+                CheckName::Backup,
+                format!("the test backup was not created: {}", error.message),
+            );
             check.optional_hint(error.hint.as_ref())
         }
         FollowedBackup::CreationUnconfirmed(name, error) => {
@@ -96,7 +101,11 @@ fn with_list_hint(namespace: &str, check: Check) -> Check {
     if !is_safe_operand(namespace) {
         return check;
     }
-    check.hint(SuggestedCommand::kubectl("get").operand("pxc-backup").flag("-n", namespace))
+    check.hint(
+        SuggestedCommand::kubectl("get")
+            .operand("pxc-backup")
+            .flag("-n", namespace),
+    )
 }
 
 /// Reports that there is no backup since the change. If the commit is dated in the future, only test backups can count.
@@ -107,15 +116,28 @@ fn no_backup_yet(storages: &[String], since: Option<Timestamp>, now: Timestamp) 
         }
         _ => "",
     };
-    let since = since.map(|since| format!(" at {since}{skew_note}")).unwrap_or_default();
-    let message = format!("no backup was made on `{}` since the change{since}", storages.join("`, `"));
+    let since = since
+        .map(|since| format!(" at {since}{skew_note}"))
+        .unwrap_or_default();
+    let message = format!(
+        "no backup was made on `{}` since the change{since}",
+        storages.join("`, `")
+    );
     Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch("--test-backup"))
 }
 
 fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> Check {
     let name = &backup.meta.name;
-    if let Some(since) = backup.meta.deleted.filter(|_| backup.state != BackupState::Failed) {
-        let earlier_state = if backup.state == BackupState::Succeeded { "Succeeded, and " } else { "" };
+    if let Some(since) = backup
+        .meta
+        .deleted
+        .filter(|_| backup.state != BackupState::Failed)
+    {
+        let earlier_state = if backup.state == BackupState::Succeeded {
+            "Succeeded, and "
+        } else {
+            ""
+        };
         let message = format!("`{name}` {earlier_state}is being deleted since {since}");
         return Check::failed(CheckName::Backup, message).hint(Hint::switch("--test-backup"));
     }
@@ -123,27 +145,48 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
         BackupState::Succeeded => {
             let took = duration_suffix(backup);
             let destination = &backup.destination;
-            return Check::passed(CheckName::Backup, format!("`{name}` Succeeded{took}, {destination}"));
+            return Check::passed(
+                CheckName::Backup,
+                format!("`{name}` Succeeded{took}, {destination}"),
+            );
         }
         BackupState::Failed => return explain_failure(backup, pods),
         _ => {}
     }
-    let age =
-        backup.meta.created.map(|created| format!(", since {}", format_elapsed(created, now))).unwrap_or_default();
+    let age = backup
+        .meta
+        .created
+        .map(|created| format!(", since {}", format_elapsed(created, now)))
+        .unwrap_or_default();
     let progress = describe_progress(backup, pods);
     match pods.failing.first() {
         Some(failing) => {
-            let message = format!("`{name}` {progress}; pod {}: {}", failing.pod, failing.message);
-            let check = if failing.is_permanent { Check::failed } else { Check::waiting };
+            let message = format!(
+                "`{name}` {progress}; pod {}: {}",
+                failing.pod, failing.message
+            );
+            let check = if failing.is_permanent {
+                Check::failed
+            } else {
+                Check::waiting
+            };
             check(CheckName::Backup, message).optional_hint(failing.hint.as_ref())
         }
-        None => with_pod_read_error(pods, Check::waiting(CheckName::Backup, format!("`{name}` {progress}{age}"))),
+        None => with_pod_read_error(
+            pods,
+            Check::waiting(CheckName::Backup, format!("`{name}` {progress}{age}")),
+        ),
     }
 }
 
 fn with_pod_read_error(pods: &BackupPods, check: Check) -> Check {
-    let Some(error) = &pods.read_error else { return check };
-    let message = format!("{}; its pods were not read: {}", check.message, error.message);
+    let Some(error) = &pods.read_error else {
+        return check;
+    };
+    let message = format!(
+        "{}; its pods were not read: {}",
+        check.message, error.message
+    );
     Check { message, ..check }.optional_hint(error.hint.as_ref())
 }
 
@@ -154,13 +197,24 @@ fn explain_failure(backup: &BackupObject, pods: &BackupPods) -> Check {
         ("", None) if pods.read_error.is_some() => String::new(),
         ("", None) => "; its pods are gone or say nothing".to_owned(),
         (error, Some(failing)) => {
-            format!(": {}; pod {}: {}", object_status::quote_message(error), failing.pod, failing.message)
+            format!(
+                ": {}; pod {}: {}",
+                object_status::quote_message(error),
+                failing.pod,
+                failing.message
+            )
         }
         (error, None) => format!(": {}", object_status::quote_message(error)),
     };
     let check = Check::failed(CheckName::Backup, format!("`{name}` Failed{details}"));
-    let hint = pods.failing.first().and_then(|failing| failing.hint.clone());
-    with_pod_read_error(pods, check.hint(hint.unwrap_or_else(|| Hint::switch("--test-backup"))))
+    let hint = pods
+        .failing
+        .first()
+        .and_then(|failing| failing.hint.clone());
+    with_pod_read_error(
+        pods,
+        check.hint(hint.unwrap_or_else(|| Hint::switch("--test-backup"))),
+    )
 }
 
 /// Returns a phrase that follows the backup's name, such as `is Running, its pod runs`.
@@ -170,7 +224,10 @@ pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
         BackupState::Suspended => "is Suspended: it waits for the cluster".to_owned(),
         state => format!("is {state}"),
     };
-    let tries = pods.backoff_limit.map(|tries| format!(" of {}", tries + 1)).unwrap_or_default();
+    let tries = pods
+        .backoff_limit
+        .map(|tries| format!(" of {}", tries + 1))
+        .unwrap_or_default();
     let pods = match (pods.failed, pods.running) {
         (0, 0) => String::new(),
         (0, _) => ", its pod runs".to_owned(),
@@ -185,7 +242,9 @@ pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
 /// Returns how long a backup took: ` in 4 min 12 s`.
 fn duration_suffix(backup: &BackupObject) -> String {
     let times = backup.meta.created.zip(backup.completed);
-    times.map(|(created, completed)| format!(" in {}", format_elapsed(created, completed))).unwrap_or_default()
+    times
+        .map(|(created, completed)| format!(" in {}", format_elapsed(created, completed)))
+        .unwrap_or_default()
 }
 
 fn format_elapsed(from: Timestamp, to: Timestamp) -> String {
@@ -215,7 +274,11 @@ mod tests {
     /// Runs the check five minutes after the backup was created.
     fn run_check(followed: &FollowedBackup) -> (Outcome, String, Option<String>) {
         let check = check_backup(followed, "2026-11-22T10:05:00Z".parse().unwrap());
-        (check.outcome, check.message, check.hint.map(|hint| hint.to_string()))
+        (
+            check.outcome,
+            check.message,
+            check.hint.map(|hint| hint.to_string()),
+        )
     }
 
     fn failing(is_permanent: bool) -> BackupPods {
@@ -226,24 +289,36 @@ mod tests {
             is_permanent,
             hint,
         };
-        BackupPods { failing: vec![failing], failed: 2, running: 1, backoff_limit: Some(10), read_error: None }
+        BackupPods {
+            failing: vec![failing],
+            failed: 2,
+            running: 1,
+            backoff_limit: Some(10),
+            read_error: None,
+        }
     }
 
     #[test]
     fn reports_success_and_the_cause_of_a_failure() {
-        let status =
-            json!({"state": "Succeeded", "completed": "2026-11-22T10:04:12Z", "destination": "s3://b/c1-x-full"});
-        let succeeded = run_check(&FollowedBackup::Found(object(&status), BackupPods::default()));
+        let status = json!({"state": "Succeeded", "completed": "2026-11-22T10:04:12Z", "destination": "s3://b/c1-x-full"});
+        let succeeded = run_check(&FollowedBackup::Found(
+            object(&status),
+            BackupPods::default(),
+        ));
         let message = "`b1` Succeeded in 4 min 12 s, s3://b/c1-x-full".to_owned();
         assert_eq!(succeeded, (Outcome::Passed, message, None));
         let error = json!({"state": "Failed", "error": "running deadline seconds exceeded"});
         let message = "`b1` Failed: running deadline seconds exceeded".to_owned();
         let hint = Some("--test-backup".to_owned());
         assert_eq!(
-            run_check(&FollowedBackup::Found(object(&error), BackupPods::default())),
+            run_check(&FollowedBackup::Found(
+                object(&error),
+                BackupPods::default()
+            )),
             (Outcome::Failed, message, hint)
         );
-        let without_error = FollowedBackup::Found(object(&json!({"state": "Failed"})), failing(true));
+        let without_error =
+            FollowedBackup::Found(object(&json!({"state": "Failed"})), failing(true));
         let message = "`b1` Failed; pod xb-b1-x: AccessDenied: the key may not".to_owned();
         let hint = Some("leeward plan --storage minio-b".into());
         assert_eq!(run_check(&without_error), (Outcome::Failed, message, hint));
@@ -254,7 +329,8 @@ mod tests {
         for (state, earlier_state) in [("Succeeded", "Succeeded, and "), ("Running", "")] {
             let mut deleting = object(&json!({"state": state, "destination": "s3://b/x"}));
             deleting.meta.deleted = "2026-11-22T10:04:00Z".parse().ok();
-            let message = format!("`b1` {earlier_state}is being deleted since 2026-11-22T10:04:00Z");
+            let message =
+                format!("`b1` {earlier_state}is being deleted since 2026-11-22T10:04:00Z");
             let hint = Some("--test-backup".to_owned());
             assert_eq!(
                 run_check(&FollowedBackup::Found(deleting, BackupPods::default())),
@@ -266,54 +342,97 @@ mod tests {
     #[test]
     fn waits_for_a_test_of_an_earlier_version_of_the_change() {
         let message = "`b1` is Running; it belongs to an earlier state of the change, so a new backup has to follow it";
-        let earlier = FollowedBackup::Earlier(object(&json!({"state": "Running"})), BackupPods::default());
-        assert_eq!(run_check(&earlier), (Outcome::Waiting, message.to_owned(), None));
+        let earlier =
+            FollowedBackup::Earlier(object(&json!({"state": "Running"})), BackupPods::default());
+        assert_eq!(
+            run_check(&earlier),
+            (Outcome::Waiting, message.to_owned(), None)
+        );
     }
 
     #[test]
     fn only_a_permanent_pod_failure_ends_the_wait() {
         let running = object(&json!({"state": "Running"}));
-        let message =
-            "`b1` is Running, 2 tries of 11 failed, the next runs; pod xb-b1-x: AccessDenied: the key may not";
+        let message = "`b1` is Running, 2 tries of 11 failed, the next runs; pod xb-b1-x: AccessDenied: the key may not";
         for (is_permanent, outcome) in [(true, Outcome::Failed), (false, Outcome::Waiting)] {
-            let (actual, actual_message, _) = run_check(&FollowedBackup::Found(running.clone(), failing(is_permanent)));
+            let (actual, actual_message, _) = run_check(&FollowedBackup::Found(
+                running.clone(),
+                failing(is_permanent),
+            ));
             assert_eq!((actual, actual_message.as_str()), (outcome, message));
         }
-        let (outcome, message, _) = run_check(&FollowedBackup::Found(object(&json!({})), BackupPods::default()));
-        assert_eq!((outcome, message.as_str()), (Outcome::Waiting, "`b1` is not started yet, since 5 min 0 s"));
+        let (outcome, message, _) = run_check(&FollowedBackup::Found(
+            object(&json!({})),
+            BackupPods::default(),
+        ));
+        assert_eq!(
+            (outcome, message.as_str()),
+            (Outcome::Waiting, "`b1` is not started yet, since 5 min 0 s")
+        );
     }
 
     #[test]
     fn names_the_permission_needed_to_read_pods() {
-        let error =
-            RequestError::new(ErrorReason::Forbidden, "user `ci` may not `list` `pods`").hint("grant verb `list`");
-        let unread = || BackupPods { read_error: Some(error.clone()), ..BackupPods::default() };
-        let running = run_check(&FollowedBackup::Found(object(&json!({"state": "Running"})), unread()));
+        let error = RequestError::new(ErrorReason::Forbidden, "user `ci` may not `list` `pods`")
+            .hint("grant verb `list`");
+        let unread = || BackupPods {
+            read_error: Some(error.clone()),
+            ..BackupPods::default()
+        };
+        let running = run_check(&FollowedBackup::Found(
+            object(&json!({"state": "Running"})),
+            unread(),
+        ));
         let message =
             "`b1` is Running, since 5 min 0 s; its pods were not read: user `ci` may not `list` `pods`".to_owned();
-        assert_eq!(running, (Outcome::Waiting, message, Some("grant verb `list`".to_owned())));
-        let failed = run_check(&FollowedBackup::Found(object(&json!({"state": "Failed"})), unread()));
-        let message = "`b1` Failed; its pods were not read: user `ci` may not `list` `pods`".to_owned();
-        assert_eq!(failed, (Outcome::Failed, message, Some("grant verb `list`".to_owned())));
+        assert_eq!(
+            running,
+            (
+                Outcome::Waiting,
+                message,
+                Some("grant verb `list`".to_owned())
+            )
+        );
+        let failed = run_check(&FollowedBackup::Found(
+            object(&json!({"state": "Failed"})),
+            unread(),
+        ));
+        let message =
+            "`b1` Failed; its pods were not read: user `ci` may not `list` `pods`".to_owned();
+        assert_eq!(
+            failed,
+            (
+                Outcome::Failed,
+                message,
+                Some("grant verb `list`".to_owned())
+            )
+        );
     }
 
     #[test]
     fn is_inconclusive_without_a_backup() {
         let check_since = |since: &str| {
-            run_check(&FollowedBackup::NotRequested(vec!["minio-b-daily".to_owned()], since.parse().ok()))
+            run_check(&FollowedBackup::NotRequested(
+                vec!["minio-b-daily".to_owned()],
+                since.parse().ok(),
+            ))
         };
         let (outcome, message, hint) = check_since("2026-11-22T09:00:00Z");
-        let expected = "no backup was made on `minio-b-daily` since the change at 2026-11-22T09:00:00Z";
+        let expected =
+            "no backup was made on `minio-b-daily` since the change at 2026-11-22T09:00:00Z";
         assert_eq!((outcome, message.as_str()), (Outcome::CannotTell, expected));
         assert_eq!(hint.as_deref(), Some("--test-backup"));
         let skew_note = "no backup was made on `minio-b-daily` since the change at 2026-11-22T10:15:00Z, which is in the future for this machine's clock: until then, only a backup of `--test-backup` counts";
         assert_eq!(check_since("2026-11-22T10:15:00Z").1, skew_note);
-        let error =
-            RequestError::new(ErrorReason::Forbidden, "user `ci` may not `create` it").hint("grant verb `create`");
+        let error = RequestError::new(ErrorReason::Forbidden, "user `ci` may not `create` it")
+            .hint("grant verb `create`");
         let (outcome, message, hint) = run_check(&FollowedBackup::CreationFailed(error));
         assert_eq!(
             (outcome, message.as_str()),
-            (Outcome::CannotTell, "the test backup was not created: user `ci` may not `create` it")
+            (
+                Outcome::CannotTell,
+                "the test backup was not created: user `ci` may not `create` it"
+            )
         );
         assert_eq!(hint.as_deref(), Some("grant verb `create`"));
     }

@@ -14,7 +14,11 @@ use crate::suggestion::{Subcommand, SuggestedCommand};
 /// Returns the common start of the object keys of a storage's binlogs.
 pub fn binlog_key_prefix(storage: &Storage) -> String {
     let (_, folder) = storage.bucket_and_prefix();
-    if folder.is_empty() { "binlog_".to_owned() } else { format!("{folder}/binlog_") }
+    if folder.is_empty() {
+        "binlog_".to_owned()
+    } else {
+        format!("{folder}/binlog_")
+    }
 }
 
 /// Refines the `passed` check of the collector with the object keys of the binlogs on `storage`.
@@ -28,11 +32,20 @@ pub fn check_binlog_coverage(
 ) -> Check {
     let keys = match binlog_keys {
         Ok(keys) => keys,
-        Err(error) => return Check { hint: error.hint, ..with_unchecked_note(passed, &error.message) },
+        Err(error) => {
+            return Check {
+                hint: error.hint,
+                ..with_unchecked_note(passed, &error.message)
+            };
+        }
     };
 
     let prefix = binlog_key_prefix(storage);
-    let Some(first_event) = keys.iter().filter_map(|key| parse_start_time(key, &prefix)).min() else {
+    let Some(first_event) = keys
+        .iter()
+        .filter_map(|key| parse_start_time(key, &prefix))
+        .min()
+    else {
         return with_unchecked_note(passed, "none is there yet");
     };
 
@@ -40,15 +53,20 @@ pub fn check_binlog_coverage(
         backup.state == BackupState::Succeeded
             && backup.meta.deleted.is_none()
             && criteria.is_on_target(backup)
-            && backup.meta.created.is_some_and(|created| created.as_second() >= first_event)
+            && backup
+                .meta
+                .created
+                .is_some_and(|created| created.as_second() >= first_event)
     });
     if covers_a_backup {
         return passed;
     }
 
     let start = Timestamp::from_second(first_event).unwrap_or(now);
-    let message =
-        format!("binlogs on `{}` begin at {start}, after every backup there: no restore can use them", storage.name);
+    let message = format!(
+        "binlogs on `{}` begin at {start}, after every backup there: no restore can use them",
+        storage.name
+    );
     Check::failed(CheckName::Collector, message)
         .hint(SuggestedCommand::leeward(Subcommand::Verify).switch("--test-backup"))
 }
@@ -59,6 +77,9 @@ fn parse_start_time(key: &str, prefix: &str) -> Option<i64> {
 }
 
 fn with_unchecked_note(check: Check, reason: &str) -> Check {
-    let message = format!("{}; not checked: whether its binlogs reach back to a backup: {reason}", check.message);
+    let message = format!(
+        "{}; not checked: whether its binlogs reach back to a backup: {reason}",
+        check.message
+    );
     Check { message, ..check }
 }

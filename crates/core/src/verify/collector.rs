@@ -15,7 +15,11 @@ use crate::model::live::RequestError;
 const SECRET_NAME_POINTER: &str = "/valueFrom/secretKeyRef/name";
 /// Log lines that show that the storage responded: at startup since operator 1.17, at startup before that, and at each
 /// upload. Until then, a running collector can hang for minutes, because it makes ten attempts without a timeout.
-const CONNECTED_LOG_LINES: [&str; 3] = ["initializing collector", "run binlog collector", "eading binlogs from pxc"];
+const CONNECTED_LOG_LINES: [&str; 3] = [
+    "initializing collector",
+    "run binlog collector",
+    "eading binlogs from pxc",
+];
 /// How long the collector has to run to count as stable. This matches the kubelet's first restart delay.
 pub const MIN_COLLECTOR_UPTIME: SignedDuration = SignedDuration::from_secs(10);
 
@@ -64,7 +68,11 @@ pub fn has_reached_storage(log: &[u8]) -> bool {
 }
 
 /// Runs the check. `name` is the name of the Deployment.
-pub fn check_collector(name: &str, expected: ExpectedCollector<'_>, collector: &CollectorDeployment<'_>) -> Check {
+pub fn check_collector(
+    name: &str,
+    expected: ExpectedCollector<'_>,
+    collector: &CollectorDeployment<'_>,
+) -> Check {
     let passed = |message: String| Check::passed(CheckName::Collector, message);
     let waiting = |message: String| Check::waiting(CheckName::Collector, message);
     match (collector, expected) {
@@ -74,9 +82,9 @@ pub fn check_collector(name: &str, expected: ExpectedCollector<'_>, collector: &
         (CollectorDeployment::Absent, ExpectedCollector::Disabled) => {
             passed(format!("`{name}` is gone: point-in-time recovery is off"))
         }
-        (CollectorDeployment::Absent, ExpectedCollector::UploadsTo(_)) => {
-            waiting(format!("`{name}` does not exist yet: the operator creates it once the cluster is ready"))
-        }
+        (CollectorDeployment::Absent, ExpectedCollector::UploadsTo(_)) => waiting(format!(
+            "`{name}` does not exist yet: the operator creates it once the cluster is ready"
+        )),
         (CollectorDeployment::Found(..), ExpectedCollector::Disabled) => {
             waiting(format!("`{name}` still runs, although Git turns it off"))
         }
@@ -96,19 +104,28 @@ pub fn check_collector(name: &str, expected: ExpectedCollector<'_>, collector: &
 fn check_unavailable(name: &str, message: &str, pod: &CollectorPod) -> Check {
     let waiting = |message: String| Check::waiting(CheckName::Collector, message);
     match pod {
-        CollectorPod::Down(Some(failure)) if failure.is_permanent => {
-            Check::failed(CheckName::Collector, format!("`{name}`: {}", failure.message))
-        }
-        CollectorPod::Down(Some(failure)) | CollectorPod::Up { previous_failure: Some(failure), .. } => {
-            waiting(format!("`{name}`: {}", failure.message))
-        }
+        CollectorPod::Down(Some(failure)) if failure.is_permanent => Check::failed(
+            CheckName::Collector,
+            format!("`{name}`: {}", failure.message),
+        ),
+        CollectorPod::Down(Some(failure))
+        | CollectorPod::Up {
+            previous_failure: Some(failure),
+            ..
+        } => waiting(format!("`{name}`: {}", failure.message)),
         CollectorPod::Unread(error) => {
-            let check = waiting(format!("`{name}` {message}; why was not read: {}", error.message));
+            let check = waiting(format!(
+                "`{name}` {message}; why was not read: {}",
+                error.message
+            ));
             check.optional_hint(error.hint.as_ref())
         }
-        CollectorPod::None | CollectorPod::Down(None) | CollectorPod::Up { previous_failure: None, .. } => {
-            waiting(format!("`{name}` {message}"))
-        }
+        CollectorPod::None
+        | CollectorPod::Down(None)
+        | CollectorPod::Up {
+            previous_failure: None,
+            ..
+        } => waiting(format!("`{name}` {message}")),
     }
 }
 
@@ -116,32 +133,49 @@ fn check_unavailable(name: &str, message: &str, pod: &CollectorPod) -> Check {
 fn check_available(name: &str, storage: &Storage, pod: &CollectorPod) -> Check {
     let waiting = |message: String| Check::waiting(CheckName::Collector, message);
     match pod {
-        CollectorPod::Up { uptime: age, reached_storage: answered, .. } if *age >= MIN_COLLECTOR_UPTIME => {
-            match answered {
-                Ok(true) => {
-                    Check::passed(CheckName::Collector, format!("`{name}` runs and uploads to `{}`", storage.name))
-                }
-                Ok(false) => waiting(format!(
-                    "`{name}` has been running for {} s, but `{}` has not answered it yet",
-                    age.as_secs(),
-                    storage.name
-                )),
-                Err(error) => Check::unread(CheckName::Collector, &format!("`{name}` runs; its log"), error),
-            }
-        }
-        CollectorPod::Up { uptime: age, previous_failure: before, .. } => {
+        CollectorPod::Up {
+            uptime: age,
+            reached_storage: answered,
+            ..
+        } if *age >= MIN_COLLECTOR_UPTIME => match answered {
+            Ok(true) => Check::passed(
+                CheckName::Collector,
+                format!("`{name}` runs and uploads to `{}`", storage.name),
+            ),
+            Ok(false) => waiting(format!(
+                "`{name}` has been running for {} s, but `{}` has not answered it yet",
+                age.as_secs(),
+                storage.name
+            )),
+            Err(error) => Check::unread(
+                CheckName::Collector,
+                &format!("`{name}` runs; its log"),
+                error,
+            ),
+        },
+        CollectorPod::Up {
+            uptime: age,
+            previous_failure: before,
+            ..
+        } => {
             let age = age.as_secs().max(0);
             let min_uptime = MIN_COLLECTOR_UPTIME.as_secs();
-            let before = before.as_ref().map(|failure| format!("{}; it has been running again", failure.message));
-            let message =
-                before.map_or_else(|| format!("`{name}` has been running"), |before| format!("`{name}`: {before}"));
+            let before = before
+                .as_ref()
+                .map(|failure| format!("{}; it has been running again", failure.message));
+            let message = before.map_or_else(
+                || format!("`{name}` has been running"),
+                |before| format!("`{name}`: {before}"),
+            );
             waiting(format!(
                 "{message} for {age} s; it has to run for {min_uptime} s, because it stops if its storage refuses it"
             ))
         }
         CollectorPod::Down(Some(failure)) => waiting(format!("`{name}`: {}", failure.message)),
         CollectorPod::Down(None) => waiting(format!("`{name}` has a pod that is not running yet")),
-        CollectorPod::None => waiting(format!("`{name}` is available, but none of its pods is listed")),
+        CollectorPod::None => waiting(format!(
+            "`{name}` is available, but none of its pods is listed"
+        )),
         CollectorPod::Unread(error) => {
             let subject = format!("`{name}` is available; its pod");
             Check::unread(CheckName::Collector, &subject, error)
@@ -154,11 +188,19 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
     if storage.kind() != "s3" {
         return None;
     }
-    let containers = deployment.pointer("/spec/template/spec/containers").and_then(Value::as_array);
-    let variables = containers.into_iter().flatten().filter_map(|container| container["env"].as_array()).flatten();
+    let containers = deployment
+        .pointer("/spec/template/spec/containers")
+        .and_then(Value::as_array);
+    let variables = containers
+        .into_iter()
+        .flatten()
+        .filter_map(|container| container["env"].as_array())
+        .flatten();
     let env_field = |name: &str, pointer: &str| {
         let found = variables.clone().find(|variable| variable["name"] == name);
-        found.map(|variable| text_at(variable, pointer)).unwrap_or_default()
+        found
+            .map(|variable| text_at(variable, pointer))
+            .unwrap_or_default()
     };
     let actual = env_field("ACCESS_KEY_ID", SECRET_NAME_POINTER);
     let expected = storage.credentials_secret().unwrap_or_default();
@@ -179,8 +221,16 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
 
 /// Describes why the rollout is incomplete, or returns `None` if it is complete.
 fn rollout_problem(deployment: &Value) -> Option<&'static str> {
-    let count = |pointer: &str| deployment.pointer(pointer).and_then(Value::as_i64).unwrap_or_default();
-    let expected = deployment.pointer("/spec/replicas").and_then(Value::as_i64).unwrap_or(1);
+    let count = |pointer: &str| {
+        deployment
+            .pointer(pointer)
+            .and_then(Value::as_i64)
+            .unwrap_or_default()
+    };
+    let expected = deployment
+        .pointer("/spec/replicas")
+        .and_then(Value::as_i64)
+        .unwrap_or(1);
     if count("/status/observedGeneration") < count("/metadata/generation") {
         return Some("is not rolled out yet");
     }
@@ -218,14 +268,20 @@ mod tests {
     /// Checks a collector that should upload to `minio-b-binlogs`.
     fn run_check(collector: &CollectorDeployment<'_>) -> (Outcome, String) {
         let s3 = json!({"bucket": BUCKET, "endpointUrl": ENDPOINT, "credentialsSecret": "keys-b"});
-        let storage = Storage { name: "minio-b-binlogs".to_owned(), value: json!({"type": "s3", "s3": s3}) };
+        let storage = Storage {
+            name: "minio-b-binlogs".to_owned(),
+            value: json!({"type": "s3", "s3": s3}),
+        };
         let check = check_collector("c1-pitr", ExpectedCollector::UploadsTo(&storage), collector);
         (check.outcome, check.message)
     }
 
     /// Checks a correctly configured Deployment with `ready` available replicas.
     fn check_with_pod(ready: u32, pod: CollectorPod) -> (Outcome, String) {
-        run_check(&CollectorDeployment::Found(&deployment("keys-b", ENDPOINT, BUCKET, ready), pod))
+        run_check(&CollectorDeployment::Found(
+            &deployment("keys-b", ENDPOINT, BUCKET, ready),
+            pod,
+        ))
     }
 
     fn up(seconds: i64, before: Option<CollectorFailure>) -> CollectorPod {
@@ -237,7 +293,10 @@ mod tests {
     }
 
     fn failure(is_permanent: bool) -> CollectorFailure {
-        CollectorFailure { message: "pod x: the key may not write".to_owned(), is_permanent }
+        CollectorFailure {
+            message: "pod x: the key may not write".to_owned(),
+            is_permanent,
+        }
     }
 
     #[test]
@@ -247,25 +306,59 @@ mod tests {
             (check.outcome, check.message)
         };
         let off = "`c1-pitr` is gone: point-in-time recovery is off".to_owned();
-        assert_eq!(run_check(&CollectorDeployment::Absent), (Outcome::Passed, off));
+        assert_eq!(
+            run_check(&CollectorDeployment::Absent),
+            (Outcome::Passed, off)
+        );
         let still = "`c1-pitr` still runs, although Git turns it off".to_owned();
-        assert_eq!(run_check(&CollectorDeployment::Found(&json!({}), CollectorPod::None)), (Outcome::Waiting, still));
+        assert_eq!(
+            run_check(&CollectorDeployment::Found(&json!({}), CollectorPod::None)),
+            (Outcome::Waiting, still)
+        );
     }
 
     #[test]
     fn waits_until_the_deployment_matches_the_storage() {
-        let not_created = "`c1-pitr` does not exist yet: the operator creates it once the cluster is ready".to_owned();
-        assert_eq!(run_check(&CollectorDeployment::Absent), (Outcome::Waiting, not_created));
-        let good = deployment("keys-b", "https://MINIO.b.example:9000/", "b/pxc/binlogs/", 1);
-        let runs = (Outcome::Passed, "`c1-pitr` runs and uploads to `minio-b-binlogs`".to_owned());
-        assert_eq!(run_check(&CollectorDeployment::Found(&good, up(10, None))), runs);
+        let not_created =
+            "`c1-pitr` does not exist yet: the operator creates it once the cluster is ready"
+                .to_owned();
+        assert_eq!(
+            run_check(&CollectorDeployment::Absent),
+            (Outcome::Waiting, not_created)
+        );
+        let good = deployment(
+            "keys-b",
+            "https://MINIO.b.example:9000/",
+            "b/pxc/binlogs/",
+            1,
+        );
+        let runs = (
+            Outcome::Passed,
+            "`c1-pitr` runs and uploads to `minio-b-binlogs`".to_owned(),
+        );
+        assert_eq!(
+            run_check(&CollectorDeployment::Found(&good, up(10, None))),
+            runs
+        );
         for ((secret, endpoint, bucket), message) in [
-            (("keys-a", ENDPOINT, BUCKET), "`c1-pitr` still reads Secret `keys-a`, not `keys-b`"),
-            (("keys-b", "https://minio.a.example:9000", BUCKET), "`c1-pitr` still uploads to another endpoint"),
-            (("keys-b", ENDPOINT, "b/other"), "`c1-pitr` still uploads to `b/other`, not to `b/pxc/binlogs`"),
+            (
+                ("keys-a", ENDPOINT, BUCKET),
+                "`c1-pitr` still reads Secret `keys-a`, not `keys-b`",
+            ),
+            (
+                ("keys-b", "https://minio.a.example:9000", BUCKET),
+                "`c1-pitr` still uploads to another endpoint",
+            ),
+            (
+                ("keys-b", ENDPOINT, "b/other"),
+                "`c1-pitr` still uploads to `b/other`, not to `b/pxc/binlogs`",
+            ),
         ] {
             for pod in [up(600, None), CollectorPod::Down(Some(failure(true)))] {
-                let state = run_check(&CollectorDeployment::Found(&deployment(secret, endpoint, bucket, 1), pod));
+                let state = run_check(&CollectorDeployment::Found(
+                    &deployment(secret, endpoint, bucket, 1),
+                    pod,
+                ));
                 assert_eq!(state, (Outcome::Waiting, message.to_owned()));
             }
         }
@@ -279,17 +372,26 @@ mod tests {
 
     #[test]
     fn passes_only_after_the_current_run_has_lasted_long_enough() {
-        let runs = (Outcome::Passed, "`c1-pitr` runs and uploads to `minio-b-binlogs`".to_owned());
-        assert_eq!(check_with_pod(1, up(4200, Some(failure(true)))), runs, "an old crash is ignored");
+        let runs = (
+            Outcome::Passed,
+            "`c1-pitr` runs and uploads to `minio-b-binlogs`".to_owned(),
+        );
+        assert_eq!(
+            check_with_pod(1, up(4200, Some(failure(true)))),
+            runs,
+            "an old crash is ignored"
+        );
         let waits = |message: &str| (Outcome::Waiting, message.to_owned());
-        let young =
-            "`c1-pitr` has been running for 3 s; it has to run for 10 s, because it stops if its storage refuses it";
+        let young = "`c1-pitr` has been running for 3 s; it has to run for 10 s, because it stops if its storage refuses it";
         assert_eq!(check_with_pod(1, up(3, None)), waits(young));
         let again = "`c1-pitr`: pod x: the key may not write; it has been running again for 3 s; it has to run for 10 s, because it stops if its storage refuses it";
         assert_eq!(check_with_pod(1, up(3, Some(failure(true)))), waits(again));
         assert_eq!(
             check_with_pod(0, CollectorPod::Down(Some(failure(true)))),
-            (Outcome::Failed, "`c1-pitr`: pod x: the key may not write".to_owned())
+            (
+                Outcome::Failed,
+                "`c1-pitr`: pod x: the key may not write".to_owned()
+            )
         );
         assert_eq!(
             check_with_pod(0, CollectorPod::Down(Some(failure(false)))),
@@ -300,7 +402,10 @@ mod tests {
             Outcome::Waiting,
             "the Deployment status lags"
         );
-        assert_eq!(check_with_pod(0, up(3, None)), waits("`c1-pitr` has no ready pod"));
+        assert_eq!(
+            check_with_pod(0, up(3, None)),
+            waits("`c1-pitr` has no ready pod")
+        );
         assert_eq!(
             check_with_pod(1, CollectorPod::None),
             waits("`c1-pitr` is available, but none of its pods is listed")
@@ -314,17 +419,29 @@ mod tests {
             previous_failure: None,
             reached_storage: answered,
         };
-        let silent = "`c1-pitr` has been running for 300 s, but `minio-b-binlogs` has not answered it yet".to_owned();
+        let silent =
+            "`c1-pitr` has been running for 300 s, but `minio-b-binlogs` has not answered it yet"
+                .to_owned();
         assert_eq!(check_with_pod(1, up(Ok(false))), (Outcome::Waiting, silent));
         let error = RequestError::new(ErrorReason::Forbidden, "`ci` may not");
         let unread = "`c1-pitr` runs; its log was not read: `ci` may not".to_owned();
-        assert_eq!(check_with_pod(1, up(Err(error))), (Outcome::CannotTell, unread));
+        assert_eq!(
+            check_with_pod(1, up(Err(error))),
+            (Outcome::CannotTell, unread)
+        );
         assert!(!has_reached_storage(
             b"2026/11/22 10:00:00 ERROR: new collector: new storage manager: failed to check\n"
         ));
         assert!(!has_reached_storage(b""));
-        for line in ["initializing collector", "run binlog collector", "Reading binlogs from pxc with hostname= x"] {
-            assert!(has_reached_storage(format!("2026/11/22 10:00:00 {line}\n").as_bytes()), "{line}");
+        for line in [
+            "initializing collector",
+            "run binlog collector",
+            "Reading binlogs from pxc with hostname= x",
+        ] {
+            assert!(
+                has_reached_storage(format!("2026/11/22 10:00:00 {line}\n").as_bytes()),
+                "{line}"
+            );
         }
     }
 
@@ -332,8 +449,14 @@ mod tests {
     fn does_not_pass_if_pods_cannot_be_listed() {
         let error = RequestError::new(ErrorReason::Forbidden, "`ci` may not").hint("grant it");
         let unread = "`c1-pitr` is available; its pod was not read: `ci` may not".to_owned();
-        assert_eq!(check_with_pod(1, CollectorPod::Unread(error.clone())), (Outcome::CannotTell, unread));
+        assert_eq!(
+            check_with_pod(1, CollectorPod::Unread(error.clone())),
+            (Outcome::CannotTell, unread)
+        );
         let waits = "`c1-pitr` has no ready pod; why was not read: `ci` may not".to_owned();
-        assert_eq!(check_with_pod(0, CollectorPod::Unread(error)), (Outcome::Waiting, waits));
+        assert_eq!(
+            check_with_pod(0, CollectorPod::Unread(error)),
+            (Outcome::Waiting, waits)
+        );
     }
 }

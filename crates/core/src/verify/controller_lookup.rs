@@ -16,17 +16,29 @@ pub fn is_controller_object(id: &ObjectId) -> bool {
 
 /// Returns the sources, such as a `GitRepository`, that the live Flux Kustomizations refer to.
 pub fn flux_source_ids(live: &LiveData) -> Vec<ObjectId> {
-    let kustomizations = live.objects.iter().filter(|(id, _)| id.group == FLUX_KUSTOMIZE_GROUP);
-    kustomizations.filter_map(|(_, reading)| flux_source_id(reading.found()?)).collect()
+    let kustomizations = live
+        .objects
+        .iter()
+        .filter(|(id, _)| id.group == FLUX_KUSTOMIZE_GROUP);
+    kustomizations
+        .filter_map(|(_, reading)| flux_source_id(reading.found()?))
+        .collect()
 }
 
 fn flux_source_id(kustomization: &Value) -> Option<ObjectId> {
     let source = kustomization.pointer("/spec/sourceRef")?;
     let kind = non_empty(&source["kind"])?;
     let name = non_empty(&source["name"])?;
-    let namespace = non_empty(&source["namespace"]).or(non_empty(&kustomization["metadata"]["namespace"]))?;
+    let namespace =
+        non_empty(&source["namespace"]).or(non_empty(&kustomization["metadata"]["namespace"]))?;
 
-    Some(ObjectId::namespaced("source.toolkit.fluxcd.io", "v1", kind, namespace, name))
+    Some(ObjectId::namespaced(
+        "source.toolkit.fluxcd.io",
+        "v1",
+        kind,
+        namespace,
+        name,
+    ))
 }
 
 fn non_empty(value: &Value) -> Option<&str> {
@@ -57,24 +69,42 @@ pub fn find_controller<'a>(
 }
 
 /// Git can declare several owners of a root, one per site. The first that is active on this API server wins.
-fn find_declared_controller<'a>(live: &'a LiveData, desired: &'a DesiredCluster) -> Option<ControllerState<'a>> {
+fn find_declared_controller<'a>(
+    live: &'a LiveData,
+    desired: &'a DesiredCluster,
+) -> Option<ControllerState<'a>> {
     let mut fallback = None;
 
     for owner in desired.root.owners() {
         match live.objects.get(&Object::new(owner.manifest.clone()).id) {
-            Some(ReadResult::Found(object)) if preview::is_different_owner(&owner.manifest, object) => {
-                fallback = Some(ControllerState::Mismatched { name: &owner.object, manifest: &owner.manifest });
+            Some(ReadResult::Found(object))
+                if preview::is_different_owner(&owner.manifest, object) =>
+            {
+                fallback = Some(ControllerState::Mismatched {
+                    name: &owner.object,
+                    manifest: &owner.manifest,
+                });
             }
-            Some(ReadResult::Found(object)) => return Some(classify_controller(object, live, desired)),
-            Some(ReadResult::Unread(error)) => return Some(ControllerState::Unread(&owner.object, error)),
-            Some(ReadResult::Absent(_)) | None => fallback = fallback.or(Some(ControllerState::Absent(&owner.object))),
+            Some(ReadResult::Found(object)) => {
+                return Some(classify_controller(object, live, desired));
+            }
+            Some(ReadResult::Unread(error)) => {
+                return Some(ControllerState::Unread(&owner.object, error));
+            }
+            Some(ReadResult::Absent(_)) | None => {
+                fallback = fallback.or(Some(ControllerState::Absent(&owner.object)))
+            }
         }
     }
 
     fallback
 }
 
-fn classify_controller<'a>(object: &'a Value, live: &'a LiveData, desired: &'a DesiredCluster) -> ControllerState<'a> {
+fn classify_controller<'a>(
+    object: &'a Value,
+    live: &'a LiveData,
+    desired: &'a DesiredCluster,
+) -> ControllerState<'a> {
     if object["kind"] == "Application" {
         return ControllerState::Argo(ArgoApplication {
             object,
@@ -83,6 +113,8 @@ fn classify_controller<'a>(object: &'a Value, live: &'a LiveData, desired: &'a D
         });
     }
 
-    let source = flux_source_id(object).and_then(|id| live.objects.get(&id)).and_then(ReadResult::found);
+    let source = flux_source_id(object)
+        .and_then(|id| live.objects.get(&id))
+        .and_then(ReadResult::found);
     ControllerState::Flux(FluxKustomization { object, source })
 }

@@ -46,18 +46,30 @@ impl DesiredCluster {
         live: &LiveData,
         schemas: &BTreeMap<String, Value>,
     ) -> anyhow::Result<SpecComparison> {
-        let id = ObjectId { namespace: Some(self.namespace.clone()), ..self.deployed.after[0].id.clone() };
+        let id = ObjectId {
+            namespace: Some(self.namespace.clone()),
+            ..self.deployed.after[0].id.clone()
+        };
         match live.objects.get(&id) {
             Some(ReadResult::Found(_)) => {}
             Some(ReadResult::Unread(error)) => return Ok(SpecComparison::Unread(error.clone())),
-            Some(ReadResult::Absent(_)) | None => return Ok(SpecComparison::Absent(id.to_string())),
+            Some(ReadResult::Absent(_)) | None => {
+                return Ok(SpecComparison::Absent(id.to_string()));
+            }
         }
 
-        let live = LiveData { documents: schemas.clone(), ..live.clone() };
-        let controller = preview::find_controller(&self.owner_manifests(&live), &live, &self.deployed, None);
+        let live = LiveData {
+            documents: schemas.clone(),
+            ..live.clone()
+        };
+        let controller =
+            preview::find_controller(&self.owner_manifests(&live), &live, &self.deployed, None);
         let operator = self.cluster.cr_version.clone();
-        let options =
-            PreviewOptions { secrets: SecretReading::NotRead, operator, merge_target: MergeTarget::default() };
+        let options = PreviewOptions {
+            secrets: SecretReading::NotRead,
+            operator,
+            merge_target: MergeTarget::default(),
+        };
         let objects = preview::preview(&self.deployed, &controller, &live, &options).objects;
 
         let object = objects.iter().find(|object| object.id == id);
@@ -67,7 +79,10 @@ impl DesiredCluster {
     /// Returns the Flux or Argo CD objects that deploy the root. Prefers those that are active on this API server.
     fn owner_manifests(&self, live: &LiveData) -> Vec<Value> {
         let is_active = |owner: &&Owner| {
-            let object = live.objects.get(&Object::new(owner.manifest.clone()).id).and_then(ReadResult::found);
+            let object = live
+                .objects
+                .get(&Object::new(owner.manifest.clone()).id)
+                .and_then(ReadResult::found);
             object.is_some_and(|object| !preview::is_different_owner(&owner.manifest, object))
         };
 
@@ -76,29 +91,41 @@ impl DesiredCluster {
             owners.retain(is_active);
         }
 
-        owners.into_iter().map(|owner| owner.manifest.clone()).collect()
+        owners
+            .into_iter()
+            .map(|owner| owner.manifest.clone())
+            .collect()
     }
 
     fn backup_drift(&self, object: &ObjectPreview) -> SpecComparison {
         // `before` is the value in Git. Fields that exist only in the live object do not matter.
-        let drifted = object.drift.iter().filter(|change| is_backup_field(&change.pointer) && change.before.is_some());
-        let uncertain = object
-            .unsure
+        let drifted = object
+            .drift
             .iter()
-            .filter(|field| is_backup_field(&field.pointer) || BACKUP_POINTER.starts_with(&field.pointer));
+            .filter(|change| is_backup_field(&change.pointer) && change.before.is_some());
+        let uncertain = object.unsure.iter().filter(|field| {
+            is_backup_field(&field.pointer) || BACKUP_POINTER.starts_with(&field.pointer)
+        });
 
         SpecComparison::Compared {
             drifted: drifted
-                .map(|change| DriftedField { path: change.path.clone(), changed_by: change.by.clone() })
+                .map(|change| DriftedField {
+                    path: change.path.clone(),
+                    changed_by: change.by.clone(),
+                })
                 .collect(),
-            unsure: uncertain.map(|field| (field.path.clone(), field.why.clone())).collect(),
+            unsure: uncertain
+                .map(|field| (field.path.clone(), field.why.clone()))
+                .collect(),
             summary: self.summarize_backup_spec(),
         }
     }
 
     fn summarize_backup_spec(&self) -> String {
         let spec = &self.cluster.backup;
-        let count = |number: usize, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });
+        let count = |number: usize, noun: &str| {
+            format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+        };
 
         let storages = count(spec.storages.len(), "storage");
         let schedules = count(spec.schedules.len(), "schedule");

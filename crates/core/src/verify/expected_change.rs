@@ -46,8 +46,14 @@ impl ExpectedChange<'_> {
 
     /// Describes the test backup for the change. It prefers a storage that a schedule writes to.
     pub fn test_backup(&self) -> TestBackup<'_> {
-        let mut scheduled = self.backup_spec().schedules.iter().map(|schedule| &schedule.storage);
-        let storage = scheduled.find(|name| self.storages.contains(name)).or(self.storages.first());
+        let mut scheduled = self
+            .backup_spec()
+            .schedules
+            .iter()
+            .map(|schedule| &schedule.storage);
+        let storage = scheduled
+            .find(|name| self.storages.contains(name))
+            .or(self.storages.first());
 
         TestBackup {
             stage: self.stage,
@@ -60,9 +66,13 @@ impl ExpectedChange<'_> {
 
     /// Returns the end of the collector's grace period, if this stage starts the collector.
     pub fn collector_grace_end(&self, applied_at: Timestamp) -> Option<Timestamp> {
-        let starts_collector =
-            self.stage.has_reached(Stage::Resume) && self.backup_spec().active_pitr_storage().is_some();
-        starts_collector.then(|| applied_at.saturating_add(COLLECTOR_GRACE_PERIOD).unwrap_or(applied_at))
+        let starts_collector = self.stage.has_reached(Stage::Resume)
+            && self.backup_spec().active_pitr_storage().is_some();
+        starts_collector.then(|| {
+            applied_at
+                .saturating_add(COLLECTOR_GRACE_PERIOD)
+                .unwrap_or(applied_at)
+        })
     }
 
     /// Returns whether this is the stage of a planned move that sends the binlogs to the new storage.
@@ -79,17 +89,30 @@ impl ExpectedChange<'_> {
         let target = &self.incident.to;
         let mut secrets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
 
-        for name in target.storages.iter().chain([&target.binlogs]).filter(|name| !name.is_empty()) {
-            let Some(storage) = self.backup_spec().storages.get(name) else { continue };
+        for name in target
+            .storages
+            .iter()
+            .chain([&target.binlogs])
+            .filter(|name| !name.is_empty())
+        {
+            let Some(storage) = self.backup_spec().storages.get(name) else {
+                continue;
+            };
             if storage.kind() == "s3"
                 && let Some(secret) = storage.credentials_secret()
             {
-                secrets.entry(secret).or_default().extend(REQUIRED_SECRET_KEYS);
+                secrets
+                    .entry(secret)
+                    .or_default()
+                    .extend(REQUIRED_SECRET_KEYS);
             }
 
             let ca_bundle = &storage.value["s3"]["caBundle"];
             if let Some(secret) = ca_bundle["name"].as_str().filter(|name| !name.is_empty()) {
-                secrets.entry(secret).or_default().extend(ca_bundle["key"].as_str());
+                secrets
+                    .entry(secret)
+                    .or_default()
+                    .extend(ca_bundle["key"].as_str());
             }
         }
 

@@ -16,8 +16,13 @@ const FAILED_AFTER_APPLY: [&str; 2] = ["HealthCheckFailed", "PruneFailed"];
 /// Reasons for `Ready=False` that mean that the objects were not applied.
 const FAILED_TO_APPLY: [&str; 3] = ["BuildFailed", "ReconciliationFailed", "ValidationFailed"];
 /// Parts of messages about an unreachable API server or webhook. Flux retries after these errors.
-const TRANSIENT_ERRORS: [&str; 5] =
-    ["failed calling webhook", "connection refused", "i/o timeout", "deadline exceeded", "etcdserver: "];
+const TRANSIENT_ERRORS: [&str; 5] = [
+    "failed calling webhook",
+    "connection refused",
+    "i/o timeout",
+    "deadline exceeded",
+    "etcdserver: ",
+];
 
 /// A live Flux Kustomization.
 #[derive(Debug, Clone, Copy)]
@@ -30,9 +35,20 @@ pub struct FluxKustomization<'a> {
 impl FluxKustomization<'_> {
     /// Returns the commits that the Kustomization and its source refer to.
     pub fn commits(&self) -> Vec<String> {
-        let source = self.source.map(|source| text_at(source, "/status/artifact/revision")).unwrap_or_default();
-        let revisions = [self.applied_revision(), text_at(self.object, "/status/lastAttemptedRevision"), source];
-        revisions.into_iter().filter_map(commit_id).map(str::to_owned).collect()
+        let source = self
+            .source
+            .map(|source| text_at(source, "/status/artifact/revision"))
+            .unwrap_or_default();
+        let revisions = [
+            self.applied_revision(),
+            text_at(self.object, "/status/lastAttemptedRevision"),
+            source,
+        ];
+        revisions
+            .into_iter()
+            .filter_map(commit_id)
+            .map(str::to_owned)
+            .collect()
     }
 
     /// Returns the last applied revision. For an OCI artifact, prefers the Git revision that it was built from.
@@ -45,12 +61,17 @@ impl FluxKustomization<'_> {
 
     /// Returns when the Kustomization became ready.
     pub(super) fn applied_at(&self) -> Option<Timestamp> {
-        condition(self.object, "Ready").filter(|ready| ready.status == "True").and_then(|ready| ready.since)
+        condition(self.object, "Ready")
+            .filter(|ready| ready.status == "True")
+            .and_then(|ready| ready.since)
     }
 
     fn name(&self) -> String {
-        let name =
-            format!("{}/{}", text_at(self.object, "/metadata/namespace"), text_at(self.object, "/metadata/name"));
+        let name = format!(
+            "{}/{}",
+            text_at(self.object, "/metadata/namespace"),
+            text_at(self.object, "/metadata/name")
+        );
         format!("Flux `Kustomization {name}`")
     }
 
@@ -68,34 +89,62 @@ impl FluxKustomization<'_> {
             && let Some(ready) = ready.as_ref().filter(|ready| ready.status == "False")
         {
             if FAILED_AFTER_APPLY.contains(&ready.reason) {
-                let message =
-                    format!("{} applied {}, then {}", self.name(), abbreviate(attempted), describe_condition(ready));
+                let message = format!(
+                    "{} applied {}, then {}",
+                    self.name(),
+                    abbreviate(attempted),
+                    describe_condition(ready)
+                );
                 return Check::passed(CheckName::Applied, message);
             }
-            let is_transient = TRANSIENT_ERRORS.iter().any(|phrase| ready.message.contains(phrase));
+            let is_transient = TRANSIENT_ERRORS
+                .iter()
+                .any(|phrase| ready.message.contains(phrase));
             if FAILED_TO_APPLY.contains(&ready.reason) && !is_transient {
-                let message =
-                    format!("{} does not apply {}: {}", self.name(), abbreviate(attempted), describe_condition(ready));
+                let message = format!(
+                    "{} does not apply {}: {}",
+                    self.name(),
+                    abbreviate(attempted),
+                    describe_condition(ready)
+                );
                 return Check::failed(CheckName::Applied, message);
             }
         }
         if revision_has_change(applied) == Some(ContainsChange::Unknown) {
-            let message = format!("{} applied {}, which is not in this clone", self.name(), abbreviate(applied));
-            return Check::cannot_tell(CheckName::Applied, message).hint(SuggestedCommand::git("fetch"));
+            let message = format!(
+                "{} applied {}, which is not in this clone",
+                self.name(),
+                abbreviate(applied)
+            );
+            return Check::cannot_tell(CheckName::Applied, message)
+                .hint(SuggestedCommand::git("fetch"));
         }
         self.explain_not_applied(applied, ready.as_ref(), &revision_has_change)
     }
 
     fn passed(&self, applied: &str, ready: Option<&Condition<'_>>) -> Check {
-        let when = ready.filter(|ready| ready.status == "True").and_then(|ready| ready.since);
-        let message = format!("{} applied {}{}", self.name(), abbreviate(applied), object_status::time_suffix(when));
+        let when = ready
+            .filter(|ready| ready.status == "True")
+            .and_then(|ready| ready.since);
+        let message = format!(
+            "{} applied {}{}",
+            self.name(),
+            abbreviate(applied),
+            object_status::time_suffix(when)
+        );
         let not_ready = ready.filter(|ready| ready.status == "False");
-        let later_error = not_ready.map(|ready| format!(", then {}", describe_condition(ready))).unwrap_or_default();
+        let later_error = not_ready
+            .map(|ready| format!(", then {}", describe_condition(ready)))
+            .unwrap_or_default();
         Check::passed(CheckName::Applied, message + &later_error)
     }
 
     fn not_a_commit(&self, applied: &str) -> Check {
-        let message = format!("{} applied {}, which is not a Git commit", self.name(), abbreviate(applied));
+        let message = format!(
+            "{} applied {}, which is not a Git commit",
+            self.name(),
+            abbreviate(applied)
+        );
         Check::cannot_tell(CheckName::Applied, message)
             .hint("the annotation `org.opencontainers.image.revision` on the artifact")
     }
@@ -108,18 +157,34 @@ impl FluxKustomization<'_> {
     ) -> Check {
         let progress = match applied {
             "" => "nothing was applied yet".to_owned(),
-            applied => format!("it applied {}, which does not have the change", abbreviate(applied)),
+            applied => format!(
+                "it applied {}, which does not have the change",
+                abbreviate(applied)
+            ),
         };
         if self.object.pointer("/spec/suspend") == Some(&Value::Bool(true)) {
-            let check = Check::failed(CheckName::Applied, format!("{} is suspended; {progress}", self.name()));
+            let check = Check::failed(
+                CheckName::Applied,
+                format!("{} is suspended; {progress}", self.name()),
+            );
             return check.optional_hint(resume_command(&["kustomization"], self.object));
         }
-        if let Some(check) = self.source.and_then(|source| self.check_source(source, &progress, revision_has_change)) {
+        if let Some(check) = self
+            .source
+            .and_then(|source| self.check_source(source, &progress, revision_has_change))
+        {
             return check;
         }
-        let reason = ready.filter(|ready| ready.status == "False").map(describe_condition);
-        let message =
-            format!("{}: {progress}{}", self.name(), reason.map(|reason| format!("; {reason}")).unwrap_or_default());
+        let reason = ready
+            .filter(|ready| ready.status == "False")
+            .map(describe_condition);
+        let message = format!(
+            "{}: {progress}{}",
+            self.name(),
+            reason
+                .map(|reason| format!("; {reason}"))
+                .unwrap_or_default()
+        );
         Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"))
     }
 
@@ -138,19 +203,37 @@ impl FluxKustomization<'_> {
             return None;
         }
         if source.pointer("/spec/suspend") == Some(&Value::Bool(true)) {
-            let message = format!("{}: {progress}, and its source {source_name} is suspended", self.name());
+            let message = format!(
+                "{}: {progress}, and its source {source_name} is suspended",
+                self.name()
+            );
             let check = Check::failed(CheckName::Applied, message);
             return Some(check.optional_hint(resume_command(&["source", "git"], source)));
         }
         let ready = condition(source, "Ready").filter(|ready| ready.status == "False");
-        let reason = ready.as_ref().map(|ready| format!("; {}", describe_condition(ready))).unwrap_or_default();
-        let fetched = if revision.is_empty() { "nothing yet".to_owned() } else { abbreviate(revision) };
-        let message = format!("{}: {progress}; its source {source_name} has {fetched}{reason}", self.name());
+        let reason = ready
+            .as_ref()
+            .map(|ready| format!("; {}", describe_condition(ready)))
+            .unwrap_or_default();
+        let fetched = if revision.is_empty() {
+            "nothing yet".to_owned()
+        } else {
+            abbreviate(revision)
+        };
+        let message = format!(
+            "{}: {progress}; its source {source_name} has {fetched}{reason}",
+            self.name()
+        );
 
         // Waiting does not help if the commit's signature cannot be verified.
-        let is_refused =
-            ready.is_some_and(|ready| ready.reason.contains("Verif") || ready.reason.contains("Signature"));
-        let check = if is_refused { Check::failed } else { Check::waiting };
+        let is_refused = ready.is_some_and(|ready| {
+            ready.reason.contains("Verif") || ready.reason.contains("Signature")
+        });
+        let check = if is_refused {
+            Check::failed
+        } else {
+            Check::waiting
+        };
         Some(check(CheckName::Applied, message).hint(Hint::switch("--reconcile")))
     }
 }
@@ -171,5 +254,9 @@ fn resume_command(subcommands: &[&str], object: &Value) -> Option<SuggestedComma
 }
 
 fn describe_condition(condition: &Condition<'_>) -> String {
-    format!("{}: {}", condition.reason, object_status::quote_message(condition.message))
+    format!(
+        "{}: {}",
+        condition.reason,
+        object_status::quote_message(condition.message)
+    )
 }

@@ -44,20 +44,35 @@ pub fn check_intended(comparison: &SpecComparison, apply_status: ApplyStatus) ->
     match comparison {
         SpecComparison::Absent(name) => {
             let message = format!("`{name}` is not on this cluster");
-            Check::failed(CheckName::Intended, message).hint(Hint::flag("--context", placeholder("NAME")))
+            Check::failed(CheckName::Intended, message)
+                .hint(Hint::flag("--context", placeholder("NAME")))
         }
-        SpecComparison::Unread(error) => Check::unread(CheckName::Intended, "the cluster's object", error),
-        SpecComparison::Compared { drifted: missing, unsure, summary } => {
+        SpecComparison::Unread(error) => {
+            Check::unread(CheckName::Intended, "the cluster's object", error)
+        }
+        SpecComparison::Compared {
+            drifted: missing,
+            unsure,
+            summary,
+        } => {
             if missing.is_empty() {
                 return check_without_drift(unsure, summary);
             }
             let fields: Vec<String> = missing.iter().take(4).map(describe_field).collect();
             let more = missing.len().saturating_sub(fields.len());
-            let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+            let more = if more == 0 {
+                String::new()
+            } else {
+                format!(" and {more} more")
+            };
             let message = format!("the cluster differs from Git: {}{more}", fields.join(", "));
             match apply_status {
-                ApplyStatus::Applied => Check::failed(CheckName::Intended, message).hint(Hint::switch("--reconcile")),
-                ApplyStatus::Unknown => Check::waiting(CheckName::Intended, message).hint(Hint::switch("--reconcile")),
+                ApplyStatus::Applied => {
+                    Check::failed(CheckName::Intended, message).hint(Hint::switch("--reconcile"))
+                }
+                ApplyStatus::Unknown => {
+                    Check::waiting(CheckName::Intended, message).hint(Hint::switch("--reconcile"))
+                }
             }
         }
     }
@@ -65,7 +80,10 @@ pub fn check_intended(comparison: &SpecComparison, apply_status: ApplyStatus) ->
 
 fn check_without_drift(unsure: &[(String, String)], summary: &str) -> Check {
     match unsure.first() {
-        None => Check::passed(CheckName::Intended, format!("the cluster has `spec.backup` as in Git: {summary}")),
+        None => Check::passed(
+            CheckName::Intended,
+            format!("the cluster has `spec.backup` as in Git: {summary}"),
+        ),
         Some((path, reason)) => Check::cannot_tell(
             CheckName::Intended,
             format!("what the controller does with `{path}` is not known: {reason}"),
@@ -74,7 +92,11 @@ fn check_without_drift(unsure: &[(String, String)], summary: &str) -> Check {
 }
 
 fn describe_field(missing: &DriftedField) -> String {
-    let by = missing.changed_by.as_ref().map(|by| format!(" ({by})")).unwrap_or_default();
+    let by = missing
+        .changed_by
+        .as_ref()
+        .map(|by| format!(" ({by})"))
+        .unwrap_or_default();
     format!("`{}`{by}", missing.path)
 }
 
@@ -91,11 +113,21 @@ mod tests {
         let owned = |text: &&str| (*text).to_owned();
         let missing = missing
             .iter()
-            .map(|(path, by)| DriftedField { path: owned(path), changed_by: by.as_ref().map(owned) })
+            .map(|(path, by)| DriftedField {
+                path: owned(path),
+                changed_by: by.as_ref().map(owned),
+            })
             .collect();
-        let unsure = unsure.iter().map(|(path, reason)| (owned(path), owned(reason))).collect();
+        let unsure = unsure
+            .iter()
+            .map(|(path, reason)| (owned(path), owned(reason)))
+            .collect();
         let check = check_intended(
-            &SpecComparison::Compared { drifted: missing, unsure, summary: "2 storages".to_owned() },
+            &SpecComparison::Compared {
+                drifted: missing,
+                unsure,
+                summary: "2 storages".to_owned(),
+            },
             apply_status,
         );
         (check.outcome, check.message)
@@ -103,22 +135,45 @@ mod tests {
 
     #[test]
     fn drift_fails_after_the_sync_and_is_waited_for_before_it() {
-        let missing = [("spec.backup.schedule", Some("kubectl-edit, 2026-11-20")), ("spec.backup.pitr.enabled", None)];
+        let missing = [
+            ("spec.backup.schedule", Some("kubectl-edit, 2026-11-20")),
+            ("spec.backup.pitr.enabled", None),
+        ];
         let message = "the cluster differs from Git: `spec.backup.schedule` (kubectl-edit, 2026-11-20), `spec.backup.pitr.enabled`";
-        assert_eq!(run_check(&missing, &[], ApplyStatus::Applied), (Outcome::Failed, message.to_owned()));
-        assert_eq!(run_check(&missing, &[], ApplyStatus::Unknown), (Outcome::Waiting, message.to_owned()));
+        assert_eq!(
+            run_check(&missing, &[], ApplyStatus::Applied),
+            (Outcome::Failed, message.to_owned())
+        );
+        assert_eq!(
+            run_check(&missing, &[], ApplyStatus::Unknown),
+            (Outcome::Waiting, message.to_owned())
+        );
         let matching = "the cluster has `spec.backup` as in Git: 2 storages";
-        assert_eq!(run_check(&[], &[], ApplyStatus::Unknown), (Outcome::Passed, matching.to_owned()));
+        assert_eq!(
+            run_check(&[], &[], ApplyStatus::Unknown),
+            (Outcome::Passed, matching.to_owned())
+        );
         let unsure = "what the controller does with `spec.backup` is not known: `spec.patches[0]`";
         assert_eq!(
-            run_check(&[], &[("spec.backup", "`spec.patches[0]`")], ApplyStatus::Applied),
+            run_check(
+                &[],
+                &[("spec.backup", "`spec.patches[0]`")],
+                ApplyStatus::Applied
+            ),
             (Outcome::CannotTell, unsure.to_owned())
         );
     }
 
     #[test]
     fn many_missing_fields_are_counted() {
-        let missing = [("a", None), ("b", None), ("c", None), ("d", None), ("e", None), ("f", None)];
+        let missing = [
+            ("a", None),
+            ("b", None),
+            ("c", None),
+            ("d", None),
+            ("e", None),
+            ("f", None),
+        ];
         assert_eq!(
             run_check(&missing, &[], ApplyStatus::Applied).1,
             "the cluster differs from Git: `a`, `b`, `c`, `d` and 2 more"

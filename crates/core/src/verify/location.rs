@@ -21,7 +21,10 @@ impl BackupDestination {
         let (bucket, path) = text.strip_prefix("s3://")?.split_once('/')?;
         let path = path.trim_matches('/');
         let is_complete = !bucket.is_empty() && !path.is_empty();
-        is_complete.then(|| Self { bucket: bucket.to_owned(), path: path.to_owned() })
+        is_complete.then(|| Self {
+            bucket: bucket.to_owned(),
+            path: path.to_owned(),
+        })
     }
 }
 
@@ -29,11 +32,16 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
     match storage.kind() {
         "s3" => {}
         "filesystem" if backup.destination.starts_with("pvc/") => {
-            return Check::passed(CheckName::Place, format!("it is on its own volume, `{}`", backup.destination));
+            return Check::passed(
+                CheckName::Place,
+                format!("it is on its own volume, `{}`", backup.destination),
+            );
         }
         kind => {
-            let message =
-                format!("leeward cannot check the location of a backup of type `{kind}`: `{}`", backup.destination);
+            let message = format!(
+                "leeward cannot check the location of a backup of type `{kind}`: `{}`",
+                backup.destination
+            );
             return Check::cannot_tell(CheckName::Place, message);
         }
     }
@@ -41,31 +49,51 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
         Some(reason) => Check::failed(CheckName::Place, format!("it {reason}")),
         None => Check::passed(
             CheckName::Place,
-            format!("it is on {}, below {}", storage.endpoint(), destination_prefix(storage)),
+            format!(
+                "it is on {}, below {}",
+                storage.endpoint(),
+                destination_prefix(storage)
+            ),
         ),
     }
 }
 
 /// Describes how a backup's destination or endpoint differs from an S3 storage, as a phrase that follows its name.
-pub fn location_mismatch(destination: &str, endpoint: Option<String>, storage: &Storage) -> Option<String> {
+pub fn location_mismatch(
+    destination: &str,
+    endpoint: Option<String>,
+    storage: &Storage,
+) -> Option<String> {
     let Some(parsed) = BackupDestination::parse(destination) else {
-        return Some(format!("gives `{destination}` as its location, which is not in a bucket"));
+        return Some(format!(
+            "gives `{destination}` as its location, which is not in a bucket"
+        ));
     };
     let prefix = destination_prefix(storage);
     let name = format!("s3://{}/{}", parsed.bucket, parsed.path);
-    if name.strip_prefix(&prefix).is_none_or(|name| name.contains('/')) {
+    if name
+        .strip_prefix(&prefix)
+        .is_none_or(|name| name.contains('/'))
+    {
         return Some(format!(
             "gives `{destination}` as its location, which is not below `{prefix}` of `{}`",
             storage.name
         ));
     }
     let other = endpoint.filter(|endpoint| *endpoint != storage.endpoint())?;
-    Some(format!("gives `{other}` as its location, not `{}`", storage.endpoint()))
+    Some(format!(
+        "gives `{other}` as its location, not `{}`",
+        storage.endpoint()
+    ))
 }
 
 fn destination_prefix(storage: &Storage) -> String {
     let (bucket, prefix) = storage.bucket_and_prefix();
-    if prefix.is_empty() { format!("s3://{bucket}/") } else { format!("s3://{bucket}/{prefix}/") }
+    if prefix.is_empty() {
+        format!("s3://{bucket}/")
+    } else {
+        format!("s3://{bucket}/{prefix}/")
+    }
 }
 
 #[cfg(test)]
@@ -75,12 +103,22 @@ mod tests {
     use super::*;
     use crate::verify::Outcome;
 
-    fn run_check(destination: &str, endpoint: &str, bucket: &str, prefix: &str) -> (Outcome, String) {
+    fn run_check(
+        destination: &str,
+        endpoint: &str,
+        bucket: &str,
+        prefix: &str,
+    ) -> (Outcome, String) {
         let s3 = json!({"bucket": bucket, "prefix": prefix, "endpointUrl": "https://minio.b.example:9000"});
-        let storage = Storage { name: "minio-b".to_owned(), value: json!({"type": "s3", "s3": s3}) };
+        let storage = Storage {
+            name: "minio-b".to_owned(),
+            value: json!({"type": "s3", "s3": s3}),
+        };
         let status = json!({"state": "Succeeded", "destination": destination, "s3": {"endpointUrl": endpoint}});
         let check = check_location(
-            &BackupObject::from_value(&json!({"metadata": {"name": "b1"}, "spec": {}, "status": status})),
+            &BackupObject::from_value(
+                &json!({"metadata": {"name": "b1"}, "spec": {}, "status": status}),
+            ),
             &storage,
         );
         (check.outcome, check.message)
@@ -98,28 +136,54 @@ mod tests {
                 "{bucket}"
             );
         }
-        for destination in
-            ["s3://old/c1-x-full", "s3://dr/c1-x-full", "s3://dr/prod/c1/daily/c1-x-full", "s3://dr/prod/c10/x"]
-        {
-            let message =
-                format!("it gives `{destination}` as its location, which is not below `s3://dr/prod/c1/` of `minio-b`");
-            assert_eq!(run_check(destination, endpoint, "dr/prod/c1", ""), (Outcome::Failed, message));
+        for destination in [
+            "s3://old/c1-x-full",
+            "s3://dr/c1-x-full",
+            "s3://dr/prod/c1/daily/c1-x-full",
+            "s3://dr/prod/c10/x",
+        ] {
+            let message = format!(
+                "it gives `{destination}` as its location, which is not below `s3://dr/prod/c1/` of `minio-b`"
+            );
+            assert_eq!(
+                run_check(destination, endpoint, "dr/prod/c1", ""),
+                (Outcome::Failed, message)
+            );
         }
-        let message = "it gives `minio.a.example:9000` as its location, not `minio.b.example:9000`".to_owned();
-        assert_eq!(run_check("s3://dr/prod/c1/x", other, "dr/prod/c1", ""), (Outcome::Failed, message));
+        let message = "it gives `minio.a.example:9000` as its location, not `minio.b.example:9000`"
+            .to_owned();
+        assert_eq!(
+            run_check("s3://dr/prod/c1/x", other, "dr/prod/c1", ""),
+            (Outcome::Failed, message)
+        );
         let message = "it gives `` as its location, which is not in a bucket".to_owned();
-        assert_eq!(run_check("", endpoint, "dr", ""), (Outcome::Failed, message));
-        assert_eq!(run_check("s3://dr/c1-x-full", "", "dr", "").0, Outcome::Passed);
+        assert_eq!(
+            run_check("", endpoint, "dr", ""),
+            (Outcome::Failed, message)
+        );
+        assert_eq!(
+            run_check("s3://dr/c1-x-full", "", "dr", "").0,
+            Outcome::Passed
+        );
     }
 
     #[test]
     fn a_filesystem_backup_passes_only_on_a_volume() {
-        let storage = Storage { name: "nas".to_owned(), value: json!({"type": "filesystem"}) };
+        let storage = Storage {
+            name: "nas".to_owned(),
+            value: json!({"type": "filesystem"}),
+        };
         let outcome_for = |destination: &str| {
             let status = json!({"state": "Succeeded", "destination": destination});
-            check_location(&BackupObject::from_value(&json!({"metadata": {}, "spec": {}, "status": status})), &storage)
-                .outcome
+            check_location(
+                &BackupObject::from_value(&json!({"metadata": {}, "spec": {}, "status": status})),
+                &storage,
+            )
+            .outcome
         };
-        assert_eq!((outcome_for("pvc/xb-1"), outcome_for("s3://a/b")), (Outcome::Passed, Outcome::CannotTell));
+        assert_eq!(
+            (outcome_for("pvc/xb-1"), outcome_for("s3://a/b")),
+            (Outcome::Passed, Outcome::CannotTell)
+        );
     }
 }

@@ -45,25 +45,35 @@ pub fn check_lock(
     let lease = match lock {
         BackupLock::NotUsed => return None,
         BackupLock::Absent => return Some(lock_is_free()),
-        BackupLock::Unread(error) => return Some(Check::unread(CheckName::Lock, "the backup lock", error)),
+        BackupLock::Unread(error) => {
+            return Some(Check::unread(CheckName::Lock, "the backup lock", error));
+        }
         BackupLock::Found(lease) if lease.holder.is_empty() => return Some(lock_is_free()),
         BackupLock::Found(lease) => lease,
     };
     let backups = match backups {
         Ok(backups) => backups,
         Err(error) => {
-            let subject = format!("`{}` holds the backup lock; the list of backups", lease.holder);
+            let subject = format!(
+                "`{}` holds the backup lock; the list of backups",
+                lease.holder
+            );
             return Some(Check::unread(CheckName::Lock, &subject, error));
         }
     };
-    Some(match backups.iter().find(|backup| lease.is_held_by(backup)) {
-        Some(backup) if Some(backup.meta.name.as_str()) == followed_backup => {
-            Check::passed(CheckName::Lock, format!("`{}` holds the lock itself", backup.meta.name))
-        }
-        Some(backup) if backup.state.is_finished() => held_by_finished_backup(lease, backup, inspect_holder),
-        Some(backup) => held_by_active_backup(lease, backup, &inspect_holder(Some(backup))),
-        None => held_by_missing_backup(lease, &inspect_holder(None)),
-    })
+    Some(
+        match backups.iter().find(|backup| lease.is_held_by(backup)) {
+            Some(backup) if Some(backup.meta.name.as_str()) == followed_backup => Check::passed(
+                CheckName::Lock,
+                format!("`{}` holds the lock itself", backup.meta.name),
+            ),
+            Some(backup) if backup.state.is_finished() => {
+                held_by_finished_backup(lease, backup, inspect_holder)
+            }
+            Some(backup) => held_by_active_backup(lease, backup, &inspect_holder(Some(backup))),
+            None => held_by_missing_backup(lease, &inspect_holder(None)),
+        },
+    )
 }
 
 fn lock_is_free() -> Check {
@@ -77,19 +87,29 @@ fn held_by_finished_backup(
     backup: &BackupObject,
     inspect_holder: &dyn Fn(Option<&BackupObject>) -> LockHolder,
 ) -> Check {
-    let message = format!("backup `{}` is {} and still holds the backup lock", backup.meta.name, backup.state);
+    let message = format!(
+        "backup `{}` is {} and still holds the backup lock",
+        backup.meta.name, backup.state
+    );
     if backup.state == BackupState::Succeeded {
         return with_release_hint(lease, Check::waiting(CheckName::Lock, message));
     }
     match inspect_holder(Some(backup)) {
         LockHolder::Working | LockHolder::Stuck => {
-            let message = format!("{message}; its Job still runs: end it first, then release the lock");
+            let message =
+                format!("{message}; its Job still runs: end it first, then release the lock");
             with_stop_job_hint(lease, backup, Check::failed(CheckName::Lock, message))
         }
-        LockHolder::Unread(error) => Check::unread(CheckName::Lock, &format!("{message}; its Job"), &error),
-        LockHolder::Idle | LockHolder::Changed => {
-            with_release_hint(lease, Check::failed(CheckName::Lock, format!("{message}, and nothing releases it")))
+        LockHolder::Unread(error) => {
+            Check::unread(CheckName::Lock, &format!("{message}; its Job"), &error)
         }
+        LockHolder::Idle | LockHolder::Changed => with_release_hint(
+            lease,
+            Check::failed(
+                CheckName::Lock,
+                format!("{message}, and nothing releases it"),
+            ),
+        ),
     }
 }
 
@@ -98,27 +118,34 @@ fn held_by_active_backup(lease: &LeaseState, backup: &BackupObject, holder: &Loc
     let name = &backup.meta.name;
     let storage = &backup.storage;
     let state = backup.state;
-    let message =
-        format!("backup `{name}` on `{storage}` is {state} and holds the backup lock, so a new backup has to wait");
+    let message = format!(
+        "backup `{name}` on `{storage}` is {state} and holds the backup lock, so a new backup has to wait"
+    );
     match holder {
         LockHolder::Stuck => {
             let message = format!("{message}; you can end its Job, but never delete the backup");
             with_stop_job_hint(lease, backup, Check::waiting(CheckName::Lock, message))
         }
         LockHolder::Unread(error) => {
-            let message = format!("{message}; whether it makes progress is not known: {}", error.message);
+            let message = format!(
+                "{message}; whether it makes progress is not known: {}",
+                error.message
+            );
             Check::waiting(CheckName::Lock, message).optional_hint(error.hint.as_ref())
         }
-        LockHolder::Working | LockHolder::Idle | LockHolder::Changed => Check::waiting(CheckName::Lock, message),
+        LockHolder::Working | LockHolder::Idle | LockHolder::Changed => {
+            Check::waiting(CheckName::Lock, message)
+        }
     }
 }
 
 fn held_by_missing_backup(lease: &LeaseState, holder: &LockHolder) -> Check {
     let name = &lease.holder;
     match holder {
-        LockHolder::Changed => {
-            Check::waiting(CheckName::Lock, format!("`{name}` released the backup lock during the check"))
-        }
+        LockHolder::Changed => Check::waiting(
+            CheckName::Lock,
+            format!("`{name}` released the backup lock during the check"),
+        ),
         LockHolder::Unread(error) => {
             let subject = format!("`{name}` is not an existing backup; the backup lock");
             Check::unread(CheckName::Lock, &subject, error)
@@ -135,7 +162,10 @@ fn with_release_hint(lease: &LeaseState, check: Check) -> Check {
 }
 
 fn with_stop_job_hint(lease: &LeaseState, backup: &BackupObject, check: Check) -> Check {
-    check.optional_hint(JobState::stop_command(&backup.job_name(), &lease.meta.namespace))
+    check.optional_hint(JobState::stop_command(
+        &backup.job_name(),
+        &lease.meta.namespace,
+    ))
 }
 
 #[cfg(test)]
@@ -166,10 +196,19 @@ mod tests {
 
     /// Runs the check with four backups, of which `mine` is followed.
     fn run_check(state: &BackupLock, holder: &LockHolder) -> CheckSummary {
-        let backups = [("old", "Running"), ("done", "Failed"), ("good", "Succeeded"), ("mine", "Starting")]
-            .map(|(name, state)| backup(name, state));
+        let backups = [
+            ("old", "Running"),
+            ("done", "Failed"),
+            ("good", "Succeeded"),
+            ("mine", "Starting"),
+        ]
+        .map(|(name, state)| backup(name, state));
         let check = check_lock(state, Ok(&backups), Some("mine"), &|_| holder.clone()).unwrap();
-        (check.outcome, check.message, check.hint.map(|hint| hint.to_string()))
+        (
+            check.outcome,
+            check.message,
+            check.hint.map(|hint| hint.to_string()),
+        )
     }
 
     fn summary(outcome: Outcome, message: &str, hint: Option<&str>) -> CheckSummary {
@@ -183,9 +222,18 @@ mod tests {
     #[test]
     fn passes_if_the_lock_is_free_or_held_by_the_followed_backup() {
         let idle = LockHolder::Idle;
-        assert_eq!(check_lock(&BackupLock::NotUsed, Ok(&[]), None, &|_| LockHolder::Idle), None);
+        assert_eq!(
+            check_lock(&BackupLock::NotUsed, Ok(&[]), None, &|_| LockHolder::Idle),
+            None
+        );
         let free = summary(Outcome::Passed, "no other backup holds the lock", None);
-        assert_eq!((run_check(&BackupLock::Absent, &idle), run_check(&held_by(""), &idle)), (free.clone(), free));
+        assert_eq!(
+            (
+                run_check(&BackupLock::Absent, &idle),
+                run_check(&held_by(""), &idle)
+            ),
+            (free.clone(), free)
+        );
         assert_eq!(
             run_check(&held_by("mine-u-1"), &idle),
             summary(Outcome::Passed, "`mine` holds the lock itself", None)
@@ -195,7 +243,10 @@ mod tests {
     #[test]
     fn suggests_stopping_the_holder_only_if_it_is_stuck() {
         let held = "backup `old` on `minio-a` is Running and holds the backup lock, so a new backup has to wait";
-        assert_eq!(run_check(&held_by("old-u-1"), &LockHolder::Working), summary(Outcome::Waiting, held, None));
+        assert_eq!(
+            run_check(&held_by("old-u-1"), &LockHolder::Working),
+            summary(Outcome::Waiting, held, None)
+        );
         let stuck = format!("{held}; you can end its Job, but never delete the backup");
         let stop_job = r#"kubectl patch job xb-old -n pxc --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
         assert_eq!(
@@ -204,15 +255,23 @@ mod tests {
         );
         let unread = format!("{held}; whether it makes progress is not known: `ci` may not");
         let holder = LockHolder::Unread(forbidden());
-        assert_eq!(run_check(&held_by("old-u-1"), &holder), summary(Outcome::Waiting, &unread, Some("grant it")));
+        assert_eq!(
+            run_check(&held_by("old-u-1"), &holder),
+            summary(Outcome::Waiting, &unread, Some("grant it"))
+        );
     }
 
     #[test]
     fn suggests_releasing_a_leaked_lock_once_its_job_has_stopped() {
         let leaked = "backup `done` is Failed and still holds the backup lock";
-        let freed = summary(Outcome::Failed, &format!("{leaked}, and nothing releases it"), Some(RELEASE_COMMAND));
+        let freed = summary(
+            Outcome::Failed,
+            &format!("{leaked}, and nothing releases it"),
+            Some(RELEASE_COMMAND),
+        );
         assert_eq!(run_check(&held_by("done-u-1"), &LockHolder::Idle), freed);
-        let still_running = format!("{leaked}; its Job still runs: end it first, then release the lock");
+        let still_running =
+            format!("{leaked}; its Job still runs: end it first, then release the lock");
         let stop_job = r#"kubectl patch job xb-done -n pxc --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
         assert_eq!(
             run_check(&held_by("done-u-1"), &LockHolder::Working),
@@ -220,7 +279,10 @@ mod tests {
         );
         let unread = format!("{leaked}; its Job was not read: `ci` may not");
         let holder = LockHolder::Unread(forbidden());
-        assert_eq!(run_check(&held_by("done-u-1"), &holder), summary(Outcome::CannotTell, &unread, Some("grant it")));
+        assert_eq!(
+            run_check(&held_by("done-u-1"), &holder),
+            summary(Outcome::CannotTell, &unread, Some("grant it"))
+        );
         let leaked = "backup `good` is Succeeded and still holds the backup lock";
         assert_eq!(
             run_check(&held_by("good-u-1"), &LockHolder::Working),
@@ -236,18 +298,37 @@ mod tests {
             summary(Outcome::Failed, gone, Some(RELEASE_COMMAND))
         );
         let released = "`other-u-9` released the backup lock during the check";
-        assert_eq!(run_check(&held_by("other-u-9"), &LockHolder::Changed), summary(Outcome::Waiting, released, None));
-        let unread = "`other-u-9` is not an existing backup; the backup lock was not read: `ci` may not";
+        assert_eq!(
+            run_check(&held_by("other-u-9"), &LockHolder::Changed),
+            summary(Outcome::Waiting, released, None)
+        );
+        let unread =
+            "`other-u-9` is not an existing backup; the backup lock was not read: `ci` may not";
         let holder = LockHolder::Unread(forbidden());
-        assert_eq!(run_check(&held_by("other-u-9"), &holder), summary(Outcome::CannotTell, unread, Some("grant it")));
+        assert_eq!(
+            run_check(&held_by("other-u-9"), &holder),
+            summary(Outcome::CannotTell, unread, Some("grant it"))
+        );
         let error = forbidden();
         let unlisted = |state: &BackupLock| {
             let check = check_lock(state, Err(&error), None, &|_| LockHolder::Idle).unwrap();
-            (check.outcome, check.message, check.hint.map(|hint| hint.to_string()))
+            (
+                check.outcome,
+                check.message,
+                check.hint.map(|hint| hint.to_string()),
+            )
         };
-        let unread = "`old-u-1` holds the backup lock; the list of backups was not read: `ci` may not";
-        assert_eq!(unlisted(&held_by("old-u-1")), summary(Outcome::CannotTell, unread, Some("grant it")));
+        let unread =
+            "`old-u-1` holds the backup lock; the list of backups was not read: `ci` may not";
+        assert_eq!(
+            unlisted(&held_by("old-u-1")),
+            summary(Outcome::CannotTell, unread, Some("grant it"))
+        );
         let free = summary(Outcome::Passed, "no other backup holds the lock", None);
-        assert_eq!(unlisted(&held_by("")), free, "a free lock needs no list of backups");
+        assert_eq!(
+            unlisted(&held_by("")),
+            free,
+            "a free lock needs no list of backups"
+        );
     }
 }

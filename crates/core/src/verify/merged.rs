@@ -53,33 +53,49 @@ pub enum MergedState {
 }
 
 pub fn check_merged(proposal: &ProposalMerge) -> Check {
-    let ProposalMerge { base, branch, state } = proposal;
+    let ProposalMerge {
+        base,
+        branch,
+        state,
+    } = proposal;
     match state {
         MergedState::Active { commit, merge } => {
             let message = match (commit, merge) {
                 (Some(commit), Some(merge)) => format!("{commit} is in {base} (merge {merge})"),
                 (Some(commit), None) => format!("it is in {base} since {commit}"),
                 (None, Some(merge)) => format!("it is in {base} since merge {merge}"),
-                (None, None) => format!("it is in {base}; this clone does not have the commit that merged it"),
+                (None, None) => {
+                    format!("it is in {base}; this clone does not have the commit that merged it")
+                }
             };
             Check::passed(CheckName::Merged, message)
         }
-        MergedState::Inactive { kustomization, repair } => {
-            let message = format!("its files are in {base}, but `{kustomization}` no longer includes them");
+        MergedState::Inactive {
+            kustomization,
+            repair,
+        } => {
+            let message =
+                format!("its files are in {base}, but `{kustomization}` no longer includes them");
             Check::failed(CheckName::Merged, message).hint(repair)
         }
         MergedState::WithoutEffect { folder, reason } => {
             let message = format!("its files are in {base}, but {reason}");
-            Check::failed(CheckName::Merged, message)
-                .hint(SuggestedCommand::git("log").switch("-p").switch("--").operand(folder))
+            Check::failed(CheckName::Merged, message).hint(
+                SuggestedCommand::git("log")
+                    .switch("-p")
+                    .switch("--")
+                    .operand(folder),
+            )
         }
         MergedState::Reverted { by, summary } => {
             let message = format!("it was in {base}, but {by} `{summary}` removed it");
-            Check::failed(CheckName::Merged, message).hint(SuggestedCommand::git("show").operand(by))
+            Check::failed(CheckName::Merged, message)
+                .hint(SuggestedCommand::git("show").operand(by))
         }
         MergedState::Open { tip } => {
             let message = format!("{tip} of `{branch}` is not in {base}, as of the last fetch");
-            Check::waiting(CheckName::Merged, message).hint("merge its pull request, then: git fetch")
+            Check::waiting(CheckName::Merged, message)
+                .hint("merge its pull request, then: git fetch")
         }
         MergedState::ShallowHistory => Check::cannot_tell(
             CheckName::Merged,

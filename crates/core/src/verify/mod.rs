@@ -37,8 +37,8 @@ pub use argo::ArgoApplication;
 pub use backup::{BackupPods, FailingPod, FollowedBackup, check_backup, describe_progress};
 pub use binlog_coverage::{binlog_key_prefix, check_binlog_coverage};
 pub use collector::{
-    CollectorDeployment, CollectorFailure, CollectorPod, ExpectedCollector, MIN_COLLECTOR_UPTIME, check_collector,
-    has_reached_storage,
+    CollectorDeployment, CollectorFailure, CollectorPod, ExpectedCollector, MIN_COLLECTOR_UPTIME,
+    check_collector, has_reached_storage,
 };
 pub use controller_lookup::{find_controller, flux_source_ids, is_controller_object};
 pub use desired_cluster::DesiredCluster;

@@ -19,7 +19,10 @@ pub(super) fn quote_message(message: &str) -> String {
 
 /// Returns the string at a JSON pointer, or an empty string.
 pub(super) fn text_at<'a>(value: &'a Value, pointer: &str) -> &'a str {
-    value.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
+    value
+        .pointer(pointer)
+        .and_then(Value::as_str)
+        .unwrap_or_default()
 }
 
 pub(super) fn time_at(value: &Value, pointer: &str) -> Option<Timestamp> {
@@ -28,7 +31,8 @@ pub(super) fn time_at(value: &Value, pointer: &str) -> Option<Timestamp> {
 
 /// Returns a text such as ` at 10:14:07`, or an empty string.
 pub(super) fn time_suffix(time: Option<Timestamp>) -> String {
-    time.map(|time| format!(" at {}", time.strftime("%H:%M:%S"))).unwrap_or_default()
+    time.map(|time| format!(" at {}", time.strftime("%H:%M:%S")))
+        .unwrap_or_default()
 }
 
 /// An entry of `status.conditions`.
@@ -44,14 +48,20 @@ pub(super) struct Condition<'a> {
 
 /// Returns the newest condition whose `type` is `kind`.
 pub(super) fn condition<'a>(object: &'a Value, kind: &str) -> Option<Condition<'a>> {
-    let conditions = object.pointer("/status/conditions").and_then(Value::as_array)?;
+    let conditions = object
+        .pointer("/status/conditions")
+        .and_then(Value::as_array)?;
     let parse = |value: &'a Value| Condition {
         status: text_at(value, "/status"),
         reason: text_at(value, "/reason"),
         message: text_at(value, "/message"),
         since: time_at(value, "/lastTransitionTime"),
     };
-    conditions.iter().filter(|value| value["type"] == kind).map(parse).max_by_key(|condition| condition.since)
+    conditions
+        .iter()
+        .filter(|value| value["type"] == kind)
+        .map(parse)
+        .max_by_key(|condition| condition.since)
 }
 
 #[cfg(test)]
@@ -61,8 +71,14 @@ mod tests {
     #[test]
     fn shortens_messages_and_withholds_those_about_secrets() {
         assert_eq!(quote_message("a\n  b\tc"), "a b c");
-        assert_eq!(quote_message(&"x".repeat(400)), format!("{}…", "x".repeat(300)));
-        for message in ["Secret/pxc/keys dry-run failed: sesame", "secrets \"keys\" is invalid: sesame"] {
+        assert_eq!(
+            quote_message(&"x".repeat(400)),
+            format!("{}…", "x".repeat(300))
+        );
+        for message in [
+            "Secret/pxc/keys dry-run failed: sesame",
+            "secrets \"keys\" is invalid: sesame",
+        ] {
             assert!(!quote_message(message).contains("sesame"));
         }
     }

@@ -32,20 +32,38 @@ pub fn check_objects(files: &BackupFiles) -> Option<Check> {
     let failed = |message: String| Some(Check::failed(CheckName::Objects, message));
     match files {
         BackupFiles::OnVolume => None,
-        BackupFiles::Unread(error) => Some(Check::unread(CheckName::Objects, "the list of the backup's files", error)),
+        BackupFiles::Unread(error) => Some(Check::unread(
+            CheckName::Objects,
+            "the list of the backup's files",
+            error,
+        )),
         BackupFiles::Counted(BackupFileTotals { parts: 0, .. }) => {
             failed("there are no files at its location".to_owned())
         }
-        BackupFiles::Counted(BackupFileTotals { parts, bytes: 0, .. }) => {
-            failed(format!("there are {parts} objects, all of them empty"))
-        }
-        BackupFiles::Counted(BackupFileTotals { md5_bytes: None, parts, bytes }) => {
-            failed(format!("{}, but no `.md5`, which a backup writes last", describe_objects(*parts, *bytes)))
-        }
-        BackupFiles::Counted(BackupFileTotals { md5_bytes: Some(0), parts, bytes }) => {
-            failed(format!("{}, but an empty `.md5`", describe_objects(*parts, *bytes)))
-        }
-        BackupFiles::Counted(BackupFileTotals { md5_bytes: Some(md5), parts, bytes }) => {
+        BackupFiles::Counted(BackupFileTotals {
+            parts, bytes: 0, ..
+        }) => failed(format!("there are {parts} objects, all of them empty")),
+        BackupFiles::Counted(BackupFileTotals {
+            md5_bytes: None,
+            parts,
+            bytes,
+        }) => failed(format!(
+            "{}, but no `.md5`, which a backup writes last",
+            describe_objects(*parts, *bytes)
+        )),
+        BackupFiles::Counted(BackupFileTotals {
+            md5_bytes: Some(0),
+            parts,
+            bytes,
+        }) => failed(format!(
+            "{}, but an empty `.md5`",
+            describe_objects(*parts, *bytes)
+        )),
+        BackupFiles::Counted(BackupFileTotals {
+            md5_bytes: Some(md5),
+            parts,
+            bytes,
+        }) => {
             // The operator's scripts call such a backup empty but do not fail it, so this is only a remark.
             let small = if *md5 < MIN_MD5_BYTES {
                 format!(" (of {md5} bytes, less than a real backup's)")
@@ -92,19 +110,34 @@ mod tests {
     #[test]
     fn bytes_and_the_md5_are_both_needed() {
         let run_check = |parts, bytes, md5| {
-            let check =
-                check_objects(&BackupFiles::Counted(BackupFileTotals { parts, bytes, md5_bytes: md5 })).unwrap();
+            let check = check_objects(&BackupFiles::Counted(BackupFileTotals {
+                parts,
+                bytes,
+                md5_bytes: md5,
+            }))
+            .unwrap();
             (check.outcome, check.message)
         };
         let expected = |outcome, message: &str| (outcome, message.to_owned());
         let complete = expected(Outcome::Passed, "1204 objects, 38.1 GiB, `.md5` there");
         assert_eq!(run_check(1204, 41_000_000_000, Some(90_000)), complete);
-        assert_eq!(run_check(0, 0, None), expected(Outcome::Failed, "there are no files at its location"));
-        assert_eq!(run_check(3, 0, Some(1)), expected(Outcome::Failed, "there are 3 objects, all of them empty"));
-        let no_md5 = expected(Outcome::Failed, "1 object, 1.0 KiB, but no `.md5`, which a backup writes last");
+        assert_eq!(
+            run_check(0, 0, None),
+            expected(Outcome::Failed, "there are no files at its location")
+        );
+        assert_eq!(
+            run_check(3, 0, Some(1)),
+            expected(Outcome::Failed, "there are 3 objects, all of them empty")
+        );
+        let no_md5 = expected(
+            Outcome::Failed,
+            "1 object, 1.0 KiB, but no `.md5`, which a backup writes last",
+        );
         assert_eq!(run_check(1, 1024, None), no_md5);
-        let small =
-            expected(Outcome::Passed, "2 objects, 900 bytes, `.md5` there (of 66 bytes, less than a real backup's)");
+        let small = expected(
+            Outcome::Passed,
+            "2 objects, 900 bytes, `.md5` there (of 66 bytes, less than a real backup's)",
+        );
         assert_eq!(run_check(2, 900, Some(66)), small);
         assert_eq!(check_objects(&BackupFiles::OnVolume), None);
     }

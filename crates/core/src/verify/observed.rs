@@ -29,11 +29,17 @@ pub struct ObservedCheckInput<'a> {
 pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
     let ObservedCheckInput { cluster, .. } = input;
     if let Some(since) = cluster.meta.deleted {
-        return Check::failed(CheckName::Observed, format!("the cluster is being deleted since {since}"));
+        return Check::failed(
+            CheckName::Observed,
+            format!("the cluster is being deleted since {since}"),
+        );
     }
     if let Ok([(name, state), ..]) = input.restores {
         let state = if state.is_empty() { "new" } else { state };
-        return Check::waiting(CheckName::Observed, format!("restore `{name}` of the cluster is {state}"));
+        return Check::waiting(
+            CheckName::Observed,
+            format!("restore `{name}` of the cluster is {state}"),
+        );
     }
     if cluster.is_paused {
         let message = "the cluster is paused (`spec.pause`), so no backup runs";
@@ -41,22 +47,30 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
     }
     let generations = describe_generations(cluster);
     if let Some(reason) = known_panic_cause(cluster).filter(|_| cluster.is_observed()) {
-        let message =
-            format!("the operator crashes on {reason}, although it reports {generations} and `{}`", cluster.state);
+        let message = format!(
+            "the operator crashes on {reason}, although it reports {generations} and `{}`",
+            cluster.state
+        );
         return Check::cannot_tell(CheckName::Observed, message).hint("`spec.backup` in Git");
     }
     if cluster.is_observed() && cluster.is_ready() {
         return match input.restores {
             Err(error) => Check::unread(CheckName::Observed, "whether a restore runs", error),
-            Ok(_) => {
-                Check::passed(CheckName::Observed, format!("{}{generations}, cluster ready", version_prefix(cluster)))
-            }
+            Ok(_) => Check::passed(
+                CheckName::Observed,
+                format!("{}{generations}, cluster ready", version_prefix(cluster)),
+            ),
         };
     }
-    let state = if cluster.state.is_empty() { "without a state" } else { &cluster.state };
+    let state = if cluster.state.is_empty() {
+        "without a state"
+    } else {
+        &cluster.state
+    };
     let message = format!("the cluster is {state}, {generations}");
     if cluster.is_observed() && cluster.backs_up_unhealthy {
-        let message = format!("{message}; backups still run, because of `unsafeFlags.backupIfUnhealthy`");
+        let message =
+            format!("{message}; backups still run, because of `unsafeFlags.backupIfUnhealthy`");
         return Check::passed(CheckName::Observed, message);
     }
     if cluster.state == "error" {
@@ -69,8 +83,16 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
 /// Any other error may clear with the next reconcile, so the check keeps waiting.
 fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check {
     let cluster = input.cluster;
-    let messages: Vec<String> = cluster.messages.iter().map(|message| object_status::quote_message(message)).collect();
-    let details = if messages.is_empty() { String::new() } else { format!(": {}", messages.join("; ")) };
+    let messages: Vec<String> = cluster
+        .messages
+        .iter()
+        .map(|message| object_status::quote_message(message))
+        .collect();
+    let details = if messages.is_empty() {
+        String::new()
+    } else {
+        format!(": {}", messages.join("; "))
+    };
     if let Some(grace) = input.grace_until.filter(|grace| input.now < *grace) {
         let message = format!(
             "the cluster is in error while the binlog collector starts, which may take until {}, {generations}{details}",
@@ -79,10 +101,17 @@ fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check
         return Check::waiting(CheckName::Observed, message);
     }
     let message = format!("the cluster is in error, {generations}{details}");
-    let since = condition(&cluster.value, "error").filter(|error| error.status == "True").and_then(|error| error.since);
-    let is_newer = since.zip(input.merged_at).is_some_and(|(since, change)| since >= change);
-    let is_validation_error =
-        messages.iter().any(|message| VALIDATION_ERRORS.iter().any(|phrase| message.contains(phrase)));
+    let since = condition(&cluster.value, "error")
+        .filter(|error| error.status == "True")
+        .and_then(|error| error.since);
+    let is_newer = since
+        .zip(input.merged_at)
+        .is_some_and(|(since, change)| since >= change);
+    let is_validation_error = messages.iter().any(|message| {
+        VALIDATION_ERRORS
+            .iter()
+            .any(|phrase| message.contains(phrase))
+    });
     if input.grace_until.is_some() || is_newer && is_validation_error {
         let name = &cluster.meta.name;
         let namespace = cluster.meta.namespace.as_str();
@@ -95,9 +124,17 @@ fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check
 /// Names a setting that is known to make the operator panic.
 fn known_panic_cause(cluster: &ClusterState) -> Option<String> {
     let backup = cluster.backup().ok()?;
-    let every = backup.schedules.iter().find(|schedule| find_hazard(&schedule.cron) == Some(CronHazard::Every));
+    let every = backup
+        .schedules
+        .iter()
+        .find(|schedule| find_hazard(&schedule.cron) == Some(CronHazard::Every));
     let cron = every.map(|schedule| format!("`@every` of schedule `{}`", schedule.name));
-    cron.or_else(|| backup.pitr.lacks_memory().then(|| "`pitr.resources` without memory".to_owned()))
+    cron.or_else(|| {
+        backup
+            .pitr
+            .lacks_memory()
+            .then(|| "`pitr.resources` without memory".to_owned())
+    })
 }
 
 fn describe_generations(cluster: &ClusterState) -> String {
@@ -111,7 +148,11 @@ fn describe_generations(cluster: &ClusterState) -> String {
 }
 
 fn version_prefix(cluster: &ClusterState) -> String {
-    if cluster.cr_version.is_empty() { String::new() } else { format!("crVersion {}, ", cluster.cr_version) }
+    if cluster.cr_version.is_empty() {
+        String::new()
+    } else {
+        format!("crVersion {}, ", cluster.cr_version)
+    }
 }
 
 #[cfg(test)]
@@ -142,13 +183,18 @@ mod tests {
         assert_eq!(run_check(&schedule("0 0 * * *")).outcome, Outcome::Passed);
         let every = run_check(&schedule("@every 1h"));
         let message = "the operator crashes on `@every` of schedule `often`, although it reports observedGeneration 3 = generation and `ready`";
-        assert_eq!((every.outcome, every.message.as_str()), (Outcome::CannotTell, message));
-        let pitr =
-            |is_on: bool, requests: &Value| json!({"pitr": {"enabled": is_on, "resources": {"requests": requests}}});
+        assert_eq!(
+            (every.outcome, every.message.as_str()),
+            (Outcome::CannotTell, message)
+        );
+        let pitr = |is_on: bool, requests: &Value| json!({"pitr": {"enabled": is_on, "resources": {"requests": requests}}});
         let cpu = json!({"cpu": "1"});
         assert_eq!(run_check(&pitr(true, &cpu)).outcome, Outcome::CannotTell);
         assert_eq!(run_check(&pitr(false, &cpu)).outcome, Outcome::Passed);
-        assert_eq!(run_check(&pitr(true, &json!({"cpu": "1", "memory": "1Gi"}))).outcome, Outcome::Passed);
+        assert_eq!(
+            run_check(&pitr(true, &json!({"cpu": "1", "memory": "1Gi"}))).outcome,
+            Outcome::Passed
+        );
     }
 
     #[test]
@@ -168,7 +214,13 @@ mod tests {
             check_observed(&input).outcome
         };
         assert_eq!(run_check(json!({})), Outcome::Waiting);
-        assert_eq!(run_check(json!({"unsafeFlags": {"backupIfUnhealthy": true}})), Outcome::Passed);
-        assert_eq!(run_check(json!({"allowUnsafeConfigurations": true})), Outcome::Passed);
+        assert_eq!(
+            run_check(json!({"unsafeFlags": {"backupIfUnhealthy": true}})),
+            Outcome::Passed
+        );
+        assert_eq!(
+            run_check(json!({"allowUnsafeConfigurations": true})),
+            Outcome::Passed
+        );
     }
 }

@@ -32,30 +32,46 @@ impl PodHealth {
         if let Some(state) = pod.containers.iter().find(|state| state.name == container)
             && has_crashed(state)
         {
-            return Self::Crashed { is_restarting: state.waiting.is_some() };
+            return Self::Crashed {
+                is_restarting: state.waiting.is_some(),
+            };
         }
 
-        match pod.containers.iter().find_map(|state| state.waiting.as_ref()) {
-            Some((reason, message)) if is_error_reason(reason) => Self::cannot_start(pod, reason, message),
+        match pod
+            .containers
+            .iter()
+            .find_map(|state| state.waiting.as_ref())
+        {
+            Some((reason, message)) if is_error_reason(reason) => {
+                Self::cannot_start(pod, reason, message)
+            }
             _ => Self::Healthy,
         }
     }
 
     fn cannot_start(pod: &PodState, reason: &str, status_message: &str) -> Self {
-        let single_line = status_message.split_whitespace().collect::<Vec<_>>().join(" ");
+        let single_line = status_message
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ");
         let shortened: String = single_line.chars().take(MAX_STATUS_MESSAGE_CHARS).collect();
 
         Self::CannotStart(FailingPod {
             pod: pod.meta.name.clone(),
             message: format!("{reason}: {shortened}"),
             is_permanent: false,
-            hint: with_pod_name(SuggestedCommand::kubectl("describe").operand("pod"), pod).map(Hint::from),
+            hint: with_pod_name(SuggestedCommand::kubectl("describe").operand("pod"), pod)
+                .map(Hint::from),
         })
     }
 }
 
 fn has_crashed(state: &ContainerState) -> bool {
-    !state.is_running && state.terminated.as_ref().is_some_and(|(exit_code, _)| *exit_code != 0)
+    !state.is_running
+        && state
+            .terminated
+            .as_ref()
+            .is_some_and(|(exit_code, _)| *exit_code != 0)
 }
 
 /// Tells reasons such as `ImagePullBackOff` from those of a normal start, such as `ContainerCreating`.
@@ -76,20 +92,40 @@ pub fn explain_crash(
         Ok(log) => log,
         Err(error) => {
             let message = format!("it failed, and its log was not read: {}", error.message);
-            return FailingPod { pod: name, message, is_permanent: false, hint: error.hint.or(hint) };
+            return FailingPod {
+                pod: name,
+                message,
+                is_permanent: false,
+                hint: error.hint.or(hint),
+            };
         }
     };
 
     let mut scanner = Scanner::new(format!("pod {name}"));
     scanner.feed(&log);
-    let likeliest = diagnose(&Evidence { logs: vec![scanner.finish()], ..Evidence::default() }).leading;
+    let likeliest = diagnose(&Evidence {
+        logs: vec![scanner.finish()],
+        ..Evidence::default()
+    })
+    .leading;
 
     let message = match likeliest.cause {
         Cause::CannotTell | Cause::Healthy => "it failed, and its log names no cause".to_owned(),
-        cause => format!("{}: {} ({})", cause.name(), cause.claim(), likeliest.confidence.as_str()),
+        cause => format!(
+            "{}: {} ({})",
+            cause.name(),
+            cause.claim(),
+            likeliest.confidence.as_str()
+        ),
     };
-    let is_permanent = likeliest.confidence == Confidence::Certain && persists_after_retry(likeliest.cause);
-    FailingPod { pod: name, message, is_permanent, hint }
+    let is_permanent =
+        likeliest.confidence == Confidence::Certain && persists_after_retry(likeliest.cause);
+    FailingPod {
+        pod: name,
+        message,
+        is_permanent,
+        hint,
+    }
 }
 
 /// A wrong key, policy or name and a full quota persist. An unreachable server may come back.
@@ -105,7 +141,12 @@ fn suggest_diagnosis(pod: &PodState, container: &str, is_previous_run: bool) -> 
     let logs = with_pod_name(SuggestedCommand::kubectl("logs"), pod)?
         .flag("-c", container)
         .switch_if("--previous", is_previous_run);
-    Some(SuggestedCommand::leeward(Subcommand::Diagnose).flag("--log", "-").piped_from(logs).into())
+    Some(
+        SuggestedCommand::leeward(Subcommand::Diagnose)
+            .flag("--log", "-")
+            .piped_from(logs)
+            .into(),
+    )
 }
 
 /// Adds the pod's name and namespace. Returns `None` if `kubectl` would read either as a flag.
@@ -114,5 +155,9 @@ fn with_pod_name(command: SuggestedCommand, pod: &PodState) -> Option<SuggestedC
         return None;
     }
 
-    Some(command.operand(&pod.meta.name).flag("-n", &pod.meta.namespace))
+    Some(
+        command
+            .operand(&pod.meta.name)
+            .flag("-n", &pod.meta.namespace),
+    )
 }

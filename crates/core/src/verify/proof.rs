@@ -53,7 +53,10 @@ impl ProofCriteria<'_> {
             return Some(format!("is being deleted since {since}"));
         }
         let Some(storage) = self.spec.storages.get(&backup.storage) else {
-            return Some(format!("went to `{}`, which Git no longer lists", backup.storage));
+            return Some(format!(
+                "went to `{}`, which Git no longer lists",
+                backup.storage
+            ));
         };
         if storage.kind() != "s3" || !backup.destination.starts_with("s3://") {
             return Some(format!(
@@ -66,7 +69,11 @@ impl ProofCriteria<'_> {
 
     /// Returns whether a successful backup reports another location than Git declares.
     pub fn is_misplaced(&self, backup: &BackupObject) -> bool {
-        let storage = self.spec.storages.get(&backup.storage).filter(|storage| storage.kind() == "s3");
+        let storage = self
+            .spec
+            .storages
+            .get(&backup.storage)
+            .filter(|storage| storage.kind() == "s3");
         backup.state == BackupState::Succeeded
             && storage.is_some_and(|storage| location_problem(backup, storage).is_some())
     }
@@ -77,31 +84,47 @@ impl ProofCriteria<'_> {
             return Some(format!("belongs to cluster `{}`", backup.cluster));
         }
         if !self.storages.contains(&backup.storage) {
-            return Some(format!("went to `{}`, not to `{}`", backup.storage, self.storages.join("`, `")));
+            return Some(format!(
+                "went to `{}`, not to `{}`",
+                backup.storage,
+                self.storages.join("`, `")
+            ));
         }
         self.outdated_reason(backup)
     }
 
     /// Detects a backup that used another Secret, tested another version of the change, or predates it.
     fn outdated_reason(&self, backup: &BackupObject) -> Option<String> {
-        let non_empty = |non_empty: Option<&str>| non_empty.filter(|name| !name.is_empty()).map(str::to_owned);
-        let expected =
-            self.spec.storages.get(&backup.storage).and_then(|storage| non_empty(storage.credentials_secret()));
+        let non_empty =
+            |non_empty: Option<&str>| non_empty.filter(|name| !name.is_empty()).map(str::to_owned);
+        let expected = self
+            .spec
+            .storages
+            .get(&backup.storage)
+            .and_then(|storage| non_empty(storage.credentials_secret()));
         let used = non_empty(backup.s3["credentialsSecret"].as_str());
         if let (Some(used), Some(expected)) = (used, expected)
             && used != expected
         {
             return Some(format!("used Secret `{used}`, not `{expected}`"));
         }
-        if let Some(labels) = backup.tested_change.as_ref().filter(|labels| labels.incident == self.incident) {
-            let other = "belongs to an earlier state of the change, so it does not prove the current one";
+        if let Some(labels) = backup
+            .tested_change
+            .as_ref()
+            .filter(|labels| labels.incident == self.incident)
+        {
+            let other =
+                "belongs to an earlier state of the change, so it does not prove the current one";
             return (labels.change != self.change_digest).then(|| other.to_owned());
         }
         let since = self.since?;
         if backup.meta.created.is_some_and(|created| created >= since) {
             return None;
         }
-        let created = backup.meta.created.map_or_else(|| "an unknown time".to_owned(), |created| created.to_string());
+        let created = backup.meta.created.map_or_else(
+            || "an unknown time".to_owned(),
+            |created| created.to_string(),
+        );
         Some(format!(
             "was made at {created} by the API server's clock, before the change at {since} by the clock of its commit"
         ))
@@ -119,8 +142,7 @@ mod tests {
     use super::*;
 
     fn spec() -> BackupSpec {
-        let s3 =
-            json!({"bucket": "dr/c1", "endpointUrl": "https://minio.b.example:9000", "credentialsSecret": "b-keys"});
+        let s3 = json!({"bucket": "dr/c1", "endpointUrl": "https://minio.b.example:9000", "credentialsSecret": "b-keys"});
         BackupSpec::from_value(&json!({"storages": {"b": {"type": "s3", "s3": s3}}})).unwrap()
     }
 
@@ -153,10 +175,13 @@ mod tests {
     #[test]
     fn requires_a_successful_backup_on_the_target() {
         assert_eq!(rejection("/spec/pxcCluster", &json!("c1")), None);
-        let deleting =
-            json!({"creationTimestamp": "2026-11-22T10:00:00Z", "deletionTimestamp": "2026-11-22T11:00:00Z"});
+        let deleting = json!({"creationTimestamp": "2026-11-22T10:00:00Z", "deletionTimestamp": "2026-11-22T11:00:00Z"});
         for (pointer, value, reason) in [
-            ("/metadata", deleting, "is being deleted since 2026-11-22T11:00:00Z"),
+            (
+                "/metadata",
+                deleting,
+                "is being deleted since 2026-11-22T11:00:00Z",
+            ),
             ("/spec/pxcCluster", json!("c2"), "belongs to cluster `c2`"),
             ("/spec/storageName", json!("a"), "went to `a`, not to `b`"),
             ("/status/state", json!("Running"), "is Running"),
@@ -175,9 +200,17 @@ mod tests {
                 json!("https://minio.a.example:9000"),
                 "gives `minio.a.example:9000` as its location, not `minio.b.example:9000`",
             ),
-            ("/status/s3/credentialsSecret", json!("a-keys"), "used Secret `a-keys`, not `b-keys`"),
+            (
+                "/status/s3/credentialsSecret",
+                json!("a-keys"),
+                "used Secret `a-keys`, not `b-keys`",
+            ),
         ] {
-            assert_eq!(rejection(pointer, &value).as_deref(), Some(reason), "{pointer} {value}");
+            assert_eq!(
+                rejection(pointer, &value).as_deref(),
+                Some(reason),
+                "{pointer} {value}"
+            );
         }
     }
 
@@ -185,21 +218,37 @@ mod tests {
     fn test_backups_are_matched_by_label_and_others_by_time() {
         let rejection_for = |created: Value, incident: &str, change: &str| {
             let labels = json!({"leeward/incident": incident, "leeward/change": change});
-            rejection("/metadata", &json!({"name": "x", "creationTimestamp": created, "labels": labels}))
+            rejection(
+                "/metadata",
+                &json!({"name": "x", "creationTimestamp": created, "labels": labels}),
+            )
         };
         let before = json!("2026-11-22T09:59:59Z");
         let after = json!("2026-11-22T10:00:00Z");
-        let other = "belongs to an earlier state of the change, so it does not prove the current one";
+        let other =
+            "belongs to an earlier state of the change, so it does not prove the current one";
         for time in [&before, &after, &Value::Null] {
             assert_eq!(rejection_for(time.clone(), "i", "0a"), None, "{time}");
-            assert_eq!(rejection_for(time.clone(), "i", "0b").as_deref(), Some(other), "{time}");
+            assert_eq!(
+                rejection_for(time.clone(), "i", "0b").as_deref(),
+                Some(other),
+                "{time}"
+            );
         }
         let too_early = |time: &str| {
-            format!("was made at {time}, before the change at 2026-11-22T10:00:00Z by the clock of its commit")
+            format!(
+                "was made at {time}, before the change at 2026-11-22T10:00:00Z by the clock of its commit"
+            )
         };
         let other_incident = rejection_for(before, "j", "0a");
-        assert_eq!(other_incident, Some(too_early("2026-11-22T09:59:59Z by the API server's clock")));
+        assert_eq!(
+            other_incident,
+            Some(too_early("2026-11-22T09:59:59Z by the API server's clock"))
+        );
         assert_eq!(rejection_for(after, "j", "0a"), None);
-        assert_eq!(rejection_for(Value::Null, "j", "0a"), Some(too_early("an unknown time by the API server's clock")));
+        assert_eq!(
+            rejection_for(Value::Null, "j", "0a"),
+            Some(too_early("an unknown time by the API server's clock"))
+        );
     }
 }

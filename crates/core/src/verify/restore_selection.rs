@@ -28,21 +28,38 @@ pub fn select_restores(
             && backup.meta.deleted.is_none()
     });
     let newest_on = |storages: &[String]| {
-        usable.clone().filter(|backup| storages.contains(&backup.storage)).max_by_key(|backup| backup.completed)
+        usable
+            .clone()
+            .filter(|backup| storages.contains(&backup.storage))
+            .max_by_key(|backup| backup.completed)
     };
 
     let mut selected = Vec::new();
-    let verified = usable.clone().find(|backup| Some(backup.meta.name.as_str()) == verified_backup);
+    let verified = usable
+        .clone()
+        .find(|backup| Some(backup.meta.name.as_str()) == verified_backup);
     if let Some(backup) = verified.or_else(|| newest_on(&incident.to.storages)) {
         let pitr = pitr_on_new_storage(change, backup, collector_created_at);
-        selected.push(build_restore("new", "the backup on the new storage", &incident.id, backup, pitr));
+        selected.push(build_restore(
+            "new",
+            "the backup on the new storage",
+            &incident.id,
+            backup,
+            pitr,
+        ));
     }
 
     let mut failed_storages = incident.from.storages.clone();
     failed_storages.retain(|name| !incident.to.storages.contains(name));
     if let Some(backup) = newest_on(&failed_storages) {
         let pitr = pitr_on_failed_storage(change, backup);
-        selected.push(build_restore("old", "the newest backup on the failed storage", &incident.id, backup, pitr));
+        selected.push(build_restore(
+            "old",
+            "the newest backup on the failed storage",
+            &incident.id,
+            backup,
+            pitr,
+        ));
     }
 
     selected
@@ -53,9 +70,13 @@ fn pitr_on_new_storage<'a>(
     backup: &BackupObject,
     collector_created_at: Option<Timestamp>,
 ) -> Pitr<'a> {
-    let storage = change.backup_spec().active_pitr_storage().unwrap_or_default();
-    let is_collector_older =
-        collector_created_at.zip(backup.meta.created).is_some_and(|(collector, backup)| collector <= backup);
+    let storage = change
+        .backup_spec()
+        .active_pitr_storage()
+        .unwrap_or_default();
+    let is_collector_older = collector_created_at
+        .zip(backup.meta.created)
+        .is_some_and(|(collector, backup)| collector <= backup);
 
     let reason = if storage.is_empty() {
         "it is off"
@@ -66,7 +87,9 @@ fn pitr_on_new_storage<'a>(
     } else {
         return Pitr::Included { storage };
     };
-    Pitr::Omitted { reason: reason.to_owned() }
+    Pitr::Omitted {
+        reason: reason.to_owned(),
+    }
 }
 
 /// PITR is always omitted here. The operator reports the time of the last binlog without checking that the binlogs
@@ -74,10 +97,14 @@ fn pitr_on_new_storage<'a>(
 fn pitr_on_failed_storage(change: &ExpectedChange<'_>, backup: &BackupObject) -> Pitr<'static> {
     let storage = change.incident.pitr.original_storage.as_str();
 
-    let reason = if !change.incident.pitr.was_enabled || !change.backup_spec().storages.contains_key(storage) {
+    let reason = if !change.incident.pitr.was_enabled
+        || !change.backup_spec().storages.contains_key(storage)
+    {
         "it was off, or its storage is gone".to_owned()
     } else if reports_continuous_binlogs(backup) {
-        format!("whether the binlogs on {storage} reach back to this backup is not known; if they do, add `pitr`")
+        format!(
+            "whether the binlogs on {storage} reach back to this backup is not known; if they do, add `pitr`"
+        )
     } else {
         BINLOG_GAP.to_owned()
     };
@@ -95,7 +122,10 @@ fn build_restore(
     backup: &BackupObject,
     pitr: Pitr<'_>,
 ) -> RestoreManifest {
-    let completed = backup.completed.map(|time| format!(" of {time}")).unwrap_or_default();
+    let completed = backup
+        .completed
+        .map(|time| format!(" of {time}"))
+        .unwrap_or_default();
     let (binlogs, reason) = match pitr {
         Pitr::Included { storage } => (storage.to_owned(), String::new()),
         Pitr::Omitted { reason } => (String::new(), reason),
@@ -103,7 +133,11 @@ fn build_restore(
 
     RestoreManifest {
         description: format!("{description}, {}{completed}", backup.storage),
-        name: restore_name(name_part, incident_id, &format!("{}/{}", backup.meta.namespace, backup.meta.name)),
+        name: restore_name(
+            name_part,
+            incident_id,
+            &format!("{}/{}", backup.meta.namespace, backup.meta.name),
+        ),
         backup: backup.meta.name.clone(),
         binlogs,
         no_binlogs_reason: reason,

@@ -9,7 +9,11 @@ use crate::model::incident::{Action, Incident, Stage};
 ///
 /// `incident` is the record before the revert, and `spec` is `spec.backup` after it.
 /// `has_earlier_stage` says whether an earlier stage of the incident is still in Git.
-pub fn describe_revert_effects(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) -> Option<String> {
+pub fn describe_revert_effects(
+    incident: &Incident,
+    spec: &BackupSpec,
+    has_earlier_stage: bool,
+) -> Option<String> {
     let effects = [
         schedule_effect(incident, spec),
         pitr_effect(incident, spec, has_earlier_stage),
@@ -21,24 +25,47 @@ pub fn describe_revert_effects(incident: &Incident, spec: &BackupSpec, has_earli
 
 /// Names the schedules that write to the original storage again.
 fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
-    let is_original_storage = |storage: &String| incident.has_moved() && incident.from.storages.contains(storage);
-    let reverted: Vec<_> = spec.schedules.iter().filter(|schedule| is_original_storage(&schedule.storage)).collect();
-    let names: Vec<&str> = reverted.iter().map(|schedule| schedule.name.as_str()).collect();
-    let failed = if incident.action.is_outage() { ", which failed" } else { "" };
-    Some(format!("`{}` back up to `{}` again{failed}", names.join("`, `"), reverted.first()?.storage))
+    let is_original_storage =
+        |storage: &String| incident.has_moved() && incident.from.storages.contains(storage);
+    let reverted: Vec<_> = spec
+        .schedules
+        .iter()
+        .filter(|schedule| is_original_storage(&schedule.storage))
+        .collect();
+    let names: Vec<&str> = reverted
+        .iter()
+        .map(|schedule| schedule.name.as_str())
+        .collect();
+    let failed = if incident.action.is_outage() {
+        ", which failed"
+    } else {
+        ""
+    };
+    Some(format!(
+        "`{}` back up to `{}` again{failed}",
+        names.join("`, `"),
+        reverted.first()?.storage
+    ))
 }
 
 /// Disabled PITR is only blamed on the revert if an earlier stage remains. Otherwise a user turned it off.
 fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) -> Option<String> {
-    let was_on = incident.pitr.was_enabled && (incident.has_moved() || incident.action == Action::Rotate);
+    let was_on =
+        incident.pitr.was_enabled && (incident.has_moved() || incident.action == Action::Rotate);
     match spec.active_pitr_storage().filter(|_| was_on) {
-        None if was_on && has_earlier_stage && incident.stage == Stage::Resume => {
-            Some("point-in-time recovery is off, so nothing after the last full backup can be restored".to_owned())
-        }
+        None if was_on && has_earlier_stage && incident.stage == Stage::Resume => Some(
+            "point-in-time recovery is off, so nothing after the last full backup can be restored"
+                .to_owned(),
+        ),
         Some(storage)
-            if incident.action != Action::Rotate && incident.from.storages.iter().any(|from| from == storage) =>
+            if incident.action != Action::Rotate
+                && incident.from.storages.iter().any(|from| from == storage) =>
         {
-            let event = if incident.action.is_outage() { "outage" } else { "move" };
+            let event = if incident.action.is_outage() {
+                "outage"
+            } else {
+                "move"
+            };
             Some(format!(
                 "point-in-time recovery goes back to `{storage}`: its binlogs end at the {event}, and no backup starts on \
                  any storage while it does not answer"
@@ -50,11 +77,19 @@ fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) 
 
 /// Names a storage that uses its old Secret again.
 fn credentials_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
-    let new_secret = Some(&incident.to.target).filter(|name| incident.has_new_keys() && !name.is_empty())?;
-    let mut rotated = incident.from.storages.iter().filter_map(|name| spec.storages.get(name));
+    let new_secret =
+        Some(&incident.to.target).filter(|name| incident.has_new_keys() && !name.is_empty())?;
+    let mut rotated = incident
+        .from
+        .storages
+        .iter()
+        .filter_map(|name| spec.storages.get(name));
     let old = rotated.find(|storage| storage.credentials_secret() != Some(new_secret.as_str()))?;
     let secret = old.credentials_secret().unwrap_or_default();
-    Some(format!("`{}` uses Secret `{secret}` again, not `{new_secret}`", old.name))
+    Some(format!(
+        "`{}` uses Secret `{secret}` again, not `{new_secret}`",
+        old.name
+    ))
 }
 
 #[cfg(test)]
@@ -73,8 +108,8 @@ mod tests {
             "pitr": {"was_enabled": true, "storage_was": "minio-a-binlogs"}, "confirmed_backup": null,
         });
         let keys = json!({"type": "s3", "s3": {"credentialsSecret": "old"}});
-        let schedules =
-            ["daily", "weekly"].map(|name| json!({"name": name, "schedule": "0 0 * * *", "storageName": storage}));
+        let schedules = ["daily", "weekly"]
+            .map(|name| json!({"name": name, "schedule": "0 0 * * *", "storageName": storage}));
         let spec = json!({"schedule": schedules, "pitr": pitr, "storages": {"minio-a": keys, "new": {"type": "s3"}}});
         describe_revert_effects(
             &serde_json::from_value(incident).unwrap(),
@@ -90,14 +125,24 @@ mod tests {
         let all = "`daily`, `weekly` back up to `minio-a` again, which failed; point-in-time recovery goes back to \
                    `minio-a-binlogs`: its binlogs end at the outage, and no backup starts on any storage while it does \
                    not answer";
-        assert_eq!(effects_of("failover", "protect", "minio-a", &on).as_deref(), Some(all));
+        assert_eq!(
+            effects_of("failover", "protect", "minio-a", &on).as_deref(),
+            Some(all)
+        );
         let moved = effects_of("move", "resume", "minio-a", &on).unwrap();
-        assert!(moved.starts_with("`daily`, `weekly` back up to `minio-a` again; "), "{moved}");
+        assert!(
+            moved.starts_with("`daily`, `weekly` back up to `minio-a` again; "),
+            "{moved}"
+        );
         assert!(moved.contains("its binlogs end at the move"), "{moved}");
         // The first stage of a move only adds a storage.
         assert_eq!(effects_of("move", "protect", "minio-a", &on), None);
-        let stopped = "point-in-time recovery is off, so nothing after the last full backup can be restored";
-        assert_eq!(effects_of("failover", "resume", "new", &off).as_deref(), Some(stopped));
+        let stopped =
+            "point-in-time recovery is off, so nothing after the last full backup can be restored";
+        assert_eq!(
+            effects_of("failover", "resume", "new", &off).as_deref(),
+            Some(stopped)
+        );
         assert_eq!(effects_of("failover", "protect", "new", &off), None);
         let keys = effects_of("rotate", "protect", "minio-a", &off).unwrap();
         assert_eq!(keys, "`minio-a` uses Secret `old` again, not `new`");

@@ -36,7 +36,12 @@ mod tests {
     #[test]
     fn finds_the_commit_in_every_form() {
         let id = "77aa0e3c0c0c0c0c0c0c0c0c0c0c0c0c0c0c0c0c";
-        for text in [format!("main@sha1:{id}"), format!("sha1:{id}"), format!("feature/x/{id}"), id.to_owned()] {
+        for text in [
+            format!("main@sha1:{id}"),
+            format!("sha1:{id}"),
+            format!("feature/x/{id}"),
+            id.to_owned(),
+        ] {
             assert_eq!(commit_id(&text), Some(id), "{text}");
         }
         assert_eq!(abbreviate(&format!("main@sha1:{id}")), "main@sha1:77aa0e3");

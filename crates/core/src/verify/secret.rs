@@ -39,31 +39,59 @@ pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>
         return Some(failure);
     }
 
-    let names = secrets.iter().map(|secret| format!("`{}`", secret.name)).collect::<Vec<_>>().join(", ");
-    if secrets.iter().any(|secret| matches!(secret.state, SecretState::NotChecked | SecretState::Unread(_))) {
+    let names = secrets
+        .iter()
+        .map(|secret| format!("`{}`", secret.name))
+        .collect::<Vec<_>>()
+        .join(", ");
+    if secrets.iter().any(|secret| {
+        matches!(
+            secret.state,
+            SecretState::NotChecked | SecretState::Unread(_)
+        )
+    }) {
         return Some(check_unread(secrets, &names, successful_backup));
     }
 
-    let were_keys_checked = secrets.iter().all(|secret| matches!(secret.state, SecretState::MissingKeys(_)));
-    let detail = if were_keys_checked { " with every key" } else { "" };
+    let were_keys_checked = secrets
+        .iter()
+        .all(|secret| matches!(secret.state, SecretState::MissingKeys(_)));
+    let detail = if were_keys_checked {
+        " with every key"
+    } else {
+        ""
+    };
     let verb = if secrets.len() == 1 { "is" } else { "are" };
-    Some(Check::passed(CheckName::Secret, format!("{names} {verb} there{detail}")))
+    Some(Check::passed(
+        CheckName::Secret,
+        format!("{names} {verb} there{detail}"),
+    ))
 }
 
 /// Reports the first missing Secret, or else the first one that lacks a key.
 fn find_failure(secrets: &[ObservedSecret]) -> Option<Check> {
     let failed = |name: &str, problem: &str| {
-        Check::failed(CheckName::Secret, format!("Secret `{name}` {problem}")).optional_hint(show_sources_command(name))
+        Check::failed(CheckName::Secret, format!("Secret `{name}` {problem}"))
+            .optional_hint(show_sources_command(name))
     };
 
-    if let Some(secret) = secrets.iter().find(|secret| secret.state == SecretState::Absent) {
-        return Some(failed(&secret.name, "does not exist, so pods that need it do not start"));
+    if let Some(secret) = secrets
+        .iter()
+        .find(|secret| secret.state == SecretState::Absent)
+    {
+        return Some(failed(
+            &secret.name,
+            "does not exist, so pods that need it do not start",
+        ));
     }
     for secret in secrets {
         if let SecretState::MissingKeys(keys) = &secret.state
             && !keys.is_empty()
         {
-            return Some(failed(&secret.name, &format!("lacks `{}`", keys.join("`, `"))));
+            return Some(failed(
+                &secret.name,
+                &format!("lacks `{}`", keys.join("`, `")),
+            ));
         }
     }
     None
@@ -72,20 +100,33 @@ fn find_failure(secrets: &[ObservedSecret]) -> Option<Check> {
 /// Handles Secrets of which at least one was not read. Only a successful backup can pass the check then.
 fn check_unread(secrets: &[ObservedSecret], names: &str, successful_backup: Option<&str>) -> Check {
     if let Some(backup) = successful_backup {
-        return Check::passed(CheckName::Secret, format!("backup `{backup}` succeeded with {names}"));
+        return Check::passed(
+            CheckName::Secret,
+            format!("backup `{backup}` succeeded with {names}"),
+        );
     }
     for secret in secrets {
         if let SecretState::Unread(error) = &secret.state {
-            return Check::unread(CheckName::Secret, &format!("Secret `{}`", secret.name), error);
+            return Check::unread(
+                CheckName::Secret,
+                &format!("Secret `{}`", secret.name),
+                error,
+            );
         }
     }
-    Check::cannot_tell(CheckName::Secret, format!("not checked: {names}")).hint(Hint::flag("--secrets", "metadata"))
+    Check::cannot_tell(CheckName::Secret, format!("not checked: {names}"))
+        .hint(Hint::flag("--secrets", "metadata"))
 }
 
 /// Returns a command that shows the Secret and the objects that could generate it.
 fn show_sources_command(qualified_name: &str) -> Option<SuggestedCommand> {
     let (namespace, name) = qualified_name.split_once('/')?;
-    kubectl_command("get", "externalsecret,sealedsecret,secret", name, Some(namespace))
+    kubectl_command(
+        "get",
+        "externalsecret,sealedsecret,secret",
+        name,
+        Some(namespace),
+    )
 }
 
 #[cfg(test)]
@@ -96,8 +137,13 @@ mod tests {
 
     fn run_check(states: [SecretState; 2], proven: Option<&str>) -> (Outcome, String) {
         let names = ["pxc/keys", "pxc/ca"];
-        let observed =
-            names.into_iter().zip(states).map(|(name, state)| ObservedSecret { name: name.to_owned(), state });
+        let observed = names
+            .into_iter()
+            .zip(states)
+            .map(|(name, state)| ObservedSecret {
+                name: name.to_owned(),
+                state,
+            });
         let check = check_secrets(&observed.collect::<Vec<_>>(), proven).unwrap();
         (check.outcome, check.message)
     }
@@ -106,30 +152,64 @@ mod tests {
     fn unread_secrets_pass_only_after_a_successful_backup() {
         use SecretState::{Absent, Exists, MissingKeys, NotChecked};
         let unchecked = "not checked: `pxc/keys`, `pxc/ca`".to_owned();
-        assert_eq!(run_check([NotChecked, NotChecked], None), (Outcome::CannotTell, unchecked));
+        assert_eq!(
+            run_check([NotChecked, NotChecked], None),
+            (Outcome::CannotTell, unchecked)
+        );
         let proven = "backup `b1` succeeded with `pxc/keys`, `pxc/ca`".to_owned();
-        assert_eq!(run_check([NotChecked, NotChecked], Some("b1")), (Outcome::Passed, proven));
+        assert_eq!(
+            run_check([NotChecked, NotChecked], Some("b1")),
+            (Outcome::Passed, proven)
+        );
         let absent = "Secret `pxc/ca` does not exist, so pods that need it do not start".to_owned();
-        assert_eq!(run_check([Exists, Absent], Some("b1")), (Outcome::Failed, absent));
+        assert_eq!(
+            run_check([Exists, Absent], Some("b1")),
+            (Outcome::Failed, absent)
+        );
         let lacks = "Secret `pxc/keys` lacks `AWS_SECRET_ACCESS_KEY`".to_owned();
         assert_eq!(
-            run_check([MissingKeys(vec![REQUIRED_SECRET_KEYS[1].to_owned()]), Exists], None),
+            run_check(
+                [
+                    MissingKeys(vec![REQUIRED_SECRET_KEYS[1].to_owned()]),
+                    Exists
+                ],
+                None
+            ),
             (Outcome::Failed, lacks)
         );
-        assert_eq!(run_check([Exists, Exists], None), (Outcome::Passed, "`pxc/keys`, `pxc/ca` are there".to_owned()));
+        assert_eq!(
+            run_check([Exists, Exists], None),
+            (Outcome::Passed, "`pxc/keys`, `pxc/ca` are there".to_owned())
+        );
         let complete = "`pxc/keys`, `pxc/ca` are there with every key".to_owned();
-        assert_eq!(run_check([MissingKeys(Vec::new()), MissingKeys(Vec::new())], None), (Outcome::Passed, complete));
+        assert_eq!(
+            run_check([MissingKeys(Vec::new()), MissingKeys(Vec::new())], None),
+            (Outcome::Passed, complete)
+        );
         assert_eq!(check_secrets(&[], None), None);
     }
 
     #[test]
     fn names_the_missing_permission() {
-        let error = RequestError::new(ErrorReason::Forbidden, "user `ci` may not `get` `secrets` in namespace `pxc`")
-            .hint("grant verb `get` on `secrets` in namespace `pxc`");
-        let observed = ObservedSecret { name: "pxc/keys".to_owned(), state: SecretState::Unread(error) };
+        let error = RequestError::new(
+            ErrorReason::Forbidden,
+            "user `ci` may not `get` `secrets` in namespace `pxc`",
+        )
+        .hint("grant verb `get` on `secrets` in namespace `pxc`");
+        let observed = ObservedSecret {
+            name: "pxc/keys".to_owned(),
+            state: SecretState::Unread(error),
+        };
         let check = check_secrets(&[observed], None).unwrap();
-        let message = "Secret `pxc/keys` was not read: user `ci` may not `get` `secrets` in namespace `pxc`";
-        assert_eq!((check.outcome, check.message.as_str()), (Outcome::CannotTell, message));
-        assert_eq!(check.hint_text().as_deref(), Some("grant verb `get` on `secrets` in namespace `pxc`"));
+        let message =
+            "Secret `pxc/keys` was not read: user `ci` may not `get` `secrets` in namespace `pxc`";
+        assert_eq!(
+            (check.outcome, check.message.as_str()),
+            (Outcome::CannotTell, message)
+        );
+        assert_eq!(
+            check.hint_text().as_deref(),
+            Some("grant verb `get` on `secrets` in namespace `pxc`")
+        );
     }
 }

@@ -7,8 +7,13 @@ use super::verdict::{CheckName, Outcome, Verdict};
 
 /// The checks that establish a backup in the right location. `Intended` makes up for an inconclusive `Applied`.
 /// The remaining checks concern point-in-time recovery or are implied by a successful backup.
-const MUST_PASS: [CheckName; 5] =
-    [CheckName::Merged, CheckName::Intended, CheckName::Observed, CheckName::Backup, CheckName::Place];
+const MUST_PASS: [CheckName; 5] = [
+    CheckName::Merged,
+    CheckName::Intended,
+    CheckName::Observed,
+    CheckName::Backup,
+    CheckName::Place,
+];
 
 /// A check that blocks the next stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,7 +31,12 @@ pub fn find_blocking_check(checks: &[(CheckName, Outcome)]) -> Option<BlockingCh
         }
     }
 
-    let outcome_of = |name| checks.iter().find(|(other, _)| *other == name).map(|(_, outcome)| *outcome);
+    let outcome_of = |name| {
+        checks
+            .iter()
+            .find(|(other, _)| *other == name)
+            .map(|(_, outcome)| *outcome)
+    };
     for name in MUST_PASS {
         match outcome_of(name) {
             Some(Outcome::Passed) => {}
@@ -44,22 +54,31 @@ pub fn find_blocking_check(checks: &[(CheckName, Outcome)]) -> Option<BlockingCh
 
 impl Verdict {
     pub fn allows_next_stage(&self) -> bool {
-        let checks: Vec<(CheckName, Outcome)> = self.checks.iter().map(|check| (check.name, check.outcome)).collect();
+        let checks: Vec<(CheckName, Outcome)> = self
+            .checks
+            .iter()
+            .map(|check| (check.name, check.outcome))
+            .collect();
         find_blocking_check(&checks).is_none()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::CheckName::{Applied, Backup, Collector, Intended, Lock, Merged, Objects, Observed, Place, Secret};
+    use super::CheckName::{
+        Applied, Backup, Collector, Intended, Lock, Merged, Objects, Observed, Place, Secret,
+    };
     use super::Outcome::{CannotTell, Failed, Passed, Waiting};
     use super::*;
 
-    const ALL: [CheckName; 10] = [Merged, Applied, Intended, Observed, Secret, Lock, Collector, Backup, Place, Objects];
+    const ALL: [CheckName; 10] = [
+        Merged, Applied, Intended, Observed, Secret, Lock, Collector, Backup, Place, Objects,
+    ];
 
     /// Returns the blocking check if `name` has `outcome` and all other checks passed.
     fn blocker_if(name: CheckName, outcome: Outcome) -> Option<BlockingCheck> {
-        let with_outcome = |other: &CheckName| (*other, if *other == name { outcome } else { Passed });
+        let with_outcome =
+            |other: &CheckName| (*other, if *other == name { outcome } else { Passed });
         find_blocking_check(&ALL.iter().map(with_outcome).collect::<Vec<_>>())
     }
 
@@ -68,11 +87,20 @@ mod tests {
         for name in ALL {
             assert_eq!(blocker_if(name, Passed), None);
             for outcome in [Waiting, Failed] {
-                assert_eq!(blocker_if(name, outcome), Some(BlockingCheck::NotPassed(name, outcome)));
+                assert_eq!(
+                    blocker_if(name, outcome),
+                    Some(BlockingCheck::NotPassed(name, outcome))
+                );
             }
-            let expected = MUST_PASS.contains(&name).then_some(BlockingCheck::NotPassed(name, CannotTell));
+            let expected = MUST_PASS
+                .contains(&name)
+                .then_some(BlockingCheck::NotPassed(name, CannotTell));
             assert_eq!(blocker_if(name, CannotTell), expected, "{}", name.as_str());
-            let rest: Vec<_> = ALL.iter().filter(|other| **other != name).map(|other| (*other, Passed)).collect();
+            let rest: Vec<_> = ALL
+                .iter()
+                .filter(|other| **other != name)
+                .map(|other| (*other, Passed))
+                .collect();
             let is_needed = MUST_PASS.contains(&name) || name == Applied;
             assert_eq!(
                 find_blocking_check(&rest),

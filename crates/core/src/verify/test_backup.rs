@@ -60,7 +60,10 @@ impl TestBackup<'_> {
     /// Chooses among `backups`, which must be all Backup objects of the namespace.
     pub fn choose(&self, backups: &[Value], creation: BackupCreation) -> BackupChoice {
         let tests = self.existing_tests(backups);
-        let current_tests: Vec<&BackupObject> = tests.iter().filter(|backup| self.criteria.covers(backup)).collect();
+        let current_tests: Vec<&BackupObject> = tests
+            .iter()
+            .filter(|backup| self.criteria.covers(backup))
+            .collect();
         let latest = current_tests.first().copied();
         let name = |backup: &BackupObject| backup.meta.name.clone();
 
@@ -76,7 +79,10 @@ impl TestBackup<'_> {
         if creation == BackupCreation::Allowed {
             let next = self.next_name(backups);
             return match tests.iter().find(|backup| is_in_progress(backup)) {
-                Some(earlier) => BackupChoice::Await { earlier: name(earlier), next },
+                Some(earlier) => BackupChoice::Await {
+                    earlier: name(earlier),
+                    next,
+                },
                 None => BackupChoice::Create(next),
             };
         }
@@ -84,9 +90,10 @@ impl TestBackup<'_> {
         // Report the unsuccessful test, unless it is being deleted and another backup can take its place.
         match latest {
             Some(latest) if latest.meta.deleted.is_none() => BackupChoice::Follow(name(latest)),
-            _ => {
-                self.best_existing_backup(backups).or(latest.map(name)).map_or(BackupChoice::None, BackupChoice::Follow)
-            }
+            _ => self
+                .best_existing_backup(backups)
+                .or(latest.map(name))
+                .map_or(BackupChoice::None, BackupChoice::Follow),
         }
     }
 
@@ -94,7 +101,9 @@ impl TestBackup<'_> {
     fn existing_tests(&self, backups: &[Value]) -> Vec<BackupObject> {
         let mut tests: Vec<&Value> = backups
             .iter()
-            .filter(|object| self.sequence_number(object).is_some() && self.has_matching_labels(object))
+            .filter(|object| {
+                self.sequence_number(object).is_some() && self.has_matching_labels(object)
+            })
             .collect();
         tests.sort_by_key(|object| self.sequence_number(object));
         tests
@@ -107,7 +116,10 @@ impl TestBackup<'_> {
 
     /// Returns an unused name. Other stages and clusters count too, because names are unique within a namespace.
     fn next_name(&self, backups: &[Value]) -> String {
-        let highest = backups.iter().filter_map(|object| self.sequence_number(object)).max();
+        let highest = backups
+            .iter()
+            .filter_map(|object| self.sequence_number(object))
+            .max();
         self.name(highest.unwrap_or(0).saturating_add(1))
     }
 
@@ -125,14 +137,18 @@ impl TestBackup<'_> {
 
     fn has_matching_labels(&self, object: &Value) -> bool {
         let labels = &object["metadata"]["labels"];
-        labels[INCIDENT_LABEL] == self.criteria.incident && labels[STAGE_LABEL] == self.stage.as_str()
+        labels[INCIDENT_LABEL] == self.criteria.incident
+            && labels[STAGE_LABEL] == self.stage.as_str()
     }
 
     /// Returns the newest backup on the new storages since the change, such as a scheduled one. Finished ones win.
     fn best_existing_backup(&self, backups: &[Value]) -> Option<String> {
         let parsed = backups.iter().map(BackupObject::from_value);
-        let is_candidate = |backup: &BackupObject| backup.meta.deleted.is_none() && self.criteria.covers(backup);
-        let best = parsed.filter(is_candidate).max_by_key(|backup| (backup.state.is_finished(), backup.meta.created));
+        let is_candidate =
+            |backup: &BackupObject| backup.meta.deleted.is_none() && self.criteria.covers(backup);
+        let best = parsed
+            .filter(is_candidate)
+            .max_by_key(|backup| (backup.state.is_finished(), backup.meta.created));
         best.map(|backup| backup.meta.name)
     }
 
@@ -142,7 +158,11 @@ impl TestBackup<'_> {
 
     fn name_prefix(&self) -> String {
         // Old operators truncate Job names. If that cut off the number, two backups would share one Job.
-        let shortened = self.criteria.incident.get(..18).filter(|_| self.rules.has(Quirk::CutsJobNames));
+        let shortened = self
+            .criteria
+            .incident
+            .get(..18)
+            .filter(|_| self.rules.has(Quirk::CutsJobNames));
         format!("leeward-{}-", shortened.unwrap_or(self.criteria.incident))
     }
 
@@ -157,7 +177,10 @@ impl TestBackup<'_> {
             ("runningDeadlineSeconds", RUNNING_DEADLINE_SECONDS),
             ("activeDeadlineSeconds", ACTIVE_DEADLINE_SECONDS),
         ];
-        for (field, seconds) in deadlines.into_iter().filter(|(field, _)| self.rules.honours(field)) {
+        for (field, seconds) in deadlines
+            .into_iter()
+            .filter(|(field, _)| self.rules.honours(field))
+        {
             spec[field] = seconds.into();
         }
         let id = ObjectId::namespaced(PXC_GROUP, "v1", KIND, self.namespace, name);

@@ -7,7 +7,9 @@ use crate::model::live::RequestError;
 use crate::suggestion::Hint;
 
 /// The checks, in the order in which they run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum CheckName {
     /// The change is in the base branch.
@@ -38,7 +40,9 @@ impl_as_str! { CheckName:
 }
 
 /// The outcome of a check, ordered from best to worst.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
     /// The condition is met.
@@ -85,19 +89,39 @@ impl Check {
     }
 
     pub fn passed(name: CheckName, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Passed, message: message.into(), hint: None }
+        Self {
+            name,
+            outcome: Outcome::Passed,
+            message: message.into(),
+            hint: None,
+        }
     }
 
     pub fn failed(name: CheckName, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Failed, message: message.into(), hint: None }
+        Self {
+            name,
+            outcome: Outcome::Failed,
+            message: message.into(),
+            hint: None,
+        }
     }
 
     pub fn waiting(name: CheckName, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Waiting, message: message.into(), hint: None }
+        Self {
+            name,
+            outcome: Outcome::Waiting,
+            message: message.into(),
+            hint: None,
+        }
     }
 
     pub fn cannot_tell(name: CheckName, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::CannotTell, message: message.into(), hint: None }
+        Self {
+            name,
+            outcome: Outcome::CannotTell,
+            message: message.into(),
+            hint: None,
+        }
     }
 
     /// Returns an inconclusive check for a failed read of `subject`.
@@ -146,7 +170,11 @@ impl Verdict {
 
     /// Returns the worst outcome. A verdict without checks is inconclusive.
     pub fn outcome(&self) -> Outcome {
-        self.checks.iter().map(|check| check.outcome).max().unwrap_or(Outcome::CannotTell)
+        self.checks
+            .iter()
+            .map(|check| check.outcome)
+            .max()
+            .unwrap_or(Outcome::CannotTell)
     }
 
     pub fn check(&self, name: CheckName) -> Option<&Check> {
@@ -162,8 +190,14 @@ mod tests {
     #[test]
     fn the_worst_check_is_the_verdict_and_the_exit_code() {
         let combine = |outcomes: &[Outcome]| {
-            let check = |outcome: &Outcome| Check { outcome: *outcome, ..Check::passed(CheckName::Merged, "x") };
-            let outcome = Verdict { checks: outcomes.iter().map(check).collect() }.outcome();
+            let check = |outcome: &Outcome| Check {
+                outcome: *outcome,
+                ..Check::passed(CheckName::Merged, "x")
+            };
+            let outcome = Verdict {
+                checks: outcomes.iter().map(check).collect(),
+            }
+            .outcome();
             (outcome, outcome.exit_code())
         };
         assert_eq!(combine(&[Passed, Passed]), (Passed, 0));

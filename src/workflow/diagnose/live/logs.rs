@@ -28,7 +28,9 @@ struct LogStream {
 impl LogStream {
     fn feed(&mut self, block: &[u8]) {
         self.received_bytes += block.len();
-        let Some(line_filter) = &self.line_filter else { return self.sink.feed(block) };
+        let Some(line_filter) = &self.line_filter else {
+            return self.sink.feed(block);
+        };
         self.partial_line.extend_from_slice(block);
         while let Some(end) = self.partial_line.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = self.partial_line.drain(..=end).collect();
@@ -55,10 +57,19 @@ pub(super) fn read(
     let mut streams = Vec::new();
     for origin in &origins {
         let name = origin.name();
-        let file = bundle.as_mut().map(|bundle| bundle.add_log(&name, Some(origin))).transpose()?;
+        let file = bundle
+            .as_mut()
+            .map(|bundle| bundle.add_log(&name, Some(origin)))
+            .transpose()?;
         let sink = LogSink::new(&name, observed.log_context(origin), file);
-        let line_filter = (origin.role == PodRole::Operator).then(|| OperatorLogFilter::new(observed));
-        streams.push(LogStream { sink, line_filter, partial_line: Vec::new(), received_bytes: 0 });
+        let line_filter =
+            (origin.role == PodRole::Operator).then(|| OperatorLogFilter::new(observed));
+        streams.push(LogStream {
+            sink,
+            line_filter,
+            partial_line: Vec::new(),
+            received_bytes: 0,
+        });
     }
     let results = client.stream_logs(&requests, &mut |index, block| streams[index].feed(block));
 
@@ -66,8 +77,15 @@ pub(super) fn read(
     let mut failures = Vec::new();
     for ((origin, stream), result) in origins.iter().zip(streams).zip(results) {
         if let Err(error) = result {
-            let part = if stream.received_bytes > 0 { "the rest of the log of" } else { "the log of" };
-            failures.push(FailedRead { what: format!("{part} {}", origin.name()), trouble: error });
+            let part = if stream.received_bytes > 0 {
+                "the rest of the log of"
+            } else {
+                "the log of"
+            };
+            failures.push(FailedRead {
+                what: format!("{part} {}", origin.name()),
+                trouble: error,
+            });
         }
         logs.push(stream.sink.finish()?);
     }
@@ -76,13 +94,19 @@ pub(super) fn read(
     if dropped > 0 {
         gaps.push(FailedRead {
             what: format!("the logs of {dropped} older pods"),
-            trouble: RequestError::new(ErrorReason::NotAsked, format!("no more than {MAX_LOGS} logs are read")),
+            trouble: RequestError::new(
+                ErrorReason::NotAsked,
+                format!("no more than {MAX_LOGS} logs are read"),
+            ),
         });
     }
     for log in logs.iter().filter(|log| log.lines >= MAX_LINES) {
         gaps.push(FailedRead {
             what: format!("the start of the log of {}", log.name),
-            trouble: RequestError::new(ErrorReason::NotAsked, format!("the last {MAX_LINES} lines of a log are read")),
+            trouble: RequestError::new(
+                ErrorReason::NotAsked,
+                format!("the last {MAX_LINES} lines of a log are read"),
+            ),
         });
     }
     Ok((logs, gaps))
@@ -94,7 +118,11 @@ fn log_request(origin: &ContainerLogId) -> LogRequest {
         namespace: origin.namespace.clone(),
         pod: origin.pod.clone(),
         container: origin.container.clone(),
-        instance: if origin.is_previous { ContainerInstance::Previous } else { ContainerInstance::Current },
+        instance: if origin.is_previous {
+            ContainerInstance::Previous
+        } else {
+            ContainerInstance::Current
+        },
         tail_lines: Some(MAX_LINES),
         limit_bytes: usize::MAX,
     }
@@ -104,7 +132,10 @@ fn log_request(origin: &ContainerLogId) -> LogRequest {
 fn merge_by_error(failures: Vec<FailedRead>) -> Vec<FailedRead> {
     let mut groups: BTreeMap<(String, ErrorReason), Vec<FailedRead>> = BTreeMap::new();
     for failure in failures {
-        groups.entry((failure.trouble.message.clone(), failure.trouble.reason)).or_default().push(failure);
+        groups
+            .entry((failure.trouble.message.clone(), failure.trouble.reason))
+            .or_default()
+            .push(failure);
     }
 
     let mut merged = Vec::new();

@@ -44,8 +44,20 @@ pub(super) fn collect(
         subject.clusters = vec![name];
     }
 
-    let LiveCluster { client, namespace, name, identity_note, .. } = live;
-    let empty = ClusterSnapshot { at: now, server: client.describe(), namespace, name, ..ClusterSnapshot::default() };
+    let LiveCluster {
+        client,
+        namespace,
+        name,
+        identity_note,
+        ..
+    } = live;
+    let empty = ClusterSnapshot {
+        at: now,
+        server: client.describe(),
+        namespace,
+        name,
+        ..ClusterSnapshot::default()
+    };
     let mut snapshot = objects::read(&client, empty)?;
     snapshot.mask();
 
@@ -61,5 +73,10 @@ pub(super) fn collect(
         StorageSecrets::default()
     };
     snapshot.mask();
-    Ok(LiveEvidence { snapshot, logs, secrets, identity_note })
+    Ok(LiveEvidence {
+        snapshot,
+        logs,
+        secrets,
+        identity_note,
+    })
 }

@@ -18,8 +18,7 @@ use crate::workflow::cluster_lookup;
 use crate::workflow::diagnose::next_command::diagnose_log_file;
 
 /// Matches the operator's pods, whether they come from its manifests or from its Helm chart.
-const OPERATOR_SELECTOR: &str =
-    "app.kubernetes.io/component=operator,app.kubernetes.io/name in (percona-xtradb-cluster-operator,pxc-operator)";
+const OPERATOR_SELECTOR: &str = "app.kubernetes.io/component=operator,app.kubernetes.io/name in (percona-xtradb-cluster-operator,pxc-operator)";
 
 struct ListQuery {
     /// The name of the objects in reports.
@@ -30,18 +29,32 @@ struct ListQuery {
 }
 
 /// Fills `snapshot` with the objects of the cluster that it names. Refuses a cluster that does not exist.
-pub(super) fn read(client: &KubeClient, mut snapshot: ClusterSnapshot) -> anyhow::Result<ClusterSnapshot> {
+pub(super) fn read(
+    client: &KubeClient,
+    mut snapshot: ClusterSnapshot,
+) -> anyhow::Result<ClusterSnapshot> {
     let namespace = snapshot.namespace.clone();
     let name = snapshot.name.clone();
     let id = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, &namespace, &name);
-    match read_round(client, &mut snapshot, Some(&id), initial_queries(&namespace, &name)) {
+    match read_round(
+        client,
+        &mut snapshot,
+        Some(&id),
+        initial_queries(&namespace, &name),
+    ) {
         Some(ReadResult::Found(object)) => snapshot.cluster = Some(object),
         Some(ReadResult::Absent(Absence::Kind)) => {
             let message = format!("{} does not know {PXC_KIND}", client.describe());
-            return Err(refused(message).hint(Hint::flag("--context", placeholder("NAME"))).into());
+            return Err(refused(message)
+                .hint(Hint::flag("--context", placeholder("NAME")))
+                .into());
         }
-        Some(ReadResult::Absent(_)) => return Err(cluster_lookup::not_found_error(client, &namespace, &name).into()),
-        Some(ReadResult::Unread(error)) => snapshot.unseen.insert(0, gap("the cluster itself", error)),
+        Some(ReadResult::Absent(_)) => {
+            return Err(cluster_lookup::not_found_error(client, &namespace, &name).into());
+        }
+        Some(ReadResult::Unread(error)) => {
+            snapshot.unseen.insert(0, gap("the cluster itself", error))
+        }
         None => {}
     }
     read_dependent_objects(client, &mut snapshot);
@@ -54,9 +67,15 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
         label_selector: Some(selector.to_owned()).filter(|selector| !selector.is_empty()),
         ..ListRequest::in_namespace(group, "v1", kind, namespace)
     };
-    let backup_selectors = [format!("percona.com/cluster={name}"), format!("type=xtrabackup,cluster={name}")];
+    let backup_selectors = [
+        format!("percona.com/cluster={name}"),
+        format!("type=xtrabackup,cluster={name}"),
+    ];
     let collector = format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}");
-    let warnings = ListRequest { field_selector: Some("type!=Normal".to_owned()), ..list("", "Event", "") };
+    let warnings = ListRequest {
+        field_selector: Some("type!=Normal".to_owned()),
+        ..list("", "Event", "")
+    };
     let mut queries = vec![
         ListQuery {
             description: BACKUPS_LABEL,
@@ -69,7 +88,11 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
             destination: |snapshot| &mut snapshot.collectors,
         },
         operator_query(list("", "Pod", OPERATOR_SELECTOR)),
-        ListQuery { description: "events", listing: warnings, destination: |snapshot| &mut snapshot.events },
+        ListQuery {
+            description: "events",
+            listing: warnings,
+            destination: |snapshot| &mut snapshot.events,
+        },
     ];
     for labels in &backup_selectors {
         let jobs = list("batch", "Job", labels);
@@ -89,7 +112,11 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
 }
 
 fn operator_query(listing: ListRequest) -> ListQuery {
-    ListQuery { description: PodRole::Operator.pods_label(), listing, destination: |snapshot| &mut snapshot.operators }
+    ListQuery {
+        description: PodRole::Operator.pods_label(),
+        listing,
+        destination: |snapshot| &mut snapshot.operators,
+    }
 }
 
 /// Gets the object `id` and runs the queries in parallel. Records the lists, or their errors, in the snapshot.
@@ -99,7 +126,10 @@ fn read_round(
     id: Option<&ObjectId>,
     queries: Vec<ListQuery>,
 ) -> Option<ReadResult> {
-    let wanted = id.map(|id| ReadRequest { id: id.clone(), detail: ReadDetail::Whole });
+    let wanted = id.map(|id| ReadRequest {
+        id: id.clone(),
+        detail: ReadDetail::Whole,
+    });
     let listings: Vec<ListRequest> = queries.iter().map(|query| query.listing.clone()).collect();
     let (mut readings, lists) = client.read_and_list(wanted.as_slice(), &listings);
     for (query, list) in queries.into_iter().zip(lists) {
@@ -122,7 +152,8 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
     let observed = Observed::from_snapshot(snapshot);
     let mut queries = Vec::new();
     if waits_for_volumes(&observed) {
-        let listing = ListRequest::in_namespace("", "v1", "PersistentVolumeClaim", &snapshot.namespace);
+        let listing =
+            ListRequest::in_namespace("", "v1", "PersistentVolumeClaim", &snapshot.namespace);
         queries.push(ListQuery {
             description: "claims of volumes",
             listing,
@@ -138,10 +169,13 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
         });
     }
     // The operator may run in another namespace.
-    let is_operator_unreadable =
-        |gap: &FailedRead| gap.what == PodRole::Operator.pods_label() && gap.trouble.reason != ErrorReason::Forbidden;
+    let is_operator_unreadable = |gap: &FailedRead| {
+        gap.what == PodRole::Operator.pods_label() && gap.trouble.reason != ErrorReason::Forbidden
+    };
     if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(is_operator_unreadable) {
-        snapshot.unseen.retain(|gap| gap.what != PodRole::Operator.pods_label());
+        snapshot
+            .unseen
+            .retain(|gap| gap.what != PodRole::Operator.pods_label());
         let selector = Some(OPERATOR_SELECTOR.to_owned());
         queries.push(operator_query(ListRequest {
             label_selector: selector,
@@ -150,26 +184,53 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
         }));
     }
     // Backups wait for a Lease unless they may run in parallel.
-    let uses_lease = observed.backup_spec.as_ref().is_some_and(|spec| !spec.allows_parallel());
+    let uses_lease = observed
+        .backup_spec
+        .as_ref()
+        .is_some_and(|spec| !spec.allows_parallel());
     let lock = format!("pxc-{}-backup-lock", observed.name);
-    let lease = ObjectId::namespaced("coordination.k8s.io", "v1", "Lease", &observed.namespace, &lock);
+    let lease = ObjectId::namespaced(
+        "coordination.k8s.io",
+        "v1",
+        "Lease",
+        &observed.namespace,
+        &lock,
+    );
     match read_round(client, snapshot, uses_lease.then_some(&lease), queries) {
         Some(ReadResult::Found(object)) => snapshot.lease = Some(object),
         Some(ReadResult::Unread(error)) => snapshot.unseen.push(gap("the lock of backups", error)),
         Some(ReadResult::Absent(_)) | None => {}
     }
-    let has_waiting_container =
-        |pod: &Value| PodState::from_value(pod).containers.iter().any(|container| container.waiting.is_some());
+    let has_waiting_container = |pod: &Value| {
+        PodState::from_value(pod)
+            .containers
+            .iter()
+            .any(|container| container.waiting.is_some())
+    };
     snapshot.servers.retain(has_waiting_container);
-    if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(|gap| gap.what == PodRole::Operator.pods_label()) {
-        let error = RequestError::new(ErrorReason::Absent, "no pod in the whole cluster has its labels");
-        snapshot.unseen.push(gap(PodRole::Operator.pods_label(), error.hint(diagnose_log_file())));
+    if snapshot.operators.is_empty()
+        && !snapshot
+            .unseen
+            .iter()
+            .any(|gap| gap.what == PodRole::Operator.pods_label())
+    {
+        let error = RequestError::new(
+            ErrorReason::Absent,
+            "no pod in the whole cluster has its labels",
+        );
+        snapshot.unseen.push(gap(
+            PodRole::Operator.pods_label(),
+            error.hint(diagnose_log_file()),
+        ));
     }
 }
 
 /// Returns the namespaces of the storages whose host may be a Service: `NAME`, `NAME.NAMESPACE` or `NAME.NAMESPACE.svc`.
 fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
-    let storages = observed.backup_spec.iter().flat_map(|spec| spec.storages.values());
+    let storages = observed
+        .backup_spec
+        .iter()
+        .flat_map(|spec| spec.storages.values());
     let namespace = |storage: &Storage| {
         let endpoint = storage.endpoint();
         let labels: Vec<&str> = endpoint.rsplit_once(':')?.0.split('.').collect();
@@ -179,21 +240,33 @@ fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
             _ => None,
         }
     };
-    storages.filter(|storage| storage.kind() == "s3").filter_map(namespace).collect()
+    storages
+        .filter(|storage| storage.kind() == "s3")
+        .filter_map(namespace)
+        .collect()
 }
 
 /// Returns whether a backup may wait for a volume.
 fn waits_for_volumes(observed: &Observed) -> bool {
-    let has_volumes = observed
-        .backup_spec
-        .as_ref()
-        .is_some_and(|spec| spec.storages.values().any(|storage| storage.kind() == "filesystem"));
-    has_volumes || observed.pods.iter().chain(&observed.collectors).any(|pod| !pod.scheduling_error.is_empty())
+    let has_volumes = observed.backup_spec.as_ref().is_some_and(|spec| {
+        spec.storages
+            .values()
+            .any(|storage| storage.kind() == "filesystem")
+    });
+    has_volumes
+        || observed
+            .pods
+            .iter()
+            .chain(&observed.collectors)
+            .any(|pod| !pod.scheduling_error.is_empty())
 }
 
 /// Describes a part of the evidence that could not be read.
 fn gap(description: &str, error: RequestError) -> FailedRead {
-    FailedRead { what: description.to_owned(), trouble: error }
+    FailedRead {
+        what: description.to_owned(),
+        trouble: error,
+    }
 }
 
 #[cfg(test)]
@@ -203,7 +276,10 @@ mod tests {
     #[test]
     fn no_list_asks_for_secrets_or_for_other_namespaces() {
         for ListQuery { listing, .. } in initial_queries("pxc", "db") {
-            assert!(listing.kind != "Secret" && listing.namespace.as_deref() == Some("pxc"), "{listing:?}");
+            assert!(
+                listing.kind != "Secret" && listing.namespace.as_deref() == Some("pxc"),
+                "{listing:?}"
+            );
         }
     }
 }

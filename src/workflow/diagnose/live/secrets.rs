@@ -16,11 +16,20 @@ use crate::model::version::{Quirk, Version, VersionRules};
 
 /// Returns the Secrets, and an entry for each one that could not be read.
 pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets, Vec<FailedRead>) {
-    let storages = observed.backup_spec.iter().flat_map(|spec| spec.storages.values());
+    let storages = observed
+        .backup_spec
+        .iter()
+        .flat_map(|spec| spec.storages.values());
     let names: BTreeSet<&str> = storages.flat_map(secret_names).collect();
     let id = |name: &str| ObjectId::namespaced("", "v1", "Secret", &observed.namespace, name);
-    let requests = names.iter().map(|name| ReadRequest { id: id(name), detail: ReadDetail::Whole });
-    let version = observed.cluster.as_ref().map_or("", |cluster| cluster.cr_version.as_str());
+    let requests = names.iter().map(|name| ReadRequest {
+        id: id(name),
+        detail: ReadDetail::Whole,
+    });
+    let version = observed
+        .cluster
+        .as_ref()
+        .map_or("", |cluster| cluster.cr_version.as_str());
     let mut secrets = BTreeMap::new();
     let mut gaps = Vec::new();
     for (id, reading) in client.read(&requests.collect::<Vec<_>>()) {
@@ -31,9 +40,10 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
             ReadResult::Absent(_) => {
                 secrets.insert(id.name, None);
             }
-            ReadResult::Unread(error) => {
-                gaps.push(FailedRead { what: format!("Secret `{}`", id.name), trouble: error })
-            }
+            ReadResult::Unread(error) => gaps.push(FailedRead {
+                what: format!("Secret `{}`", id.name),
+                trouble: error,
+            }),
         }
     }
     (secrets, gaps)
@@ -41,8 +51,11 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
 
 /// Removes the session token if backups do not use it. Otherwise a probe could succeed with keys that fail for backups.
 fn remove_ignored_token(mut secret: Value, cr_version: &str) -> Value {
-    let Ok(version) = Version::parse(cr_version) else { return secret };
-    let uses_token = VersionRules::new(None, Some(version)).is_ok_and(|rules| !rules.has(Quirk::IgnoresSessionToken));
+    let Ok(version) = Version::parse(cr_version) else {
+        return secret;
+    };
+    let uses_token = VersionRules::new(None, Some(version))
+        .is_ok_and(|rules| !rules.has(Quirk::IgnoresSessionToken));
     if !uses_token && let Some(data) = secret["data"].as_object_mut() {
         data.remove("AWS_SESSION_TOKEN");
     }
@@ -50,7 +63,9 @@ fn remove_ignored_token(mut secret: Value, cr_version: &str) -> Value {
 }
 
 fn secret_names(storage: &Storage) -> impl Iterator<Item = &str> {
-    let ca = storage.value["s3"]["caBundle"]["name"].as_str().filter(|name| !name.is_empty());
+    let ca = storage.value["s3"]["caBundle"]["name"]
+        .as_str()
+        .filter(|name| !name.is_empty());
     storage.credentials_secret().into_iter().chain(ca)
 }
 
@@ -64,6 +79,9 @@ mod tests {
     fn keeps_the_session_token_only_if_backups_use_it() {
         let secret = || json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SESSION_TOKEN": "dA=="}});
         assert_eq!(remove_ignored_token(secret(), "1.20.0"), secret());
-        assert_eq!(remove_ignored_token(secret(), "1.19.0"), json!({"data": {"AWS_ACCESS_KEY_ID": "YQ=="}}));
+        assert_eq!(
+            remove_ignored_token(secret(), "1.19.0"),
+            json!({"data": {"AWS_ACCESS_KEY_ID": "YQ=="}})
+        );
     }
 }

@@ -13,7 +13,8 @@ use crate::workflow::diagnose::ProbeOptions;
 use crate::workflow::files;
 
 pub(super) const NO_KEY: &str = "no key was given";
-const TOKEN_NEEDS_TLS: &str = "leeward does not send the environment's session token over plain http";
+const TOKEN_NEEDS_TLS: &str =
+    "leeward does not send the environment's session token over plain http";
 
 /// The Secrets that were looked up, by name. The value is `None` if the Secret does not exist.
 pub(in crate::workflow::diagnose) type StorageSecrets = BTreeMap<String, Option<Value>>;
@@ -26,14 +27,25 @@ pub(super) struct DefaultKeys {
 
 impl DefaultKeys {
     pub(super) fn read(options: &ProbeOptions) -> anyhow::Result<Self> {
-        let environment =
-            files::keys_from_environment().map(|keys| S3Credentials { is_from_environment: true, ..keys });
-        Ok(Self { file: read_credentials_file(options, None)?, environment })
+        let environment = files::keys_from_environment().map(|keys| S3Credentials {
+            is_from_environment: true,
+            ..keys
+        });
+        Ok(Self {
+            file: read_credentials_file(options, None)?,
+            environment,
+        })
     }
 }
 
-fn read_credentials_file(options: &ProbeOptions, storage: Option<&str>) -> anyhow::Result<Option<S3Credentials>> {
-    let file = options.credentials.iter().find(|file| file.storage.as_deref() == storage);
+fn read_credentials_file(
+    options: &ProbeOptions,
+    storage: Option<&str>,
+) -> anyhow::Result<Option<S3Credentials>> {
+    let file = options
+        .credentials
+        .iter()
+        .find(|file| file.storage.as_deref() == storage);
     file.map(|file| files::read_keys(&file.path)).transpose()
 }
 
@@ -54,7 +66,11 @@ pub(super) struct KeySources<'a> {
 }
 
 impl KeySources<'_> {
-    pub(super) fn choose(&self, storage: &Storage, location: &S3Location) -> anyhow::Result<KeyChoice> {
+    pub(super) fn choose(
+        &self,
+        storage: &Storage,
+        location: &S3Location,
+    ) -> anyhow::Result<KeyChoice> {
         if let Some(keys) = read_credentials_file(self.options, Some(&storage.name))? {
             return Ok(KeyChoice::Found(keys));
         }
@@ -74,20 +90,33 @@ impl KeySources<'_> {
             return Ok(keys.map_or_else(KeyChoice::BrokenSecret, KeyChoice::Found));
         }
 
-        Ok(match self.defaults.environment.as_ref().filter(|_| defaults_apply) {
-            // The token could be intercepted, and the user has not chosen this endpoint.
-            Some(keys) if keys.token.is_some() && !location.uses_tls() => KeyChoice::Anonymous(TOKEN_NEEDS_TLS),
-            Some(keys) => KeyChoice::Found(keys.clone()),
-            None => KeyChoice::Anonymous(NO_KEY),
-        })
+        Ok(
+            match self
+                .defaults
+                .environment
+                .as_ref()
+                .filter(|_| defaults_apply)
+            {
+                // The token could be intercepted, and the user has not chosen this endpoint.
+                Some(keys) if keys.token.is_some() && !location.uses_tls() => {
+                    KeyChoice::Anonymous(TOKEN_NEEDS_TLS)
+                }
+                Some(keys) => KeyChoice::Found(keys.clone()),
+                None => KeyChoice::Anonymous(NO_KEY),
+            },
+        )
     }
 
     /// Default keys apply to the failing storage and to those that share its Secret. If the failing storage is unknown,
     /// they apply only if all S3 storages share one Secret.
     fn defaults_apply_to(&self, storage: &Storage) -> bool {
         let secret = storage.credentials_secret();
-        if let Some(failing) = self.failing_storage.and_then(|name| self.spec.storages.get(name)) {
-            return failing.name == storage.name || (secret.is_some() && failing.credentials_secret() == secret);
+        if let Some(failing) = self
+            .failing_storage
+            .and_then(|name| self.spec.storages.get(name))
+        {
+            return failing.name == storage.name
+                || (secret.is_some() && failing.credentials_secret() == secret);
         }
         self.spec
             .storages
@@ -104,17 +133,33 @@ mod tests {
     use super::*;
 
     /// Returns the origin of the chosen keys, or the problem with the Secret `keys`. The environment always has keys.
-    fn chosen_origin(file_origin: Option<&str>, secrets: &StorageSecrets) -> Result<String, String> {
-        let keys_from = |origin: &str| S3Credentials::from_variables(|_| Some("sesame".to_owned()), origin);
-        let defaults =
-            DefaultKeys { file: file_origin.and_then(keys_from), environment: keys_from("of the environment") };
-        let s3 = json!({"bucket": "b", "endpointUrl": "https://minio", "credentialsSecret": "keys"});
-        let spec = BackupSpec::from_value(&json!({"storages": {"a": {"type": "s3", "s3": s3}}})).unwrap();
-        let sources =
-            KeySources { options: &ProbeOptions::default(), secrets, defaults, spec: &spec, failing_storage: None };
+    fn chosen_origin(
+        file_origin: Option<&str>,
+        secrets: &StorageSecrets,
+    ) -> Result<String, String> {
+        let keys_from =
+            |origin: &str| S3Credentials::from_variables(|_| Some("sesame".to_owned()), origin);
+        let defaults = DefaultKeys {
+            file: file_origin.and_then(keys_from),
+            environment: keys_from("of the environment"),
+        };
+        let s3 =
+            json!({"bucket": "b", "endpointUrl": "https://minio", "credentialsSecret": "keys"});
+        let spec =
+            BackupSpec::from_value(&json!({"storages": {"a": {"type": "s3", "s3": s3}}})).unwrap();
+        let sources = KeySources {
+            options: &ProbeOptions::default(),
+            secrets,
+            defaults,
+            spec: &spec,
+            failing_storage: None,
+        };
 
         let storage = &spec.storages["a"];
-        match sources.choose(storage, &S3Location::from_storage(storage).unwrap()).unwrap() {
+        match sources
+            .choose(storage, &S3Location::from_storage(storage).unwrap())
+            .unwrap()
+        {
             KeyChoice::Found(keys) => Ok(keys.origin),
             KeyChoice::BrokenSecret(message) => Err(message),
             KeyChoice::Anonymous(reason) => panic!("{reason}"),
@@ -123,13 +168,23 @@ mod tests {
 
     #[test]
     fn prefers_a_file_then_the_secret_then_the_environment() {
-        let secret = json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SECRET_ACCESS_KEY": "Yg=="}});
+        let secret =
+            json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SECRET_ACCESS_KEY": "Yg=="}});
         let existing = StorageSecrets::from([("keys".to_owned(), Some(secret))]);
         let missing = StorageSecrets::from([("keys".to_owned(), None)]);
 
-        assert_eq!(chosen_origin(Some("of file `x`"), &existing).unwrap(), "of file `x`");
+        assert_eq!(
+            chosen_origin(Some("of file `x`"), &existing).unwrap(),
+            "of file `x`"
+        );
         assert_eq!(chosen_origin(None, &existing).unwrap(), "of Secret `keys`");
-        assert_eq!(chosen_origin(None, &StorageSecrets::new()).unwrap(), "of the environment");
-        assert_eq!(chosen_origin(None, &missing).unwrap_err(), "secret \"keys\": not found");
+        assert_eq!(
+            chosen_origin(None, &StorageSecrets::new()).unwrap(),
+            "of the environment"
+        );
+        assert_eq!(
+            chosen_origin(None, &missing).unwrap_err(),
+            "secret \"keys\": not found"
+        );
     }
 }

@@ -9,13 +9,24 @@ use crate::model::probe::ProbeLog;
 /// Returns the storage whose endpoint the error lines mention. If several match, the bucket has to single one out.
 pub(super) fn from_logs(spec: &BackupSpec, logs: &[Log]) -> Option<String> {
     let lines = error_lines(logs)?;
-    let mut candidates: Vec<&Storage> = spec.storages.values().filter(|storage| storage.kind() == "s3").collect();
-    candidates.retain(|storage| lines.iter().any(|(_, endpoint)| endpoint.as_ref() == Some(&storage.endpoint())));
+    let mut candidates: Vec<&Storage> = spec
+        .storages
+        .values()
+        .filter(|storage| storage.kind() == "s3")
+        .collect();
+    candidates.retain(|storage| {
+        lines
+            .iter()
+            .any(|(_, endpoint)| endpoint.as_ref() == Some(&storage.endpoint()))
+    });
 
     if candidates.len() > 1 {
         candidates.retain(|storage| {
             let bucket = storage.bucket().unwrap_or_default();
-            lines.iter().any(|(line, _)| line.split(['/', '"', '\'', ' ', '?']).any(|word| word == bucket))
+            lines.iter().any(|(line, _)| {
+                line.split(['/', '"', '\'', ' ', '?'])
+                    .any(|word| word == bucket)
+            })
         });
     }
 
@@ -35,6 +46,9 @@ pub(super) fn from_probes(spec: &BackupSpec, probes: &[(&str, ProbeLog)]) -> Opt
 }
 
 fn shows_failure(log: &ProbeLog) -> bool {
-    let diagnosis = diagnose(&Evidence { logs: vec![scan_probe(PROBE_LOG_NAME, log)], ..Evidence::default() });
+    let diagnosis = diagnose(&Evidence {
+        logs: vec![scan_probe(PROBE_LOG_NAME, log)],
+        ..Evidence::default()
+    });
     diagnosis.leading.cause.side() != Side::None
 }

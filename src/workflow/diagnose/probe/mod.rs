@@ -18,7 +18,11 @@ pub(super) use credentials::StorageSecrets;
 use credentials::{DefaultKeys, NO_KEY};
 use storages::probe_storages;
 
-pub(super) fn probe_url(url: &str, options: &ProbeOptions, now: Timestamp) -> anyhow::Result<LogInput> {
+pub(super) fn probe_url(
+    url: &str,
+    options: &ProbeOptions,
+    now: Timestamp,
+) -> anyhow::Result<LogInput> {
     let trust = match read_ca_file(options.ca_file.as_deref())? {
         _ if options.skips_tls_verification => TlsTrust::Any,
         Some(pem) => TlsTrust::Bundle(pem),
@@ -26,11 +30,20 @@ pub(super) fn probe_url(url: &str, options: &ProbeOptions, now: Timestamp) -> an
     };
     let location = S3Location::parse(url, &options.region, trust)?;
     let defaults = DefaultKeys::read(options)?;
-    let keys = defaults.file.or(defaults.environment).ok_or_else(|| NO_KEY.to_owned());
-    let mut request =
-        StorageProbe { location, keys, test_object: test_object_name(options)?, is_new_target: options.as_target };
+    let keys = defaults
+        .file
+        .or(defaults.environment)
+        .ok_or_else(|| NO_KEY.to_owned());
+    let mut request = StorageProbe {
+        location,
+        keys,
+        test_object: test_object_name(options)?,
+        is_new_target: options.as_target,
+    };
 
-    let send = |request: &StorageProbe| probe(std::slice::from_ref(request), options.timeout, now).remove(0);
+    let send = |request: &StorageProbe| {
+        probe(std::slice::from_ref(request), options.timeout, now).remove(0)
+    };
     let mut log = send(&request)?;
 
     // A server may respond with the region that it expects. A new target can simply use that region.
@@ -57,7 +70,14 @@ pub(super) fn probe_declared_cluster(
     let cluster = declared.select_one(&subject.clusters)?;
     subject.clusters = vec![declared.display_name(&cluster.id)];
 
-    probe_storages(&cluster.backup, &StorageSecrets::new(), logs, options, subject, now)
+    probe_storages(
+        &cluster.backup,
+        &StorageSecrets::new(),
+        logs,
+        options,
+        subject,
+        now,
+    )
 }
 
 /// Probes the storages of the live cluster. If its object could not be read, probes those in Git, if there are any.
@@ -71,13 +91,28 @@ pub(super) fn probe_live_cluster(
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
     if observed.cluster.is_none() {
-        return match git.declared().ok().and_then(|declared| declared.select_one(&subject.clusters).ok()) {
-            Some(cluster) => probe_storages(&cluster.backup, &StorageSecrets::new(), logs, options, subject, now),
+        return match git
+            .declared()
+            .ok()
+            .and_then(|declared| declared.select_one(&subject.clusters).ok())
+        {
+            Some(cluster) => probe_storages(
+                &cluster.backup,
+                &StorageSecrets::new(),
+                logs,
+                options,
+                subject,
+                now,
+            ),
             None => Ok(Vec::new()),
         };
     }
 
-    let Some(spec) = observed.backup_spec.as_ref().filter(|spec| !spec.storages.is_empty()) else {
+    let Some(spec) = observed
+        .backup_spec
+        .as_ref()
+        .filter(|spec| !spec.storages.is_empty())
+    else {
         return Ok(Vec::new());
     };
     if subject.storage.is_none() {
@@ -91,6 +126,7 @@ fn test_object_name(options: &ProbeOptions) -> anyhow::Result<Option<String>> {
     if !options.writes && !options.as_target {
         return Ok(None);
     }
-    let random = getrandom::u64().map_err(|error| anyhow::anyhow!("no random name for the marker: {error}"))?;
+    let random = getrandom::u64()
+        .map_err(|error| anyhow::anyhow!("no random name for the marker: {error}"))?;
     Ok(Some(format!("leeward-probe-{random:016x}")))
 }

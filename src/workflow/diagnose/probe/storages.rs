@@ -41,12 +41,21 @@ pub(super) fn probe_storages(
     }
 
     let defaults = DefaultKeys::read(options)?;
-    let sources = KeySources { options, secrets, defaults, spec, failing_storage: subject.storage.as_deref() };
+    let sources = KeySources {
+        options,
+        secrets,
+        defaults,
+        spec,
+        failing_storage: subject.storage.as_deref(),
+    };
     let ca_pem = read_ca_file(options.ca_file.as_deref())?;
     let mut requests = Vec::new();
     let mut plans = Vec::new();
     for storage in spec.storages.values() {
-        plans.push((storage, plan_probe(storage, &sources, ca_pem.as_deref(), &mut requests)?));
+        plans.push((
+            storage,
+            plan_probe(storage, &sources, ca_pem.as_deref(), &mut requests)?,
+        ));
     }
 
     let results = probe(&requests, options.timeout, now);
@@ -58,9 +67,9 @@ pub(super) fn probe_storages(
             log.push_finding(ProbeFinding::UnusedStorage, "");
         }
         let result = match plan {
-            PlannedProbe::Request(index) => {
-                results[index].clone().unwrap_or_else(|failure| skipped_log(&failure.message))
-            }
+            PlannedProbe::Request(index) => results[index]
+                .clone()
+                .unwrap_or_else(|failure| skipped_log(&failure.message)),
             PlannedProbe::Skipped(reason) => reason,
         };
         probes.push((storage.name.as_str(), log.followed_by(result)));
@@ -70,25 +79,46 @@ pub(super) fn probe_storages(
     if subject.storage.is_none() && error_lines(logs).is_none() {
         subject.storage = failing_storage::from_probes(spec, &probes);
     }
-    Ok(probes.into_iter().map(|(name, log)| LogInput::from_probe(&probe_log_name(name), log)).collect())
+    Ok(probes
+        .into_iter()
+        .map(|(name, log)| LogInput::from_probe(&probe_log_name(name), log))
+        .collect())
 }
 
-fn check_storage_names(spec: &BackupSpec, options: &ProbeOptions, subject: &DiagnosisSubject) -> Result<(), Failure> {
+fn check_storage_names(
+    spec: &BackupSpec,
+    options: &ProbeOptions,
+    subject: &DiagnosisSubject,
+) -> Result<(), Failure> {
     let names: Vec<&str> = spec.storages.keys().map(String::as_str).collect();
     if names.is_empty() {
-        return Err(refused("the cluster has no storages").hint(Hint::flag("--probe", placeholder(URL_PLACEHOLDER))));
+        return Err(refused("the cluster has no storages")
+            .hint(Hint::flag("--probe", placeholder(URL_PLACEHOLDER))));
     }
 
     let unknown_storage = |name: &str| {
-        usage(format!("the cluster has no storage `{}`, only `{}`", name.escape_debug(), names.join("`, `")))
+        usage(format!(
+            "the cluster has no storage `{}`, only `{}`",
+            name.escape_debug(),
+            names.join("`, `")
+        ))
     };
-    if let Some(name) = subject.storage.as_deref().filter(|name| !names.contains(name)) {
+    if let Some(name) = subject
+        .storage
+        .as_deref()
+        .filter(|name| !names.contains(name))
+    {
         let suggestion = ArgumentValue::known_or(closest_name(name, names.iter().copied()), "NAME");
         return Err(unknown_storage(name).hint(Hint::flag("--storage", suggestion)));
     }
-    for name in options.credentials.iter().filter_map(|file| file.storage.as_deref()) {
+    for name in options
+        .credentials
+        .iter()
+        .filter_map(|file| file.storage.as_deref())
+    {
         if !names.contains(&name) {
-            return Err(unknown_storage(name).hint(Hint::flag("--credentials", placeholder("STORAGE=FILE"))));
+            return Err(unknown_storage(name)
+                .hint(Hint::flag("--credentials", placeholder("STORAGE=FILE"))));
         }
     }
     Ok(())
@@ -104,12 +134,17 @@ fn plan_probe(
     let mut location = match S3Location::from_storage(storage) {
         Ok(location) => location,
         Err(UnsupportedStorage::Kind(kind)) => {
-            return Ok(PlannedProbe::Skipped(skipped_log(&format!("a storage of type `{}`", kind.escape_debug()))));
+            return Ok(PlannedProbe::Skipped(skipped_log(&format!(
+                "a storage of type `{}`",
+                kind.escape_debug()
+            ))));
         }
         Err(UnsupportedStorage::Setting(message)) => {
             let mut log = ProbeLog::default();
             log.push_finding(ProbeFinding::WrongSetting, &message);
-            return Ok(PlannedProbe::Skipped(log.followed_by(skipped_log("its settings are wrong"))));
+            return Ok(PlannedProbe::Skipped(
+                log.followed_by(skipped_log("its settings are wrong")),
+            ));
         }
     };
 
@@ -119,22 +154,38 @@ fn plan_probe(
         KeyChoice::BrokenSecret(message) => {
             let mut log = ProbeLog::default();
             log.push_line(message);
-            return Ok(PlannedProbe::Skipped(log.followed_by(skipped_log("its Secret is wrong"))));
+            return Ok(PlannedProbe::Skipped(
+                log.followed_by(skipped_log("its Secret is wrong")),
+            ));
         }
     };
 
     if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
         let ca_secret = sources.secrets.get(secret).and_then(Option::as_ref);
-        if let Some(pem) = ca_pem.map(<[u8]>::to_vec).or_else(|| decode_secret_entry(ca_secret?, key)) {
+        if let Some(pem) = ca_pem
+            .map(<[u8]>::to_vec)
+            .or_else(|| decode_secret_entry(ca_secret?, key))
+        {
             location.trust = TlsTrust::Bundle(pem);
         }
     }
 
-    let may_write = sources.failing_storage.is_none_or(|failing| failing == storage.name);
-    let marker = if may_write { test_object_name(sources.options)? } else { None };
+    let may_write = sources
+        .failing_storage
+        .is_none_or(|failing| failing == storage.name);
+    let marker = if may_write {
+        test_object_name(sources.options)?
+    } else {
+        None
+    };
     Ok(PlannedProbe::Request(add_request(
         requests,
-        StorageProbe { location, keys, test_object: marker, is_new_target: false },
+        StorageProbe {
+            location,
+            keys,
+            test_object: marker,
+            is_new_target: false,
+        },
     )))
 }
 
@@ -142,8 +193,9 @@ fn plan_probe(
 /// either of them does.
 fn add_request(requests: &mut Vec<StorageProbe>, request: StorageProbe) -> usize {
     let key_origin = |request: &StorageProbe| request.keys.clone().map(|keys| keys.origin);
-    let is_same =
-        |other: &StorageProbe| other.location == request.location && key_origin(other) == key_origin(&request);
+    let is_same = |other: &StorageProbe| {
+        other.location == request.location && key_origin(other) == key_origin(&request)
+    };
     if let Some(index) = requests.iter().position(is_same) {
         requests[index].test_object = requests[index].test_object.take().or(request.test_object);
         return index;

@@ -20,7 +20,11 @@ impl BrokenRoot {
     /// Flattens and redacts the error.
     pub(crate) fn failure(&self) -> Failure {
         let message = redact::url_credentials(&format!("{:#}", self.error));
-        Failure { kind: kind_of(&self.error), message, hint: hint_of(&self.error).cloned() }
+        Failure {
+            kind: kind_of(&self.error),
+            message,
+            hint: hint_of(&self.error).cloned(),
+        }
     }
 }
 
@@ -28,15 +32,26 @@ impl BaseState<'_> {
     /// Returns a broken root that may contain the cluster: its files mention the name, or cannot be listed.
     pub(crate) fn find_broken_root(&self, cluster: &str) -> Option<&BrokenRoot> {
         let name = cluster.rsplit(['/', ':']).next().unwrap_or(cluster);
-        let has_unknown_files =
-            |broken: &&BrokenRoot| discovery::list_build_inputs(self.files, &broken.root.path).is_err();
-        let mentioning = self.broken.iter().find(|broken| self.mentions(&broken.root, &[name]));
+        let has_unknown_files = |broken: &&BrokenRoot| {
+            discovery::list_build_inputs(self.files, &broken.root.path).is_err()
+        };
+        let mentioning = self
+            .broken
+            .iter()
+            .find(|broken| self.mentions(&broken.root, &[name]));
         mentioning.or_else(|| self.broken.iter().find(has_unknown_files))
     }
 
     /// Returns a finding for each skipped root. It is a warning if the root's files mention the failed storage.
-    pub(crate) fn describe_broken_roots(&self, broken: &[BrokenRoot], selected: &[SelectedCluster]) -> Vec<Finding> {
-        let mut words: Vec<String> = selected.iter().map(|selected_cluster| selected_cluster.storage.clone()).collect();
+    pub(crate) fn describe_broken_roots(
+        &self,
+        broken: &[BrokenRoot],
+        selected: &[SelectedCluster],
+    ) -> Vec<Finding> {
+        let mut words: Vec<String> = selected
+            .iter()
+            .map(|selected_cluster| selected_cluster.storage.clone())
+            .collect();
         let endpoints = selected.iter().filter_map(|selected_cluster| {
             self.cluster(&selected_cluster.id)?
                 .backup
@@ -53,10 +68,15 @@ impl BaseState<'_> {
             let Failure { message, hint, .. } = broken.failure();
             let root = &broken.root.path;
             let finding = if self.mentions(&broken.root, &words) {
-                let message = format!("`{root}` is left out, and its files name the storage that failed: {message}");
+                let message = format!(
+                    "`{root}` is left out, and its files name the storage that failed: {message}"
+                );
                 Finding::warn("root-unbuildable", message)
             } else {
-                Finding::note("root-unbuildable", format!("`{root}` is left out: {message}"))
+                Finding::note(
+                    "root-unbuildable",
+                    format!("`{root}` is left out: {message}"),
+                )
             };
             Finding { hint, ..finding }
         };
@@ -66,15 +86,22 @@ impl BaseState<'_> {
     /// Returns whether any file that a root reads contains one of `words`.
     fn mentions(&self, root: &Root, words: &[&str]) -> bool {
         let contains_any = |file: &RepoPath| {
-            let Ok(bytes) = discovery::read_build_input(self.files, file) else { return false };
+            let Ok(bytes) = discovery::read_build_input(self.files, file) else {
+                return false;
+            };
             words.iter().any(|word| contains_word(&bytes, word))
         };
         if let Ok(files) = discovery::list_build_inputs(self.files, &root.path) {
             return files.iter().any(contains_any);
         }
         // The root's inputs cannot be listed, so search its whole folder.
-        let paths = self.paths.iter().filter_map(|(path, _)| RepoPath::parse(path).ok());
-        paths.filter(|path| path.is_in(&root.path)).any(|path| contains_any(&path))
+        let paths = self
+            .paths
+            .iter()
+            .filter_map(|(path, _)| RepoPath::parse(path).ok());
+        paths
+            .filter(|path| path.is_in(&root.path))
+            .any(|path| contains_any(&path))
     }
 }
 
@@ -82,6 +109,9 @@ impl BaseState<'_> {
 fn contains_word(text: &[u8], word: &str) -> bool {
     memmem::find_iter(text, word).any(|start| {
         let neighbours = [text[..start].last(), text.get(start + word.len())];
-        !neighbours.into_iter().flatten().any(u8::is_ascii_alphanumeric)
+        !neighbours
+            .into_iter()
+            .flatten()
+            .any(u8::is_ascii_alphanumeric)
     })
 }

@@ -51,15 +51,30 @@ impl BaseState<'_> {
         }
 
         let is_used = |key: &str| {
-            self.clusters.iter().any(|cluster| cluster.id.matches_selector(key))
-                || self.inventory.unmanaged.iter().any(|cluster| cluster.matches_selector(key))
+            self.clusters
+                .iter()
+                .any(|cluster| cluster.id.matches_selector(key))
+                || self
+                    .inventory
+                    .unmanaged
+                    .iter()
+                    .any(|cluster| cluster.matches_selector(key))
         };
-        let unused = self.config.clusters.iter().filter(|(key, entry)| entry.context.is_some() && !is_used(key));
+        let unused = self
+            .config
+            .clusters
+            .iter()
+            .filter(|(key, entry)| entry.context.is_some() && !is_used(key));
         let messages = unused.map(|(key, _)| {
-            format!("`{}` in leeward.yaml matches no cluster, so its `context` has no effect", key.escape_debug())
+            format!(
+                "`{}` in leeward.yaml matches no cluster, so its `context` has no effect",
+                key.escape_debug()
+            )
         });
 
-        messages.map(|message| Finding::warn("context-ignored", message)).collect()
+        messages
+            .map(|message| Finding::warn("context-ignored", message))
+            .collect()
     }
 
     /// Returns the fleet of the base, including the roots that `--cluster` leaves out.
@@ -67,7 +82,11 @@ impl BaseState<'_> {
         let mut fleet = if self.has_all_roots && self.inventory.unowned.is_empty() {
             Fleet::new(self.config.clone())
         } else {
-            load_fleet(&self.repository.tree(&self.base.commit)?, self.builder, self.config.clone())?
+            load_fleet(
+                &self.repository.tree(&self.base.commit)?,
+                self.builder,
+                self.config.clone(),
+            )?
         };
 
         for (path, built) in &self.roots {

@@ -25,9 +25,15 @@ pub(super) fn parse_incidents(
     let roots: BTreeSet<&RepoPath> = roots.iter().map(|root| &root.path).collect();
     for file in files {
         let is_in_known_root = roots.contains(&file.root);
-        match file.parse().with_context(|| format!("failed to read `{}`", file.path)) {
+        match file
+            .parse()
+            .with_context(|| format!("failed to read `{}`", file.path))
+        {
             Ok(incident) if is_overlay_folder(&file.path.parent(), &incident) => {
-                incidents.push(FoundIncident { folder: file.path.parent(), incident });
+                incidents.push(FoundIncident {
+                    folder: file.path.parent(),
+                    incident,
+                });
             }
             Ok(incident) => warnings.push(describe_misplaced(file, &incident)),
             Err(error) if is_in_known_root => return Err(error),
@@ -42,8 +48,15 @@ pub(super) fn parse_incidents(
 
 /// Returns whether an incident's file is in leeward's folder: `<root>/recovery/<id>/` or one level below.
 pub fn is_overlay_folder(folder: &RepoPath, incident: &Incident) -> bool {
-    let Ok(root) = RepoPath::parse(&incident.cluster.root) else { return false };
-    let Ok(expected) = root.join("recovery").and_then(|overlays| overlays.join(&incident.id)) else { return false };
+    let Ok(root) = RepoPath::parse(&incident.cluster.root) else {
+        return false;
+    };
+    let Ok(expected) = root
+        .join("recovery")
+        .and_then(|overlays| overlays.join(&incident.id))
+    else {
+        return false;
+    };
 
     let is_normalized = root.as_str() == incident.cluster.root;
     is_normalized && (*folder == expected || folder.parent() == expected)
@@ -52,33 +65,50 @@ pub fn is_overlay_folder(folder: &RepoPath, incident: &Incident) -> bool {
 impl BaseState<'_> {
     /// Returns the cluster of an incident, if the base still has it.
     pub(crate) fn find_cluster(&self, incident: &Incident) -> Option<&Cluster> {
-        self.clusters_of(&incident.cluster.id().root).iter().find(|cluster| incident.cluster.matches_id(&cluster.id))
+        self.clusters_of(&incident.cluster.id().root)
+            .iter()
+            .find(|cluster| incident.cluster.matches_id(&cluster.id))
     }
 
     /// Returns the refusal for a merged incident whose root does not build, or no longer has the recorded cluster.
     pub(crate) fn missing_cluster_error(&self) -> Option<Failure> {
         let requested_id = self.request.incident.id.as_ref();
-        let mut merged = self.incidents.iter().filter(|found| requested_id.is_none_or(|id| *id == found.incident.id));
+        let mut merged = self
+            .incidents
+            .iter()
+            .filter(|found| requested_id.is_none_or(|id| *id == found.incident.id));
 
         for FoundIncident { incident, .. } in merged.clone() {
-            if let Some(broken) = self.broken.iter().find(|broken| broken.root.path.as_str() == incident.cluster.root) {
+            if let Some(broken) = self
+                .broken
+                .iter()
+                .find(|broken| broken.root.path.as_str() == incident.cluster.root)
+            {
                 let root = broken.root.path.to_string();
                 let cause = broken.failure().message;
-                let message =
-                    format!("incident `{}` cannot continue until `{root}` builds again: {cause}", incident.id);
-                return Some(
-                    refused(message).hint("correct or revert the edit that broke the build, and keep the overlay"),
+                let message = format!(
+                    "incident `{}` cannot continue until `{root}` builds again: {cause}",
+                    incident.id
                 );
+                return Some(refused(message).hint(
+                    "correct or revert the edit that broke the build, and keep the overlay",
+                ));
             }
         }
 
         let found = merged.find(|found| {
-            self.roots.contains_key(&found.incident.cluster.id().root) && self.find_cluster(&found.incident).is_none()
+            self.roots.contains_key(&found.incident.cluster.id().root)
+                && self.find_cluster(&found.incident).is_none()
         })?;
         let Incident { id, cluster, .. } = &found.incident;
-        let message =
-            format!("incident `{id}` is for `{}`, but its root no longer has this cluster", cluster.to_selector());
-        let hint = format!("if its name or namespace changed, correct `cluster` in {}/incident.yaml", found.folder);
+        let message = format!(
+            "incident `{id}` is for `{}`, but its root no longer has this cluster",
+            cluster.to_selector()
+        );
+        let hint = format!(
+            "if its name or namespace changed, correct `cluster` in {}/incident.yaml",
+            found.folder
+        );
         Some(refused(message).hint(hint))
     }
 
@@ -88,22 +118,37 @@ impl BaseState<'_> {
 
     /// Returns every open incident, in the base or on a branch.
     pub(crate) fn known_incidents(&self) -> impl Iterator<Item = &Incident> {
-        self.incidents_in_base().chain(self.branches.open.iter().map(|(_, incident)| incident))
+        self.incidents_in_base()
+            .chain(self.branches.open.iter().map(|(_, incident)| incident))
     }
 
     /// Returns the open incidents that the request could refer to. Without an id, later stages consider only merged ones.
     pub(crate) fn candidate_incidents(&self) -> Vec<&Incident> {
         let IncidentOptions { id, stage, .. } = &self.request.incident;
         if let Some(id) = id {
-            return self.known_incidents().filter(|incident| incident.id == *id).collect();
+            return self
+                .known_incidents()
+                .filter(|incident| incident.id == *id)
+                .collect();
         }
         match stage {
-            Stage::Protect => self.known_incidents().filter(|incident| incident.stage == Stage::Protect).collect(),
+            Stage::Protect => self
+                .known_incidents()
+                .filter(|incident| incident.stage == Stage::Protect)
+                .collect(),
             Stage::Resume => {
-                let merged_at = |stage: Stage| self.incidents_in_base().filter(move |incident| incident.stage == stage);
-                let waiting: Vec<&Incident> =
-                    merged_at(Stage::Protect).filter(|incident| has_resume_stage(incident)).collect();
-                if waiting.is_empty() { merged_at(Stage::Resume).collect() } else { waiting }
+                let merged_at = |stage: Stage| {
+                    self.incidents_in_base()
+                        .filter(move |incident| incident.stage == stage)
+                };
+                let waiting: Vec<&Incident> = merged_at(Stage::Protect)
+                    .filter(|incident| has_resume_stage(incident))
+                    .collect();
+                if waiting.is_empty() {
+                    merged_at(Stage::Resume).collect()
+                } else {
+                    waiting
+                }
             }
             Stage::Failback | Stage::Cleanup => self.incidents_in_base().collect(),
         }

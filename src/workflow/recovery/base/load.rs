@@ -34,7 +34,11 @@ impl<'a> BaseState<'a> {
         let discovered = IndexedTree::read(tree, &paths, &remotes)?;
         let deployed = discovered.deployed_roots()?;
         let named = named_roots(request);
-        let RepoDiscovery { roots, mut findings, incidents } = match &named {
+        let RepoDiscovery {
+            roots,
+            mut findings,
+            incidents,
+        } = match &named {
             Some(named) => discover_named_roots(&discovered, tree, &paths, &deployed, named)?,
             None => discovered.discover()?,
         };
@@ -64,7 +68,11 @@ impl<'a> BaseState<'a> {
             incidents,
             branches: read_branches(repository, base, request.incident.id.as_deref())?,
             target: request.target.name.clone(),
-            findings: findings.into_iter().chain(config_warning).chain(warnings).collect(),
+            findings: findings
+                .into_iter()
+                .chain(config_warning)
+                .chain(warnings)
+                .collect(),
             deployed,
             inventory,
             unset_variables: Vec::new(),
@@ -78,16 +86,26 @@ impl<'a> BaseState<'a> {
 
     /// Builds the roots and adds their clusters.
     fn build_roots(&mut self, mut roots: Vec<Root>) -> anyhow::Result<()> {
-        let Self { request, repository, base, builder, .. } = *self;
+        let Self {
+            request,
+            repository,
+            base,
+            builder,
+            ..
+        } = *self;
         let creates_kustomization = request.create_kustomization;
         let root_paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
         for root in &mut roots {
             root.restrictor = request.restrictor.unwrap_or(root.restrictor);
             // A root inside a folder of plain manifests is part of it only if the folder gets a kustomization.
-            root.manifests.retain(|path| creates_kustomization || !root_paths.contains(path));
+            root.manifests
+                .retain(|path| creates_kustomization || !root_paths.contains(path));
         }
         let results = map_in_parallel(repository, base, builder, &roots, |tree, builder, roots| {
-            roots.iter().map(|root| LoadedRoot::load(tree, builder, root.clone())).collect()
+            roots
+                .iter()
+                .map(|root| LoadedRoot::load(tree, builder, root.clone()))
+                .collect()
         });
         let mut included: BTreeSet<RepoPath> = BTreeSet::new();
         for (root, result) in roots.into_iter().zip(results?) {
@@ -114,24 +132,46 @@ impl<'a> BaseState<'a> {
     }
 
     fn add_root(&mut self, loaded: LoadedRoot) {
-        let LoadedRoot { root, built, clusters, created, conversion_refusal, unset_variables } = loaded;
+        let LoadedRoot {
+            root,
+            built,
+            clusters,
+            created,
+            conversion_refusal,
+            unset_variables,
+        } = loaded;
         self.unset_variables.extend(unset_variables);
         for cluster in &clusters {
-            *self.short_name_counts.entry(cluster.id.namespaced_name()).or_default() += 1;
+            *self
+                .short_name_counts
+                .entry(cluster.id.namespaced_name())
+                .or_default() += 1;
         }
 
         let first = self.clusters.len();
         self.clusters.extend(clusters);
         self.created.extend(created);
         let clusters = first..self.clusters.len();
-        self.roots.insert(root.path.clone(), BuiltRoot { root, built, clusters, conversion_refusal });
+        self.roots.insert(
+            root.path.clone(),
+            BuiltRoot {
+                root,
+                built,
+                clusters,
+                conversion_refusal,
+            },
+        );
     }
 }
 
 /// Returns the named roots, if every cluster is named with its root.
 fn named_roots(request: &RecoveryRequest) -> Option<Vec<&str>> {
-    let named: Option<Vec<&str>> =
-        request.selection.clusters.iter().map(|text| text.split_once(':').map(|(root, _)| root)).collect();
+    let named: Option<Vec<&str>> = request
+        .selection
+        .clusters
+        .iter()
+        .map(|text| text.split_once(':').map(|(root, _)| root))
+        .collect();
     named.filter(|named| !named.is_empty())
 }
 
@@ -152,5 +192,9 @@ fn discover_named_roots(
             });
         }
     }
-    Ok(RepoDiscovery { roots, findings: Vec::new(), incidents: discovery::find_incident_files(tree, paths)? })
+    Ok(RepoDiscovery {
+        roots,
+        findings: Vec::new(),
+        incidents: discovery::find_incident_files(tree, paths)?,
+    })
 }

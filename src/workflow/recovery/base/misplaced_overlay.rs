@@ -9,7 +9,8 @@ pub fn describe_misplaced(file: &IncidentFile, incident: &Incident) -> Finding {
     let IncidentFile { path, root, .. } = file;
     let original = incident.cluster.id().root;
     if original == *root {
-        let message = format!("`{path}` is ignored: it names a different root or incident than its folder");
+        let message =
+            format!("`{path}` is ignored: it names a different root or incident than its folder");
         return Finding::warn("incident-strange", message);
     }
 

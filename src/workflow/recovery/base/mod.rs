@@ -85,35 +85,61 @@ pub(crate) struct BaseState<'a> {
 
 impl BaseState<'_> {
     pub(crate) fn root(&self, path: &RepoPath) -> anyhow::Result<&BuiltRoot> {
-        self.roots.get(path).with_context(|| format!("`{path}` is not a root of the base"))
+        self.roots
+            .get(path)
+            .with_context(|| format!("`{path}` is not a root of the base"))
     }
 
     pub(crate) fn clusters_of(&self, root: &RepoPath) -> &[Cluster] {
-        self.roots.get(root).map(|root| &self.clusters[root.clusters.clone()]).unwrap_or_default()
+        self.roots
+            .get(root)
+            .map(|root| &self.clusters[root.clusters.clone()])
+            .unwrap_or_default()
     }
 
     pub(crate) fn cluster(&self, id: &ClusterId) -> Option<&Cluster> {
-        self.clusters_of(&id.root).iter().find(|cluster| cluster.id == *id)
+        self.clusters_of(&id.root)
+            .iter()
+            .find(|cluster| cluster.id == *id)
     }
 
     /// Returns the incidents that the base has for a cluster.
     pub(crate) fn incidents_of(&self, cluster: &ClusterId) -> Vec<&FoundIncident> {
-        let folder = format!("{}/recovery/", cluster.root.as_str()).trim_start_matches('/').to_owned();
-        let first = self.incidents.partition_point(|found| *found.folder.as_str() < *folder);
-        let in_root = self.incidents[first..].iter().take_while(|overlay| overlay.folder.as_str().starts_with(&folder));
-        in_root.filter(|overlay| overlay.incident.cluster.matches_id(cluster)).collect()
+        let folder = format!("{}/recovery/", cluster.root.as_str())
+            .trim_start_matches('/')
+            .to_owned();
+        let first = self
+            .incidents
+            .partition_point(|found| *found.folder.as_str() < *folder);
+        let in_root = self.incidents[first..]
+            .iter()
+            .take_while(|overlay| overlay.folder.as_str().starts_with(&folder));
+        in_root
+            .filter(|overlay| overlay.incident.cluster.matches_id(cluster))
+            .collect()
     }
 
     /// Returns the refusal for a plain folder for which a kustomization cannot be created, or was not requested.
     pub(crate) fn missing_kustomization_error(&self, root: &RepoPath) -> Option<Failure> {
-        let BuiltRoot { root, conversion_refusal, .. } = self.roots.get(root)?;
+        let BuiltRoot {
+            root,
+            conversion_refusal,
+            ..
+        } = self.roots.get(root)?;
         if conversion_refusal.is_some() {
             return conversion_refusal.clone();
         }
 
-        let is_created = root.kustomization.as_ref().is_some_and(|file| self.created.contains_key(file));
+        let is_created = root
+            .kustomization
+            .as_ref()
+            .is_some_and(|file| self.created.contains_key(file));
         if is_created && !self.request.create_kustomization {
-            Root { kustomization: None, ..root.clone() }.missing_kustomization_error()
+            Root {
+                kustomization: None,
+                ..root.clone()
+            }
+            .missing_kustomization_error()
         } else {
             None
         }
@@ -121,7 +147,11 @@ impl BaseState<'_> {
 
     /// Returns the kustomization file of a root.
     pub(crate) fn kustomization(&self, root: &RepoPath) -> anyhow::Result<RepoPath> {
-        let file = match self.roots.get(root).and_then(|built| built.root.kustomization.clone()) {
+        let file = match self
+            .roots
+            .get(root)
+            .and_then(|built| built.root.kustomization.clone())
+        {
             Some(file) => file,
             None => discovery::kustomization::find_in_folder(self.files, root)?
                 .with_context(|| format!("`{root}` has no kustomization"))?,
@@ -132,7 +162,10 @@ impl BaseState<'_> {
     }
 
     /// Removes the changes that equal the base, and returns the original content of the remaining files.
-    pub(crate) fn drop_unchanged(&self, changes: &mut FileChanges) -> anyhow::Result<BTreeMap<RepoPath, Vec<u8>>> {
+    pub(crate) fn drop_unchanged(
+        &self,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<BTreeMap<RepoPath, Vec<u8>>> {
         let mut before = BTreeMap::new();
         for path in changes.keys() {
             if let Some(Entry::File { .. }) = self.files.entry(path.as_str())? {
@@ -145,12 +178,24 @@ impl BaseState<'_> {
     }
 
     pub(crate) fn clusters_except(&self, excluded: &BTreeSet<ClusterId>) -> Vec<Cluster> {
-        self.clusters.iter().filter(|cluster| !excluded.contains(&cluster.id)).cloned().collect()
+        self.clusters
+            .iter()
+            .filter(|cluster| !excluded.contains(&cluster.id))
+            .cloned()
+            .collect()
     }
 
     /// Returns `namespace/name`, prefixed with the root if that is ambiguous.
     pub(crate) fn display_name(&self, id: &ClusterId) -> String {
         let short = id.namespaced_name();
-        if self.short_name_counts.get(&short).is_some_and(|count| *count > 1) { id.to_string() } else { short }
+        if self
+            .short_name_counts
+            .get(&short)
+            .is_some_and(|count| *count > 1)
+        {
+            id.to_string()
+        } else {
+            short
+        }
     }
 }

@@ -21,39 +21,65 @@ pub(crate) struct ReaderIndex {
 impl ReaderIndex {
     /// Indexes all kustomizations. Skips those that cannot be parsed, since they cannot be built either.
     pub(crate) fn index(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Self> {
-        let has_links = paths.iter().any(|(_, entry)| matches!(entry, Entry::Link { .. }));
+        let has_links = paths
+            .iter()
+            .any(|(_, entry)| matches!(entry, Entry::Link { .. }));
         let mut readers = Self::default();
         for (path, _) in paths {
-            let Ok(file) = RepoPath::parse(path) else { continue };
+            let Ok(file) = RepoPath::parse(path) else {
+                continue;
+            };
             if !NAMES.contains(&file.name()) {
                 continue;
             }
-            let Ok(Some(found)) = resolve(files, &file) else { continue };
+            let Ok(Some(found)) = resolve(files, &file) else {
+                continue;
+            };
             if found.kind != PathKind::File {
                 continue;
             }
-            let Ok(kustomization) = Kustomization::parse(&file, &files.read(found.real.as_str())?) else { continue };
+            let Ok(kustomization) = Kustomization::parse(&file, &files.read(found.real.as_str())?)
+            else {
+                continue;
+            };
 
             let folder = file.parent();
             if kustomization.is_component() {
                 readers.included.insert(folder.clone());
             }
-            let included = kustomization.includes().filter_map(|path| folder.join(path).ok());
-            readers.included.extend(included.filter(|path| *path != folder));
+            let included = kustomization
+                .includes()
+                .filter_map(|path| folder.join(path).ok());
+            readers
+                .included
+                .extend(included.filter(|path| *path != folder));
 
             let mut referenced = BTreeSet::from([found.real]);
-            kustomization.fields.values().for_each(|value| collect_paths(value, &folder, &mut referenced));
+            kustomization
+                .fields
+                .values()
+                .for_each(|value| collect_paths(value, &folder, &mut referenced));
             for path in referenced {
-                let resolved =
-                    if has_links { resolve(files, &path).ok().flatten().map(|found| found.real) } else { None };
-                readers.by_path.entry(resolved.unwrap_or(path)).or_default().insert(folder.clone());
+                let resolved = if has_links {
+                    resolve(files, &path).ok().flatten().map(|found| found.real)
+                } else {
+                    None
+                };
+                readers
+                    .by_path
+                    .entry(resolved.unwrap_or(path))
+                    .or_default()
+                    .insert(folder.clone());
             }
         }
         Ok(readers)
     }
 
     /// Returns the folders whose builds read any of `files`, directly or indirectly.
-    pub(crate) fn find_readers<'a>(&self, files: impl IntoIterator<Item = &'a RepoPath>) -> BTreeSet<RepoPath> {
+    pub(crate) fn find_readers<'a>(
+        &self,
+        files: impl IntoIterator<Item = &'a RepoPath>,
+    ) -> BTreeSet<RepoPath> {
         let mut pending: Vec<RepoPath> = files.into_iter().cloned().collect();
         let mut folders = BTreeSet::new();
         while let Some(path) = pending.pop() {
@@ -76,11 +102,23 @@ impl ReaderIndex {
 fn collect_paths(value: &Value, folder: &RepoPath, found: &mut BTreeSet<RepoPath>) {
     match value {
         Value::String(text) => {
-            let referenced = [Some(text.as_str()), text.split_once('=').map(|(_, path)| path)];
-            found.extend(referenced.into_iter().flatten().filter_map(|path| folder.join(path).ok()));
+            let referenced = [
+                Some(text.as_str()),
+                text.split_once('=').map(|(_, path)| path),
+            ];
+            found.extend(
+                referenced
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|path| folder.join(path).ok()),
+            );
         }
-        Value::Array(items) => items.iter().for_each(|item| collect_paths(item, folder, found)),
-        Value::Object(fields) => fields.values().for_each(|value| collect_paths(value, folder, found)),
+        Value::Array(items) => items
+            .iter()
+            .for_each(|item| collect_paths(item, folder, found)),
+        Value::Object(fields) => fields
+            .values()
+            .for_each(|value| collect_paths(value, folder, found)),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }

@@ -34,24 +34,40 @@ pub(crate) struct LoadedRoot {
 
 impl LoadedRoot {
     /// Builds a root and reads its clusters. For a folder of plain manifests, it generates a kustomization first.
-    pub(crate) fn load(files: &dyn Files, builder: &Builder, mut root: Root) -> anyhow::Result<Self> {
+    pub(crate) fn load(
+        files: &dyn Files,
+        builder: &Builder,
+        mut root: Root,
+    ) -> anyhow::Result<Self> {
         if root.kustomization.is_some() {
             let built = builder.build(files, &root.path, root.restrictor, Extent::Whole);
             let built = built.map_err(|error| explain_build_error(error, files, &root, builder))?;
             return Self::from_build(root, built);
         }
 
-        match check_nested_incidents(files, &root).and_then(|()| convert_root(files, &root, builder)) {
+        match check_nested_incidents(files, &root)
+            .and_then(|()| convert_root(files, &root, builder))
+        {
             Ok(Conversion { changes, built }) => {
                 root.kustomization = changes.keys().next().cloned();
-                Ok(Self { created: changes, ..Self::from_build(root, built)? })
+                Ok(Self {
+                    created: changes,
+                    ..Self::from_build(root, built)?
+                })
             }
             // The clusters are still read, so that the report can name those that stay on the failed storage.
             Err(error) if is_refusal(&error) => {
                 let message = redact::url_credentials(&format!("{error:#}"));
-                let refusal = Failure { hint: hint_of(&error).cloned(), ..refused(message) };
-                let built = build_manifests(files, &root, &root.cluster_manifests, builder).map_err(|_| error)?;
-                Ok(Self { conversion_refusal: Some(refusal), ..Self::from_build(root, built)? })
+                let refusal = Failure {
+                    hint: hint_of(&error).cloned(),
+                    ..refused(message)
+                };
+                let built = build_manifests(files, &root, &root.cluster_manifests, builder)
+                    .map_err(|_| error)?;
+                Ok(Self {
+                    conversion_refusal: Some(refusal),
+                    ..Self::from_build(root, built)?
+                })
             }
             Err(error) => Err(error),
         }
@@ -61,29 +77,56 @@ impl LoadedRoot {
         let unset_variables = find_unset_variable(&root, &built);
         let built = built.with_flux_changes(&root);
         let clusters = read_clusters(&root, &built)?;
-        Ok(Self { root, built, clusters, created: FileChanges::new(), conversion_refusal: None, unset_variables })
+        Ok(Self {
+            root,
+            built,
+            clusters,
+            created: FileChanges::new(),
+            conversion_refusal: None,
+            unset_variables,
+        })
     }
 }
 
 /// Suggests `--load-restrictor none` if the root fails to build only because it reads files outside its folder.
-fn explain_build_error(error: anyhow::Error, files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Error {
-    let builds_unrestricted = || builder.build(files, &root.path, Restrictor::None, Extent::Whole).is_ok();
+fn explain_build_error(
+    error: anyhow::Error,
+    files: &dyn Files,
+    root: &Root,
+    builder: &Builder,
+) -> anyhow::Error {
+    let builds_unrestricted = || {
+        builder
+            .build(files, &root.path, Restrictor::None, Extent::Whole)
+            .is_ok()
+    };
     if root.restrictor == Restrictor::None || !builds_unrestricted() {
         return error;
     }
-    let failure = refused(error.root_cause().to_string()).hint(Hint::flag("--load-restrictor", "none"));
+    let failure =
+        refused(error.root_cause().to_string()).hint(Hint::flag("--load-restrictor", "none"));
     anyhow::Error::from(failure).context(format!("failed to build `{}`", root.path))
 }
 
 /// Warns about a variable that Flux cannot fill in.
 fn find_unset_variable(root: &Root, built: &BuildOutput) -> Option<(RepoPath, Finding)> {
     let substitution = root.owners().find_map(|owner| owner.substitutes.as_ref())?;
-    built.objects.iter().filter(|built| built.text.contains("${")).find_map(|built| {
-        let unfilled = substitution.apply(&mut built.object.value.clone());
-        let reason = unfilled.into_iter().find(|variable| variable.is_unset)?.reason;
-        let message = format!("`{}` in `{}`: {reason}", built.object.id, root.path);
-        Some((root.path.clone(), Finding::warn("variable-unset", message).hint("spec.postBuild.substitute")))
-    })
+    built
+        .objects
+        .iter()
+        .filter(|built| built.text.contains("${"))
+        .find_map(|built| {
+            let unfilled = substitution.apply(&mut built.object.value.clone());
+            let reason = unfilled
+                .into_iter()
+                .find(|variable| variable.is_unset)?
+                .reason;
+            let message = format!("`{}` in `{}`: {reason}", built.object.id, root.path);
+            Some((
+                root.path.clone(),
+                Finding::warn("variable-unset", message).hint("spec.postBuild.substitute"),
+            ))
+        })
 }
 
 /// Reads the clusters of a build, as the controller applies it.
@@ -103,7 +146,11 @@ pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Clu
 /// Returns a refusal if the cluster's name, namespace or backup spec uses a variable whose value is not in Git.
 fn unresolved_variable_error(object: &Object) -> Option<Failure> {
     let pointers = ["/metadata/name", "/metadata/namespace", "/spec/backup"];
-    let name = pointers.into_iter().find_map(|pointer| find_variable(object.value.pointer(pointer)?))?;
-    let message = format!("the controller fills in `{name}` after the build, and Git does not have its value");
+    let name = pointers
+        .into_iter()
+        .find_map(|pointer| find_variable(object.value.pointer(pointer)?))?;
+    let message = format!(
+        "the controller fills in `{name}` after the build, and Git does not have its value"
+    );
     Some(refused(message).hint(format!("replace `{name}` with its value")))
 }

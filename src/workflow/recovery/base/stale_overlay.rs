@@ -17,17 +17,32 @@ impl BaseState<'_> {
     /// Stage protect starts again from the manifests. Later stages continue from the effect of the overlay.
     pub(crate) fn read_stale_root(&self, root: &Root, removal: &FileChanges) -> Option<LoadedRoot> {
         let read = |changes: &FileChanges| {
-            LoadedRoot::load(&with_changes(self.files, changes), self.builder, root.clone()).ok()
+            LoadedRoot::load(
+                &with_changes(self.files, changes),
+                self.builder,
+                root.clone(),
+            )
+            .ok()
         };
         let stage = self.request.incident.stage;
         if stage == Stage::Protect {
             return read(removal);
         }
 
-        let built =
-            self.builder.build(&with_changes(self.files, removal), &root.path, root.restrictor, Extent::Whole).ok()?;
+        let built = self
+            .builder
+            .build(
+                &with_changes(self.files, removal),
+                &root.path,
+                root.restrictor,
+                Extent::Whole,
+            )
+            .ok()?;
         let clusters = read_clusters(root, &built.with_flux_changes(root)).ok()?;
-        if let Some(rebased) = self.rebase_overlays(&clusters).and_then(|changes| read(&changes)) {
+        if let Some(rebased) = self
+            .rebase_overlays(&clusters)
+            .and_then(|changes| read(&changes))
+        {
             return Some(rebased);
         }
 
@@ -44,9 +59,15 @@ impl BaseState<'_> {
     fn rebase_overlays(&self, clusters: &[Cluster]) -> Option<FileChanges> {
         let mut changes = FileChanges::new();
         for cluster in clusters {
-            let [overlay] = self.incidents_of(&cluster.id)[..] else { continue };
+            let [overlay] = self.incidents_of(&cluster.id)[..] else {
+                continue;
+            };
             let file = overlay.folder.join("backup-patch.yaml").ok()?;
-            let patch = rebase_patch(&self.files.read(file.as_str()).ok()?, &overlay.incident, cluster)?;
+            let patch = rebase_patch(
+                &self.files.read(file.as_str()).ok()?,
+                &overlay.incident,
+                cluster,
+            )?;
             changes.insert(file, Some(patch));
         }
         Some(changes)
@@ -56,10 +77,20 @@ impl BaseState<'_> {
     fn needs_overlay(&self, cluster: &Cluster) -> bool {
         // A first resume refuses by itself, and suggests rendering stage protect again.
         let is_resume = self.request.incident.stage == Stage::Resume;
-        let incidents = self.incidents_of(&cluster.id).into_iter().map(|overlay| &overlay.incident);
-        let mut incidents = incidents.filter(|incident| !(is_resume && incident.stage == Stage::Protect));
-        incidents
-            .any(|incident| incident.has_moved() && incident.from.storages.iter().any(|name| cluster.backup.uses(name)))
+        let incidents = self
+            .incidents_of(&cluster.id)
+            .into_iter()
+            .map(|overlay| &overlay.incident);
+        let mut incidents =
+            incidents.filter(|incident| !(is_resume && incident.stage == Stage::Protect));
+        incidents.any(|incident| {
+            incident.has_moved()
+                && incident
+                    .from
+                    .storages
+                    .iter()
+                    .any(|name| cluster.backup.uses(name))
+        })
     }
 
     /// Loads a root whose overlays no longer fit its manifests, so that this run can render them again.
@@ -67,19 +98,25 @@ impl BaseState<'_> {
     /// Returns `None` if the root does not build without them either, or if the stage needs their effect and it cannot
     /// be reconstructed.
     pub(crate) fn load_with_stale_overlays(&mut self, root: &Root) -> Option<LoadedRoot> {
-        let mut overlays =
-            self.incidents.iter().filter(|overlay| overlay.incident.cluster.root == root.path.as_str()).peekable();
+        let mut overlays = self
+            .incidents
+            .iter()
+            .filter(|overlay| overlay.incident.cluster.root == root.path.as_str())
+            .peekable();
         overlays.peek()?;
 
         let kustomization = self.kustomization(&root.path).ok()?;
         let mut changes = FileChanges::new();
-        overlays.try_for_each(|merged| remove_overlay(merged, &kustomization, self.files, &mut changes)).ok()?;
+        overlays
+            .try_for_each(|merged| remove_overlay(merged, &kustomization, self.files, &mut changes))
+            .ok()?;
         let loaded = self.read_stale_root(root, &changes)?;
         let message = format!(
             "`{}` does not build since its manifests changed below leeward's overlay: merging this mends it",
             root.path
         );
-        self.findings.push(Finding::warn("root-unbuildable", message));
+        self.findings
+            .push(Finding::warn("root-unbuildable", message));
         Some(loaded)
     }
 }

@@ -29,23 +29,44 @@ pub(crate) struct BaseWithoutIncident<'a> {
 
 impl BaseWithoutIncident<'_> {
     pub(crate) fn clusters_of(&self, root: &RepoPath) -> &[Cluster] {
-        self.rebuilt.get(root).map_or_else(|| self.state.clusters_of(root), Vec::as_slice)
+        self.rebuilt
+            .get(root)
+            .map_or_else(|| self.state.clusters_of(root), Vec::as_slice)
     }
 
     /// Returns the cluster's overlays from earlier incidents that were removed too.
-    pub(crate) fn prerequisites(&self, cluster: &ClusterId) -> impl Iterator<Item = &FoundIncident> {
-        self.prerequisites.iter().copied().filter(|merged| merged.incident.cluster.matches_id(cluster))
+    pub(crate) fn prerequisites(
+        &self,
+        cluster: &ClusterId,
+    ) -> impl Iterator<Item = &FoundIncident> {
+        self.prerequisites
+            .iter()
+            .copied()
+            .filter(|merged| merged.incident.cluster.matches_id(cluster))
     }
 
     /// Returns the folder of an overlay. Each cluster has its own if the root has several.
-    pub(crate) fn folder(&self, cluster: &ClusterId, incident: &IncidentId) -> anyhow::Result<RepoPath> {
-        let ClusterId { root, namespace, name } = cluster;
+    pub(crate) fn folder(
+        &self,
+        cluster: &ClusterId,
+        incident: &IncidentId,
+    ) -> anyhow::Result<RepoPath> {
+        let ClusterId {
+            root,
+            namespace,
+            name,
+        } = cluster;
         let folder = root.join("recovery")?.join(incident.as_str())?;
         let clusters = self.clusters_of(root);
         if clusters.len() == 1 {
             return Ok(folder);
         }
-        if clusters.iter().filter(|other| other.id.name == *name).count() == 1 {
+        if clusters
+            .iter()
+            .filter(|other| other.id.name == *name)
+            .count()
+            == 1
+        {
             return Ok(folder.join(name)?);
         }
 
@@ -65,35 +86,69 @@ impl BaseState<'_> {
         selected: &BTreeSet<ClusterId>,
     ) -> anyhow::Result<BaseWithoutIncident<'_>> {
         let roots: BTreeSet<&RepoPath> = selected.iter().map(|cluster| &cluster.root).collect();
-        let recorded_ids: BTreeSet<ClusterId> = selected.iter().flat_map(IncidentCluster::matching_ids).collect();
+        let recorded_ids: BTreeSet<ClusterId> = selected
+            .iter()
+            .flat_map(IncidentCluster::matching_ids)
+            .collect();
         let mut changes = self.created.clone();
-        for merged in self.incidents.iter().filter(|merged| merged.incident.id == id.as_str()) {
+        for merged in self
+            .incidents
+            .iter()
+            .filter(|merged| merged.incident.id == id.as_str())
+        {
             let patch = merged.folder.join(OVERLAY_FILES[0])?;
             let is_selected = recorded_ids.contains(&merged.incident.cluster.id());
-            let is_other_selected_root =
-                |root: &RepoPath| root.as_str() != merged.incident.cluster.root && roots.contains(root);
-            let is_inherited = || self.readers.find_readers([&patch]).iter().any(is_other_selected_root);
+            let is_other_selected_root = |root: &RepoPath| {
+                root.as_str() != merged.incident.cluster.root && roots.contains(root)
+            };
+            let is_inherited = || {
+                self.readers
+                    .find_readers([&patch])
+                    .iter()
+                    .any(is_other_selected_root)
+            };
             if is_selected || (stage == Stage::Protect && is_inherited()) {
-                let kustomization = self.kustomization(&RepoPath::parse(&merged.incident.cluster.root)?)?;
+                let kustomization =
+                    self.kustomization(&RepoPath::parse(&merged.incident.cluster.root)?)?;
                 remove_overlay(merged, &kustomization, self.files, &mut changes)?;
             }
         }
         let mut prerequisites = Vec::new();
         match stage {
             Stage::Failback => self.remove_later_overlays(id, selected, &mut changes)?,
-            Stage::Cleanup => prerequisites = self.remove_prerequisite_overlays(id, selected, &mut changes)?,
+            Stage::Cleanup => {
+                prerequisites = self.remove_prerequisite_overlays(id, selected, &mut changes)?
+            }
             Stage::Protect | Stage::Resume => {}
         }
         let files = with_changes(self.files, &changes);
-        let changed_files: Vec<&RepoPath> = changes.keys().filter(|path| !self.created.contains_key(path)).collect();
+        let changed_files: Vec<&RepoPath> = changes
+            .keys()
+            .filter(|path| !self.created.contains_key(path))
+            .collect();
         let mut rebuilt = BTreeMap::new();
-        for path in self.readers.find_readers(changed_files).into_iter().filter(|path| roots.contains(path)) {
-            let Some(BuiltRoot { root, .. }) = self.roots.get(&path) else { continue };
-            let built = self.builder.build(&files, &path, root.restrictor, Extent::Whole);
-            let built = built.map_err(|error| self.explain_removal_error(id, root, error))?.with_flux_changes(root);
+        for path in self
+            .readers
+            .find_readers(changed_files)
+            .into_iter()
+            .filter(|path| roots.contains(path))
+        {
+            let Some(BuiltRoot { root, .. }) = self.roots.get(&path) else {
+                continue;
+            };
+            let built = self
+                .builder
+                .build(&files, &path, root.restrictor, Extent::Whole);
+            let built = built
+                .map_err(|error| self.explain_removal_error(id, root, error))?
+                .with_flux_changes(root);
             rebuilt.insert(path, read_clusters(root, &built)?);
         }
-        Ok(BaseWithoutIncident { state: self, rebuilt, prerequisites })
+        Ok(BaseWithoutIncident {
+            state: self,
+            rebuilt,
+            prerequisites,
+        })
     }
 
     /// Removes and returns the overlays of earlier incidents, if the overlay of `id` does not build without them.
@@ -106,22 +161,32 @@ impl BaseState<'_> {
     ) -> anyhow::Result<Vec<&FoundIncident>> {
         let mut prerequisites = Vec::new();
         for cluster in selected {
-            let Some(current) = self.merged_overlay(id, cluster).map(|merged| &merged.incident) else { continue };
+            let Some(current) = self
+                .merged_overlay(id, cluster)
+                .map(|merged| &merged.incident)
+            else {
+                continue;
+            };
             let mut earlier = self.incidents_of(cluster);
-            earlier
-                .retain(|overlay| overlay.incident.id != current.id && overlay.incident.opened_at <= current.opened_at);
+            earlier.retain(|overlay| {
+                overlay.incident.id != current.id && overlay.incident.opened_at <= current.opened_at
+            });
             if earlier.is_empty() || current.stage == Stage::Failback {
                 continue;
             }
             let root = &self.root(&cluster.root)?.root;
             let kustomization = self.kustomization(&cluster.root)?;
             let remove_earlier = |changes: &mut FileChanges| {
-                earlier.iter().try_for_each(|overlay| remove_overlay(overlay, &kustomization, self.files, changes))
+                earlier.iter().try_for_each(|overlay| {
+                    remove_overlay(overlay, &kustomization, self.files, changes)
+                })
             };
             let mut trial = self.created.clone();
             remove_earlier(&mut trial)?;
             let files = with_changes(self.files, &trial);
-            let built = self.builder.build(&files, &root.path, root.restrictor, Extent::Whole);
+            let built = self
+                .builder
+                .build(&files, &root.path, root.restrictor, Extent::Whole);
             if built.is_err_and(|error| kind_of(&error) == FailureKind::Refused) {
                 remove_earlier(changes)?;
                 prerequisites.extend(earlier);
@@ -139,14 +204,24 @@ impl BaseState<'_> {
         changes: &mut FileChanges,
     ) -> anyhow::Result<()> {
         for cluster in selected {
-            let Some(merged) = self.merged_overlay(id, cluster) else { continue };
+            let Some(merged) = self.merged_overlay(id, cluster) else {
+                continue;
+            };
             let mut others = self.incidents_of(cluster);
             others.retain(|other| other.incident.opened_at > merged.incident.opened_at);
             others.sort_by_key(|other| &other.incident.opened_at);
             let mut chain = vec![&merged.incident];
             for later in others {
-                if chain.iter().any(|earlier| later.incident.affects_target_of(earlier)) {
-                    remove_overlay(later, &self.kustomization(&cluster.root)?, self.files, changes)?;
+                if chain
+                    .iter()
+                    .any(|earlier| later.incident.affects_target_of(earlier))
+                {
+                    remove_overlay(
+                        later,
+                        &self.kustomization(&cluster.root)?,
+                        self.files,
+                        changes,
+                    )?;
                     chain.push(&later.incident);
                 }
             }
@@ -155,17 +230,36 @@ impl BaseState<'_> {
     }
 
     /// Returns the overlay that an incident has for a cluster in the base.
-    pub(crate) fn merged_overlay(&self, id: &IncidentId, cluster: &ClusterId) -> Option<&FoundIncident> {
-        self.incidents_of(cluster).into_iter().find(|merged| merged.incident.id == id.as_str())
+    pub(crate) fn merged_overlay(
+        &self,
+        id: &IncidentId,
+        cluster: &ClusterId,
+    ) -> Option<&FoundIncident> {
+        self.incidents_of(cluster)
+            .into_iter()
+            .find(|merged| merged.incident.id == id.as_str())
     }
 
     /// Explains why a root does not build without an incident, if a later incident may depend on it.
-    fn explain_removal_error(&self, id: &IncidentId, root: &Root, error: anyhow::Error) -> anyhow::Error {
+    fn explain_removal_error(
+        &self,
+        id: &IncidentId,
+        root: &Root,
+        error: anyhow::Error,
+    ) -> anyhow::Error {
         let others = self.incidents.iter().map(|merged| &merged.incident);
-        let others = others.filter(|other| other.id != id.as_str() && other.cluster.root == root.path.as_str());
+        let others = others
+            .filter(|other| other.id != id.as_str() && other.cluster.root == root.path.as_str());
         let later = others.max_by(|a, b| a.opened_at.cmp(&b.opened_at));
-        let Some(later) = later.filter(|_| kind_of(&error) == FailureKind::Refused) else { return error };
-        let message = format!("incident `{}` builds on incident `{id}`, which therefore cannot change", later.id);
-        refused(message).hint(Hint::flag("--incident", &later.id)).into()
+        let Some(later) = later.filter(|_| kind_of(&error) == FailureKind::Refused) else {
+            return error;
+        };
+        let message = format!(
+            "incident `{}` builds on incident `{id}`, which therefore cannot change",
+            later.id
+        );
+        refused(message)
+            .hint(Hint::flag("--incident", &later.id))
+            .into()
     }
 }

@@ -12,12 +12,20 @@ use crate::workflow::recovery::{Recovery, group_by_root};
 
 /// Returns the name and commit id of each of leeward's branches.
 pub(crate) fn list_branch_heads(repository: &Repository) -> anyhow::Result<Vec<(String, String)>> {
-    Ok(repository.leeward_branches()?.into_iter().map(|(name, commit)| (name, commit.id)).collect())
+    Ok(repository
+        .leeward_branches()?
+        .into_iter()
+        .map(|(name, commit)| (name, commit.id))
+        .collect())
 }
 
 impl Recovery {
     /// Returns whether the base and leeward's branches are unchanged since planning.
-    pub fn is_current(&self, repository: &Repository, request: &RecoveryRequest) -> anyhow::Result<bool> {
+    pub fn is_current(
+        &self,
+        repository: &Repository,
+        request: &RecoveryRequest,
+    ) -> anyhow::Result<bool> {
         let base = repository.base(request.repository.base.as_deref())?;
         Ok(base.commit.id == self.base.commit.id && list_branch_heads(repository)? == self.heads)
     }
@@ -26,20 +34,34 @@ impl Recovery {
     ///
     /// # Errors
     /// Refuses a tree that does not match the plan, or that changes other roots.
-    pub fn prove_again(&self, files: &dyn Files, tip: &Commit, request: &RecoveryRequest) -> anyhow::Result<()> {
+    pub fn prove_again(
+        &self,
+        files: &dyn Files,
+        tip: &Commit,
+        request: &RecoveryRequest,
+    ) -> anyhow::Result<()> {
         self.prove_branch(files, tip, false)?;
-        self.neighbours.check_unchanged(files, &self.plan, request, &self.builder)
+        self.neighbours
+            .check_unchanged(files, &self.plan, request, &self.builder)
     }
 
     /// Refuses a branch whose merge result, `files`, does not match the plan.
     ///
     /// `is_shared` means that other people committed to the branch, and allows their unrelated changes.
-    pub fn prove_branch(&self, files: &dyn Files, tip: &Commit, is_shared: bool) -> anyhow::Result<()> {
+    pub fn prove_branch(
+        &self,
+        files: &dyn Files,
+        tip: &Commit,
+        is_shared: bool,
+    ) -> anyhow::Result<()> {
         let plans_by_root = group_by_root(&self.plan);
         let roots = self.roots.iter().map(|(root, _)| root);
         let builds = build_branch_roots(files, roots, &self.remotes, &self.builder)?;
         for ((root, before), after) in self.roots.iter().zip(builds) {
-            let plans: Vec<&ClusterPlan> = plans_by_root[&root.path].iter().map(|(_, plan)| *plan).collect();
+            let plans: Vec<&ClusterPlan> = plans_by_root[&root.path]
+                .iter()
+                .map(|(_, plan)| *plan)
+                .collect();
             let after = after.with_flux_changes(root);
             let baseline = if is_shared { &after } else { before };
             prove_plans(&plans, baseline, &after).map_err(|mismatch| {

@@ -13,22 +13,31 @@ use crate::workflow::recovery::base::instances::find_instances;
 pub(crate) fn check_installations(state: &BaseState, plan: &mut Plan) -> anyhow::Result<()> {
     let trunk = state.repository.base_branch(state.base)?;
     for planned in &mut plan.clusters {
-        let Some(cluster) = state.cluster(&planned.cluster.id) else { continue };
+        let Some(cluster) = state.cluster(&planned.cluster.id) else {
+            continue;
+        };
         let root = state.root(&cluster.id.root)?;
         let installations = state.inventory.installations(&cluster.id.root);
         let instances = find_instances(cluster, &root.built, installations);
-        let merged = state.merged_overlay(&plan.incident, &cluster.id).map(|found| &found.incident);
+        let merged = state
+            .merged_overlay(&plan.incident, &cluster.id)
+            .map(|found| &found.incident);
 
         // Discovery already warns about several owners, unless the root was named.
         let is_reported = state.has_all_roots && !root.root.other_owners.is_empty();
         if let Some(finding) = check_instances(planned, plan.stage, merged, &instances) {
             planned.findings.push(finding);
         } else if !instances.is_empty() && !is_reported {
-            let message = format!("the change affects the clusters of {}", describe_instances(&instances));
+            let message = format!(
+                "the change affects the clusters of {}",
+                describe_instances(&instances)
+            );
             planned.findings.push(Finding::warn("root-shared", message));
         }
 
-        planned.findings.extend(check_revisions(installations, &trunk));
+        planned
+            .findings
+            .extend(check_revisions(installations, &trunk));
         planned.findings.sort_by_key(|finding| finding.level);
     }
     Ok(())
@@ -36,9 +45,15 @@ pub(crate) fn check_installations(state: &BaseState, plan: &mut Plan) -> anyhow:
 
 /// Warns about each owner that follows another revision than the base.
 fn check_revisions(installations: &[Installation], trunk: &BaseBranch) -> Vec<Finding> {
-    let base = trunk.branch.as_ref().map_or_else(|| "the base".to_owned(), |branch| format!("`{branch}`"));
+    let base = trunk
+        .branch
+        .as_ref()
+        .map_or_else(|| "the base".to_owned(), |branch| format!("`{branch}`"));
     let mut messages = BTreeSet::new();
-    for Installation { owner, revision, .. } in installations {
+    for Installation {
+        owner, revision, ..
+    } in installations
+    {
         let Some(revision) = revision else { continue };
         if revision.differs_from(trunk.branch.as_deref(), trunk.is_default) {
             let followed = revision.describe();
@@ -49,6 +64,10 @@ fn check_revisions(installations: &[Installation], trunk: &BaseBranch) -> Vec<Fi
         }
     }
 
-    let hint = "name the deployed branch with --base, or promote the merge to the deployed revision";
-    messages.into_iter().map(|message| Finding::warn("owner-follows-other", message).hint(hint)).collect()
+    let hint =
+        "name the deployed branch with --base, or promote the merge to the deployed revision";
+    messages
+        .into_iter()
+        .map(|message| Finding::warn("owner-follows-other", message).hint(hint))
+        .collect()
 }

@@ -54,25 +54,54 @@ pub(crate) fn find_left_behind(
     let old = OldStorage::new(selected, plan);
     let mut findings = Vec::new();
     let other_roots = read_other_roots(state, selected, &mut findings)?;
-    let selected_roots = state.roots.iter().map(|(path, root)| (state.clusters_of(path), &root.built));
-    let roots = selected_roots.chain(other_roots.iter().map(|root| (root.clusters.as_slice(), &root.built)));
+    let selected_roots = state
+        .roots
+        .iter()
+        .map(|(path, root)| (state.clusters_of(path), &root.built));
+    let roots = selected_roots.chain(
+        other_roots
+            .iter()
+            .map(|root| (root.clusters.as_slice(), &root.built)),
+    );
 
     let selected = selected.iter().map(|selected_cluster| &selected_cluster.id);
     let reported: BTreeSet<&ClusterId> = selected.chain(left_out).collect();
-    let unowned: BTreeSet<_> = state.inventory.unowned.iter().map(|root| &root.path).collect();
+    let unowned: BTreeSet<_> = state
+        .inventory
+        .unowned
+        .iter()
+        .map(|root| &root.path)
+        .collect();
     let mut unselected: BTreeMap<Usage, Vec<String>> = BTreeMap::new();
     for (clusters, built) in roots {
-        for cluster in clusters.iter().filter(|cluster| !reported.contains(&cluster.id)) {
-            let is_rotated =
-                plan.action == Action::Rotate && state.merged_overlay(&plan.incident, &cluster.id).is_some();
-            if let Some(usage) = old.usage_by_instances(state, cluster, built).filter(|_| !is_rotated) {
-                let usage = if unowned.contains(&cluster.id.root) { Usage::Possible } else { usage };
-                unselected.entry(usage).or_default().push(format!("`{}`", cluster.id));
+        for cluster in clusters
+            .iter()
+            .filter(|cluster| !reported.contains(&cluster.id))
+        {
+            let is_rotated = plan.action == Action::Rotate
+                && state.merged_overlay(&plan.incident, &cluster.id).is_some();
+            if let Some(usage) = old
+                .usage_by_instances(state, cluster, built)
+                .filter(|_| !is_rotated)
+            {
+                let usage = if unowned.contains(&cluster.id.root) {
+                    Usage::Possible
+                } else {
+                    usage
+                };
+                unselected
+                    .entry(usage)
+                    .or_default()
+                    .push(format!("`{}`", cluster.id));
             }
         }
     }
     for (usage, names) in unselected {
-        let message = format!("not selected, and {}: {}", old.describe(usage), names.join(", "));
+        let message = format!(
+            "not selected, and {}: {}",
+            old.describe(usage),
+            names.join(", ")
+        );
         findings.push(Finding::warn(FINDING_ID, message));
     }
 
@@ -83,8 +112,14 @@ pub(crate) fn find_left_behind(
         }
     }
     for (usage, clusters) in unmanaged {
-        let message = format!("left out, and {}: {}", old.describe(usage), list_clusters(&clusters));
-        findings.push(Finding::warn(FINDING_ID, message).hint(manual_change_advice(&clusters, plan.action)));
+        let message = format!(
+            "left out, and {}: {}",
+            old.describe(usage),
+            list_clusters(&clusters)
+        );
+        findings.push(
+            Finding::warn(FINDING_ID, message).hint(manual_change_advice(&clusters, plan.action)),
+        );
     }
     Ok(findings)
 }
@@ -95,16 +130,30 @@ fn read_other_roots(
     selected: &[SelectedCluster],
     findings: &mut Vec<Finding>,
 ) -> anyhow::Result<Vec<LoadedRoot>> {
-    let Inventory { discovery: survey, unowned, .. } = &state.inventory;
+    let Inventory {
+        discovery: survey,
+        unowned,
+        ..
+    } = &state.inventory;
     let mut roots = unowned.clone();
     if !state.has_all_roots {
         roots.extend(survey.roots.iter().cloned());
-        findings.extend(survey.findings.iter().filter(|finding| finding.id == "kustomization-unreadable").cloned());
+        findings.extend(
+            survey
+                .findings
+                .iter()
+                .filter(|finding| finding.id == "kustomization-unreadable")
+                .cloned(),
+        );
     }
 
     let paths: BTreeSet<_> = survey.roots.iter().map(|root| &root.path).collect();
     // A kustomization that is created for a plain folder includes the roots inside it.
-    let mut loaded: BTreeSet<_> = state.roots.values().flat_map(|built| &built.root.manifests).collect();
+    let mut loaded: BTreeSet<_> = state
+        .roots
+        .values()
+        .flat_map(|built| &built.root.manifests)
+        .collect();
     loaded.extend(state.roots.keys());
 
     roots.retain(|root| !loaded.contains(&root.path));
@@ -115,9 +164,18 @@ fn read_other_roots(
 
     // A builder of its own keeps these builds out of the report's `builder` field.
     let builder = state.builder.fork();
-    let results = map_in_parallel(state.repository, state.base, &builder, &roots, |tree, builder, roots| {
-        roots.iter().map(|root| LoadedRoot::load(tree, builder, root.clone())).collect()
-    })?;
+    let results = map_in_parallel(
+        state.repository,
+        state.base,
+        &builder,
+        &roots,
+        |tree, builder, roots| {
+            roots
+                .iter()
+                .map(|root| LoadedRoot::load(tree, builder, root.clone()))
+                .collect()
+        },
+    )?;
 
     let mut built = Vec::new();
     let mut broken = Vec::new();
@@ -136,9 +194,18 @@ impl<'a> OldStorage<'a> {
         let mut old = Self::default();
         for (selected_cluster, planned) in selected.iter().zip(&plan.clusters) {
             old.names.insert(&selected_cluster.storage);
-            if let Some(storage) = planned.cluster.backup.storages.get(&selected_cluster.storage) {
+            if let Some(storage) = planned
+                .cluster
+                .backup
+                .storages
+                .get(&selected_cluster.storage)
+            {
                 old.endpoints.insert(storage.endpoint());
-                old.secrets.extend(storage.credentials_secret().filter(|_| plan.action == Action::Rotate));
+                old.secrets.extend(
+                    storage
+                        .credentials_secret()
+                        .filter(|_| plan.action == Action::Rotate),
+                );
             }
         }
         old
@@ -150,29 +217,68 @@ impl<'a> OldStorage<'a> {
             locations.extend(&self.names);
         }
 
-        let certainty = if usage == Usage::Certain { "still" } else { "possibly still" };
-        let secret = if self.secrets.is_empty() { "" } else { " with a Secret of the same name" };
-        redact::url_credentials(&format!("{certainty} backing up to `{}`{secret}", locations.join("`, `")))
+        let certainty = if usage == Usage::Certain {
+            "still"
+        } else {
+            "possibly still"
+        };
+        let secret = if self.secrets.is_empty() {
+            ""
+        } else {
+            " with a Secret of the same name"
+        };
+        redact::url_credentials(&format!(
+            "{certainty} backing up to `{}`{secret}",
+            locations.join("`, `")
+        ))
     }
 
-    fn usage_by_instances(&self, state: &BaseState, cluster: &Cluster, built: &BuildOutput) -> Option<Usage> {
-        let instances = find_instances(cluster, built, state.inventory.installations(&cluster.id.root));
-        let backups = instances.iter().map(|instance| &instance.backup).chain([&cluster.backup]);
+    fn usage_by_instances(
+        &self,
+        state: &BaseState,
+        cluster: &Cluster,
+        built: &BuildOutput,
+    ) -> Option<Usage> {
+        let instances = find_instances(
+            cluster,
+            built,
+            state.inventory.installations(&cluster.id.root),
+        );
+        let backups = instances
+            .iter()
+            .map(|instance| &instance.backup)
+            .chain([&cluster.backup]);
         backups.filter_map(|backup| self.usage_by(backup)).min()
     }
 
     fn usage_by_unmanaged(&self, cluster: &UnmanagedCluster) -> Option<Usage> {
-        let Some(backup) = cluster.backup.as_ref().filter(|_| cluster.unread.is_empty()) else {
+        let Some(backup) = cluster
+            .backup
+            .as_ref()
+            .filter(|_| cluster.unread.is_empty())
+        else {
             return Some(Usage::Possible);
         };
 
-        let may_be_unused = matches!(cluster.origin, ClusterOrigin::Manifest | ClusterOrigin::Values);
-        self.usage_by(backup).map(|usage| if may_be_unused { Usage::Possible } else { usage })
+        let may_be_unused = matches!(
+            cluster.origin,
+            ClusterOrigin::Manifest | ClusterOrigin::Values
+        );
+        self.usage_by(backup).map(|usage| {
+            if may_be_unused {
+                Usage::Possible
+            } else {
+                usage
+            }
+        })
     }
 
     fn usage_by(&self, backup: &BackupSpec) -> Option<Usage> {
-        let used =
-            backup.schedules.iter().map(|schedule| schedule.storage.as_str()).chain(backup.active_pitr_storage());
+        let used = backup
+            .schedules
+            .iter()
+            .map(|schedule| schedule.storage.as_str())
+            .chain(backup.active_pitr_storage());
         used.filter_map(|name| match backup.storages.get(name) {
             Some(storage) if !storage.kind().is_empty() => self.compare(storage),
             _ => Some(Usage::Possible),
@@ -181,17 +287,24 @@ impl<'a> OldStorage<'a> {
     }
 
     fn compare(&self, storage: &Storage) -> Option<Usage> {
-        if !self.secrets.is_empty() && storage.credentials_secret().is_some_and(|name| !self.secrets.contains(name)) {
+        if !self.secrets.is_empty()
+            && storage
+                .credentials_secret()
+                .is_some_and(|name| !self.secrets.contains(name))
+        {
             return None;
         }
 
         let has_name = self.names.contains(storage.name.as_str());
         let is_unresolved = |text: &str| text.contains(['$', '{']);
-        if storage.has_unresolved_endpoint() || has_name && self.endpoints.iter().any(|old| is_unresolved(old)) {
+        if storage.has_unresolved_endpoint()
+            || has_name && self.endpoints.iter().any(|old| is_unresolved(old))
+        {
             return Some(Usage::Possible);
         }
 
-        let is_same = self.endpoints.contains(&storage.endpoint()) || self.endpoints.is_empty() && has_name;
+        let is_same =
+            self.endpoints.contains(&storage.endpoint()) || self.endpoints.is_empty() && has_name;
         is_same.then_some(Usage::Certain)
     }
 }

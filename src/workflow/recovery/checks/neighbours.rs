@@ -43,26 +43,52 @@ struct UnintendedChange {
 impl Neighbours {
     /// Finds the neighbours and builds them in the base.
     pub(crate) fn find(state: &BaseState, plan: &Plan, changes: &FileChanges) -> Self {
-        let planned: BTreeSet<&RepoPath> = plan.clusters.iter().map(|plan| &plan.cluster.id.root).collect();
+        let planned: BTreeSet<&RepoPath> = plan
+            .clusters
+            .iter()
+            .map(|plan| &plan.cluster.id.root)
+            .collect();
         let mut neighbours = Self::default();
-        for folder in state.readers.find_readers(changes.keys()).into_iter().filter(|folder| !planned.contains(folder))
+        for folder in state
+            .readers
+            .find_readers(changes.keys())
+            .into_iter()
+            .filter(|folder| !planned.contains(folder))
         {
-            let deployed = state.deployed.binary_search_by(|root| root.path.cmp(&folder)).ok();
+            let deployed = state
+                .deployed
+                .binary_search_by(|root| root.path.cmp(&folder))
+                .ok();
             let deployed = deployed.map(|index| &state.deployed[index]);
-            let known_root = deployed.into_iter().chain(state.roots.get(&folder).map(|built| &built.root));
-            let known_root = known_root.into_iter().find(|root| root.kustomization.is_some());
+            let known_root = deployed
+                .into_iter()
+                .chain(state.roots.get(&folder).map(|built| &built.root));
+            let known_root = known_root
+                .into_iter()
+                .find(|root| root.kustomization.is_some());
             if known_root.is_none() && state.readers.is_included(&folder) {
                 continue;
             }
-            let root = known_root.cloned().unwrap_or_else(|| Root { path: folder.clone(), ..Root::default() });
-            match state.builder.build(state.files, &folder, Restrictor::None, Extent::Whole) {
-                Ok(before) => neighbours.built.push(Neighbour { before: before.with_flux_changes(&root), root }),
+            let root = known_root.cloned().unwrap_or_else(|| Root {
+                path: folder.clone(),
+                ..Root::default()
+            });
+            match state
+                .builder
+                .build(state.files, &folder, Restrictor::None, Extent::Whole)
+            {
+                Ok(before) => neighbours.built.push(Neighbour {
+                    before: before.with_flux_changes(&root),
+                    root,
+                }),
                 Err(error) => {
                     let message = format!(
                         "`{folder}` reads a file that changes, but does not build; not checked: whether its clusters move too ({})",
                         error.root_cause()
                     );
-                    neighbours.findings.push(Finding::warn("neighbour-unbuildable", message));
+                    neighbours
+                        .findings
+                        .push(Finding::warn("neighbour-unbuildable", message));
                 }
             }
         }
@@ -78,11 +104,20 @@ impl Neighbours {
         request: &RecoveryRequest,
         builder: &Builder,
     ) -> anyhow::Result<()> {
-        let changed = self.built.iter().filter_map(|neighbour| neighbour.find_change(files, builder).transpose());
+        let changed = self
+            .built
+            .iter()
+            .filter_map(|neighbour| neighbour.find_change(files, builder).transpose());
         let changed: Vec<UnintendedChange> = changed.collect::<anyhow::Result<_>>()?;
-        let Some(first) = changed.first() else { return Ok(()) };
+        let Some(first) = changed.first() else {
+            return Ok(());
+        };
 
-        let more = if changed.len() > 1 { format!(" (and {} more)", changed.len() - 1) } else { String::new() };
+        let more = if changed.len() > 1 {
+            format!(" (and {} more)", changed.len() - 1)
+        } else {
+            String::new()
+        };
         let failure = refused(format!("{}{more}", first.message));
         if changed.iter().all(|changed| changed.clusters.is_empty()) {
             return Err(failure.into());
@@ -95,7 +130,11 @@ impl Neighbours {
 
 impl Neighbour {
     /// Builds the neighbour from `files` and compares it with the base.
-    fn find_change(&self, files: &dyn Files, builder: &Builder) -> anyhow::Result<Option<UnintendedChange>> {
+    fn find_change(
+        &self,
+        files: &dyn Files,
+        builder: &Builder,
+    ) -> anyhow::Result<Option<UnintendedChange>> {
         let path = &self.root.path;
         let before = self.backup_specs(&self.before)?;
         let after = match builder.build(files, path, Restrictor::None, Extent::Whole) {
@@ -103,23 +142,41 @@ impl Neighbour {
             Ok(after) => self.backup_specs(&after.with_flux_changes(&self.root))?,
             Err(error) => {
                 let cause = error.root_cause();
-                let message = format!("`{path}` shares an edited file and would no longer build: {cause}");
-                return Ok(Some(UnintendedChange { clusters: before.into_keys().collect(), message }));
+                let message =
+                    format!("`{path}` shares an edited file and would no longer build: {cause}");
+                return Ok(Some(UnintendedChange {
+                    clusters: before.into_keys().collect(),
+                    message,
+                }));
             }
         };
-        let moved = before.into_iter().filter(|(id, backup)| after.get(id) != Some(backup));
+        let moved = before
+            .into_iter()
+            .filter(|(id, backup)| after.get(id) != Some(backup));
         let clusters: Vec<ClusterId> = moved.map(|(id, _)| id).collect();
         let names: Vec<String> = clusters.iter().map(ToString::to_string).collect();
-        let affected = if names.is_empty() { path.to_string() } else { names.join("`, `") };
-        let message = format!("this would also change `{affected}`, because `{path}` shares an edited file");
+        let affected = if names.is_empty() {
+            path.to_string()
+        } else {
+            names.join("`, `")
+        };
+        let message =
+            format!("this would also change `{affected}`, because `{path}` shares an edited file");
         Ok(Some(UnintendedChange { clusters, message }))
     }
 
     fn backup_specs(&self, built: &BuildOutput) -> anyhow::Result<BTreeMap<ClusterId, BackupSpec>> {
-        let namespace = self.root.owners().find_map(|owner| owner.namespace.as_deref());
+        let namespace = self
+            .root
+            .owners()
+            .find_map(|owner| owner.namespace.as_deref());
 
         let mut specs = BTreeMap::new();
-        for built in built.objects.iter().filter(|built| built.object.is_cluster()) {
+        for built in built
+            .objects
+            .iter()
+            .filter(|built| built.object.is_cluster())
+        {
             // The name is not validated, because it may contain a variable whose value is not in Git.
             let cluster = Cluster::from_partial_object(&self.root.path, &built.object, namespace)?;
             specs.insert(cluster.id, cluster.backup);

@@ -12,9 +12,17 @@ use crate::workflow::recovery::request::RecoveryRequest;
 
 /// Refuses a root inside a folder that a controller applies file by file, because it would apply the overlay's files too.
 pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> anyhow::Result<()> {
-    let planned: BTreeSet<&RepoPath> = plan.clusters.iter().map(|plan| &plan.cluster.id.root).collect();
+    let planned: BTreeSet<&RepoPath> = plan
+        .clusters
+        .iter()
+        .map(|plan| &plan.cluster.id.root)
+        .collect();
 
-    for outer in state.deployed.iter().filter(|root| root.kustomization.is_none()) {
+    for outer in state
+        .deployed
+        .iter()
+        .filter(|root| root.kustomization.is_none())
+    {
         let nested: BTreeSet<RepoPath> = outer
             .manifests
             .iter()
@@ -29,19 +37,32 @@ pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> a
 }
 
 /// Returns the refusal, with a command that selects the nested clusters through the outer folder instead.
-fn nested_roots_error(request: &RecoveryRequest, plan: &Plan, outer: &Root, nested: &BTreeSet<RepoPath>) -> Failure {
-    let owner = outer.owner.as_ref().map(|owner| format!("{} `{}`", owner.controller, owner.object));
+fn nested_roots_error(
+    request: &RecoveryRequest,
+    plan: &Plan,
+    outer: &Root,
+    nested: &BTreeSet<RepoPath>,
+) -> Failure {
+    let owner = outer
+        .owner
+        .as_ref()
+        .map(|owner| format!("{} `{}`", owner.controller, owner.object));
     let owner = owner.unwrap_or_else(|| "a controller".to_owned());
     let message = format!(
         "{owner} applies every file in `{}` directly, so it would apply the files of the recovery too",
         outer.path
     );
-    let mut clusters: Vec<ClusterId> = plan.clusters.iter().map(|plan| plan.cluster.id.clone()).collect();
+    let mut clusters: Vec<ClusterId> = plan
+        .clusters
+        .iter()
+        .map(|plan| plan.cluster.id.clone())
+        .collect();
     for id in clusters.iter_mut().filter(|id| nested.contains(&id.root)) {
         id.root.clone_from(&outer.path);
     }
 
-    let command =
-        request.propose_command_for(&clusters).switch_if("--create-kustomization", !request.create_kustomization);
+    let command = request
+        .propose_command_for(&clusters)
+        .switch_if("--create-kustomization", !request.create_kustomization);
     refused(message).hint(command)
 }

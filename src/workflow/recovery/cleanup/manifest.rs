@@ -26,31 +26,51 @@ impl PermanentWriter<'_> {
         all_edits: &mut [Edits],
     ) -> anyhow::Result<()> {
         let root = &self.editor.root.built.root;
-        let options = Options { restrictor: root.restrictor, ..Options::default() };
-        let Ok(built) = build(&with_changes(self.state.files, changes), root.path.as_str(), &options, &Cache::new())
-        else {
+        let options = Options {
+            restrictor: root.restrictor,
+            ..Options::default()
+        };
+        let Ok(built) = build(
+            &with_changes(self.state.files, changes),
+            root.path.as_str(),
+            &options,
+            &Cache::new(),
+        ) else {
             return Ok(());
         };
-        let objects: Vec<Value> = built.objects.iter().map(crate::kustomize::Object::to_json).collect();
+        let objects: Vec<Value> = built
+            .objects
+            .iter()
+            .map(crate::kustomize::Object::to_json)
+            .collect();
 
         let mut manifests: BTreeMap<RepoPath, Option<YamlFile>> = BTreeMap::new();
         for (overlay, edits) in self.editor.root.overlays.iter().zip(all_edits) {
             let id = &overlay.plan.cluster.id;
-            let Some(index) = find_cluster(&objects, id) else { continue };
+            let Some(index) = find_cluster(&objects, id) else {
+                continue;
+            };
             let path = RepoPath::parse(&built.objects[index].origin)?;
             if !changes_backup_spec(overlay.plan) || self.has_other_reader(&path) {
                 continue;
             }
 
             let mut plan = overlay.plan.clone();
-            plan.changes.retain(|change| strategy.writes_to_manifest(change));
+            plan.changes
+                .retain(|change| strategy.writes_to_manifest(change));
             let before = &objects[index]["spec"]["backup"];
-            let after = MergePatch::new(before, &self.editor.restore_variables(&plan, before)?)?.apply(before);
+            let after = MergePatch::new(before, &self.editor.restore_variables(&plan, before)?)?
+                .apply(before);
 
             if !manifests.contains_key(&path) {
-                manifests.insert(path.clone(), YamlFile::parse(&read_with_changes(self.state.files, &path, changes)?));
+                manifests.insert(
+                    path.clone(),
+                    YamlFile::parse(&read_with_changes(self.state.files, &path, changes)?),
+                );
             }
-            let Some(Some(manifest)) = manifests.get_mut(&path) else { continue };
+            let Some(Some(manifest)) = manifests.get_mut(&path) else {
+                continue;
+            };
             if edit_backup_spec(manifest, id, before, &after).is_some() {
                 edits.has_edited_manifest = true;
                 edits.replaced_variables = find_replaced(before, &after);
@@ -59,7 +79,9 @@ impl PermanentWriter<'_> {
 
         for (path, manifest) in manifests {
             let Some(manifest) = manifest else { continue };
-            let edited = manifest.to_bytes().ok_or_else(|| refused(format!("failed to edit `{path}`")))?;
+            let edited = manifest
+                .to_bytes()
+                .ok_or_else(|| refused(format!("failed to edit `{path}`")))?;
             changes.insert(path, Some(edited));
         }
         Ok(())
@@ -67,7 +89,12 @@ impl PermanentWriter<'_> {
 }
 
 /// Changes the backup spec of a cluster in its manifest. `before` and `after` are that spec in the build.
-fn edit_backup_spec(manifest: &mut YamlFile, id: &ClusterId, before: &Value, after: &Value) -> Option<()> {
+fn edit_backup_spec(
+    manifest: &mut YamlFile,
+    id: &ClusterId,
+    before: &Value,
+    after: &Value,
+) -> Option<()> {
     let index = find_cluster(manifest.documents(), id)?;
     // JSON is often generated, and the next run of its generator would undo an edit.
     if manifest.is_flow_document(index) {
@@ -85,17 +112,30 @@ fn edit_backup_spec(manifest: &mut YamlFile, id: &ClusterId, before: &Value, aft
 /// the final name wins, and the namespace only breaks ties.
 fn find_cluster(objects: &[Value], id: &ClusterId) -> Option<usize> {
     let mut ranked = Vec::new();
-    for (index, object) in objects.iter().enumerate().filter(|(_, object)| object["kind"] == PXC_KIND) {
+    for (index, object) in objects
+        .iter()
+        .enumerate()
+        .filter(|(_, object)| object["kind"] == PXC_KIND)
+    {
         let metadata = &object["metadata"];
-        if let Some(name) = metadata["name"].as_str().filter(|name| id.name.contains(name)) {
-            let rank = (name.len(), metadata["namespace"].as_str() == id.namespace.as_deref());
+        if let Some(name) = metadata["name"]
+            .as_str()
+            .filter(|name| id.name.contains(name))
+        {
+            let rank = (
+                name.len(),
+                metadata["namespace"].as_str() == id.namespace.as_deref(),
+            );
             ranked.push((rank, index));
         }
     }
 
     ranked.sort_unstable();
     let (best_rank, index) = ranked.pop()?;
-    ranked.iter().all(|(rank, _)| *rank < best_rank).then_some(index)
+    ranked
+        .iter()
+        .all(|(rank, _)| *rank < best_rank)
+        .then_some(index)
 }
 
 #[cfg(test)]
@@ -110,7 +150,14 @@ mod tests {
             .map(|(name, namespace)| json!({"kind": PXC_KIND, "metadata": {"name": name, "namespace": namespace}}));
         let find = |name: &str, namespace: &str| {
             let root = RepoPath::parse("prod").unwrap();
-            find_cluster(&objects, &ClusterId { root, name: name.to_owned(), namespace: Some(namespace.to_owned()) })
+            find_cluster(
+                &objects,
+                &ClusterId {
+                    root,
+                    name: name.to_owned(),
+                    namespace: Some(namespace.to_owned()),
+                },
+            )
         };
 
         assert_eq!(find("prod-db1", "other"), Some(0));

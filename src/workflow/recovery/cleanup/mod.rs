@@ -38,8 +38,10 @@ pub(crate) fn prove_cleanup(
     let original = plan.clone();
     for (path, plans) in group_by_root(&original) {
         let kustomization = state.kustomization(path)?;
-        let (positions, mut plans): (Vec<usize>, Vec<ClusterPlan>) =
-            plans.into_iter().map(|(position, cluster)| (position, cluster.clone())).unzip();
+        let (positions, mut plans): (Vec<usize>, Vec<ClusterPlan>) = plans
+            .into_iter()
+            .map(|(position, cluster)| (position, cluster.clone()))
+            .unzip();
 
         for ClusterPlan { cluster, .. } in &plans {
             for overlay in state
@@ -67,7 +69,11 @@ pub(crate) fn prove_cleanup(
     }
 
     let before = state.drop_unchanged(&mut changes)?;
-    Ok(Proven { changes, clusters: clusters.into_values().collect(), before })
+    Ok(Proven {
+        changes,
+        clusters: clusters.into_values().collect(),
+        before,
+    })
 }
 
 fn write_root(
@@ -76,12 +82,32 @@ fn write_root(
     plans: &[ClusterPlan],
     changes: &mut FileChanges,
 ) -> anyhow::Result<Vec<WrittenCluster>> {
-    let overlays = plans.iter().map(|plan| PlannedOverlay { plan, folder: path.clone(), merged: None }).collect();
-    let root =
-        PlannedRoot { built: state.root(path)?, kustomization: state.kustomization(path)?, reader_count: 1, overlays };
-    let editor = RootEditor { files: state.files, builder: state.builder, methods: &[], root: &root };
+    let overlays = plans
+        .iter()
+        .map(|plan| PlannedOverlay {
+            plan,
+            folder: path.clone(),
+            merged: None,
+        })
+        .collect();
+    let root = PlannedRoot {
+        built: state.root(path)?,
+        kustomization: state.kustomization(path)?,
+        reader_count: 1,
+        overlays,
+    };
+    let editor = RootEditor {
+        files: state.files,
+        builder: state.builder,
+        methods: &[],
+        root: &root,
+    };
 
-    PermanentWriter { state, editor: &editor }.write(changes)
+    PermanentWriter {
+        state,
+        editor: &editor,
+    }
+    .write(changes)
 }
 
 /// Writes the root of `plans` without removing any storage. Refuses if that leaves nothing to do.
@@ -93,10 +119,17 @@ fn write_root_keeping_storages(
 ) -> anyhow::Result<Vec<WrittenCluster>> {
     let mut refusal = None;
     for plan in plans.iter_mut() {
-        let Some(warning) = explain_kept_storages(state, plan)? else { continue };
-        let current = state.cluster(&plan.cluster.id).context("the cluster is gone from the base")?;
+        let Some(warning) = explain_kept_storages(state, plan)? else {
+            continue;
+        };
+        let current = state
+            .cluster(&plan.cluster.id)
+            .context("the cluster is gone from the base")?;
         if state.merged_overlay(incident, &current.id).is_none() {
-            refusal = Some(refused(warning.message.clone()).hint("merge that edit, then run this command again"));
+            refusal = Some(
+                refused(warning.message.clone())
+                    .hint("merge that edit, then run this command again"),
+            );
         }
 
         keep_storages(plan, &current.backup);

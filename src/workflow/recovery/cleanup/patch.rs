@@ -35,21 +35,37 @@ impl PermanentWriter<'_> {
 
         // The list of schedules must not contain or override the changes of another open incident, which could then never
         // be taken back. Its overlay is left out here, and applied after the patch.
-        let sets_schedules = plan.changes.iter().any(|change| matches!(change, BackupChange::MoveSchedule { .. }));
-        let open_overlays = if sets_schedules { self.deactivate_open_overlays(id, changes)? } else { Vec::new() };
+        let sets_schedules = plan
+            .changes
+            .iter()
+            .any(|change| matches!(change, BackupChange::MoveSchedule { .. }));
+        let open_overlays = if sets_schedules {
+            self.deactivate_open_overlays(id, changes)?
+        } else {
+            Vec::new()
+        };
 
-        let patch_input = self.editor.build_patch_input(ActivationMethod::Append, id, changes)?.map_err(refused)?;
+        let patch_input = self
+            .editor
+            .build_patch_input(ActivationMethod::Append, id, changes)?
+            .map_err(refused)?;
         let spec = &patch_input.backup.value;
         let patch = MergePatch::new(spec, &self.editor.restore_variables(plan, spec)?)?;
 
         let may_extend = !matches!(strategy, Strategy::NewPatch | Strategy::JsonPatch);
-        let extended = if may_extend { self.extend_existing_patch(&patch, id, &patch_input, changes)? } else { None };
+        let extended = if may_extend {
+            self.extend_existing_patch(&patch, id, &patch_input, changes)?
+        } else {
+            None
+        };
         let file = if let Some(file) = extended {
             file
         } else {
             let file = self.choose_patch_file(plan, changes)?;
             let text = match strategy {
-                Strategy::JsonPatch => patch.render_operations(&patch_input.backup_source, spec, &id.namespaced_name()),
+                Strategy::JsonPatch => {
+                    patch.render_operations(&patch_input.backup_source, spec, &id.namespaced_name())
+                }
                 _ => patch.render(&patch_input.backup_source, &id.namespaced_name()),
             };
             changes.insert(file.clone(), Some(text));
@@ -65,7 +81,9 @@ impl PermanentWriter<'_> {
 
         edits.has_patch = true;
         edits.schedule_file = sets_schedules.then_some(file);
-        edits.replaced_variables.extend(find_replaced(spec, &patch.apply(spec)));
+        edits
+            .replaced_variables
+            .extend(find_replaced(spec, &patch.apply(spec)));
         Ok(())
     }
 
@@ -76,8 +94,18 @@ impl PermanentWriter<'_> {
         changes: &mut FileChanges,
     ) -> anyhow::Result<Vec<&FoundIncident>> {
         let mut overlays = Vec::new();
-        for overlay in self.state.incidents_of(id).into_iter().filter(|overlay| overlay.incident.has_moved()) {
-            if deactivate_overlay(overlay, &self.editor.root.kustomization, self.state.files, changes)? {
+        for overlay in self
+            .state
+            .incidents_of(id)
+            .into_iter()
+            .filter(|overlay| overlay.incident.has_moved())
+        {
+            if deactivate_overlay(
+                overlay,
+                &self.editor.root.kustomization,
+                self.state.files,
+                changes,
+            )? {
                 overlays.push(overlay);
             }
         }
@@ -102,33 +130,60 @@ impl PermanentWriter<'_> {
 
         // The entry may be from before the namespace moved into or out of the manifest.
         let object = &patch_input.backup_source.object;
-        let objects = [object.namespace.clone(), id.namespace.clone(), None]
-            .map(|namespace| ObjectId { namespace, ..object.clone() });
-        let mut targets = objects.iter().map(|object| Some(lenient_patch_target(object))).collect::<Vec<_>>();
+        let objects =
+            [object.namespace.clone(), id.namespace.clone(), None].map(|namespace| ObjectId {
+                namespace,
+                ..object.clone()
+            });
+        let mut targets = objects
+            .iter()
+            .map(|object| Some(lenient_patch_target(object)))
+            .collect::<Vec<_>>();
         targets.push(Some(patch_target(object)));
 
-        let entries = kustomization.field("patches").and_then(Value::as_array).into_iter().flatten();
+        let entries = kustomization
+            .field("patches")
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten();
         let mut items = entries.filter_map(|entry| KustomizationItem::deserialize(entry).ok());
-        let Some(item) = items.rfind(|item| targets.contains(&item.target) && item.path.starts_with(PATCH_PREFIX))
+        let Some(item) = items
+            .rfind(|item| targets.contains(&item.target) && item.path.starts_with(PATCH_PREFIX))
         else {
             return Ok(None);
         };
 
         let file = patch_input.id.root.join(&item.path)?;
-        let extended =
-            patch.extend_file(&read_with_changes(self.state.files, &file, changes)?, &patch_input.backup_source);
-        let Some(text) = extended.filter(|_| !self.has_other_reader(&file)) else { return Ok(None) };
+        let extended = patch.extend_file(
+            &read_with_changes(self.state.files, &file, changes)?,
+            &patch_input.backup_source,
+        );
+        let Some(text) = extended.filter(|_| !self.has_other_reader(&file)) else {
+            return Ok(None);
+        };
 
         changes.insert(file.clone(), Some(text));
         Ok(Some(file))
     }
 
     /// Returns an unused path `backup-TARGET[-CLUSTER][-NUMBER].yaml` in the root.
-    fn choose_patch_file(&self, plan: &ClusterPlan, changes: &FileChanges) -> anyhow::Result<RepoPath> {
+    fn choose_patch_file(
+        &self,
+        plan: &ClusterPlan,
+        changes: &FileChanges,
+    ) -> anyhow::Result<RepoPath> {
         let id = &plan.cluster.id;
         let incident = plan.incident.as_ref().context("the plan was refused")?;
-        let target = if incident.to.target.is_empty() { &incident.id } else { &incident.to.target };
-        let cluster = if self.editor.root.overlays.len() > 1 { format!("-{}", id.name) } else { String::new() };
+        let target = if incident.to.target.is_empty() {
+            &incident.id
+        } else {
+            &incident.to.target
+        };
+        let cluster = if self.editor.root.overlays.len() > 1 {
+            format!("-{}", id.name)
+        } else {
+            String::new()
+        };
         let stem = format!("{PATCH_PREFIX}{target}{cluster}");
 
         let files = with_changes(self.state.files, changes);
@@ -142,11 +197,22 @@ impl PermanentWriter<'_> {
     }
 
     /// Adds an entry to the end of the root's `patches`.
-    fn append_patch(&self, path: &str, patch_input: &Cluster, changes: &mut FileChanges) -> anyhow::Result<()> {
+    fn append_patch(
+        &self,
+        path: &str,
+        patch_input: &Cluster,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<()> {
         let kustomization = &self.editor.root.kustomization;
-        let item = KustomizationItem { path: path.to_owned(), target: Some(self.editor.choose_target(patch_input)) };
-        let edited = yaml_edit::insert_item(&read_with_changes(self.state.files, kustomization, changes)?, &item)
-            .with_context(|| format!("failed to edit `{kustomization}`"))?;
+        let item = KustomizationItem {
+            path: path.to_owned(),
+            target: Some(self.editor.choose_target(patch_input)),
+        };
+        let edited = yaml_edit::insert_item(
+            &read_with_changes(self.state.files, kustomization, changes)?,
+            &item,
+        )
+        .with_context(|| format!("failed to edit `{kustomization}`"))?;
 
         changes.insert(kustomization.clone(), Some(edited));
         Ok(())

@@ -13,13 +13,18 @@ use crate::workflow::recovery::base::BaseState;
 const LATE_FIELDS: [&str; 4] = ["patchesJson6902", "replacements", "transformers", "vars"];
 
 /// Returns the warning for keeping the storages that a plan removes, or `None` if it removes none.
-pub(crate) fn explain_kept_storages(state: &BaseState, plan: &ClusterPlan) -> anyhow::Result<Option<Finding>> {
+pub(crate) fn explain_kept_storages(
+    state: &BaseState,
+    plan: &ClusterPlan,
+) -> anyhow::Result<Option<Finding>> {
     let removed = plan.changes.iter().filter_map(|change| match change {
         BackupChange::RemoveStorage { name } => Some(name.as_str()),
         _ => None,
     });
     let storages: Vec<&str> = removed.collect();
-    let Some(first) = storages.first() else { return Ok(None) };
+    let Some(first) = storages.first() else {
+        return Ok(None);
+    };
 
     let id = &plan.cluster.id;
     let files = find_references(state, &id.root, &storages)?;
@@ -34,22 +39,35 @@ pub(crate) fn explain_kept_storages(state: &BaseState, plan: &ClusterPlan) -> an
         .flag("--cluster", id)
         .flag("--storage", first)
         .flag("--context", placeholder("NAME"));
-    Ok(Some(Finding::warn("storage-referenced", message).hint(hint)))
+    Ok(Some(
+        Finding::warn("storage-referenced", message).hint(hint),
+    ))
 }
 
 /// Returns the files of late build steps that mention one of the storages, or else the root's kustomization.
-fn find_references(state: &BaseState, root: &RepoPath, storages: &[&str]) -> anyhow::Result<Vec<String>> {
+fn find_references(
+    state: &BaseState,
+    root: &RepoPath,
+    storages: &[&str],
+) -> anyhow::Result<Vec<String>> {
     let path = state.kustomization(root)?;
     let mut files = Vec::new();
 
     // A plain folder has no kustomization in the base.
     if let Ok(text) = state.files.read(path.as_str()) {
         let kustomization = Kustomization::parse(&path, &text)?;
-        for step in
-            LATE_FIELDS.iter().filter_map(|field| kustomization.field(field).and_then(Value::as_array)).flatten()
+        for step in LATE_FIELDS
+            .iter()
+            .filter_map(|field| kustomization.field(field).and_then(Value::as_array))
+            .flatten()
         {
-            let file = step.as_str().or(step["path"].as_str()).and_then(|file| root.join(file).ok());
-            let content = file.as_ref().and_then(|file| state.files.read(file.as_str()).ok());
+            let file = step
+                .as_str()
+                .or(step["path"].as_str())
+                .and_then(|file| root.join(file).ok());
+            let content = file
+                .as_ref()
+                .and_then(|file| state.files.read(file.as_str()).ok());
             let (file, text) = match file.zip(content) {
                 Some((file, content)) => (file, String::from_utf8_lossy(&content).into_owned()),
                 None => (path.clone(), step.to_string()),
@@ -64,5 +82,9 @@ fn find_references(state: &BaseState, root: &RepoPath, storages: &[&str]) -> any
 
     files.sort();
     files.dedup();
-    Ok(if files.is_empty() { vec![path.to_string()] } else { files })
+    Ok(if files.is_empty() {
+        vec![path.to_string()]
+    } else {
+        files
+    })
 }

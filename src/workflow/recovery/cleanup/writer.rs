@@ -75,7 +75,12 @@ pub(crate) struct PermanentWriter<'a> {
 impl PermanentWriter<'_> {
     /// Applies the first strategy that passes the proof. `changes` has the overlays removed, and is untouched on failure.
     pub(crate) fn write(&self, changes: &mut FileChanges) -> anyhow::Result<Vec<WrittenCluster>> {
-        for strategy in [Strategy::Manifest, Strategy::ManifestAndPatch, Strategy::ExistingPatch, Strategy::NewPatch] {
+        for strategy in [
+            Strategy::Manifest,
+            Strategy::ManifestAndPatch,
+            Strategy::ExistingPatch,
+            Strategy::NewPatch,
+        ] {
             match self.try_strategy(strategy, changes) {
                 Err(error) if kind_of(&error) == FailureKind::Refused => {}
                 result => return result,
@@ -84,34 +89,51 @@ impl PermanentWriter<'_> {
         self.try_strategy(Strategy::JsonPatch, changes)
     }
 
-    fn try_strategy(&self, strategy: Strategy, changes: &mut FileChanges) -> anyhow::Result<Vec<WrittenCluster>> {
+    fn try_strategy(
+        &self,
+        strategy: Strategy,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<Vec<WrittenCluster>> {
         let overlays = &self.editor.root.overlays;
         let mut candidate = changes.clone();
         let edits = self.write_clusters(strategy, &mut candidate)?;
 
-        let built = self.editor.build(&candidate, Extent::Whole).context(ProofFailed)?;
+        let built = self
+            .editor
+            .build(&candidate, Extent::Whole)
+            .context(ProofFailed)?;
         self.editor
             .prove_build(overlays, &built)
             .map_err(|mismatch| {
-                refused(format!("without the overlay, `{}` would differ at `{}`", mismatch.object, mismatch.path))
-                    .hint(SuggestedCommand::leeward(Subcommand::Status))
+                refused(format!(
+                    "without the overlay, `{}` would differ at `{}`",
+                    mismatch.object, mismatch.path
+                ))
+                .hint(SuggestedCommand::leeward(Subcommand::Status))
             })
             .context(ProofFailed)?;
 
         *changes = candidate;
-        let written = overlays.iter().zip(edits).map(|(overlay, edits)| WrittenCluster {
-            activated: self.editor.record_activation(
-                overlay.plan,
-                edits.has_patch.then_some(ActivationMethod::Append),
-                &built,
-            ),
-            findings: edits.warnings(),
-        });
+        let written = overlays
+            .iter()
+            .zip(edits)
+            .map(|(overlay, edits)| WrittenCluster {
+                activated: self.editor.record_activation(
+                    overlay.plan,
+                    edits.has_patch.then_some(ActivationMethod::Append),
+                    &built,
+                ),
+                findings: edits.warnings(),
+            });
         Ok(written.collect())
     }
 
     /// Writes the changes of all clusters. Returns their edits in the order of the root's overlays.
-    fn write_clusters(&self, strategy: Strategy, changes: &mut FileChanges) -> anyhow::Result<Vec<Edits>> {
+    fn write_clusters(
+        &self,
+        strategy: Strategy,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<Vec<Edits>> {
         let overlays = &self.editor.root.overlays;
         let mut all_edits: Vec<Edits> = overlays.iter().map(|_| Edits::default()).collect();
         if matches!(strategy, Strategy::Manifest | Strategy::ManifestAndPatch) {
@@ -121,7 +143,9 @@ impl PermanentWriter<'_> {
         for (overlay, edits) in overlays.iter().zip(&mut all_edits) {
             let mut remaining = overlay.plan.clone();
             if edits.has_edited_manifest {
-                remaining.changes.retain(|change| !strategy.writes_to_manifest(change));
+                remaining
+                    .changes
+                    .retain(|change| !strategy.writes_to_manifest(change));
             }
             if changes_backup_spec(overlay.plan) && !remaining.changes.is_empty() {
                 self.write_patch(&remaining, strategy, changes, edits)?;
@@ -133,13 +157,21 @@ impl PermanentWriter<'_> {
     /// Returns whether another root reads a file. A kustomization that nothing includes counts too: its controller may be
     /// configured elsewhere.
     pub(super) fn has_other_reader(&self, file: &RepoPath) -> bool {
-        let BaseState { readers, roots, deployed, .. } = self.state;
+        let BaseState {
+            readers,
+            roots,
+            deployed,
+            ..
+        } = self.state;
         let is_root = |folder: &RepoPath| {
             !readers.is_included(folder)
                 || roots.contains_key(folder)
                 || deployed.iter().any(|root| root.path == *folder)
         };
-        readers.find_readers([file]).iter().any(|folder| *folder != self.editor.root.built.root.path && is_root(folder))
+        readers
+            .find_readers([file])
+            .iter()
+            .any(|folder| *folder != self.editor.root.built.root.path && is_root(folder))
     }
 }
 

@@ -18,8 +18,12 @@ pub(super) fn check_context(
     id: &ClusterId,
     root: &Root,
 ) -> Result<(), Failure> {
-    let context_of =
-        |id| planned.get(id).map_or_else(|| fleet.config().context(id), |access| access.context.as_deref());
+    let context_of = |id| {
+        planned.get(id).map_or_else(
+            || fleet.config().context(id),
+            |access| access.context.as_deref(),
+        )
+    };
     let context = context_of(id);
 
     let conflict = fleet.name_clashes(id).find(|other| match context {
@@ -33,5 +37,9 @@ pub(super) fn check_context(
         "`{id}` and `{other}` have the same name, so each needs its own context: set `context` for both under `clusters` in \
          leeward.yaml, or select one"
     );
-    Err(refused(message).hint(Arguments::new().flag("--cluster", id).flag("--context", placeholder("NAME"))))
+    Err(refused(message).hint(
+        Arguments::new()
+            .flag("--cluster", id)
+            .flag("--context", placeholder("NAME")),
+    ))
 }

@@ -17,17 +17,38 @@ pub(super) struct Kubectl<'a> {
 
 impl Kubectl<'_> {
     /// Returns a command for one object, with all arguments quoted.
-    pub(super) fn command(self, verb: &str, id: &ObjectId, arguments: &[&str]) -> Result<String, Failure> {
+    pub(super) fn command(
+        self,
+        verb: &str,
+        id: &ObjectId,
+        arguments: &[&str],
+    ) -> Result<String, Failure> {
         let kubeconfig = self.kubeconfig.map(Path::to_string_lossy);
         let mut words = Vec::new();
-        words.extend(self.context.into_iter().flat_map(|context| ["--context", context]));
-        words.extend(kubeconfig.as_deref().into_iter().flat_map(|path| ["--kubeconfig", path]));
+        words.extend(
+            self.context
+                .into_iter()
+                .flat_map(|context| ["--context", context]),
+        );
+        words.extend(
+            kubeconfig
+                .as_deref()
+                .into_iter()
+                .flat_map(|path| ["--kubeconfig", path]),
+        );
         words.extend(arguments);
 
         // A terminal acts on pasted control characters even inside quotes.
         kubectl_line(verb, id)
-            .map(|start| words.into_iter().fold(start, |line, word| line + " " + &quoted(word)))
+            .map(|start| {
+                words
+                    .into_iter()
+                    .fold(start, |line, word| line + " " + &quoted(word))
+            })
             .filter(|line| !line.contains(char::is_control))
-            .ok_or_else(|| refused(format!("`{id}` cannot be named on a command line")).hint("leave out --direct"))
+            .ok_or_else(|| {
+                refused(format!("`{id}` cannot be named on a command line"))
+                    .hint("leave out --direct")
+            })
     }
 }

@@ -50,7 +50,11 @@ impl Recovery {
     ///
     /// # Errors
     /// Refuses if a command could reach the wrong API server or show a secret, and if no cluster changes.
-    pub fn direct_script(&self, repository: &Repository, options: &DirectOptions<'_>) -> anyhow::Result<Vec<String>> {
+    pub fn direct_script(
+        &self,
+        repository: &Repository,
+        options: &DirectOptions<'_>,
+    ) -> anyhow::Result<Vec<String>> {
         self.check_changes_cluster()?;
 
         let tree = repository.tree(&self.base.commit)?;
@@ -70,12 +74,22 @@ impl Recovery {
 
         let mut in_base = BTreeMap::new();
         for (root, built) in &self.roots {
-            in_base
-                .extend(read_clusters(root, built)?.into_iter().map(|cluster| (cluster.id.clone(), (root, cluster))));
+            in_base.extend(
+                read_clusters(root, built)?
+                    .into_iter()
+                    .map(|cluster| (cluster.id.clone(), (root, cluster))),
+            );
         }
 
-        let changed = self.plan.clusters.iter().filter(|plan| !plan.effect.is_empty()).map(|plan| &plan.cluster.id);
-        let planned: BTreeMap<_, _> = changed.map(|id| (id, access_for(&self.config, id, &options.access))).collect();
+        let changed = self
+            .plan
+            .clusters
+            .iter()
+            .filter(|plan| !plan.effect.is_empty())
+            .map(|plan| &plan.cluster.id);
+        let planned: BTreeMap<_, _> = changed
+            .map(|id| (id, access_for(&self.config, id, &options.access)))
+            .collect();
         let current_context = options.access.current_context();
         let mut blocks = Vec::new();
 
@@ -83,16 +97,23 @@ impl Recovery {
             let id = &plan.cluster.id;
             let Some(access) = planned.get(id) else {
                 let notes = vec![format!("{id} is left out: Git already has its change.")];
-                blocks.push(ScriptBlock { notes, ..ScriptBlock::default() });
+                blocks.push(ScriptBlock {
+                    notes,
+                    ..ScriptBlock::default()
+                });
                 continue;
             };
 
-            let (root, current) = in_base.get(id).with_context(|| format!("`{id}` is not in the base"))?;
+            let (root, current) = in_base
+                .get(id)
+                .with_context(|| format!("`{id}` is not in the base"))?;
             check_context(&fleet, &planned, id, root)?;
 
             // The current context may change before the script, or its later steps, are run.
-            let access =
-                KubeOptions { context: access.context.clone().or_else(|| current_context.clone()), ..access.clone() };
+            let access = KubeOptions {
+                context: access.context.clone().or_else(|| current_context.clone()),
+                ..access.clone()
+            };
             blocks.push(write_block(plan, current, root, &access, &suspender)?);
         }
 
@@ -125,37 +146,66 @@ fn write_block(
     access: &KubeOptions,
     suspender: &Suspender<'_>,
 ) -> anyhow::Result<ScriptBlock> {
-    let site = Kubectl { context: access.context.as_deref(), kubeconfig: access.kubeconfig.as_deref() };
+    let site = Kubectl {
+        context: access.context.as_deref(),
+        kubeconfig: access.kubeconfig.as_deref(),
+    };
     let mut object = current.backup_source.object.clone();
     object.namespace = object.namespace.or_else(|| current.id.namespace.clone());
 
-    let mut block = ScriptBlock { cluster: current.id.to_string(), ..ScriptBlock::default() };
-    block.notes.push(format!("{}: stop the controller, then patch the cluster if it has the old values.", current.id));
+    let mut block = ScriptBlock {
+        cluster: current.id.to_string(),
+        ..ScriptBlock::default()
+    };
+    block.notes.push(format!(
+        "{}: stop the controller, then patch the cluster if it has the old values.",
+        current.id
+    ));
     if site.context.is_none() {
-        block.notes.push("These commands use the current context. To name one, plan with --context NAME.".to_owned());
+        block.notes.push(
+            "These commands use the current context. To name one, plan with --context NAME."
+                .to_owned(),
+        );
     }
     if object.namespace.is_none() {
-        block.notes.push("Git names no namespace for this cluster, so that of the context is used.".to_owned());
+        block.notes.push(
+            "Git names no namespace for this cluster, so that of the context is used.".to_owned(),
+        );
     }
 
     suspender.add_commands(&mut block, root, &object, site)?;
 
     // The default field manager lets Flux take these fields over after the merge.
-    block.commands.push(site.command("patch", &object, &["--type", "json", "-p", &json_patch(plan, current)?])?);
+    block.commands.push(site.command(
+        "patch",
+        &object,
+        &["--type", "json", "-p", &json_patch(plan, current)?],
+    )?);
     Ok(block)
 }
 
 /// Returns the JSON patch of a cluster, which tests each old value before it replaces it.
 fn json_patch(plan: &ClusterPlan, current: &Cluster) -> anyhow::Result<String> {
     let name = current.id.namespaced_name();
-    let incident = plan.incident.as_ref().ok_or_else(|| refused("the plan was refused"))?;
+    let incident = plan
+        .incident
+        .as_ref()
+        .ok_or_else(|| refused("the plan was refused"))?;
     let rendered = render_backup_patch(incident, &plan.effect, current, &name)?;
-    let steps = yaml::parse_documents(&String::from_utf8_lossy(&rendered))?.pop().unwrap_or_else(|| json!([]));
+    let steps = yaml::parse_documents(&String::from_utf8_lossy(&rendered))?
+        .pop()
+        .unwrap_or_else(|| json!([]));
     let text = steps.to_string();
 
-    let redactor = Redactor::new(secret_values(&steps).into_iter().chain(secret_values(&plan.desired.value)));
+    let redactor = Redactor::new(
+        secret_values(&steps)
+            .into_iter()
+            .chain(secret_values(&plan.desired.value)),
+    );
     if redactor.redact(&text) != text {
-        let message = format!("a value of the change of `{name}` may be a secret, which leeward does not print");
+        let message = format!(
+            "a value of the change of `{name}` may be a secret, which leeward does not print"
+        );
         return Err(refused(message).hint("leave out --direct").into());
     }
 

@@ -24,7 +24,9 @@ impl<'a> Reconciler<'a> {
     pub(super) fn suspend_patch(&self) -> Value {
         let mut patch = match self.controller {
             Controller::Flux => json!({"spec": {"suspend": true}}),
-            Controller::ArgoCd => json!({"metadata": {"annotations": {ARGO_SKIP_RECONCILE: "true"}}}),
+            Controller::ArgoCd => {
+                json!({"metadata": {"annotations": {ARGO_SKIP_RECONCILE: "true"}}})
+            }
         };
 
         if self.needs_flux_annotation() {
@@ -46,7 +48,8 @@ impl<'a> Reconciler<'a> {
         };
 
         if self.needs_flux_annotation() {
-            patch["metadata"]["annotations"][FLUX_RECONCILE] = self.annotation(FLUX_RECONCILE).clone();
+            patch["metadata"]["annotations"][FLUX_RECONCILE] =
+                self.annotation(FLUX_RECONCILE).clone();
         }
 
         patch
@@ -57,20 +60,29 @@ impl<'a> Reconciler<'a> {
     /// A Flux parent obeys [`FLUX_RECONCILE`]. An Argo CD parent keeps fields that it does not set, unless it replaces the
     /// whole object.
     pub(super) fn overriding_parent(&self) -> Option<&'a Installation> {
-        let parent = self.parent.filter(|parent| parent.owner.controller == Controller::ArgoCd)?;
+        let parent = self
+            .parent
+            .filter(|parent| parent.owner.controller == Controller::ArgoCd)?;
         let options = [
             &parent.owner.manifest["spec"]["syncPolicy"]["syncOptions"],
             self.annotation("argocd.argoproj.io/sync-options"),
         ];
-        let replaces = options.iter().any(|options| options.to_string().contains("Replace=true"));
-        let may_set_field = !self.declared_suspension().is_null() || !parent.owner.transforms.is_empty();
+        let replaces = options
+            .iter()
+            .any(|options| options.to_string().contains("Replace=true"));
+        let may_set_field =
+            !self.declared_suspension().is_null() || !parent.owner.transforms.is_empty();
 
         (replaces || may_set_field).then_some(parent)
     }
 
     /// Returns the source of a Flux Kustomization.
     pub(super) fn flux_source(&self) -> Option<ObjectId> {
-        let namespace = self.object.string_at("/spec/sourceRef/namespace").or(self.object.id.namespace.as_deref());
+        let namespace = self.object.string_at("/spec/sourceRef/namespace").or(self
+            .object
+            .id
+            .namespace
+            .as_deref());
 
         Some(ObjectId {
             group: "source.toolkit.fluxcd.io".to_owned(),
@@ -85,7 +97,9 @@ impl<'a> Reconciler<'a> {
     fn needs_flux_annotation(&self) -> bool {
         self.controller == Controller::Flux
             || !self.declared_suspension().is_null()
-            || self.parent.is_some_and(|parent| parent.owner.controller == Controller::Flux)
+            || self
+                .parent
+                .is_some_and(|parent| parent.owner.controller == Controller::Flux)
     }
 
     fn declared_suspension(&self) -> &Value {
@@ -116,7 +130,10 @@ pub(super) fn source_paths(manifest: &Value) -> Vec<SourcePath> {
     sources
         .into_iter()
         .filter_map(|(field, source)| {
-            Some(SourcePath { field: format!("{{.{field}.path}}"), path: source["path"].as_str()?.to_owned() })
+            Some(SourcePath {
+                field: format!("{{.{field}.path}}"),
+                path: source["path"].as_str()?.to_owned(),
+            })
         })
         .collect()
 }

@@ -31,7 +31,10 @@ pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String
         lines.extend(block.notes.iter().map(|note| comment(note)));
 
         if let Some((last, others)) = block.commands.split_last() {
-            let message = quoted(&format!("FAILED: {}", block.cluster.replace(char::is_control, " ")));
+            let message = quoted(&format!(
+                "FAILED: {}",
+                block.cluster.replace(char::is_control, " ")
+            ));
             lines.extend(others.iter().map(|command| format!("{command} &&")));
             lines.push(format!("{last} ||"));
             lines.push(format!("{{ echo {message} >&2; leeward_failed=yes; }}"));
@@ -39,14 +42,23 @@ pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String
     }
 
     lines.push(String::new());
-    lines.extend(later_step("Later, when the forge is back: propose the same change, and merge it.", [propose]));
+    lines.extend(later_step(
+        "Later, when the forge is back: propose the same change, and merge it.",
+        [propose],
+    ));
     lines.extend(later_step(
         "Wait until the source shows the merged revision, or Flux applies the old settings again.",
-        blocks.iter().flat_map(|block| &block.show_revision).map(String::as_str),
+        blocks
+            .iter()
+            .flat_map(|block| &block.show_revision)
+            .map(String::as_str),
     ));
     lines.extend(later_step(
         "Only when the merge is in the branch that the controller follows: resume the controller.",
-        blocks.iter().flat_map(|block| &block.resume).map(String::as_str),
+        blocks
+            .iter()
+            .flat_map(|block| &block.resume)
+            .map(String::as_str),
     ));
 
     lines.push(String::new());
@@ -58,8 +70,9 @@ pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String
 fn later_step<'a>(heading: &str, commands: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     let mut seen = HashSet::new();
     let unique = commands.into_iter().filter(|command| seen.insert(*command));
-    let mut lines: Vec<String> =
-        unique.map(|command| format!("# {}", command.replace(char::is_control, " "))).collect();
+    let mut lines: Vec<String> = unique
+        .map(|command| format!("# {}", command.replace(char::is_control, " ")))
+        .collect();
 
     if !lines.is_empty() {
         lines.insert(0, comment(heading));

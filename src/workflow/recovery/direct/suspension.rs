@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 
 use super::kubectl::Kubectl;
 use super::parents::Parents;
-use super::reconciler::{ARGO_SKIP_RECONCILE, FIELD_MANAGER, FLUX_RECONCILE, Reconciler, source_paths};
+use super::reconciler::{
+    ARGO_SKIP_RECONCILE, FIELD_MANAGER, FLUX_RECONCILE, Reconciler, source_paths,
+};
 use super::script::ScriptBlock;
 use crate::discovery::{Installation, Inventory, Root};
 use crate::failure::{Failure, refused};
@@ -39,37 +41,72 @@ impl<'a> Suspender<'a> {
         site: Kubectl<'_>,
     ) -> Result<(), Failure> {
         let installations = self.inventory.installations(&root.path);
-        let sites: BTreeSet<_> = installations.iter().map(|installation| &installation.site).collect();
-        if sites.len() > 1 || installations.iter().any(|installation| installation.is_template) {
-            let message = format!("`{}` is deployed to several sites, and the script would change only one", root.path);
+        let sites: BTreeSet<_> = installations
+            .iter()
+            .map(|installation| &installation.site)
+            .collect();
+        if sites.len() > 1
+            || installations
+                .iter()
+                .any(|installation| installation.is_template)
+        {
+            let message = format!(
+                "`{}` is deployed to several sites, and the script would change only one",
+                root.path
+            );
             return Err(refused(message).hint("leave out --direct"));
         }
 
-        if installations.is_empty() || installations.iter().any(|installation| installation.is_generated) {
+        if installations.is_empty()
+            || installations
+                .iter()
+                .any(|installation| installation.is_generated)
+        {
             return self.add_for_unknown_controller(block, cluster, site);
         }
 
-        block.commands.push(site.command("get", cluster, &["-o", "name"])?);
+        block
+            .commands
+            .push(site.command("get", cluster, &["-o", "name"])?);
         let mut suspend = Vec::new();
 
-        for Suspension { reconciler, is_remote } in self.find_suspensions(installations)? {
+        for Suspension {
+            reconciler,
+            is_remote,
+        } in self.find_suspensions(installations)?
+        {
             let id = &reconciler.object.id;
-            let kubectl = if is_remote { Kubectl { context: Some(self.remote_context(id)?), ..site } } else { site };
+            let kubectl = if is_remote {
+                Kubectl {
+                    context: Some(self.remote_context(id)?),
+                    ..site
+                }
+            } else {
+                site
+            };
 
             // Two sites often have the same names. The folder that each deploys tells them apart.
             for source in source_paths(&reconciler.object.value) {
                 // `kubectl wait` cannot compare with an empty value, or with one that contains `=`.
                 if !source.path.is_empty() && !source.path.contains('=') {
                     let condition = format!("--for=jsonpath={}={}", source.field, source.path);
-                    block.commands.push(kubectl.command("wait", id, &[&condition, "--timeout=0"])?);
+                    block.commands.push(kubectl.command(
+                        "wait",
+                        id,
+                        &[&condition, "--timeout=0"],
+                    )?);
                 }
             }
 
             suspend.push(merge_patch(kubectl, id, &reconciler.suspend_patch())?);
-            block.resume.push(merge_patch(kubectl, id, &reconciler.resume_patch())?);
+            block
+                .resume
+                .push(merge_patch(kubectl, id, &reconciler.resume_patch())?);
 
             if let Some(source) = reconciler.flux_source() {
-                block.show_revision.push(kubectl.command("get", &source, &[])?);
+                block
+                    .show_revision
+                    .push(kubectl.command("get", &source, &[])?);
             }
         }
 
@@ -78,15 +115,24 @@ impl<'a> Suspender<'a> {
     }
 
     /// Returns the owners of a root, followed by the ancestors that would undo their suspension.
-    fn find_suspensions(&self, installations: &'a [Installation]) -> Result<Vec<Suspension<'a>>, Failure> {
-        let mut pending: VecDeque<_> = installations.iter().map(|installation| (installation, false)).collect();
+    fn find_suspensions(
+        &self,
+        installations: &'a [Installation],
+    ) -> Result<Vec<Suspension<'a>>, Failure> {
+        let mut pending: VecDeque<_> = installations
+            .iter()
+            .map(|installation| (installation, false))
+            .collect();
         let mut visited = HashSet::new();
         let mut suspensions = Vec::new();
 
         while let Some((installation, is_child_remote)) = pending.pop_front() {
             let owner = &installation.owner;
             if installation.is_generated || (is_child_remote && owner.deploys_remotely()) {
-                let message = format!("`{}` would undo the suspension, and the script cannot suspend it", owner.object);
+                let message = format!(
+                    "`{}` would undo the suspension, and the script cannot suspend it",
+                    owner.object
+                );
                 return Err(refused(message).hint("leave out --direct"));
             }
 
@@ -94,8 +140,15 @@ impl<'a> Suspender<'a> {
             let is_remote = is_child_remote || owner.deploys_remotely();
 
             if visited.insert((reconciler.object.id.clone(), is_remote)) {
-                pending.extend(reconciler.overriding_parent().map(|parent| (parent, is_remote)));
-                suspensions.push(Suspension { reconciler, is_remote });
+                pending.extend(
+                    reconciler
+                        .overriding_parent()
+                        .map(|parent| (parent, is_remote)),
+                );
+                suspensions.push(Suspension {
+                    reconciler,
+                    is_remote,
+                });
             }
         }
 
@@ -104,7 +157,9 @@ impl<'a> Suspender<'a> {
 
     fn remote_context(&self, id: &ObjectId) -> Result<&'a str, Failure> {
         self.controller_context.ok_or_else(|| {
-            let message = format!("`{id}` is on another API server than the database, and its context is not known");
+            let message = format!(
+                "`{id}` is on another API server than the database, and its context is not known"
+            );
             refused(message).hint(Hint::flag("--controller-context", placeholder("NAME")))
         })
     }
@@ -135,15 +190,24 @@ impl<'a> Suspender<'a> {
         }
 
         let annotate = |value: Value| json!({"metadata": {"annotations": {FLUX_RECONCILE: value}}});
-        block.commands.push(merge_patch(site, cluster, &annotate("disabled".into()))?);
-        block.resume.push(merge_patch(site, cluster, &annotate(Value::Null))?);
+        block
+            .commands
+            .push(merge_patch(site, cluster, &annotate("disabled".into()))?);
+        block
+            .resume
+            .push(merge_patch(site, cluster, &annotate(Value::Null))?);
         Ok(())
     }
 }
 
 const CONFIRMATION: &str = r#"{ test "${CONTROLLER_SUSPENDED-}" = yes || { echo 'Suspend the Application first: see the comments in this script.' >&2; false; }; }"#;
-const REMINDER: &str = "echo 'Unknown controller: unless it is Flux, it can revert this change.' >&2";
+const REMINDER: &str =
+    "echo 'Unknown controller: unless it is Flux, it can revert this change.' >&2";
 
 fn merge_patch(kubectl: Kubectl<'_>, id: &ObjectId, patch: &Value) -> Result<String, Failure> {
-    kubectl.command("patch", id, &[FIELD_MANAGER, "--type", "merge", "-p", &patch.to_string()])
+    kubectl.command(
+        "patch",
+        id,
+        &[FIELD_MANAGER, "--type", "merge", "-p", &patch.to_string()],
+    )
 }

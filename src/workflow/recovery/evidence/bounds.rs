@@ -44,11 +44,14 @@ pub fn find_backup_bounds(
     for name in CONTENT_FILES {
         let file = folder.join(name)?;
 
-        let Some(Entry::File { .. }) = tree.entry(file.as_str())? else { continue };
+        let Some(Entry::File { .. }) = tree.entry(file.as_str())? else {
+            continue;
+        };
         let current = tree.read(file.as_str())?;
         let settings = destination_settings(&current, incident.action);
         let has_same_settings = |bytes: &[u8]| {
-            bytes == &current[..] || settings.is_some() && destination_settings(bytes, incident.action) == settings
+            bytes == &current[..]
+                || settings.is_some() && destination_settings(bytes, incident.action) == settings
         };
         let ChangeStatus::Merged { commit, merge } =
             repository.change_status(base, file.as_str(), &incident.id, &has_same_settings)?
@@ -59,18 +62,29 @@ pub fn find_backup_bounds(
             since = since.max(Some(repository.commit_time(&landed)?));
         }
     }
-    Ok(BackupBounds { since, change: overlay_digest(&tree, folder, incident.action)? })
+    Ok(BackupBounds {
+        since,
+        change: overlay_digest(&tree, folder, incident.action)?,
+    })
 }
 
 /// Hashes the settings of the overlay in `folder` that decide where backups go.
-pub(crate) fn overlay_digest(tree: &Tree<'_>, folder: &RepoPath, action: Action) -> anyhow::Result<String> {
+pub(crate) fn overlay_digest(
+    tree: &Tree<'_>,
+    folder: &RepoPath,
+    action: Action,
+) -> anyhow::Result<String> {
     let mut digest = Sha256::new();
     for name in CONTENT_FILES {
         let file = folder.join(name)?;
-        let Some(Entry::File { .. }) = tree.entry(file.as_str())? else { continue };
+        let Some(Entry::File { .. }) = tree.entry(file.as_str())? else {
+            continue;
+        };
         let bytes = tree.read(file.as_str())?;
-        let content = destination_settings(&bytes, action)
-            .map_or_else(|| bytes.to_vec(), |content| content.to_string().into_bytes());
+        let content = destination_settings(&bytes, action).map_or_else(
+            || bytes.to_vec(),
+            |content| content.to_string().into_bytes(),
+        );
         digest.update(format!("{name} {}\n", content.len()));
         digest.update(&content);
     }
@@ -85,14 +99,19 @@ pub(crate) fn overlay_digest(tree: &Tree<'_>, folder: &RepoPath, action: Action)
 /// The stage and the cause are ignored, so a backup from stage protect still counts after stage resume. A planned move
 /// tests its storages before it switches the schedules, so only the storages count for it.
 fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
-    let mut value = yaml::parse_documents(std::str::from_utf8(bytes).ok()?).ok()?.pop()?;
+    let mut value = yaml::parse_documents(std::str::from_utf8(bytes).ok()?)
+        .ok()?
+        .pop()?;
     if let Some(fields) = value.as_object_mut() {
         for field in IGNORED_FIELDS {
             fields.remove(field);
         }
     }
     if let Some(operations) = value.as_array_mut() {
-        let is_storage = |path: &Value| path.as_str().is_some_and(|path| path.contains("/backup/storages/"));
+        let is_storage = |path: &Value| {
+            path.as_str()
+                .is_some_and(|path| path.contains("/backup/storages/"))
+        };
         operations.retain(|operation| match action {
             Action::Move => is_storage(&operation["path"]),
             _ => operation["path"] != PITR_ENABLED && operation["path"] != NO_OP_PATH,
@@ -118,11 +137,19 @@ mod tests {
         assert_eq!(patch("dr", disable_pitr), patch("dr", ""));
         assert_ne!(patch("dr", ""), patch("dr-2", ""));
         let file = |stage: &str, proof: &str, reason: &str, to: &str| {
-            let text = format!("stage: {stage}\nconfirmed_backup: {proof}\ncause: {{reason: {reason}}}\nto: {to}\n");
+            let text = format!(
+                "stage: {stage}\nconfirmed_backup: {proof}\ncause: {{reason: {reason}}}\nto: {to}\n"
+            );
             destination_settings(text.as_bytes(), Action::Failover).unwrap()
         };
-        assert_eq!(file("protect", "null", "disks", "b"), file("resume", "x-1", "fire", "b"));
-        assert_ne!(file("protect", "null", "disks", "b"), file("protect", "null", "disks", "c"));
+        assert_eq!(
+            file("protect", "null", "disks", "b"),
+            file("resume", "x-1", "fire", "b")
+        );
+        assert_ne!(
+            file("protect", "null", "disks", "b"),
+            file("protect", "null", "disks", "c")
+        );
         assert_eq!(destination_settings(b"a: [\n", Action::Failover), None);
     }
 }

@@ -31,7 +31,12 @@ pub(crate) fn attach_backup_proofs(
 
     let mut requirements = Vec::new();
     for subject in subjects.iter() {
-        requirements.extend(find_requirement(state, &subject.without_overlay.id, incident, now)?);
+        requirements.extend(find_requirement(
+            state,
+            &subject.without_overlay.id,
+            incident,
+            now,
+        )?);
     }
 
     let verdicts = &state.request.verdicts;
@@ -40,11 +45,20 @@ pub(crate) fn attach_backup_proofs(
     for requirement in &requirements {
         let proof = if verdicts.is_empty() {
             match live.find(&requirement.cluster.id)? {
-                BackupLookup::Found(backups) => requirement.check_backups(backups, confirmed_backup),
+                BackupLookup::Found(backups) => {
+                    requirement.check_backups(backups, confirmed_backup)
+                }
                 BackupLookup::NotRequested => accept_confirmation(&requirements, confirmed_backup),
                 BackupLookup::Unknown(reason) => {
-                    let advice = reason.hint.as_ref().map(|hint| format!(" ({hint})")).unwrap_or_default();
-                    refuted(format!("the cluster's Backups were not read: {}{advice}", reason.message))
+                    let advice = reason
+                        .hint
+                        .as_ref()
+                        .map(|hint| format!(" ({hint})"))
+                        .unwrap_or_default();
+                    refuted(format!(
+                        "the cluster's Backups were not read: {}{advice}",
+                        reason.message
+                    ))
                 }
             }
         } else {
@@ -54,7 +68,9 @@ pub(crate) fn attach_backup_proofs(
     }
 
     for subject in subjects {
-        subject.proof = proofs.remove(&subject.without_overlay.id).unwrap_or(BackupProof::Unchecked);
+        subject.proof = proofs
+            .remove(&subject.without_overlay.id)
+            .unwrap_or(BackupProof::Unchecked);
     }
     Ok(())
 }
@@ -66,10 +82,18 @@ fn find_requirement<'a>(
     incident: &ResolvedIncident,
     now: Timestamp,
 ) -> anyhow::Result<Option<BackupRequirement<'a>>> {
-    let Some((merged, cluster)) = state.merged_overlay(&incident.id, id).zip(state.cluster(id)) else {
+    let Some((merged, cluster)) = state
+        .merged_overlay(&incident.id, id)
+        .zip(state.cluster(id))
+    else {
         return Ok(None);
     };
-    let bounds = find_backup_bounds(state.repository, &state.base.commit, &merged.folder, &merged.incident)?;
+    let bounds = find_backup_bounds(
+        state.repository,
+        &state.base.commit,
+        &merged.folder,
+        &merged.incident,
+    )?;
     Ok(Some(BackupRequirement {
         stage: incident.stage,
         repository: state.repository,
@@ -82,8 +106,14 @@ fn find_requirement<'a>(
 }
 
 /// Accepts the user's confirmation, unless it names a single Backup for several clusters.
-fn accept_confirmation(requirements: &[BackupRequirement<'_>], confirmed_backup: Option<&str>) -> BackupProof {
-    let resuming = requirements.iter().filter(|requirement| has_resume_stage(&requirement.merged.incident)).count();
+fn accept_confirmation(
+    requirements: &[BackupRequirement<'_>],
+    confirmed_backup: Option<&str>,
+) -> BackupProof {
+    let resuming = requirements
+        .iter()
+        .filter(|requirement| has_resume_stage(&requirement.merged.incident))
+        .count();
     match confirmed_backup {
         Some(name) if resuming > 1 => refuted(format!(
             "Backup `{name}` belongs to one cluster, but {resuming} clusters resume: name one with `--cluster`, or give a verdict for each"

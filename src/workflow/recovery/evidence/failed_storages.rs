@@ -25,22 +25,36 @@ pub(crate) struct FailedStorage<'a> {
 }
 
 /// Returns the storages that failed in open incidents other than `current`.
-pub(crate) fn find_failed_storages<'a>(state: &BaseState, current: &'a ResolvedIncident) -> Vec<FailedStorage<'a>> {
+pub(crate) fn find_failed_storages<'a>(
+    state: &BaseState,
+    current: &'a ResolvedIncident,
+) -> Vec<FailedStorage<'a>> {
     let locate = |incident: &Incident, name: &String| {
         let storage = state.find_cluster(incident)?.backup.storages.get(name)?;
-        Some(BucketLocation { endpoint: storage.endpoint(), bucket: storage.bucket().map(str::to_owned) })
+        Some(BucketLocation {
+            endpoint: storage.endpoint(),
+            bucket: storage.bucket().map(str::to_owned),
+        })
     };
     // An incident that moved backups to a location after it failed has already proven that it works again.
     let mut last_moved_to: BTreeMap<BucketLocation, &str> = BTreeMap::new();
     for incident in &current.known {
-        for location in incident.to.storages.iter().filter_map(|name| locate(incident, name)) {
+        for location in incident
+            .to
+            .storages
+            .iter()
+            .filter_map(|name| locate(incident, name))
+        {
             let last = last_moved_to.entry(location).or_default();
             *last = (*last).max(&incident.opened_at);
         }
     }
     let mut seen = BTreeSet::new();
     let mut failed = Vec::new();
-    let others = current.known.iter().filter(|incident| incident.id != current.id.as_str());
+    let others = current
+        .known
+        .iter()
+        .filter(|incident| incident.id != current.id.as_str());
     for incident in others.filter(|incident| incident.action.is_outage()) {
         for name in &incident.from.storages {
             let endpoint = incident.from.endpoint.clone();
@@ -49,7 +63,9 @@ pub(crate) fn find_failed_storages<'a>(state: &BaseState, current: &'a ResolvedI
                 .and_then(|location| location.bucket);
             let location = BucketLocation { endpoint, bucket };
 
-            let is_used_again = last_moved_to.get(&location).is_some_and(|last| **last > *incident.opened_at);
+            let is_used_again = last_moved_to
+                .get(&location)
+                .is_some_and(|last| **last > *incident.opened_at);
             if !is_used_again && seen.insert(location.clone()) {
                 let BucketLocation { endpoint, bucket } = location;
                 let storage = PriorStorageFailure {
@@ -78,30 +94,45 @@ pub(crate) fn find_repair_evidence(
 ) -> anyhow::Result<StorageRecovery> {
     let confirmed_backup = state.request.incident.confirmed_backup.as_ref();
     let opened_at: Option<Timestamp> = incident.opened_at.parse().ok();
-    let is_failed_storage =
-        |storage: &str| cluster.backup.storages.get(storage).is_some_and(|storage| failed.matches(storage));
+    let is_failed_storage = |storage: &str| {
+        cluster
+            .backup
+            .storages
+            .get(storage)
+            .is_some_and(|storage| failed.matches(storage))
+    };
 
     // The same endpoint may be a different server at another site.
     let verdicts = state.request.verdicts.iter().map(|saved| &saved.report);
     for verdict in verdicts.filter(|verdict| verdict.cluster.root == cluster.id.root.as_str()) {
         let is_after_failure = verdict.at.parse::<Timestamp>().ok() > opened_at;
-        let backup =
-            verdict.backup.as_ref().filter(|backup| backup.state == "Succeeded" && is_failed_storage(&backup.storage));
-        if let Some(backup) =
-            backup.filter(|backup| is_after_failure && confirmed_backup.is_none_or(|name| *name == backup.name))
-        {
+        let backup = verdict
+            .backup
+            .as_ref()
+            .filter(|backup| backup.state == "Succeeded" && is_failed_storage(&backup.storage));
+        if let Some(backup) = backup.filter(|backup| {
+            is_after_failure && confirmed_backup.is_none_or(|name| *name == backup.name)
+        }) {
             return Ok(StorageRecovery::Seen(backup.name.clone()));
         }
     }
-    let is_listed = cluster.backup.storages.keys().any(|name| is_failed_storage(name));
-    let lookup = if is_listed { live.find(&cluster.id)? } else { BackupLookup::NotRequested };
+    let is_listed = cluster
+        .backup
+        .storages
+        .keys()
+        .any(|name| is_failed_storage(name));
+    let lookup = if is_listed {
+        live.find(&cluster.id)?
+    } else {
+        BackupLookup::NotRequested
+    };
     let backups = match lookup {
         BackupLookup::Found(backups) => backups,
         BackupLookup::Unknown(_) => return Ok(StorageRecovery::Unproven),
         BackupLookup::NotRequested => {
-            return Ok(
-                confirmed_backup.map_or(StorageRecovery::Unproven, |name| StorageRecovery::Claimed(name.clone()))
-            );
+            return Ok(confirmed_backup.map_or(StorageRecovery::Unproven, |name| {
+                StorageRecovery::Claimed(name.clone())
+            }));
         }
     };
     let proof = backups.iter().find(|backup| {
@@ -110,5 +141,7 @@ pub(crate) fn find_repair_evidence(
             && is_failed_storage(&backup.storage)
             && confirmed_backup.is_none_or(|name| *name == backup.meta.name)
     });
-    Ok(proof.map_or(StorageRecovery::Unproven, |backup| StorageRecovery::Seen(backup.meta.name.clone())))
+    Ok(proof.map_or(StorageRecovery::Unproven, |backup| {
+        StorageRecovery::Seen(backup.meta.name.clone())
+    }))
 }

@@ -38,10 +38,15 @@ impl<'a> LiveBackups<'a> {
         let request = state.request;
         // A proof on the command line must keep working where no API server can be reached.
         let has_proof = request.incident.confirmed_backup.is_some() || !request.verdicts.is_empty();
-        let is_requested =
-            |id: &&ClusterId| request.access.is_some() || (!has_proof && state.config.context(id).is_some());
+        let is_requested = |id: &&ClusterId| {
+            request.access.is_some() || (!has_proof && state.config.context(id).is_some())
+        };
 
-        Self { state, requested: ids.iter().filter(is_requested).cloned().collect(), observations: OnceCell::new() }
+        Self {
+            state,
+            requested: ids.iter().filter(is_requested).cloned().collect(),
+            observations: OnceCell::new(),
+        }
     }
 
     /// Returns the Backups that are known to belong to a cluster.
@@ -49,7 +54,10 @@ impl<'a> LiveBackups<'a> {
     /// # Errors
     /// Fails if the API server that the flags select cannot be read.
     pub(crate) fn find(&self, id: &ClusterId) -> anyhow::Result<BackupLookup<'_>> {
-        match self.observation(id)?.map(|observation| &observation.backups) {
+        match self
+            .observation(id)?
+            .map(|observation| &observation.backups)
+        {
             None => Ok(BackupLookup::NotRequested),
             Some(Ok(backups)) => Ok(BackupLookup::Found(backups)),
             Some(Err(reason)) => unknown_or_error(self.state, id, reason),
@@ -57,7 +65,11 @@ impl<'a> LiveBackups<'a> {
     }
 
     /// Records in each subject how many Backups need each storage, for the stages that leave a storage.
-    pub(crate) fn count_by_storage(&self, subjects: &mut [PlanSubject], stage: Stage) -> anyhow::Result<()> {
+    pub(crate) fn count_by_storage(
+        &self,
+        subjects: &mut [PlanSubject],
+        stage: Stage,
+    ) -> anyhow::Result<()> {
         for subject in subjects {
             let lookup = match stage {
                 Stage::Protect | Stage::Resume => BackupLookup::NotRequested,
@@ -79,9 +91,12 @@ impl<'a> LiveBackups<'a> {
     fn find_all(&self, cluster: &Cluster) -> anyhow::Result<BackupLookup<'_>> {
         let id = &cluster.id;
         let built = &self.state.root(&id.root)?.built;
-        if !find_instances(cluster, built, self.state.inventory.installations(&id.root)).is_empty() {
-            let message =
-                format!("`{}` is deployed several times, and leeward can read only one of these clusters", id.root);
+        if !find_instances(cluster, built, self.state.inventory.installations(&id.root)).is_empty()
+        {
+            let message = format!(
+                "`{}` is deployed several times, and leeward can read only one of these clusters",
+                id.root
+            );
             let hint = "remove the storages, or their overlay, by hand once no Backup on any site names them";
             return Ok(BackupLookup::Unknown(refused(message).hint(hint)));
         }
@@ -89,10 +104,13 @@ impl<'a> LiveBackups<'a> {
         match self.observation(id)?.map(|observation| &observation.state) {
             Some(Err(reason)) => unknown_or_error(self.state, id, reason),
             Some(Ok(live)) if writes_elsewhere(&live.backup()?, &cluster.backup) => {
-                let message = format!("the live `{}` does not back up where Git says", id.namespaced_name());
-                Ok(BackupLookup::Unknown(
-                    refused(message).hint("check the context, and that the controller has applied the base"),
-                ))
+                let message = format!(
+                    "the live `{}` does not back up where Git says",
+                    id.namespaced_name()
+                );
+                Ok(BackupLookup::Unknown(refused(message).hint(
+                    "check the context, and that the controller has applied the base",
+                )))
             }
             _ => self.find(id),
         }
@@ -108,10 +126,17 @@ impl<'a> LiveBackups<'a> {
 
         let request = self.state.request;
         let timeout = request.build.timeout;
-        let access = request.access.clone().unwrap_or_else(|| KubeOptions::new(None, None, timeout));
+        let access = request
+            .access
+            .clone()
+            .unwrap_or_else(|| KubeOptions::new(None, None, timeout));
         let observations = observe(&self.state.fleet()?, &self.requested, &access)?;
 
-        Ok(self.observations.get_or_init(|| observations).clusters.get(id))
+        Ok(self
+            .observations
+            .get_or_init(|| observations)
+            .clusters
+            .get(id))
     }
 }
 
@@ -119,7 +144,10 @@ impl<'a> LiveBackups<'a> {
 /// may still write to the old storage, or it is a cluster from another repository.
 fn writes_elsewhere(live: &BackupSpec, git: &BackupSpec) -> bool {
     let locations_in_use = |spec: &BackupSpec| -> BTreeSet<String> {
-        let used = spec.storages.values().filter(|storage| spec.uses(&storage.name));
+        let used = spec
+            .storages
+            .values()
+            .filter(|storage| spec.uses(&storage.name));
         used.filter_map(Storage::resolved_location).collect()
     };
 
@@ -127,22 +155,36 @@ fn writes_elsewhere(live: &BackupSpec, git: &BackupSpec) -> bool {
     makes_backups && !locations_in_use(git).is_subset(&locations_in_use(live))
 }
 
-fn unknown_or_error<'a>(state: &BaseState, id: &ClusterId, reason: &Unobserved) -> anyhow::Result<BackupLookup<'a>> {
+fn unknown_or_error<'a>(
+    state: &BaseState,
+    id: &ClusterId,
+    reason: &Unobserved,
+) -> anyhow::Result<BackupLookup<'a>> {
     if reason.is_fatal {
         let mut failure = reason.failure.clone();
         // A verdict proves one backup, but does not list the others.
         if state.request.incident.stage != Stage::Cleanup {
-            failure.hint.get_or_insert_with(|| Hint::flag("--verdict", placeholder("FILE")));
+            failure
+                .hint
+                .get_or_insert_with(|| Hint::flag("--verdict", placeholder("FILE")));
         }
-        return Err(failure).with_context(|| format!("failed to look for a backup of `{}`", state.display_name(id)));
+        return Err(failure).with_context(|| {
+            format!(
+                "failed to look for a backup of `{}`",
+                state.display_name(id)
+            )
+        });
     }
 
     Ok(BackupLookup::Unknown(reason.failure.clone()))
 }
 
 fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
-    let failed =
-        subject.incident_in_base.as_ref().map(|incident| incident.from.storages.as_slice()).unwrap_or_default();
+    let failed = subject
+        .incident_in_base
+        .as_ref()
+        .map(|incident| incident.from.storages.as_slice())
+        .unwrap_or_default();
 
     let mut counts = BTreeMap::new();
     for backup in backups {

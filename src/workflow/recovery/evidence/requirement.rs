@@ -45,23 +45,45 @@ impl BackupRequirement<'_> {
         let name = &self.incident().cluster;
         let is_for_cluster = |saved: &&SavedVerdict| {
             let cluster = &saved.report.cluster;
-            cluster.root == name.root && cluster.name == name.name && cluster.namespace == self.namespace()
+            cluster.root == name.root
+                && cluster.name == name.name
+                && cluster.namespace == self.namespace()
         };
-        let Some(SavedVerdict { file, report: verdict }) = verdicts.iter().find(is_for_cluster) else {
-            return Ok(refuted(format!("no verdict is for `{}`", name.to_selector())));
+        let Some(SavedVerdict {
+            file,
+            report: verdict,
+        }) = verdicts.iter().find(is_for_cluster)
+        else {
+            return Ok(refuted(format!(
+                "no verdict is for `{}`",
+                name.to_selector()
+            )));
         };
         let reject = |reason: String| refuted(format!("verdict `{file}` {reason}"));
-        if let Some(reason) = self.find_identity_mismatch(verdict).or_else(|| find_check_problem(verdict)) {
+        if let Some(reason) = self
+            .find_identity_mismatch(verdict)
+            .or_else(|| find_check_problem(verdict))
+        {
             return Ok(reject(reason));
         }
-        let Some(backup) = verdict.backup.as_ref().filter(|backup| backup.state == "Succeeded") else {
+        let Some(backup) = verdict
+            .backup
+            .as_ref()
+            .filter(|backup| backup.state == "Succeeded")
+        else {
             return Ok(reject("names no successful Backup".to_owned()));
         };
         if let Some(other) = confirmed_backup.filter(|name| *name != backup.name) {
-            return Ok(reject(format!("is for Backup `{}`, not for `{other}`", backup.name)));
+            return Ok(reject(format!(
+                "is for Backup `{}`, not for `{other}`",
+                backup.name
+            )));
         }
         if let Some(reason) = self.find_location_mismatch(backup) {
-            return Ok(reject(format!("is for Backup `{}`, which {reason}", backup.name)));
+            return Ok(reject(format!(
+                "is for Backup `{}`, which {reason}",
+                backup.name
+            )));
         }
         let completed_at = backup.completed.as_ref().and_then(|at| at.parse().ok());
         let age_problem = self
@@ -84,18 +106,26 @@ impl BackupRequirement<'_> {
             let id = sanitize_line(&verdict.incident);
             let opened_at = sanitize_line(&verdict.opened_at);
             let expected = format!("`{}` ({})", incident.id, incident.opened_at);
-            return Some(format!("is for incident `{id}` ({opened_at}), not for {expected}"));
+            return Some(format!(
+                "is for incident `{id}` ({opened_at}), not for {expected}"
+            ));
         }
         if self.stage == Stage::Resume && verdict.stage != Stage::Protect {
-            return Some(format!("is for stage {}, not for protect", verdict.stage.as_str()));
+            return Some(format!(
+                "is for stage {}, not for protect",
+                verdict.stage.as_str()
+            ));
         }
         let verified_at: Timestamp = verdict.at.parse().ok()?;
         if verified_at > self.now.saturating_add(MAX_CLOCK_SKEW).unwrap_or(self.now) {
             return Some(format!("is dated {verified_at}, which is in the future"));
         }
         let opened_at: Timestamp = incident.opened_at.parse().ok()?;
-        (verified_at < opened_at.saturating_sub(MAX_CLOCK_SKEW).unwrap_or(opened_at))
-            .then(|| format!("is dated {verified_at}, before the incident was opened ({opened_at})"))
+        (verified_at
+            < opened_at
+                .saturating_sub(MAX_CLOCK_SKEW)
+                .unwrap_or(opened_at))
+        .then(|| format!("is dated {verified_at}, before the incident was opened ({opened_at})"))
     }
 
     /// Rejects a verdict from before the overlay's storages or keys changed. For a verdict without a digest, the digest
@@ -103,25 +133,39 @@ impl BackupRequirement<'_> {
     fn find_change_mismatch(&self, verdict: &VerdictReport) -> anyhow::Result<Option<String>> {
         let commit = sanitize_line(&verdict.commit);
         let local_commit = self.repository.commit_by_id(&verdict.commit);
-        let short_id = local_commit.as_ref().map_or(commit.as_str(), |commit| commit.short());
+        let short_id = local_commit
+            .as_ref()
+            .map_or(commit.as_str(), |commit| commit.short());
         let digest = match (&verdict.change, &local_commit) {
             (Some(digest), _) => digest.clone(),
             (None, None) => {
-                return Ok(Some(format!("is for commit `{short_id}`, which this repository does not have")));
+                return Ok(Some(format!(
+                    "is for commit `{short_id}`, which this repository does not have"
+                )));
             }
             (None, Some(commit)) if !self.repository.is_ancestor(commit, &self.base.commit)? => {
-                return Ok(Some(format!("is for commit `{short_id}`, which is not in `{}`", self.base.name)));
+                return Ok(Some(format!(
+                    "is for commit `{short_id}`, which is not in `{}`",
+                    self.base.name
+                )));
             }
-            (None, Some(commit)) => {
-                overlay_digest(&self.repository.tree(commit)?, &self.merged.folder, self.incident().action)?
-            }
+            (None, Some(commit)) => overlay_digest(
+                &self.repository.tree(commit)?,
+                &self.merged.folder,
+                self.incident().action,
+            )?,
         };
-        let message = format!("is for commit `{short_id}`: the storages or their keys changed since then");
+        let message =
+            format!("is for commit `{short_id}`: the storages or their keys changed since then");
         Ok((digest != self.bounds.change).then_some(message))
     }
 
     /// Checks the Backup called `confirmed_backup`, or else the newest valid one.
-    pub(crate) fn check_backups(&self, backups: &[BackupObject], confirmed_backup: Option<&str>) -> BackupProof {
+    pub(crate) fn check_backups(
+        &self,
+        backups: &[BackupObject],
+        confirmed_backup: Option<&str>,
+    ) -> BackupProof {
         let accepted_storages = self.accepted_storages();
         let criteria = verify::ProofCriteria {
             incident: &self.incident().id,
@@ -137,38 +181,67 @@ impl BackupRequirement<'_> {
         };
         if let Some(name) = confirmed_backup {
             let Some(backup) = backups.iter().find(|backup| backup.meta.name == name) else {
-                return refuted(format!("the cluster has no Backup `{name}` for `{}`", self.cluster.id.name));
+                return refuted(format!(
+                    "the cluster has no Backup `{name}` for `{}`",
+                    self.cluster.id.name
+                ));
             };
-            return match criteria.rejection_reason(backup).or_else(|| self.find_age_problem(backup.meta.created)) {
+            return match criteria
+                .rejection_reason(backup)
+                .or_else(|| self.find_age_problem(backup.meta.created))
+            {
                 Some(reason) => refuted(format!("Backup `{name}` does not count: it {reason}")),
                 None => accept(backup),
             };
         }
         let valid = backups.iter().filter(|backup| criteria.is_met_by(backup));
-        if let Some(backup) = valid.max_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name))) {
+        if let Some(backup) =
+            valid.max_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)))
+        {
             return match self.find_age_problem(backup.meta.created) {
                 Some(reason) => refuted(format!("the newest backup there {reason}")),
                 None => accept(backup),
             };
         }
-        let since = self.bounds.since.map_or_else(|| self.incident().opened_at.clone(), |since| since.to_string());
+        let since = self.bounds.since.map_or_else(
+            || self.incident().opened_at.clone(),
+            |since| since.to_string(),
+        );
         let storage_list = accepted_storages.join("`, `");
-        refuted(format!("no Backup succeeded on `{storage_list}` since the change was merged at {since}"))
+        refuted(format!(
+            "no Backup succeeded on `{storage_list}` since the change was merged at {since}"
+        ))
     }
 
     /// Rejects a Backup outside the expected S3 location. One on a volume does not show that binlogs can be stored.
     fn find_location_mismatch(&self, backup: &BackupLine) -> Option<String> {
-        let BackupLine { storage, destination, .. } = backup;
+        let BackupLine {
+            storage,
+            destination,
+            ..
+        } = backup;
         let accepted_storages = self.accepted_storages();
         if !accepted_storages.contains(storage) {
-            return Some(format!("is on `{}`, not on `{}`", sanitize_line(storage), accepted_storages.join("`, `")));
+            return Some(format!(
+                "is on `{}`, not on `{}`",
+                sanitize_line(storage),
+                accepted_storages.join("`, `")
+            ));
         }
-        let s3_storage = self.cluster.backup.storages.get(storage).filter(|storage| Storage::kind(storage) == "s3");
+        let s3_storage = self
+            .cluster
+            .backup
+            .storages
+            .get(storage)
+            .filter(|storage| Storage::kind(storage) == "s3");
         if let Some(s3_storage) = s3_storage.filter(|_| destination.starts_with("s3://")) {
-            return verify::location_mismatch(destination, None, s3_storage).map(|reason| sanitize_line(&reason));
+            return verify::location_mismatch(destination, None, s3_storage)
+                .map(|reason| sanitize_line(&reason));
         }
         let destination = sanitize_line(destination);
-        Some(format!("is at `{destination}`: only a backup on S3 proves a storage for binlogs"))
+        Some(format!(
+            "is at `{destination}`: only a backup on S3 proves a storage for binlogs"
+        ))
     }
 
     /// Rejects a backup that is too old for a planned move.
@@ -176,8 +249,13 @@ impl BackupRequirement<'_> {
     /// The new storage starts with the binlogs that the nodes still have. A restore silently skips any gap between the
     /// backup and those binlogs (docs/operator.md 12.4). Half of the binlog expiry is reserved for the merge.
     fn find_age_problem(&self, taken_at: Option<Timestamp>) -> Option<String> {
-        let moves_binlogs = self.incident().action == Action::Move && self.incident().moves_binlogs();
-        let expiry_seconds = self.cluster.binlog_expiry.seconds.filter(|_| moves_binlogs)?;
+        let moves_binlogs =
+            self.incident().action == Action::Move && self.incident().moves_binlogs();
+        let expiry_seconds = self
+            .cluster
+            .binlog_expiry
+            .seconds
+            .filter(|_| moves_binlogs)?;
         let age = self.now.duration_since(taken_at?).as_secs();
         let expiry_seconds = expiry_seconds.cast_signed();
         (age > expiry_seconds / 2).then(|| {
@@ -195,7 +273,11 @@ impl BackupRequirement<'_> {
             return self.incident().original_storages();
         }
         let to = &self.incident().to;
-        if to.storages.is_empty() { vec![to.binlogs.clone()] } else { to.storages.clone() }
+        if to.storages.is_empty() {
+            vec![to.binlogs.clone()]
+        } else {
+            to.storages.clone()
+        }
     }
 
     fn incident(&self) -> &Incident {
@@ -203,33 +285,57 @@ impl BackupRequirement<'_> {
     }
 
     fn namespace(&self) -> &str {
-        let recorded = Some(self.incident().cluster.namespace.as_str()).filter(|namespace| !namespace.is_empty());
-        recorded.or(self.cluster.id.namespace.as_deref()).unwrap_or_default()
+        let recorded = Some(self.incident().cluster.namespace.as_str())
+            .filter(|namespace| !namespace.is_empty());
+        recorded
+            .or(self.cluster.id.namespace.as_deref())
+            .unwrap_or_default()
     }
 }
 
 /// Rejects a verdict in which a required check did not pass, or whose overall result contradicts its checks.
 fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
-    let checks: Vec<(CheckName, Outcome)> = verdict.checks.iter().map(|check| (check.name, check.outcome)).collect();
+    let checks: Vec<(CheckName, Outcome)> = verdict
+        .checks
+        .iter()
+        .map(|check| (check.name, check.outcome))
+        .collect();
     let check_message = |name: CheckName| {
-        let check = verdict.checks.iter().find(|check| check.name == name && check.outcome != Outcome::Passed);
-        check.map(|check| sanitize_line(&check.message)).unwrap_or_default()
+        let check = verdict
+            .checks
+            .iter()
+            .find(|check| check.name == name && check.outcome != Outcome::Passed);
+        check
+            .map(|check| sanitize_line(&check.message))
+            .unwrap_or_default()
     };
     match verify::find_blocking_check(&checks) {
-        Some(BlockingCheck::Missing(name)) => Some(format!("does not have check `{}`", name.as_str())),
+        Some(BlockingCheck::Missing(name)) => {
+            Some(format!("does not have check `{}`", name.as_str()))
+        }
         Some(BlockingCheck::NotPassed(name, outcome)) => {
             let check = name.as_str();
             let message = check_message(name);
             Some(match outcome {
                 Outcome::Failed => format!("says that check `{check}` failed: {message}"),
-                Outcome::Waiting => format!("says that check `{check}` was still waiting: {message}"),
-                Outcome::CannotTell | Outcome::Passed => format!("could not tell check `{check}`: {message}"),
+                Outcome::Waiting => {
+                    format!("says that check `{check}` was still waiting: {message}")
+                }
+                Outcome::CannotTell | Outcome::Passed => {
+                    format!("could not tell check `{check}`: {message}")
+                }
             })
         }
         None => {
             let worst = checks.iter().map(|(_, outcome)| *outcome).max()?;
             let overall = verdict.verdict;
-            (overall != worst).then(|| format!("says `{}`, but its checks say `{}`", overall.as_str(), worst.as_str()))
+            (overall != worst).then(|| {
+                format!(
+                    "says `{}`, but its checks say `{}`",
+                    overall.as_str(),
+                    worst.as_str()
+                )
+            })
         }
     }
 }

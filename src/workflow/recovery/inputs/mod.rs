@@ -36,14 +36,29 @@ pub(crate) fn collect_subjects(
     resolved: &ResolvedIncident,
     now: Timestamp,
 ) -> anyhow::Result<Vec<PlanSubject>> {
-    let ids = selected.iter().map(|selected_cluster| selected_cluster.id.clone()).collect();
+    let ids = selected
+        .iter()
+        .map(|selected_cluster| selected_cluster.id.clone())
+        .collect();
     let live = LiveBackups::new(state, &ids);
     let failed_storages = find_failed_storages(state, resolved);
 
     let mut subjects = Vec::new();
     for selected_cluster in selected {
-        let subject = build_subject(state, &live, without_incident, selected_cluster, resolved, &failed_storages)
-            .with_context(|| format!("failed to plan for `{}`", selected_cluster.id.namespaced_name()))?;
+        let subject = build_subject(
+            state,
+            &live,
+            without_incident,
+            selected_cluster,
+            resolved,
+            &failed_storages,
+        )
+        .with_context(|| {
+            format!(
+                "failed to plan for `{}`",
+                selected_cluster.id.namespaced_name()
+            )
+        })?;
         subjects.push(subject);
     }
 
@@ -60,9 +75,14 @@ fn build_subject(
     resolved: &ResolvedIncident,
     failed_storages: &[FailedStorage],
 ) -> anyhow::Result<PlanSubject> {
-    let current = state.cluster(&selected_cluster.id).cloned().context("the cluster is gone from the base")?;
-    let earlier_incidents =
-        without_incident.prerequisites(&selected_cluster.id).map(|merged| merged.incident.clone()).collect();
+    let current = state
+        .cluster(&selected_cluster.id)
+        .cloned()
+        .context("the cluster is gone from the base")?;
+    let earlier_incidents = without_incident
+        .prerequisites(&selected_cluster.id)
+        .map(|merged| merged.incident.clone())
+        .collect();
     let without_overlay = without_incident
         .clusters_of(&current.id.root)
         .iter()
@@ -77,27 +97,38 @@ fn build_subject(
     let incidents = || merged.iter().map(|merged| &merged.incident);
     let is_current = |incident: &&Incident| incident.id == resolved.id.as_str();
     let secrets = produced_secrets(&objects, current.id.namespace.as_deref());
-    let has_same_name =
-        |cluster: &Cluster| cluster.id.name == current.id.name && cluster.id.namespace != current.id.namespace;
-    let has_name_clash = state.clusters_of(&current.id.root).iter().any(has_same_name);
+    let has_same_name = |cluster: &Cluster| {
+        cluster.id.name == current.id.name && cluster.id.namespace != current.id.namespace
+    };
+    let has_name_clash = state
+        .clusters_of(&current.id.root)
+        .iter()
+        .any(has_same_name);
 
     let target = resolve_target(state, resolved, &without_overlay, has_name_clash)?;
     let work_tree_config = match &target {
         Some(Target::Listed(name))
-            if state.request.config.is_none() && !without_overlay.backup.storages.contains_key(name) =>
+            if state.request.config.is_none()
+                && !without_overlay.backup.storages.contains_key(name) =>
         {
             work_tree_config_with_target(state.repository, name)
         }
         _ => None,
     };
-    let targets = state.config.targets.keys().chain(entry.into_iter().flat_map(|entry| entry.targets.keys()));
+    let targets = state
+        .config
+        .targets
+        .keys()
+        .chain(entry.into_iter().flat_map(|entry| entry.targets.keys()));
     let renamed_secrets = find_renamed_secrets(&secrets, target.as_ref());
-    let failed_storages = failed_storages.iter().map(|FailedStorage { storage, incident }| {
-        Ok(PriorStorageFailure {
-            recovery: find_repair_evidence(state, live, storage, incident, &current)?,
-            ..storage.clone()
-        })
-    });
+    let failed_storages = failed_storages
+        .iter()
+        .map(|FailedStorage { storage, incident }| {
+            Ok(PriorStorageFailure {
+                recovery: find_repair_evidence(state, live, storage, incident, &current)?,
+                ..storage.clone()
+            })
+        });
     Ok(PlanSubject {
         storage: selected_cluster.storage.clone(),
         rules: resolve_operator_rules(state.request.operator_version, &state.config, &current)?,
@@ -108,7 +139,10 @@ fn build_subject(
         has_name_clash,
         is_binlog_location_empty: entry.and_then(|entry| entry.binlogs_empty) == Some(true),
         incident_in_base: incidents().find(is_current).cloned(),
-        history: incidents().filter(|incident| !is_current(incident)).cloned().collect(),
+        history: incidents()
+            .filter(|incident| !is_current(incident))
+            .cloned()
+            .collect(),
         underlying_incidents: earlier_incidents,
         proof: BackupProof::Unchecked,
         backup_counts: None,
@@ -133,12 +167,26 @@ pub fn resolve_operator_rules(
     cluster: &Cluster,
 ) -> Result<VersionRules, Failure> {
     let parse = |text: Option<&String>| text.map(|text| Version::parse(text)).transpose();
-    let configured = parse(config.cluster(&cluster.id).and_then(|entry| entry.operator_version.as_ref()))?;
+    let configured = parse(
+        config
+            .cluster(&cluster.id)
+            .and_then(|entry| entry.operator_version.as_ref()),
+    )?;
     let from_api_version = || {
-        let version = cluster.backup_source.object.version.strip_prefix('v')?.replace('-', ".");
-        Version::parse(&version).ok().filter(|_| requested.or(configured).is_none())
+        let version = cluster
+            .backup_source
+            .object
+            .version
+            .strip_prefix('v')?
+            .replace('-', ".");
+        Version::parse(&version)
+            .ok()
+            .filter(|_| requested.or(configured).is_none())
     };
-    VersionRules::new(requested.or(configured), parse(cluster.cr_version.as_ref())?.or_else(from_api_version))
+    VersionRules::new(
+        requested.or(configured),
+        parse(cluster.cr_version.as_ref())?.or_else(from_api_version),
+    )
 }
 
 /// Returns the planner's settings that apply to all clusters.
@@ -149,10 +197,16 @@ pub(crate) fn planner_request(
     let needs_backup = [Stage::Resume, Stage::Failback].contains(&incident.stage);
     let is_rotation = incident.action == Action::Rotate;
     if incident.action == Action::Move && request.target.retention.is_some() {
-        return Err(usage("a move keeps the retention of each schedule").hint("leave out --retention").into());
+        return Err(usage("a move keeps the retention of each schedule")
+            .hint("leave out --retention")
+            .into());
     }
-    let confirmed =
-        request.incident.confirmed_backup.as_deref().map(|name| parse_object_name("Backup", name)).transpose()?;
+    let confirmed = request
+        .incident
+        .confirmed_backup
+        .as_deref()
+        .map(|name| parse_object_name("Backup", name))
+        .transpose()?;
     Ok(plan::StageRequest {
         action: incident.action,
         stage: incident.stage,
@@ -162,7 +216,11 @@ pub(crate) fn planner_request(
         scope: request.selection.scope,
         retention: request.target.retention,
         confirmed_backup: confirmed.filter(|_| needs_backup),
-        new_secret: request.target.credentials_secret.clone().filter(|_| is_rotation),
+        new_secret: request
+            .target
+            .credentials_secret
+            .clone()
+            .filter(|_| is_rotation),
         key_expires: request.target.key_expires,
     })
 }

@@ -11,7 +11,9 @@ pub(super) fn secrets_in_other_namespaces(
     objects: &[&Object],
     cluster_namespace: Option<&str>,
 ) -> Vec<(String, String)> {
-    let Some(cluster_namespace) = cluster_namespace else { return Vec::new() };
+    let Some(cluster_namespace) = cluster_namespace else {
+        return Vec::new();
+    };
 
     let mut secrets = Vec::new();
     for &object in objects {
@@ -27,14 +29,27 @@ pub(super) fn secrets_in_other_namespaces(
 
 /// Returns the original and the built name of each Secret of the target that gets a prefix or suffix.
 /// kustomize does not update the references to it in a cluster (docs/operator.md 8).
-pub(super) fn find_renamed_secrets(produced: &BTreeSet<String>, target: Option<&Target>) -> Vec<(String, String)> {
-    let Some(Target::S3(target)) = target else { return Vec::new() };
-    let names = [Some(&target.credentials_secret), target.ca.as_ref().map(|ca| &ca.secret)];
+pub(super) fn find_renamed_secrets(
+    produced: &BTreeSet<String>,
+    target: Option<&Target>,
+) -> Vec<(String, String)> {
+    let Some(Target::S3(target)) = target else {
+        return Vec::new();
+    };
+    let names = [
+        Some(&target.credentials_secret),
+        target.ca.as_ref().map(|ca| &ca.secret),
+    ];
 
     let mut renamed = Vec::new();
-    for name in names.into_iter().flatten().filter(|name| !produced.contains(*name)) {
-        let is_renamed =
-            |built: &&String| built.starts_with(&format!("{name}-")) || built.ends_with(&format!("-{name}"));
+    for name in names
+        .into_iter()
+        .flatten()
+        .filter(|name| !produced.contains(*name))
+    {
+        let is_renamed = |built: &&String| {
+            built.starts_with(&format!("{name}-")) || built.ends_with(&format!("-{name}"))
+        };
         if let Some(built) = produced.iter().find(is_renamed) {
             renamed.push((name.clone(), built.clone()));
         }

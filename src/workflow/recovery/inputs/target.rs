@@ -27,18 +27,29 @@ pub(super) fn resolve_target(
     }
     let find_configured = |name: &str| state.config.target(&cluster.id, name);
     if let Some(inline) = &state.request.target.inline {
-        let named = state.request.target.name.as_deref().and_then(find_configured);
-        if matches!(inline, Target::Filesystem(_)) && named.is_some_and(|named| named.r#type == TargetType::S3) {
-            return Err(usage("`--size` is for volumes, but `--to` names an S3 target")
-                .hint("leave out --size")
-                .into());
+        let named = state
+            .request
+            .target
+            .name
+            .as_deref()
+            .and_then(find_configured);
+        if matches!(inline, Target::Filesystem(_))
+            && named.is_some_and(|named| named.r#type == TargetType::S3)
+        {
+            return Err(
+                usage("`--size` is for volumes, but `--to` names an S3 target")
+                    .hint("leave out --size")
+                    .into(),
+            );
         }
         return Ok(Some(keep_buffer_name(state, resolved, inline.clone())));
     }
     if state.request.target.credentials_secret.is_some() {
-        return Err(usage("`--credentials-secret` needs `--endpoint`, or a rotation")
-            .hint(Hint::flag("--action", "rotate"))
-            .into());
+        return Err(
+            usage("`--credentials-secret` needs `--endpoint`, or a rotation")
+                .hint(Hint::flag("--action", "rotate"))
+                .into(),
+        );
     }
     let name = state.target.as_deref().context("no target was found out")?;
     let definition = find_configured(name)
@@ -49,15 +60,18 @@ pub(super) fn resolve_target(
         None => Target::Listed(name.to_owned()),
     };
     match (&target, resolved.action) {
-        (Target::Filesystem(_), Action::Move) => {
-            Err(usage(format!("target `{name}` is for volumes, but a move needs S3"))
-                .hint(Hint::flag("--to", placeholder("S3TARGET")))
-                .into())
-        }
+        (Target::Filesystem(_), Action::Move) => Err(usage(format!(
+            "target `{name}` is for volumes, but a move needs S3"
+        ))
+        .hint(Hint::flag("--to", placeholder("S3TARGET")))
+        .into()),
         (Target::S3(_), Action::Buffer) | (Target::Filesystem(_), Action::Failover) => {
-            Err(usage(format!("target `{name}` cannot be used for a {}", resolved.action.as_str()))
-                .hint(action_mismatch_hint(state, resolved, name))
-                .into())
+            Err(usage(format!(
+                "target `{name}` cannot be used for a {}",
+                resolved.action.as_str()
+            ))
+            .hint(action_mismatch_hint(state, resolved, name))
+            .into())
         }
         _ => Ok(Some(target)),
     }
@@ -65,22 +79,38 @@ pub(super) fn resolve_target(
 
 /// Suggests a new incident if the unsuitable action comes from the open one, and otherwise dropping `--action`.
 fn action_mismatch_hint(state: &BaseState, resolved: &ResolvedIncident, target: &str) -> Hint {
-    let is_current =
-        |incident: &&Incident| incident.id == resolved.id.as_str() && state.request.incident.action.is_none();
-    let merged = state.incidents_in_base().find(is_current).map(|incident| &incident.to.storages);
-    let storages = merged.or_else(|| resolved.known.iter().find(is_current).map(|incident| &incident.from.storages));
+    let is_current = |incident: &&Incident| {
+        incident.id == resolved.id.as_str() && state.request.incident.action.is_none()
+    };
+    let merged = state
+        .incidents_in_base()
+        .find(is_current)
+        .map(|incident| &incident.to.storages);
+    let storages = merged.or_else(|| {
+        resolved
+            .known
+            .iter()
+            .find(is_current)
+            .map(|incident| &incident.from.storages)
+    });
     match storages.and_then(|storages| storages.first()) {
-        Some(storage) => {
-            SuggestedCommand::leeward(Subcommand::Plan).flag("--storage", storage).flag("--to", target).into()
-        }
+        Some(storage) => SuggestedCommand::leeward(Subcommand::Plan)
+            .flag("--storage", storage)
+            .flag("--to", target)
+            .into(),
         None => "leave out --action".into(),
     }
 }
 
 /// Gives an unnamed volume target the name that it has in the open incident.
 fn keep_buffer_name(state: &BaseState, resolved: &ResolvedIncident, mut inline: Target) -> Target {
-    let open = resolved.known.iter().find(|incident| incident.id == resolved.id.as_str());
-    if let (Target::Filesystem(buffer), None, Some(open)) = (&mut inline, &state.request.target.name, open) {
+    let open = resolved
+        .known
+        .iter()
+        .find(|incident| incident.id == resolved.id.as_str());
+    if let (Target::Filesystem(buffer), None, Some(open)) =
+        (&mut inline, &state.request.target.name, open)
+    {
         buffer.name.clone_from(&open.to.target);
     }
     inline
@@ -94,10 +124,16 @@ fn read_target_from_overlay(
     has_name_clash: bool,
     target: &str,
 ) -> Option<TargetEntry> {
-    let merged =
-        state.merged_overlay(&resolved.id, &cluster.id).filter(|merged| merged.incident.to.target == target)?;
-    let patch = state.files.read(merged.folder.join("backup-patch.yaml").ok()?.as_str()).ok()?;
-    let patch = yaml::parse_documents(std::str::from_utf8(&patch).ok()?).ok()?.pop()?;
+    let merged = state
+        .merged_overlay(&resolved.id, &cluster.id)
+        .filter(|merged| merged.incident.to.target == target)?;
+    let patch = state
+        .files
+        .read(merged.folder.join("backup-patch.yaml").ok()?.as_str())
+        .ok()?;
+    let patch = yaml::parse_documents(std::str::from_utf8(&patch).ok()?)
+        .ok()?
+        .pop()?;
     target_from_patch(&patch, &merged.incident, &cluster.id, has_name_clash)
         .filter(|_| !cluster.backup.storages.contains_key(target))
 }

@@ -72,16 +72,26 @@ impl RootEditor<'_> {
 
         let mut without_overlays = FileChanges::new();
         for merged in overlays.iter().filter_map(|overlay| overlay.merged) {
-            remove_overlay(merged, &self.root.kustomization, self.files, &mut without_overlays)?;
+            remove_overlay(
+                merged,
+                &self.root.kustomization,
+                self.files,
+                &mut without_overlays,
+            )?;
         }
         let inputs = self.build_patch_inputs(method, &without_overlays)?;
 
         let mut changes = FileChanges::new();
         for overlay in overlays {
-            let Ok(input) = self.find_patch_input(&inputs, &overlay.plan.cluster.id, &without_overlays)? else {
+            let Ok(input) =
+                self.find_patch_input(&inputs, &overlay.plan.cluster.id, &without_overlays)?
+            else {
                 return Ok(None);
             };
-            let candidate = Candidate { method, keeps_position: overlay.merged.is_some() };
+            let candidate = Candidate {
+                method,
+                keeps_position: overlay.merged.is_some(),
+            };
             let without_overlay = self.vacate_folder(overlay, &changes)?;
             match self.add_overlay(overlay, &input, candidate, &changes, without_overlay)? {
                 Some(with_overlay) => changes = with_overlay,
@@ -94,7 +104,9 @@ impl RootEditor<'_> {
             return Ok(None);
         }
 
-        let activated = overlays.iter().map(|overlay| self.record_activation(overlay.plan, Some(method), &built));
+        let activated = overlays
+            .iter()
+            .map(|overlay| self.record_activation(overlay.plan, Some(method), &built));
         Ok(Some((activated.collect(), changes)))
     }
 
@@ -106,14 +118,25 @@ impl RootEditor<'_> {
     ) -> anyhow::Result<ActivatedCluster> {
         let mut candidates = Vec::new();
         for &method in self.methods {
-            candidates.push(Candidate { method, keeps_position: true });
-            candidates.push(Candidate { method, keeps_position: false });
+            candidates.push(Candidate {
+                method,
+                keeps_position: true,
+            });
+            candidates.push(Candidate {
+                method,
+                keeps_position: false,
+            });
         }
 
         let mut fallback_reason: Option<String> = None;
         for (index, &candidate) in candidates.iter().enumerate() {
             let rejection = match self.try_candidate(overlays, candidate, changes)? {
-                AttemptOutcome::Accepted(activated) => return Ok(ActivatedCluster { fallback_reason, ..activated }),
+                AttemptOutcome::Accepted(activated) => {
+                    return Ok(ActivatedCluster {
+                        fallback_reason,
+                        ..activated
+                    });
+                }
                 AttemptOutcome::Rejected(rejection) if !candidate.keeps_position => rejection,
                 AttemptOutcome::Rejected(_) | AttemptOutcome::NotApplicable => continue,
             };
@@ -124,7 +147,9 @@ impl RootEditor<'_> {
                     return Err(explain_mismatch(self, overlays, &changes, &mismatch)?.into());
                 }
                 Rejection::Unrenderable(message) if is_last => {
-                    return Err(refused(message).hint(Hint::flag("--activation", "auto")).into());
+                    return Err(refused(message)
+                        .hint(Hint::flag("--activation", "auto"))
+                        .into());
                 }
                 Rejection::Mismatch(mismatch, _) => {
                     let Mismatch { object, path, .. } = *mismatch;
@@ -150,35 +175,50 @@ impl RootEditor<'_> {
         }
 
         let without_overlay = self.vacate_folder(overlay, changes)?;
-        let patch_input = match self.build_patch_input(candidate.method, &overlay.plan.cluster.id, &without_overlay)? {
+        let patch_input = match self.build_patch_input(
+            candidate.method,
+            &overlay.plan.cluster.id,
+            &without_overlay,
+        )? {
             Ok(cluster) => cluster,
             Err(message) => return Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(message))),
         };
 
-        let has_fallback = candidate.method == ActivationMethod::Component || candidate.keeps_position;
+        let has_fallback =
+            candidate.method == ActivationMethod::Component || candidate.keeps_position;
         let reject_or_fail = |error: anyhow::Error| {
             if has_fallback && kind_of(&error) == FailureKind::Refused {
-                Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(error.root_cause().to_string())))
+                Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(
+                    error.root_cause().to_string(),
+                )))
             } else {
                 Err(error)
             }
         };
 
-        let with_overlay = match self.add_overlay(overlay, &patch_input, candidate, changes, without_overlay) {
-            Ok(Some(changes)) => changes,
-            Ok(None) => return Ok(AttemptOutcome::NotApplicable),
-            Err(error) => return reject_or_fail(error),
-        };
+        let with_overlay =
+            match self.add_overlay(overlay, &patch_input, candidate, changes, without_overlay) {
+                Ok(Some(changes)) => changes,
+                Ok(None) => return Ok(AttemptOutcome::NotApplicable),
+                Err(error) => return reject_or_fail(error),
+            };
         let built = match self.build(&with_overlay, Extent::Whole) {
             Ok(built) => built,
             Err(error) => return reject_or_fail(error.context("failed to build the result")),
         };
         if let Err(mismatch) = self.prove_build(overlays, &built) {
-            return Ok(AttemptOutcome::Rejected(Rejection::Mismatch(mismatch, with_overlay)));
+            return Ok(AttemptOutcome::Rejected(Rejection::Mismatch(
+                mismatch,
+                with_overlay,
+            )));
         }
 
         *changes = with_overlay;
-        Ok(AttemptOutcome::Accepted(self.record_activation(overlay.plan, Some(candidate.method), &built)))
+        Ok(AttemptOutcome::Accepted(self.record_activation(
+            overlay.plan,
+            Some(candidate.method),
+            &built,
+        )))
     }
 
     /// Renders an overlay and its entry, and returns all resulting changes. `without_overlay` is `changes` with the
@@ -196,11 +236,26 @@ impl RootEditor<'_> {
         let cluster_name = plan.cluster.id.namespaced_name();
         let spec_changes = self.restore_variables(plan, &patch_input.backup.value)?;
         let render_with = |target| {
-            let site = OverlayPlacement { root: &plan.cluster.id.root, folder, cluster_name: &cluster_name, target };
-            render_overlay(&site, incident, &spec_changes, patch_input, candidate.method)
+            let site = OverlayPlacement {
+                root: &plan.cluster.id.root,
+                folder,
+                cluster_name: &cluster_name,
+                target,
+            };
+            render_overlay(
+                &site,
+                incident,
+                &spec_changes,
+                patch_input,
+                candidate.method,
+            )
         };
         let kustomization = &self.root.kustomization;
-        let prior_changes = if candidate.keeps_position { changes } else { &without_overlay };
+        let prior_changes = if candidate.keeps_position {
+            changes
+        } else {
+            &without_overlay
+        };
         let bytes = read_with_changes(self.files, kustomization, prior_changes)?;
 
         // A merged overlay whose target has the plain namespace is not changed for that reason alone.
@@ -231,7 +286,12 @@ impl RootEditor<'_> {
         }
 
         let mut changes = without_overlay;
-        changes.extend(overlay.files.into_iter().map(|(path, bytes)| (path, Some(bytes))));
+        changes.extend(
+            overlay
+                .files
+                .into_iter()
+                .map(|(path, bytes)| (path, Some(bytes))),
+        );
         changes.insert(kustomization.clone(), Some(edited));
         Ok(Some(changes))
     }
@@ -239,12 +299,18 @@ impl RootEditor<'_> {
     /// Returns whether the base has the files of an overlay, in any formatting.
     fn has_files(&self, overlay: &Overlay) -> bool {
         overlay.files.iter().all(|(path, rendered)| {
-            self.files.read(path.as_str()).is_ok_and(|existing| has_same_values(&existing, rendered))
+            self.files
+                .read(path.as_str())
+                .is_ok_and(|existing| has_same_values(&existing, rendered))
         })
     }
 
     /// Returns `changes` with the merged version of an overlay removed, so that its folder is free.
-    fn vacate_folder(&self, overlay: &PlannedOverlay, changes: &FileChanges) -> anyhow::Result<FileChanges> {
+    fn vacate_folder(
+        &self,
+        overlay: &PlannedOverlay,
+        changes: &FileChanges,
+    ) -> anyhow::Result<FileChanges> {
         let mut changes = changes.clone();
         if let Some(merged) = overlay.merged {
             remove_overlay(merged, &self.root.kustomization, self.files, &mut changes)?;
@@ -255,13 +321,19 @@ impl RootEditor<'_> {
     }
 
     /// Refuses to overwrite a file in the overlay's folder that leeward did not write.
-    fn refuse_occupied(&self, folder: &RepoPath, without_overlay: &FileChanges) -> anyhow::Result<()> {
+    fn refuse_occupied(
+        &self,
+        folder: &RepoPath,
+        without_overlay: &FileChanges,
+    ) -> anyhow::Result<()> {
         let files = with_changes(self.files, without_overlay);
         for name in OVERLAY_FILES {
             let path = folder.join(name)?;
             if files.entry(path.as_str())?.is_some() {
                 let message = format!("`{path}` already exists, and leeward did not write it");
-                return Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))).into());
+                return Err(refused(message)
+                    .hint(Hint::flag("--incident", placeholder("ID")))
+                    .into());
             }
         }
         Ok(())

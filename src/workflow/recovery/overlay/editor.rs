@@ -63,25 +63,57 @@ impl RootEditor<'_> {
         built: &BuildOutput,
     ) -> ActivatedCluster {
         let find_yaml_and_secrets = |built: &BuildOutput| {
-            let found = built.objects.iter().find(|built| built.object.id == plan.cluster.backup_source.object);
-            found.map(|built| (built.text.clone(), secret_values(&built.object.value))).unwrap_or_default()
+            let found = built
+                .objects
+                .iter()
+                .find(|built| built.object.id == plan.cluster.backup_source.object);
+            found
+                .map(|built| (built.text.clone(), secret_values(&built.object.value)))
+                .unwrap_or_default()
         };
         let (before, mut secrets) = find_yaml_and_secrets(&self.root.built.built);
         let (after, secrets_after) = find_yaml_and_secrets(built);
         secrets.extend(secrets_after);
-        ActivatedCluster { method, fallback_reason: None, before, after, secrets }
+        ActivatedCluster {
+            method,
+            fallback_reason: None,
+            before,
+            after,
+            secrets,
+        }
     }
 
     /// Checks that `built` differs from the base exactly as the plans of `overlays` require.
-    pub(crate) fn prove_build(&self, overlays: &[PlannedOverlay], built: &BuildOutput) -> Result<(), Box<Mismatch>> {
-        prove_plans(&overlays.iter().map(|overlay| overlay.plan).collect::<Vec<_>>(), &self.root.built.built, built)
+    pub(crate) fn prove_build(
+        &self,
+        overlays: &[PlannedOverlay],
+        built: &BuildOutput,
+    ) -> Result<(), Box<Mismatch>> {
+        prove_plans(
+            &overlays
+                .iter()
+                .map(|overlay| overlay.plan)
+                .collect::<Vec<_>>(),
+            &self.root.built.built,
+            built,
+        )
     }
 
     /// Builds the root with `changes`. A whole build also gets the controller's namespace and variables.
-    pub(crate) fn build(&self, changes: &FileChanges, extent: Extent) -> anyhow::Result<BuildOutput> {
+    pub(crate) fn build(
+        &self,
+        changes: &FileChanges,
+        extent: Extent,
+    ) -> anyhow::Result<BuildOutput> {
         let files = with_changes(self.files, changes);
         let root = &self.root.built.root;
-        let built = self.builder.build(&files, &root.path, root.restrictor, extent)?;
-        Ok(if extent == Extent::Whole { built.with_flux_changes(root) } else { built })
+        let built = self
+            .builder
+            .build(&files, &root.path, root.restrictor, extent)?;
+        Ok(if extent == Extent::Whole {
+            built.with_flux_changes(root)
+        } else {
+            built
+        })
     }
 }

@@ -36,14 +36,26 @@ struct IneffectiveOverlay {
 
 impl IneffectiveOverlays {
     /// Finds the overlays, and gives the clusters of `state` their intended backup specs, so that the plan repairs them.
-    pub(crate) fn restore(state: &mut BaseState, requested: &ResolvedIncident, selected: &BTreeSet<ClusterId>) -> Self {
+    pub(crate) fn restore(
+        state: &mut BaseState,
+        requested: &ResolvedIncident,
+        selected: &BTreeSet<ClusterId>,
+    ) -> Self {
         let overlays: BTreeMap<_, _> = selected
             .iter()
-            .filter_map(|id| Some((id.clone(), inspect_overlay(state, requested, state.cluster(id)?)?)))
+            .filter_map(|id| {
+                Some((
+                    id.clone(),
+                    inspect_overlay(state, requested, state.cluster(id)?)?,
+                ))
+            })
             .collect();
 
         for cluster in &mut state.clusters {
-            if let Some(intended) = overlays.get(&cluster.id).and_then(|overlay| overlay.intended.as_ref()) {
+            if let Some(intended) = overlays
+                .get(&cluster.id)
+                .and_then(|overlay| overlay.intended.as_ref())
+            {
                 cluster.backup.clone_from(intended);
             }
         }
@@ -53,7 +65,9 @@ impl IneffectiveOverlays {
     /// Adds the findings to the plan, and counts the repair as an effect of merging it.
     pub(crate) fn report(mut self, plan: &mut Plan) {
         for planned in &mut plan.clusters {
-            let Some(overlay) = self.0.remove(&planned.cluster.id) else { continue };
+            let Some(overlay) = self.0.remove(&planned.cluster.id) else {
+                continue;
+            };
             if overlay.intended.is_some() && overlay.actual == planned.cluster.backup {
                 planned.effect.clone_from(&planned.changes);
             }
@@ -65,10 +79,19 @@ impl IneffectiveOverlays {
 }
 
 /// Returns the merged incidents whose overlay an open branch repairs without changing their `incident.yaml`.
-pub(crate) fn find_proposed_repairs<'a>(state: &'a BaseState, branch: &str) -> anyhow::Result<Vec<&'a Incident>> {
-    let BaseState { repository, base, .. } = state;
-    let Some(tip) = state.branches.open_tips.get(branch) else { return Ok(Vec::new()) };
-    let Some(fork) = repository.merge_base(tip, &base.commit)? else { return Ok(Vec::new()) };
+pub(crate) fn find_proposed_repairs<'a>(
+    state: &'a BaseState,
+    branch: &str,
+) -> anyhow::Result<Vec<&'a Incident>> {
+    let BaseState {
+        repository, base, ..
+    } = state;
+    let Some(tip) = state.branches.open_tips.get(branch) else {
+        return Ok(Vec::new());
+    };
+    let Some(fork) = repository.merge_base(tip, &base.commit)? else {
+        return Ok(Vec::new());
+    };
 
     // After a squash merge, the base has the changes but not the commit.
     let proposed = BTreeSet::from_iter(repository.changed_paths(&fork, tip)?);
@@ -76,9 +99,16 @@ pub(crate) fn find_proposed_repairs<'a>(state: &'a BaseState, branch: &str) -> a
     let is_pending = |path: &str| proposed.contains(path) && unmerged.contains(path);
 
     let is_repaired = |FoundIncident { folder, incident }: &&FoundIncident| {
-        let changes_overlay = || OVERLAY_FILES.iter().any(|name| is_pending(&format!("{folder}/{name}")));
-        let changes_root =
-            || state.kustomization(&incident.cluster.id().root).is_ok_and(|file| is_pending(file.as_str()));
+        let changes_overlay = || {
+            OVERLAY_FILES
+                .iter()
+                .any(|name| is_pending(&format!("{folder}/{name}")))
+        };
+        let changes_root = || {
+            state
+                .kustomization(&incident.cluster.id().root)
+                .is_ok_and(|file| is_pending(file.as_str()))
+        };
         branch == branch_name(&incident.id, incident.stage)
             && !proposed.contains(&format!("{folder}/incident.yaml"))
             && state
@@ -86,32 +116,67 @@ pub(crate) fn find_proposed_repairs<'a>(state: &'a BaseState, branch: &str) -> a
                 .is_none_or(|cluster| find_missing_change(incident, &cluster.backup).is_some())
             && (changes_overlay() || changes_root())
     };
-    Ok(state.incidents.iter().filter(is_repaired).map(|overlay| &overlay.incident).collect())
+    Ok(state
+        .incidents
+        .iter()
+        .filter(is_repaired)
+        .map(|overlay| &overlay.incident)
+        .collect())
 }
 
-fn inspect_overlay(state: &BaseState, requested: &ResolvedIncident, cluster: &Cluster) -> Option<IneffectiveOverlay> {
+fn inspect_overlay(
+    state: &BaseState,
+    requested: &ResolvedIncident,
+    cluster: &Cluster,
+) -> Option<IneffectiveOverlay> {
     let overlay = state.merged_overlay(&requested.id, &cluster.id)?;
     let incident = &overlay.incident;
     let reason = find_missing_change(incident, &cluster.backup)?;
-    let history: Vec<Incident> = state.incidents_of(&cluster.id).iter().map(|other| other.incident.clone()).collect();
-    if history.iter().any(|later| later.opened_at > incident.opened_at && later.affects_target_of(incident)) {
+    let history: Vec<Incident> = state
+        .incidents_of(&cluster.id)
+        .iter()
+        .map(|other| other.incident.clone())
+        .collect();
+    if history
+        .iter()
+        .any(|later| later.opened_at > incident.opened_at && later.affects_target_of(incident))
+    {
         return None;
     }
 
-    let message = format!("the overlay of incident `{}` is not in effect: {reason}", incident.id);
+    let message = format!(
+        "the overlay of incident `{}` is not in effect: {reason}",
+        incident.id
+    );
     let actual = cluster.backup.clone();
     if requested.stage == Stage::Cleanup {
         let has_returned = find_returned_schedule(incident, &actual, &history).is_some();
-        let level = if has_returned { Level::Refuse } else { Level::Warn };
-        let finding = Finding::new(FINDING_ID, level, format!("{message}; a cleanup makes that permanent"));
-        return Some(IneffectiveOverlay { finding: finding.hint(repair_command(incident)), actual, intended: None });
+        let level = if has_returned {
+            Level::Refuse
+        } else {
+            Level::Warn
+        };
+        let finding = Finding::new(
+            FINDING_ID,
+            level,
+            format!("{message}; a cleanup makes that permanent"),
+        );
+        return Some(IneffectiveOverlay {
+            finding: finding.hint(repair_command(incident)),
+            actual,
+            intended: None,
+        });
     }
 
     let needs_effect = match requested.stage {
         // This stage starts from the manifests, but a target that was given by flags is only in the overlay.
         Stage::Protect => {
             incident.stage == Stage::Protect
-                && incident.to.storages.iter().any(|name| !actual.storages.contains_key(name))
+                && incident
+                    .to
+                    .storages
+                    .iter()
+                    .any(|name| !actual.storages.contains_key(name))
         }
         later => later == incident.stage || later == Stage::Failback,
     };
@@ -120,32 +185,72 @@ fn inspect_overlay(state: &BaseState, requested: &ResolvedIncident, cluster: &Cl
     }
 
     let intended = build_with_overlay(state, overlay, &cluster.id)?;
-    let finding = Finding::warn(FINDING_ID, format!("{message}; take a full backup after merging this repair"));
-    Some(IneffectiveOverlay { finding, actual, intended: Some(intended) })
+    let finding = Finding::warn(
+        FINDING_ID,
+        format!("{message}; take a full backup after merging this repair"),
+    );
+    Some(IneffectiveOverlay {
+        finding,
+        actual,
+        intended: Some(intended),
+    })
 }
 
 /// Builds a cluster with the patch of its overlay applied last. Returns `None` if that does not restore the effect.
-fn build_with_overlay(state: &BaseState, overlay: &FoundIncident, id: &ClusterId) -> Option<BackupSpec> {
+fn build_with_overlay(
+    state: &BaseState,
+    overlay: &FoundIncident,
+    id: &ClusterId,
+) -> Option<BackupSpec> {
     let built = state.root(&id.root).ok()?;
     let kustomization = state.kustomization(&id.root).ok()?;
-    let root = PlannedRoot { built, kustomization: kustomization.clone(), reader_count: 1, overlays: Vec::new() };
-    let editor = RootEditor { files: state.files, builder: state.builder, methods: &[], root: &root };
+    let root = PlannedRoot {
+        built,
+        kustomization: kustomization.clone(),
+        reader_count: 1,
+        overlays: Vec::new(),
+    };
+    let editor = RootEditor {
+        files: state.files,
+        builder: state.builder,
+        methods: &[],
+        root: &root,
+    };
 
     let mut changes = FileChanges::new();
     deactivate_overlay(overlay, &kustomization, state.files, &mut changes).ok()?;
-    let patch_input = editor.build_patch_input(ActivationMethod::Append, id, &changes).ok()?.ok()?;
+    let patch_input = editor
+        .build_patch_input(ActivationMethod::Append, id, &changes)
+        .ok()?
+        .ok()?;
 
     let file = overlay.folder.join("backup-patch.yaml").ok()?;
-    if let Some(patch) = rebase_patch(&state.files.read(file.as_str()).ok()?, &overlay.incident, &patch_input) {
+    if let Some(patch) = rebase_patch(
+        &state.files.read(file.as_str()).ok()?,
+        &overlay.incident,
+        &patch_input,
+    ) {
         changes.insert(file, Some(patch));
     }
 
     let [_, path] = overlay.activation_entries();
-    let item = KustomizationItem { path, target: Some(editor.choose_target(&patch_input)) };
-    let edited = yaml_edit::insert_item(&read_with_changes(state.files, &kustomization, &changes).ok()?, &item).ok()?;
+    let item = KustomizationItem {
+        path,
+        target: Some(editor.choose_target(&patch_input)),
+    };
+    let edited = yaml_edit::insert_item(
+        &read_with_changes(state.files, &kustomization, &changes).ok()?,
+        &item,
+    )
+    .ok()?;
     changes.insert(kustomization, Some(edited));
 
     let result = editor.build(&changes, Extent::Whole).ok()?;
-    let cluster = read_clusters(&built.root, &result).ok()?.into_iter().find(|cluster| cluster.id == *id)?;
-    find_missing_change(&overlay.incident, &cluster.backup).is_none().then_some(cluster.backup)
+    let cluster = read_clusters(&built.root, &result)
+        .ok()?
+        .into_iter()
+        .find(|cluster| cluster.id == *id)?;
+    find_missing_change(&overlay.incident, &cluster.backup)
+        .is_none()
+        .then_some(cluster.backup)
 }

@@ -33,7 +33,11 @@ pub(crate) fn prove_overlays(
     let mut changes = state.created.clone();
     changes.retain(|path, _| roots.contains_key(&path.parent()));
     if plan.stage == Stage::Failback {
-        let ids = plan.clusters.iter().map(|plan| plan.cluster.id.clone()).collect();
+        let ids = plan
+            .clusters
+            .iter()
+            .map(|plan| plan.cluster.id.clone())
+            .collect();
         state.remove_later_overlays(&plan.incident, &ids, &mut changes)?;
     }
     let mut ordered = Vec::new();
@@ -44,39 +48,78 @@ pub(crate) fn prove_overlays(
             let incident = &plan.incident;
             let folder = without_incident.folder(id, incident)?;
             let merged = state.merged_overlay(incident, id);
-            overlays.push(PlannedOverlay { plan: cluster, folder, merged });
+            overlays.push(PlannedOverlay {
+                plan: cluster,
+                folder,
+                merged,
+            });
         }
         let kustomization = state.kustomization(path)?;
         let reader_count = state.readers.find_readers([&kustomization]).len();
-        ordered.push(PlannedRoot { built: state.root(path)?, kustomization, reader_count, overlays });
+        ordered.push(PlannedRoot {
+            built: state.root(path)?,
+            kustomization,
+            reader_count,
+            overlays,
+        });
     }
     // An included root has more readers than the roots that include it. It goes first, because they build on its
     // result. The roots that nothing includes run in parallel at the end.
     ordered.sort_by_key(|root| Reverse(root.reader_count));
-    let (included, independent) = ordered.split_at(ordered.partition_point(|root| root.reader_count > 1));
+    let (included, independent) =
+        ordered.split_at(ordered.partition_point(|root| root.reader_count > 1));
     let methods = state.request.methods;
 
     let mut activated = Vec::new();
     for batch in included.chunks(1).chain([independent]) {
-        let results = map_in_parallel(state.repository, state.base, state.builder, batch, |tree, builder, batch| {
-            let files = &with_changes(tree, &changes);
-            batch.iter().map(|root| RootEditor { files, builder, methods, root }.activate()).collect()
-        });
+        let results = map_in_parallel(
+            state.repository,
+            state.base,
+            state.builder,
+            batch,
+            |tree, builder, batch| {
+                let files = &with_changes(tree, &changes);
+                batch
+                    .iter()
+                    .map(|root| {
+                        RootEditor {
+                            files,
+                            builder,
+                            methods,
+                            root,
+                        }
+                        .activate()
+                    })
+                    .collect()
+            },
+        );
         for result in results? {
             let (root_clusters, root_changes) = result?;
             activated.extend(root_clusters);
             changes.extend(root_changes);
         }
     }
-    let positions = ordered.iter().flat_map(|root| roots[&root.built.root.path].iter().map(|(position, _)| *position));
+    let positions = ordered.iter().flat_map(|root| {
+        roots[&root.built.root.path]
+            .iter()
+            .map(|(position, _)| *position)
+    });
     let clusters: BTreeMap<usize, ActivatedCluster> = positions.zip(activated).collect();
     let before = state.drop_unchanged(&mut changes)?;
     check_changed_paths(state, plan, &changes)?;
-    Ok(Proven { changes, clusters: clusters.into_values().collect(), before })
+    Ok(Proven {
+        changes,
+        clusters: clusters.into_values().collect(),
+        before,
+    })
 }
 
 /// Fails if a change is outside the overlay folders and the edited kustomizations. That would be a bug in leeward.
-fn check_changed_paths(state: &BaseState, plan: &Plan, changes: &FileChanges) -> anyhow::Result<()> {
+fn check_changed_paths(
+    state: &BaseState,
+    plan: &Plan,
+    changes: &FileChanges,
+) -> anyhow::Result<()> {
     let mut allowed: BTreeSet<RepoPath> = state.created.keys().cloned().collect();
     for cluster in &plan.clusters {
         let root = &cluster.cluster.id.root;
@@ -84,13 +127,21 @@ fn check_changed_paths(state: &BaseState, plan: &Plan, changes: &FileChanges) ->
         allowed.insert(root.join("recovery")?.join(plan.incident.as_str())?);
         // A failback also removes the overlays of later incidents.
         if plan.stage == Stage::Failback {
-            allowed.extend(state.incidents_of(&cluster.cluster.id).iter().map(|merged| merged.folder.clone()));
+            allowed.extend(
+                state
+                    .incidents_of(&cluster.cluster.id)
+                    .iter()
+                    .map(|merged| merged.folder.clone()),
+            );
         }
     }
-    let is_allowed =
-        |path: &&RepoPath| allowed.contains(path) || path.ancestors().any(|folder| allowed.contains(&folder));
+    let is_allowed = |path: &&RepoPath| {
+        allowed.contains(path) || path.ancestors().any(|folder| allowed.contains(&folder))
+    };
     match changes.keys().find(|path| !is_allowed(path)) {
-        Some(path) => Err(anyhow::anyhow!("internal error: `{path}` is outside of the overlay folders")),
+        Some(path) => Err(anyhow::anyhow!(
+            "internal error: `{path}` is outside of the overlay folders"
+        )),
         None => Ok(()),
     }
 }

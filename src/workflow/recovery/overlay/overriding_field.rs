@@ -55,19 +55,27 @@ pub(crate) fn explain_mismatch(
     );
     let file = &editor.root.kustomization;
     let bytes = read_with_changes(editor.files, file, changes)?;
-    Ok(match find_overriding_field(editor, overlays, changes, mismatch)? {
-        Some(field) => {
-            let line = find_line(&bytes, &field).map(|line| format!(":{line}")).unwrap_or_default();
-            refused(format!(
+    Ok(
+        match find_overriding_field(editor, overlays, changes, mismatch)? {
+            Some(field) => {
+                let line = find_line(&bytes, &field)
+                    .map(|line| format!(":{line}"))
+                    .unwrap_or_default();
+                refused(format!(
                 "{message}: `{field}` ({file}{line}) overrides the patch, because kustomize applies it later"
             ))
             .hint(format!("remove `{}` from `{field}` in {file}", mismatch.path))
-        }
-        None => {
-            refused(format!("{message}: a later build step of `{}` overrides the patch", editor.root.built.root.path))
-                .hint(SuggestedCommand::leeward(Subcommand::Build).operand(editor.root.built.root.path.as_str()))
-        }
-    })
+            }
+            None => refused(format!(
+                "{message}: a later build step of `{}` overrides the patch",
+                editor.root.built.root.path
+            ))
+            .hint(
+                SuggestedCommand::leeward(Subcommand::Build)
+                    .operand(editor.root.built.root.path.as_str()),
+            ),
+        },
+    )
 }
 
 /// Returns the field without which the change takes effect.
@@ -78,14 +86,23 @@ fn find_overriding_field(
     mismatch: &Mismatch,
 ) -> anyhow::Result<Option<String>> {
     let file = &editor.root.kustomization;
-    let kustomization = Kustomization::parse(file, &read_with_changes(editor.files, file, changes)?)?;
+    let kustomization =
+        Kustomization::parse(file, &read_with_changes(editor.files, file, changes)?)?;
     // If the overlay is one of the patches, a build without them proves nothing about the others.
-    let contains_overlay = |field: &str| field == "patches" && editor.methods != [ActivationMethod::Component];
-    for field in LATE_FIELDS.into_iter().filter(|field| !contains_overlay(field)) {
-        let Some(edited) = remove_field(&kustomization, field)? else { continue };
+    let contains_overlay =
+        |field: &str| field == "patches" && editor.methods != [ActivationMethod::Component];
+    for field in LATE_FIELDS
+        .into_iter()
+        .filter(|field| !contains_overlay(field))
+    {
+        let Some(edited) = remove_field(&kustomization, field)? else {
+            continue;
+        };
         let mut changes = changes.clone();
         changes.insert(file.clone(), Some(edited));
-        let Ok(built) = editor.build(&changes, Extent::Whole) else { continue };
+        let Ok(built) = editor.build(&changes, Extent::Whole) else {
+            continue;
+        };
         let is_fixed = match editor.prove_build(overlays, &built) {
             Ok(()) => true,
             Err(next) => is_next_mismatch(&next, mismatch),
@@ -109,14 +126,19 @@ fn remove_field(kustomization: &Kustomization, field: &str) -> anyhow::Result<Op
     let mut fields = kustomization.fields.clone();
     fields.retain(|name, _| !name.eq_ignore_ascii_case(field));
     let had_field = fields.len() < kustomization.fields.len();
-    Ok(if had_field { Some(serde_json::to_vec(&fields)?) } else { None })
+    Ok(if had_field {
+        Some(serde_json::to_vec(&fields)?)
+    } else {
+        None
+    })
 }
 
 /// Returns the line, from 1, on which a field of the kustomization starts.
 fn find_line(bytes: &[u8], field: &str) -> Option<usize> {
     let text = String::from_utf8_lossy(bytes);
     let starts_field = |line: &str| {
-        line.get(..field.len()).is_some_and(|start| start.eq_ignore_ascii_case(field))
+        line.get(..field.len())
+            .is_some_and(|start| start.eq_ignore_ascii_case(field))
             && line[field.len()..].starts_with(':')
     };
     text.lines().position(starts_field).map(|index| index + 1)

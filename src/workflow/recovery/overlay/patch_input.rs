@@ -25,19 +25,40 @@ impl RootEditor<'_> {
     /// Returns the target of a new patch. It requires the namespace only if that tells clusters of the root apart.
     pub(crate) fn choose_target(&self, patch_input: &Cluster) -> PatchTarget {
         let object = &patch_input.backup_source.object;
-        let ids = self.root.built.built.objects.iter().map(|built| &built.object.id);
+        let ids = self
+            .root
+            .built
+            .built
+            .objects
+            .iter()
+            .map(|built| &built.object.id);
 
         // kustomize also matches the name that an object had before it got a prefix, a suffix or the value of a variable.
         let may_match = |name: &str| name.contains(&object.name) || object.name.contains('$');
-        let namespaces: BTreeSet<_> =
-            ids.filter(|id| id.kind == object.kind && may_match(&id.name)).map(|id| &id.namespace).collect();
-        if namespaces.len() > 1 { patch_target(object) } else { lenient_patch_target(object) }
+        let namespaces: BTreeSet<_> = ids
+            .filter(|id| id.kind == object.kind && may_match(&id.name))
+            .map(|id| &id.namespace)
+            .collect();
+        if namespaces.len() > 1 {
+            patch_target(object)
+        } else {
+            lenient_patch_target(object)
+        }
     }
 
     /// Returns the changes of a plan with the Flux variables of `spec`, the backup spec that they will be applied to.
-    pub(crate) fn restore_variables(&self, plan: &ClusterPlan, spec: &Value) -> anyhow::Result<Vec<BackupChange>> {
+    pub(crate) fn restore_variables(
+        &self,
+        plan: &ClusterPlan,
+        spec: &Value,
+    ) -> anyhow::Result<Vec<BackupChange>> {
         let incident = plan.incident.as_ref().context("the plan was refused")?;
-        let substitution = self.root.built.root.owners().find_map(|owner| owner.substitutes.as_ref());
+        let substitution = self
+            .root
+            .built
+            .root
+            .owners()
+            .find_map(|owner| owner.substitutes.as_ref());
         Ok(Variables { spec, substitution }.restore(&plan.changes, incident))
     }
 
@@ -62,8 +83,12 @@ impl RootEditor<'_> {
             ActivationMethod::Append => Extent::Patched,
         };
         let partial_build = self.build(changes, extent)?;
-        let objects = partial_build.objects.iter().filter(|built| built.object.is_cluster());
-        let objects = objects.map(|built| read_unsubstituted(&self.root.built.root.path, &built.object));
+        let objects = partial_build
+            .objects
+            .iter()
+            .filter(|built| built.object.is_cluster());
+        let objects =
+            objects.map(|built| read_unsubstituted(&self.root.built.root.path, &built.object));
         Ok(objects.collect::<Result<_, _>>()?)
     }
 
@@ -78,23 +103,42 @@ impl RootEditor<'_> {
             return Ok(Ok(only.clone()));
         }
         let file = &self.root.kustomization;
-        let kustomization = Kustomization::parse(file, &read_with_changes(self.files, file, changes)?)?;
-        let read_field =
-            |field: &str| kustomization.field(field).and_then(Value::as_str).unwrap_or_default().to_owned();
+        let kustomization =
+            Kustomization::parse(file, &read_with_changes(self.files, file, changes)?)?;
+        let read_field = |field: &str| {
+            kustomization
+                .field(field)
+                .and_then(Value::as_str)
+                .unwrap_or_default()
+                .to_owned()
+        };
         let prefix = read_field("namePrefix");
         let suffix = read_field("nameSuffix");
         let namespace = read_field("namespace");
 
-        let substitution = self.root.built.root.owners().find_map(|owner| owner.substitutes.as_ref());
+        let substitution = self
+            .root
+            .built
+            .root
+            .owners()
+            .find_map(|owner| owner.substitutes.as_ref());
         let substitute = |value: &str| {
-            substitution.map_or_else(|| value.to_owned(), |substitution| substitution.apply_to_str(value))
+            substitution.map_or_else(
+                || value.to_owned(),
+                |substitution| substitution.apply_to_str(value),
+            )
         };
         let mut owners = self.root.built.root.owners();
         let has_target_namespace =
             owners.any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
         let keeps_namespace = namespace.is_empty() && !has_target_namespace;
         let becomes_cluster = |cluster: &&Cluster| {
-            let own_namespace = cluster.id.namespace.as_deref().filter(|_| keeps_namespace).map(substitute);
+            let own_namespace = cluster
+                .id
+                .namespace
+                .as_deref()
+                .filter(|_| keeps_namespace)
+                .map(substitute);
             substitute(&format!("{prefix}{}{suffix}", cluster.id.name)) == id.name
                 && (own_namespace.is_none() || own_namespace == id.namespace)
         };
@@ -112,8 +156,11 @@ impl RootEditor<'_> {
 /// Reads a cluster whose Flux variables are not substituted yet, so that `pitr.enabled` may still be a string.
 fn read_unsubstituted(root: &RepoPath, object: &Object) -> Result<Cluster, Failure> {
     let mut object = object.clone();
-    let variable =
-        object.value.pointer_mut("/spec/backup/pitr/enabled").filter(|value| value.is_string()).map(Value::take);
+    let variable = object
+        .value
+        .pointer_mut("/spec/backup/pitr/enabled")
+        .filter(|value| value.is_string())
+        .map(Value::take);
 
     let mut cluster = Cluster::from_partial_object(root, &object, None)?;
     if let Some(variable) = variable {

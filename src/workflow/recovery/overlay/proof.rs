@@ -16,23 +16,36 @@ pub(crate) fn prove_plans(
     base: &BuildOutput,
     built: &BuildOutput,
 ) -> Result<(), Box<Mismatch>> {
-    let declared: BTreeSet<String> = plans.iter().flat_map(|plan| declared_secrets(plan)).collect();
+    let declared: BTreeSet<String> = plans
+        .iter()
+        .flat_map(|plan| declared_secrets(plan))
+        .collect();
     let before: Vec<&Object> = base.objects.iter().map(|built| &built.object).collect();
     let after: Vec<&Object> = built.objects.iter().map(|built| &built.object).collect();
 
-    prove(&ProofInput { plans, before: &before, after: &after, declared: &declared })
+    prove(&ProofInput {
+        plans,
+        before: &before,
+        after: &after,
+        declared: &declared,
+    })
 }
 
 /// Returns the Secrets that the plan's storages refer to. The user named them, so the build need not contain them.
 fn declared_secrets(plan: &ClusterPlan) -> Vec<String> {
-    let Some(incident) = &plan.incident else { return Vec::new() };
+    let Some(incident) = &plan.incident else {
+        return Vec::new();
+    };
 
     let mut secrets = Vec::new();
     for (name, storage) in &plan.desired.storages {
         let is_target = incident.to.storages.contains(name) || incident.to.binlogs == *name;
         // A failback keeps every storage of the base.
         if is_target || incident.stage == Stage::Failback {
-            let ca_secret = storage.value.pointer("/s3/caBundle/name").and_then(Value::as_str);
+            let ca_secret = storage
+                .value
+                .pointer("/s3/caBundle/name")
+                .and_then(Value::as_str);
             secrets.extend(storage.credentials_secret().map(str::to_owned));
             secrets.extend(ca_secret.map(str::to_owned));
         }

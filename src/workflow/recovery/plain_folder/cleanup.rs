@@ -40,10 +40,13 @@ pub(crate) fn remove_created_kustomizations(
         let folder = file.parent();
         match check_removable(state, plan, &cleaned, &file) {
             Ok(()) => {
-                let message =
-                    format!("`{file}`, which leeward created, is removed: `{folder}` is a plain folder again");
+                let message = format!(
+                    "`{file}`, which leeward created, is removed: `{folder}` is a plain folder again"
+                );
                 findings.push(Finding::note("kustomization-removed", message));
-                proven.before.insert(file.clone(), state.files.read(file.as_str())?.to_vec());
+                proven
+                    .before
+                    .insert(file.clone(), state.files.read(file.as_str())?.to_vec());
                 proven.changes.insert(file, None);
             }
             Err(reason) if is_refusal(&reason) => {
@@ -51,7 +54,10 @@ pub(crate) fn remove_created_kustomizations(
                     "`{file}`, which leeward created, stays: {reason:#}; \
                      a new manifest in `{folder}` is deployed only if `resources` lists it"
                 );
-                findings.push(Finding::warn("kustomization-stays", redact::url_credentials(&message)));
+                findings.push(Finding::warn(
+                    "kustomization-stays",
+                    redact::url_credentials(&message),
+                ));
             }
             Err(error) => return Err(error),
         }
@@ -67,8 +73,9 @@ fn find_created(state: &BaseState, plan: &Plan) -> anyhow::Result<Vec<RepoPath>>
 
         // A formatter may have dropped leeward's comment during the incident.
         if created.is_none()
-            && let Some(overlay) =
-                plans.iter().find_map(|(_, planned)| state.merged_overlay(&plan.incident, &planned.cluster.id))
+            && let Some(overlay) = plans
+                .iter()
+                .find_map(|(_, planned)| state.merged_overlay(&plan.incident, &planned.cluster.id))
         {
             created = read_when_added(state, plan, folder, &overlay.folder.join("incident.yaml")?)?;
         }
@@ -87,43 +94,78 @@ fn read_when_added(
     folder: &RepoPath,
     file: &RepoPath,
 ) -> anyhow::Result<Option<CreatedKustomization>> {
-    let landing =
-        state.repository.change_status(&state.base.commit, file.as_str(), plan.incident.as_str(), &|_| true)?;
-    let ChangeStatus::Merged { commit, merge } = landing else { return Ok(None) };
-    let Some(commit) = merge.or(commit) else { return Ok(None) };
+    let landing = state.repository.change_status(
+        &state.base.commit,
+        file.as_str(),
+        plan.incident.as_str(),
+        &|_| true,
+    )?;
+    let ChangeStatus::Merged { commit, merge } = landing else {
+        return Ok(None);
+    };
+    let Some(commit) = merge.or(commit) else {
+        return Ok(None);
+    };
 
     CreatedKustomization::read(&state.repository.tree(&commit)?, folder)
 }
 
 /// Refuses unless the folder of `file` deploys the same objects without that kustomization.
-fn check_removable(state: &BaseState, plan: &Plan, cleaned: &IndexedTree<'_>, file: &RepoPath) -> anyhow::Result<()> {
+fn check_removable(
+    state: &BaseState,
+    plan: &Plan,
+    cleaned: &IndexedTree<'_>,
+    file: &RepoPath,
+) -> anyhow::Result<()> {
     let files = cleaned.files();
     let folder = file.parent();
     let restrictor = state.root(&folder)?.root.restrictor;
-    let root = Root { restrictor, ..cleaned.list_plain_root(&folder)? };
+    let root = Root {
+        restrictor,
+        ..cleaned.list_plain_root(&folder)?
+    };
 
-    if let Some(reader) = state.readers.find_readers([file]).into_iter().find(|reader| *reader != folder) {
+    if let Some(reader) = state
+        .readers
+        .find_readers([file])
+        .into_iter()
+        .find(|reader| *reader != folder)
+    {
         return Err(refused(format!("the kustomization in `{reader}` includes it")).into());
     }
     if let Some(owner) = root.find_owner_requiring_kustomization() {
-        return Err(refused(format!("`{}` has `kustomize` settings, which require it", owner.object)).into());
+        return Err(refused(format!(
+            "`{}` has `kustomize` settings, which require it",
+            owner.object
+        ))
+        .into());
     }
 
     // These fields may activate the overlay of another incident or cluster.
     let settings = list_settings(&Kustomization::parse(file, &files.read(file.as_str())?)?);
     let has_settings = || refused(format!("it has `{}`", settings.join("`, `")));
-    if settings.iter().any(|field| field == "components" || field == "patches") {
+    if settings
+        .iter()
+        .any(|field| field == "components" || field == "patches")
+    {
         return Err(has_settings().into());
     }
 
     if let Some(reason) = &root.manifests_ambiguity {
-        return Err(refused(format!("leeward cannot tell what is applied without it, because {reason}")).into());
+        return Err(refused(format!(
+            "leeward cannot tell what is applied without it, because {reason}"
+        ))
+        .into());
     }
     check_json_manifests(state, plan, &root, file)?;
 
     let objects = PlainObjects::read(files, &root, state.builder)?;
-    let built = state.builder.build(files, &folder, restrictor, Extent::Whole)?;
-    if !settings.is_empty() && built != build_manifests(files, &root, &root.manifests, state.builder)? {
+    let built = state
+        .builder
+        .build(files, &folder, restrictor, Extent::Whole)?;
+    if !settings.is_empty()
+        && built != build_manifests(files, &root, &root.manifests, state.builder)?
+    {
         return Err(has_settings().into());
     }
     match objects.compare(&built) {
@@ -138,22 +180,34 @@ fn list_settings(kustomization: &Kustomization) -> Vec<String> {
     kustomization
         .fields
         .iter()
-        .filter(|(name, value)| !matches!(name.as_str(), "apiVersion" | "kind" | "resources") && !is_empty(value))
+        .filter(|(name, value)| {
+            !matches!(name.as_str(), "apiVersion" | "kind" | "resources") && !is_empty(value)
+        })
         .map(|(name, _)| name.clone())
         .collect()
 }
 
 /// Refuses a JSON manifest that was listed later, if the controller is unknown: Flux would prune its objects.
-fn check_json_manifests(state: &BaseState, plan: &Plan, root: &Root, file: &RepoPath) -> anyhow::Result<()> {
+fn check_json_manifests(
+    state: &BaseState,
+    plan: &Plan,
+    root: &Root,
+    file: &RepoPath,
+) -> anyhow::Result<()> {
     if root.owner.is_some() || root.find_json_manifests().next().is_none() {
         return Ok(());
     }
 
-    let original = read_when_added(state, plan, &root.path, file)?.map_or_else(BTreeSet::new, |first| first.includes);
-    match root.find_json_manifests().find(|json| !original.contains(json)) {
-        Some(json) => {
-            Err(refused(format!("the controller is unknown, and Flux would skip `{json}` without it")).into())
-        }
+    let original = read_when_added(state, plan, &root.path, file)?
+        .map_or_else(BTreeSet::new, |first| first.includes);
+    match root
+        .find_json_manifests()
+        .find(|json| !original.contains(json))
+    {
+        Some(json) => Err(refused(format!(
+            "the controller is unknown, and Flux would skip `{json}` without it"
+        ))
+        .into()),
         None => Ok(()),
     }
 }

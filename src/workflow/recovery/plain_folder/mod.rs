@@ -31,7 +31,12 @@ pub fn build_manifests(
     }
 
     let changes = render_kustomization(root, manifests)?;
-    builder.build(&with_changes(files, &changes), &root.path, Restrictor::None, Extent::Whole)
+    builder.build(
+        &with_changes(files, &changes),
+        &root.path,
+        Restrictor::None,
+        Extent::Whole,
+    )
 }
 
 /// Builds roots from the files of a proposal's branch, where a cleanup may have removed their kustomizations.
@@ -42,12 +47,22 @@ pub(crate) fn build_branch_roots<'a>(
     builder: &Builder,
 ) -> anyhow::Result<Vec<BuildOutput>> {
     let is_plain = |root: &Root| matches!(find_in_folder(files, &root.path), Ok(None));
-    let paths = roots.clone().any(is_plain).then(|| list_paths(files, &RepoPath::default())).transpose()?;
-    let discovered = paths.as_ref().map(|paths| IndexedTree::read(files, paths, remotes)).transpose()?;
+    let paths = roots
+        .clone()
+        .any(is_plain)
+        .then(|| list_paths(files, &RepoPath::default()))
+        .transpose()?;
+    let discovered = paths
+        .as_ref()
+        .map(|paths| IndexedTree::read(files, paths, remotes))
+        .transpose()?;
 
     let build_root = |root: &Root| match &discovered {
         Some(discovered) if is_plain(root) => {
-            let plain = Root { restrictor: root.restrictor, ..discovered.list_plain_root(&root.path)? };
+            let plain = Root {
+                restrictor: root.restrictor,
+                ..discovered.list_plain_root(&root.path)?
+            };
             Ok(convert_root(files, &plain, builder)?.built)
         }
         _ => builder.build(files, &root.path, root.restrictor, Extent::Whole),
@@ -56,13 +71,20 @@ pub(crate) fn build_branch_roots<'a>(
 }
 
 /// Returns every file, link and submodule below a folder, sorted by path.
-pub(crate) fn list_paths(files: &dyn Files, top: &RepoPath) -> anyhow::Result<Vec<(String, Entry)>> {
+pub(crate) fn list_paths(
+    files: &dyn Files,
+    top: &RepoPath,
+) -> anyhow::Result<Vec<(String, Entry)>> {
     let mut paths = Vec::new();
     let mut folders = vec![top.as_str().to_owned()];
 
     while let Some(folder) = folders.pop() {
         for (name, entry) in files.list(&folder)? {
-            let path = if folder.is_empty() { name } else { format!("{folder}/{name}") };
+            let path = if folder.is_empty() {
+                name
+            } else {
+                format!("{folder}/{name}")
+            };
             match entry {
                 Entry::Folder => folders.push(path),
                 entry => paths.push((path, entry)),
@@ -76,7 +98,10 @@ pub(crate) fn list_paths(files: &dyn Files, top: &RepoPath) -> anyhow::Result<Ve
 
 fn render_kustomization(root: &Root, manifests: &[RepoPath]) -> anyhow::Result<FileChanges> {
     let bytes = render_new_kustomization(&root.to_resource_entries(manifests))?;
-    Ok(FileChanges::from([(root.path.join(NAMES[0])?, Some(bytes))]))
+    Ok(FileChanges::from([(
+        root.path.join(NAMES[0])?,
+        Some(bytes),
+    )]))
 }
 
 /// A new kustomization that builds exactly the objects in the manifests of a plain root.
@@ -89,7 +114,11 @@ pub(crate) struct Conversion {
 ///
 /// # Errors
 /// Refuses an ambiguous folder, and one in which a kustomization would add, drop or change an object.
-pub(crate) fn convert_root(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Conversion> {
+pub(crate) fn convert_root(
+    files: &dyn Files,
+    root: &Root,
+    builder: &Builder,
+) -> anyhow::Result<Conversion> {
     if let Some(refusal) = root.conversion_refusal() {
         return Err(refusal.into());
     }
@@ -97,7 +126,12 @@ pub(crate) fn convert_root(files: &dyn Files, root: &Root, builder: &Builder) ->
 
     let before = PlainObjects::read(files, root, builder)?;
     let changes = render_kustomization(root, &root.manifests)?;
-    let built = builder.build(&with_changes(files, &changes), &root.path, root.restrictor, Extent::Whole)?;
+    let built = builder.build(
+        &with_changes(files, &changes),
+        &root.path,
+        root.restrictor,
+        Extent::Whole,
+    )?;
 
     match before.compare(&built) {
         Some(difference) => Err(difference.to_refusal(&root.path).into()),
@@ -108,7 +142,11 @@ pub(crate) fn convert_root(files: &dyn Files, root: &Root, builder: &Builder) ->
 /// Refuses a plain root with an open incident in a subfolder. Once a kustomization includes that subfolder, it is no longer
 /// a root, and the incident could not reach its next stage.
 pub(crate) fn check_nested_incidents(files: &dyn Files, root: &Root) -> anyhow::Result<()> {
-    let is_folder = |path: &RepoPath| files.entry(path.as_str()).map(|entry| entry == Some(Entry::Folder));
+    let is_folder = |path: &RepoPath| {
+        files
+            .entry(path.as_str())
+            .map(|entry| entry == Some(Entry::Folder))
+    };
 
     for subfolder in &root.manifests {
         let overlays = subfolder.join("recovery")?;
@@ -117,8 +155,9 @@ pub(crate) fn check_nested_incidents(files: &dyn Files, root: &Root) -> anyhow::
             && !find_incident_files(files, &list_paths(files, &overlays)?)?.is_empty()
         {
             let folder = &root.path;
-            let message =
-                format!("a kustomization in `{folder}` would block the incident that is open in `{subfolder}`");
+            let message = format!(
+                "a kustomization in `{folder}` would block the incident that is open in `{subfolder}`"
+            );
             let hint = format!(
                 "move the cluster's manifest into a new subfolder of `{folder}` with a kustomization.yaml that lists it"
             );
@@ -139,9 +178,13 @@ fn check_links(files: &dyn Files, root: &Root) -> anyhow::Result<()> {
             && let Some(target) = resolve(files, path)?
             && !target.real.is_in(&root.path)
         {
-            let message =
-                format!("`{path}` links to a file outside `{}`, which a kustomization cannot read", root.path);
-            return Err(refused(message).hint(format!("replace `{path}` with a copy of `{}`", target.real)).into());
+            let message = format!(
+                "`{path}` links to a file outside `{}`, which a kustomization cannot read",
+                root.path
+            );
+            return Err(refused(message)
+                .hint(format!("replace `{path}` with a copy of `{}`", target.real))
+                .into());
         }
     }
     Ok(())
@@ -154,9 +197,14 @@ pub(crate) fn is_refusal(error: &anyhow::Error) -> bool {
 
 /// Tells the approver how the new kustomizations among `changes` affect the way in which their folders are deployed.
 pub(crate) fn describe_conversions(state: &BaseState, changes: &FileChanges) -> Vec<Finding> {
-    let created = state.created.keys().filter(|file| changes.contains_key(file));
+    let created = state
+        .created
+        .keys()
+        .filter(|file| changes.contains_key(file));
     let roots = created.filter_map(|file| state.roots.get(&file.parent()));
-    roots.flat_map(|built| describe_conversion(&built.root)).collect()
+    roots
+        .flat_map(|built| describe_conversion(&built.root))
+        .collect()
 }
 
 fn describe_conversion(root: &Root) -> Vec<Finding> {
@@ -169,7 +217,9 @@ fn describe_conversion(root: &Root) -> Vec<Finding> {
 
     if root.owner.is_none() {
         let json = root.find_json_manifests().next();
-        let json = json.map(|file| format!("; JSON manifests such as `{file}` are listed, which Flux skips today"));
+        let json = json.map(|file| {
+            format!("; JSON manifests such as `{file}` are listed, which Flux skips today")
+        });
         let message = format!(
             "nothing in this repository deploys `{folder}`: check that all its manifests are meant to be applied, \
              by a tool that builds kustomizations (not `kubectl apply -f`, nor Argo CD with `source.directory`){}",

@@ -38,7 +38,10 @@ pub(crate) struct ClusterSelection {
 
 pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelection> {
     if state.clusters.is_empty() {
-        let message = format!("no `PerconaXtraDBCluster` in any root of the base{}", unreadable_suffix(state));
+        let message = format!(
+            "no `PerconaXtraDBCluster` in any root of the base{}",
+            unreadable_suffix(state)
+        );
         return Err(refuse_unmanaged(state, |_| true)
             .unwrap_or_else(|| refused(message).hint(Hint::flag("--base", placeholder("REV"))))
             .into());
@@ -54,11 +57,22 @@ pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelect
     if clusters.is_empty() {
         return Err(all_excluded_error().into());
     }
-    let (outage, question) = match options.storage.as_ref().map(|name| resolve_storage_name(state, name)) {
+    let (outage, question) = match options
+        .storage
+        .as_ref()
+        .map(|name| resolve_storage_name(state, name))
+    {
         // The planner reports any named cluster that lacks this storage.
-        Some(storage) if are_named => (Outage { storage, endpoint: None }, None),
+        Some(storage) if are_named => (
+            Outage {
+                storage,
+                endpoint: None,
+            },
+            None,
+        ),
         Some(storage) => {
-            let outage = Outage::from_name(state, &storage).map_err(|failure| mention_unmanaged(state, failure))?;
+            let outage = Outage::from_name(state, &storage)
+                .map_err(|failure| mention_unmanaged(state, failure))?;
             (outage, None)
         }
         None => Outage::find(state, &clusters)?,
@@ -71,19 +85,28 @@ pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelect
             None if are_named => outage.storage.clone(),
             None => continue,
         };
-        affected.push(SelectedCluster { id: cluster.id.clone(), storage });
+        affected.push(SelectedCluster {
+            id: cluster.id.clone(),
+            storage,
+        });
     }
 
     if affected.is_empty() {
         let failure = if options.exclude.is_empty() {
-            mention_unmanaged(state, refused(format!("no cluster backs up to `{}`", outage.storage)))
+            mention_unmanaged(
+                state,
+                refused(format!("no cluster backs up to `{}`", outage.storage)),
+            )
         } else {
             all_excluded_error()
         };
         return Err(failure.into());
     }
 
-    Ok(ClusterSelection { question, ..skip_clusters_without_kustomization(state, affected, are_named)? })
+    Ok(ClusterSelection {
+        question,
+        ..skip_clusters_without_kustomization(state, affected, are_named)?
+    })
 }
 
 fn all_excluded_error() -> Failure {
@@ -96,8 +119,12 @@ fn skip_clusters_without_kustomization(
     clusters: Vec<SelectedCluster>,
     are_named: bool,
 ) -> anyhow::Result<ClusterSelection> {
-    let can_skip =
-        !are_named && clusters.iter().any(|cluster| state.missing_kustomization_error(&cluster.id.root).is_none());
+    let can_skip = !are_named
+        && clusters.iter().any(|cluster| {
+            state
+                .missing_kustomization_error(&cluster.id.root)
+                .is_none()
+        });
 
     let mut selection = ClusterSelection::default();
     for cluster in clusters {
@@ -105,12 +132,16 @@ fn skip_clusters_without_kustomization(
             None => selection.selected.push(cluster),
             Some(failure) if can_skip => {
                 let message = format!("`{}` is left out: {}", cluster.id, failure.message);
-                selection.findings.push(Finding { hint: failure.hint, ..Finding::warn("cluster-left-out", message) });
+                selection.findings.push(Finding {
+                    hint: failure.hint,
+                    ..Finding::warn("cluster-left-out", message)
+                });
                 selection.left_out.push(cluster.id);
             }
             Some(failure) => {
-                return Err(mention_unmanaged(state, failure))
-                    .with_context(|| format!("failed to read the clusters of {}", state.base.name));
+                return Err(mention_unmanaged(state, failure)).with_context(|| {
+                    format!("failed to read the clusters of {}", state.base.name)
+                });
             }
         }
     }
@@ -130,7 +161,8 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
         }
     }
     let incident = &state.request.incident;
-    let selects_by_incident = incident.id.is_some() || (incident.stage != Stage::Protect && options.storage.is_none());
+    let selects_by_incident =
+        incident.id.is_some() || (incident.stage != Stage::Protect && options.storage.is_none());
     let extends_incident = options.all && options.storage.is_some();
     if named.is_empty() && selects_by_incident && !extends_incident {
         let incident_clusters: BTreeSet<&ClusterId> = state
@@ -138,7 +170,11 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
             .into_iter()
             .filter_map(|incident| Some(&state.find_cluster(incident)?.id))
             .collect();
-        named = state.clusters.iter().filter(|cluster| incident_clusters.contains(&cluster.id)).collect();
+        named = state
+            .clusters
+            .iter()
+            .filter(|cluster| incident_clusters.contains(&cluster.id))
+            .collect();
     }
     if named.is_empty() && !options.all && state.clusters.len() == 1 {
         named = state.clusters.iter().collect();
@@ -149,7 +185,11 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
 /// Finds a cluster in the base. If it is missing, the error explains why it may not have been discovered.
 fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Failure> {
     let found = select_one_cluster(&state.clusters, Some(name));
-    if state.clusters.iter().any(|cluster| cluster.id.matches_selector(name)) {
+    if state
+        .clusters
+        .iter()
+        .any(|cluster| cluster.id.matches_selector(name))
+    {
         return found;
     }
     if let Some(refusal) = refuse_unmanaged(state, |cluster| cluster.matches_selector(name)) {
@@ -157,11 +197,21 @@ fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Fai
     }
     if let Some(broken) = state.find_broken_root(name) {
         let failure = broken.failure();
-        let message = format!("cluster `{}` cannot be read: {}", name.escape_debug(), failure.message);
+        let message = format!(
+            "cluster `{}` cannot be read: {}",
+            name.escape_debug(),
+            failure.message
+        );
         return Err(Failure { message, ..failure });
     }
     found.map_err(|failure| {
-        mention_unmanaged(state, Failure { message: failure.message + &unreadable_suffix(state), ..failure })
+        mention_unmanaged(
+            state,
+            Failure {
+                message: failure.message + &unreadable_suffix(state),
+                ..failure
+            },
+        )
     })
 }
 
@@ -169,15 +219,19 @@ fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Fai
 ///
 /// # Errors
 /// Refuses unless exactly one cluster matches, and lists the candidates.
-pub fn select_one_cluster<'a>(clusters: &'a [Cluster], name: Option<&str>) -> Result<&'a Cluster, Failure> {
+pub fn select_one_cluster<'a>(
+    clusters: &'a [Cluster],
+    name: Option<&str>,
+) -> Result<&'a Cluster, Failure> {
     if clusters.is_empty() {
-        return Err(
-            refused("no `PerconaXtraDBCluster` in any root of the base").hint(Hint::flag("--base", placeholder("REV")))
-        );
+        return Err(refused("no `PerconaXtraDBCluster` in any root of the base")
+            .hint(Hint::flag("--base", placeholder("REV"))));
     }
 
-    let matching: Vec<&Cluster> =
-        clusters.iter().filter(|cluster| name.is_none_or(|name| cluster.id.matches_selector(name))).collect();
+    let matching: Vec<&Cluster> = clusters
+        .iter()
+        .filter(|cluster| name.is_none_or(|name| cluster.id.matches_selector(name)))
+        .collect();
     let problem = match (matching.as_slice(), name) {
         ([only], _) => return Ok(only),
         ([], Some(name)) => format!("no cluster `{}`", name.escape_debug()),
@@ -186,18 +240,33 @@ pub fn select_one_cluster<'a>(clusters: &'a [Cluster], name: Option<&str>) -> Re
     };
 
     let is_unknown = matching.is_empty();
-    let candidates = if is_unknown { clusters.iter().collect() } else { matching };
-    let ids: Vec<String> = candidates.iter().map(|cluster| cluster.id.to_string()).collect();
+    let candidates = if is_unknown {
+        clusters.iter().collect()
+    } else {
+        matching
+    };
+    let ids: Vec<String> = candidates
+        .iter()
+        .map(|cluster| cluster.id.to_string())
+        .collect();
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
     let suggested = match name {
         Some(name) if is_unknown => closest_cluster_name(name, &ids).unwrap_or(ids[0]),
         _ => ids[0],
     };
-    Err(refused(format!("{problem}: there are `{}`", ids.join("`, `"))).hint(Hint::flag("--cluster", suggested)))
+    Err(
+        refused(format!("{problem}: there are `{}`", ids.join("`, `")))
+            .hint(Hint::flag("--cluster", suggested)),
+    )
 }
 
 /// Lists the unreadable kustomizations, which may hide clusters, for the end of an error message.
 fn unreadable_suffix(state: &BaseState) -> String {
-    let unreadable = state.findings.iter().filter(|finding| finding.id == "kustomization-unreadable");
-    unreadable.flat_map(|finding| ["; ", &finding.message]).collect()
+    let unreadable = state
+        .findings
+        .iter()
+        .filter(|finding| finding.id == "kustomization-unreadable");
+    unreadable
+        .flat_map(|finding| ["; ", &finding.message])
+        .collect()
 }

@@ -32,17 +32,24 @@ fn redact_strings(value: &mut Value) {
 impl SavedDiagnosis {
     /// Returns the command that prints a diagnosis in the expected format.
     pub fn source_command() -> SuggestedCommand {
-        SuggestedCommand::leeward(Subcommand::Diagnose).flag("--log", placeholder("FILE")).flag("--format", "json")
+        SuggestedCommand::leeward(Subcommand::Diagnose)
+            .flag("--log", placeholder("FILE"))
+            .flag("--format", "json")
     }
 
     /// Parses the output of `diagnose --format json`.
     pub fn parse(text: &str) -> Result<Self, Failure> {
-        let refusal =
-            |error: serde_json::Error| refused(format!("it is not a diagnosis: {error}")).hint(Self::source_command());
+        let refusal = |error: serde_json::Error| {
+            refused(format!("it is not a diagnosis: {error}")).hint(Self::source_command())
+        };
         let mut value: Value = serde_json::from_str(text).map_err(refusal)?;
         if value["kind"] != "Diagnosis" || value["version"] != 1 {
-            let found = format!("`{}` of version `{}`", value["kind"], value["version"]).replace('"', "");
-            return Err(refused(format!("it is {found}, not `Diagnosis` of version `1`")).hint(Self::source_command()));
+            let found =
+                format!("`{}` of version `{}`", value["kind"], value["version"]).replace('"', "");
+            return Err(
+                refused(format!("it is {found}, not `Diagnosis` of version `1`"))
+                    .hint(Self::source_command()),
+            );
         }
         redact_strings(&mut value);
         Ok(Self(serde_json::from_value(value).map_err(refusal)?))
@@ -56,14 +63,21 @@ impl SavedDiagnosis {
     /// Finds the diagnosed storage in `clusters`, by name or else by endpoint.
     pub(crate) fn outage(&self, clusters: &[&Cluster]) -> Option<Outage> {
         let all_storages = || clusters.iter().flat_map(|cluster| &cluster.backup.storages);
-        let named =
-            self.0.subject.storages.iter().find_map(|name| all_storages().find(|(candidate, _)| *candidate == name));
+        let named = self
+            .0
+            .subject
+            .storages
+            .iter()
+            .find_map(|name| all_storages().find(|(candidate, _)| *candidate == name));
         let on_endpoint = || {
             let endpoint = self.0.leading.endpoint.as_ref()?;
             all_storages().find(|(_, storage)| is_host_of(endpoint, &storage.endpoint()))
         };
         let (name, storage) = named.or_else(on_endpoint)?;
-        Some(Outage { storage: name.clone(), endpoint: Some(storage.endpoint()) })
+        Some(Outage {
+            storage: name.clone(),
+            endpoint: Some(storage.endpoint()),
+        })
     }
 
     /// Returns the deadlines, such as the expiry of binlogs, as of the time of the diagnosis.
@@ -74,8 +88,16 @@ impl SavedDiagnosis {
     /// Returns one sentence with the cause, the confidence and the first line of evidence.
     pub(crate) fn summarize(&self) -> String {
         let leading = &self.0.leading;
-        let line = leading.evidence.first().map(|citation| format!(", {}: {}", citation.position(), citation.text));
-        format!("diagnosed {} ({}){}", self.cause(), leading.confidence.as_str(), line.unwrap_or_default())
+        let line = leading
+            .evidence
+            .first()
+            .map(|citation| format!(", {}: {}", citation.position(), citation.text));
+        format!(
+            "diagnosed {} ({}){}",
+            self.cause(),
+            leading.confidence.as_str(),
+            line.unwrap_or_default()
+        )
     }
 
     /// Returns a finding if the diagnosis does not recommend `action`.
@@ -92,7 +114,8 @@ impl SavedDiagnosis {
             return None;
         }
         if cause == Cause::CannotTell {
-            let message = "the diagnosis names no cause, so it neither supports nor contradicts this action";
+            let message =
+                "the diagnosis names no cause, so it neither supports nor contradicts this action";
             return Some(Finding::note("diagnosis-open", message).hint(Self::source_command()));
         }
         let message = format!(
@@ -105,9 +128,11 @@ impl SavedDiagnosis {
         let finding = Finding::warn("diagnosis-contradicts", message);
         Some(match remedy.action() {
             Some(Action::Rotate) => finding.hint(Hint::flag("--action", "rotate")),
-            Some(other) => {
-                finding.hint(Arguments::new().flag("--action", other.as_str()).flag("--to", placeholder("TARGET")))
-            }
+            Some(other) => finding.hint(
+                Arguments::new()
+                    .flag("--action", other.as_str())
+                    .flag("--to", placeholder("TARGET")),
+            ),
             None => finding,
         })
     }
@@ -133,32 +158,48 @@ pub(crate) fn check_diagnosis_subject(
         Finding::warn("diagnosis-foreign", message).hint(hint.clone())
     };
     let is_diagnosed = |selected_cluster: &&SelectedCluster| {
-        subject.clusters.is_empty() || subject.clusters.iter().any(|text| matches_name(&selected_cluster.id, text))
+        subject.clusters.is_empty()
+            || subject
+                .clusters
+                .iter()
+                .any(|text| matches_name(&selected_cluster.id, text))
     };
     let matching: Vec<&SelectedCluster> = selected.iter().filter(is_diagnosed).collect();
     if matching.is_empty() {
         let diagnosed = format!("cluster `{}`", subject.clusters.join("`, `"));
-        return Some(warn(&diagnosed, &format!("`{}`", state.display_name(&first.id))));
+        return Some(warn(
+            &diagnosed,
+            &format!("`{}`", state.display_name(&first.id)),
+        ));
     }
     let find_endpoint = |selected_cluster: &SelectedCluster, storage: &str| {
-        state.cluster(&selected_cluster.id).and_then(|cluster| storage_endpoint(cluster, storage))
+        state
+            .cluster(&selected_cluster.id)
+            .and_then(|cluster| storage_endpoint(cluster, storage))
     };
     if subject.storages.is_empty() {
         let host = diagnosis.0.leading.endpoint.as_ref()?;
         let endpoints: Vec<String> = matching
             .iter()
-            .filter_map(|selected_cluster| find_endpoint(selected_cluster, &selected_cluster.storage))
+            .filter_map(|selected_cluster| {
+                find_endpoint(selected_cluster, &selected_cluster.storage)
+            })
             .collect();
-        let is_other = !endpoints.is_empty() && !endpoints.iter().any(|endpoint| is_host_of(host, endpoint));
+        let is_other =
+            !endpoints.is_empty() && !endpoints.iter().any(|endpoint| is_host_of(host, endpoint));
         return is_other.then(|| warn(&format!("`{host}`"), &format!("`{}`", endpoints[0])));
     }
     let is_failed_storage = |selected_cluster: &SelectedCluster, storage: &String| {
         let endpoint = find_endpoint(selected_cluster, storage);
         *storage == selected_cluster.storage
-            || (endpoint.is_some() && endpoint == find_endpoint(selected_cluster, &selected_cluster.storage))
+            || (endpoint.is_some()
+                && endpoint == find_endpoint(selected_cluster, &selected_cluster.storage))
     };
     let has_diagnosed_storage = |selected_cluster: &&SelectedCluster| {
-        subject.storages.iter().any(|storage| is_failed_storage(selected_cluster, storage))
+        subject
+            .storages
+            .iter()
+            .any(|storage| is_failed_storage(selected_cluster, storage))
     };
     if matching.iter().any(has_diagnosed_storage) {
         return None;

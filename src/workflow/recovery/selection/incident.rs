@@ -50,16 +50,27 @@ pub(crate) fn resolve_incident(
     let action = resolve_action(state, selected)?;
     let endpoint = find_failed_endpoint(state, selected)?;
 
-    let storages: BTreeSet<&String> = selected.iter().map(|selected_cluster| &selected_cluster.storage).collect();
+    let storages: BTreeSet<&String> = selected
+        .iter()
+        .map(|selected_cluster| &selected_cluster.storage)
+        .collect();
     // A storage that fails again after a failback starts a new incident.
-    let is_over =
-        |incident: &Incident| incident.stage == Stage::Failback && state.request.incident.stage == Stage::Protect;
-    let is_candidate = |incident: &&Incident| is_same_failure(incident, &storages) && !is_over(incident);
+    let is_over = |incident: &Incident| {
+        incident.stage == Stage::Failback && state.request.incident.stage == Stage::Protect
+    };
+    let is_candidate =
+        |incident: &&Incident| is_same_failure(incident, &storages) && !is_over(incident);
     let open = match &state.request.incident.id {
         Some(id) => known.iter().find(|incident| incident.id == *id),
         None => find_open_incident(known.iter().filter(is_candidate), action, &endpoint),
     };
-    let requested_id = state.request.incident.id.as_deref().map(IncidentId::parse).transpose()?;
+    let requested_id = state
+        .request
+        .incident
+        .id
+        .as_deref()
+        .map(IncidentId::parse)
+        .transpose()?;
     let mut taken_ids = branches.used_ids.clone();
     taken_ids.extend(known.iter().map(|incident| incident.id.clone()));
     let id = match (requested_id, open) {
@@ -68,7 +79,11 @@ pub(crate) fn resolve_incident(
         (None, None) => generate_incident_id(&selected[0].storage, now, &taken_ids)?,
     };
     if let Some(open) = open.filter(|open| open.action != action) {
-        let message = format!("incident `{id}` is a {}, not a {}", open.action.as_str(), action.as_str());
+        let message = format!(
+            "incident `{id}` is a {}, not a {}",
+            open.action.as_str(),
+            action.as_str()
+        );
         return Err(refused(message).hint("leave out --incident").into());
     }
     refuse_dropping_clusters(state, &id, selected)?;
@@ -77,7 +92,9 @@ pub(crate) fn resolve_incident(
     findings.extend(branches.findings.iter().cloned());
     let diagnosis = state.request.diagnosis.as_ref();
     findings.extend(diagnosis.and_then(|diagnosis| diagnosis.check_action(action)));
-    findings.extend(diagnosis.and_then(|diagnosis| check_diagnosis_subject(diagnosis, state, selected)));
+    findings.extend(
+        diagnosis.and_then(|diagnosis| check_diagnosis_subject(diagnosis, state, selected)),
+    );
 
     let opened_at = match open {
         Some(open) => open.opened_at.clone(),
@@ -85,21 +102,31 @@ pub(crate) fn resolve_incident(
     };
     let cause = resolve_cause(state.request, open);
     let clock = diagnosis.map(SavedDiagnosis::clock).unwrap_or_default();
-    Ok(ResolvedIncident { id, action, stage: state.request.incident.stage, opened_at, cause, clock, findings, known })
+    Ok(ResolvedIncident {
+        id,
+        action,
+        stage: state.request.incident.stage,
+        opened_at,
+        cause,
+        clock,
+        findings,
+        known,
+    })
 }
 
 fn resolve_action(state: &BaseState, selected: &[SelectedCluster]) -> Result<Action, Failure> {
-    let action = known_action(state, selected).or_else(|| target_action(state, state.cluster(&selected[0].id)?));
+    let action = known_action(state, selected)
+        .or_else(|| target_action(state, state.cluster(&selected[0].id)?));
 
     match (action, state.request.incident.stage) {
         (Some(action), _) => Ok(action),
         // A cleanup can also remove an unused storage without an open incident.
         (None, Stage::Cleanup) => Ok(Action::Move),
         (None, Stage::Failback) => Err(no_merged_incident_error()),
-        (None, Stage::Protect | Stage::Resume) => {
-            Err(usage("no open incident has point-in-time recovery to turn on again")
-                .hint(Hint::flag("--stage", "protect")))
-        }
+        (None, Stage::Protect | Stage::Resume) => Err(usage(
+            "no open incident has point-in-time recovery to turn on again",
+        )
+        .hint(Hint::flag("--stage", "protect"))),
     }
 }
 
@@ -112,29 +139,60 @@ pub(crate) fn no_merged_incident_error() -> Failure {
 /// Returns the cause from the request's diagnosis and reason, or else the one that the open incident recorded.
 fn resolve_cause(request: &RecoveryRequest, open: Option<&Incident>) -> IncidentCause {
     let recorded = open.map(|open| open.cause.clone()).unwrap_or_default();
-    let diagnosed = request.diagnosis.as_ref().map(|diagnosis| sanitize_line(&diagnosis.summarize()));
+    let diagnosed = request
+        .diagnosis
+        .as_ref()
+        .map(|diagnosis| sanitize_line(&diagnosis.summarize()));
     let given = request.incident.reason.as_deref().map(sanitize_line);
     let has_new_reason = given.is_some() || diagnosed.is_some();
-    let reasons: Vec<String> = given.into_iter().chain(diagnosed).filter(|reason| !reason.is_empty()).collect();
+    let reasons: Vec<String> = given
+        .into_iter()
+        .chain(diagnosed)
+        .filter(|reason| !reason.is_empty())
+        .collect();
     IncidentCause {
-        name: request.diagnosis.as_ref().map_or(recorded.name, |diagnosis| diagnosis.cause().to_owned()),
-        reason: if has_new_reason { reasons.join("; ") } else { recorded.reason },
+        name: request
+            .diagnosis
+            .as_ref()
+            .map_or(recorded.name, |diagnosis| diagnosis.cause().to_owned()),
+        reason: if has_new_reason {
+            reasons.join("; ")
+        } else {
+            recorded.reason
+        },
     }
 }
 
 /// Returns false for a rotation of the keys of other storages. For other actions, the endpoint identifies the failure.
 fn is_same_failure(incident: &Incident, failed: &BTreeSet<&String>) -> bool {
-    incident.action != Action::Rotate || incident.from.storages.iter().any(|storage| failed.contains(storage))
+    incident.action != Action::Rotate
+        || incident
+            .from
+            .storages
+            .iter()
+            .any(|storage| failed.contains(storage))
 }
 
 /// Refuses a selection that omits clusters of the existing proposal, because their overlays would be removed from it.
-fn refuse_dropping_clusters(state: &BaseState, id: &IncidentId, selected: &[SelectedCluster]) -> anyhow::Result<()> {
+fn refuse_dropping_clusters(
+    state: &BaseState,
+    id: &IncidentId,
+    selected: &[SelectedCluster],
+) -> anyhow::Result<()> {
     let branch = &branch_name(id.as_str(), state.request.incident.stage);
-    let proposed = state.branches.open.iter().filter(|(name, _)| name == branch).map(|(_, incident)| incident);
-    let ids: BTreeSet<ClusterId> =
-        selected.iter().flat_map(|selected_cluster| IncidentCluster::matching_ids(&selected_cluster.id)).collect();
+    let proposed = state
+        .branches
+        .open
+        .iter()
+        .filter(|(name, _)| name == branch)
+        .map(|(_, incident)| incident);
+    let ids: BTreeSet<ClusterId> = selected
+        .iter()
+        .flat_map(|selected_cluster| IncidentCluster::matching_ids(&selected_cluster.id))
+        .collect();
     // A deleted cluster needs no recovery. Its absence is certain only if all roots were read.
-    let still_exists = |incident: &&Incident| !state.has_all_roots || state.find_cluster(incident).is_some();
+    let still_exists =
+        |incident: &&Incident| !state.has_all_roots || state.find_cluster(incident).is_some();
     let dropped: Vec<String> = proposed
         .chain(find_proposed_repairs(state, branch)?)
         .filter(|incident| !ids.contains(&incident.cluster.id()))
@@ -150,25 +208,43 @@ fn refuse_dropping_clusters(state: &BaseState, id: &IncidentId, selected: &[Sele
             "branch `{branch}` also has `{}`: merge it first, or prove each cluster with --verdict",
             dropped.join("`, `")
         );
-        return Err(refused(message).hint(SuggestedCommand::leeward(Subcommand::Status).flag("--incident", id)).into());
+        return Err(refused(message)
+            .hint(SuggestedCommand::leeward(Subcommand::Status).flag("--incident", id))
+            .into());
     }
     let mut flags = Arguments::new();
-    for cluster in
-        selected.iter().map(|selected_cluster| selected_cluster.id.to_string()).chain(dropped.iter().cloned())
+    for cluster in selected
+        .iter()
+        .map(|selected_cluster| selected_cluster.id.to_string())
+        .chain(dropped.iter().cloned())
     {
         flags = flags.flag("--cluster", cluster);
     }
-    let message = format!("branch `{branch}` also recovers `{}`, which this run would remove", dropped.join("`, `"));
+    let message = format!(
+        "branch `{branch}` also recovers `{}`, which this run would remove",
+        dropped.join("`, `")
+    );
     Err(refused(message).hint(flags).into())
 }
 
 /// Reports the incident that this run continues, and any others that are open for the same endpoint.
-fn describe_open_incidents(known: &[Incident], open: Option<&Incident>, endpoint: &str) -> Vec<Finding> {
+fn describe_open_incidents(
+    known: &[Incident],
+    open: Option<&Incident>,
+    endpoint: &str,
+) -> Vec<Finding> {
     let continued = open.map(|open| {
-        Finding::note("incident-continued", format!("incident `{}`, opened {}, is continued", open.id, open.opened_at))
+        Finding::note(
+            "incident-continued",
+            format!(
+                "incident `{}`, opened {}, is continued",
+                open.id, open.opened_at
+            ),
+        )
     });
     let is_other = |incident: &&Incident| {
-        let is_open = !incident.stage.has_reached(Stage::Failback) && incident.from.endpoint == endpoint;
+        let is_open =
+            !incident.stage.has_reached(Stage::Failback) && incident.from.endpoint == endpoint;
         is_open && open.is_none_or(|open| open.id != incident.id)
     };
     let mut others: Vec<&Incident> = known.iter().filter(is_other).collect();
@@ -177,7 +253,10 @@ fn describe_open_incidents(known: &[Incident], open: Option<&Incident>, endpoint
 
     let mut findings = Vec::from_iter(continued);
     for Incident { id, action, .. } in others {
-        let message = format!("incident `{id}` ({}) is open for the same endpoint too", action.as_str());
+        let message = format!(
+            "incident `{id}` ({}) is open for the same endpoint too",
+            action.as_str()
+        );
         findings.push(Finding::warn("incident-open", message));
     }
     findings
@@ -185,9 +264,12 @@ fn describe_open_incidents(known: &[Incident], open: Option<&Incident>, endpoint
 
 /// Returns the requested action, or else that of the open incident.
 pub(crate) fn known_action(state: &BaseState, selected: &[SelectedCluster]) -> Option<Action> {
-    let IncidentOptions { action, id, stage, .. } = &state.request.incident;
-    let is_candidate =
-        |incident: &&Incident| id.is_some() || *stage != Stage::Protect && incident.cluster.matches_id(&selected[0].id);
+    let IncidentOptions {
+        action, id, stage, ..
+    } = &state.request.incident;
+    let is_candidate = |incident: &&Incident| {
+        id.is_some() || *stage != Stage::Protect && incident.cluster.matches_id(&selected[0].id)
+    };
     let find_incident = || state.candidate_incidents().into_iter().find(is_candidate);
     action.or_else(|| find_incident().map(|incident| incident.action))
 }
@@ -195,20 +277,42 @@ pub(crate) fn known_action(state: &BaseState, selected: &[SelectedCluster]) -> O
 /// Infers the action from the target: a buffer for volumes, a failover for S3.
 pub(crate) fn target_action(state: &BaseState, cluster: &Cluster) -> Option<Action> {
     if let Some(inline) = &state.request.target.inline {
-        return Some(if matches!(inline, Target::Filesystem(_)) { Action::Buffer } else { Action::Failover });
+        return Some(if matches!(inline, Target::Filesystem(_)) {
+            Action::Buffer
+        } else {
+            Action::Failover
+        });
     }
     let name = state.target.as_ref()?;
     if let Some(entry) = state.config.target(&cluster.id, name) {
-        return Some(if entry.r#type == TargetType::S3 { Action::Failover } else { Action::Buffer });
+        return Some(if entry.r#type == TargetType::S3 {
+            Action::Failover
+        } else {
+            Action::Buffer
+        });
     }
-    let is_volume = cluster.backup.storages.get(name).is_some_and(|storage| storage.kind() == "filesystem");
-    Some(if is_volume { Action::Buffer } else { Action::Failover })
+    let is_volume = cluster
+        .backup
+        .storages
+        .get(name)
+        .is_some_and(|storage| storage.kind() == "filesystem");
+    Some(if is_volume {
+        Action::Buffer
+    } else {
+        Action::Failover
+    })
 }
 
 /// Returns the endpoint of the failed storage. Ignores clusters without that storage, which the planner refuses later.
-pub(crate) fn find_failed_endpoint(state: &BaseState, selected: &[SelectedCluster]) -> anyhow::Result<String> {
+pub(crate) fn find_failed_endpoint(
+    state: &BaseState,
+    selected: &[SelectedCluster],
+) -> anyhow::Result<String> {
     let find_endpoint = |selected_cluster: &SelectedCluster| {
-        storage_endpoint(state.cluster(&selected_cluster.id)?, &selected_cluster.storage)
+        storage_endpoint(
+            state.cluster(&selected_cluster.id)?,
+            &selected_cluster.storage,
+        )
     };
     let mut endpoints: Vec<String> = selected.iter().filter_map(find_endpoint).collect();
     endpoints.sort();
@@ -216,8 +320,11 @@ pub(crate) fn find_failed_endpoint(state: &BaseState, selected: &[SelectedCluste
     match endpoints.as_slice() {
         [] => Ok(String::new()),
         [endpoint] => Ok(endpoint.clone()),
-        several => Err(refused(format!("the clusters' storages have different endpoints: `{}`", several.join("`, `")))
-            .hint("one run for each endpoint")
-            .into()),
+        several => Err(refused(format!(
+            "the clusters' storages have different endpoints: `{}`",
+            several.join("`, `")
+        ))
+        .hint("one run for each endpoint")
+        .into()),
     }
 }

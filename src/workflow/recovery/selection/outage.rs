@@ -37,12 +37,18 @@ struct EndpointUsage {
 impl Outage {
     /// Looks up a storage by name. It has to have the same endpoint in all clusters.
     pub(crate) fn from_name(state: &BaseState, storage: &str) -> Result<Self, Failure> {
-        let mut endpoints: Vec<String> =
-            state.clusters.iter().filter_map(|cluster| storage_endpoint(cluster, storage)).collect();
+        let mut endpoints: Vec<String> = state
+            .clusters
+            .iter()
+            .filter_map(|cluster| storage_endpoint(cluster, storage))
+            .collect();
         endpoints.sort();
         endpoints.dedup();
         match endpoints.as_slice() {
-            [endpoint] => Ok(Self { storage: storage.to_owned(), endpoint: Some(endpoint.clone()) }),
+            [endpoint] => Ok(Self {
+                storage: storage.to_owned(),
+                endpoint: Some(endpoint.clone()),
+            }),
             [] => Err(unknown_storage_error(state, storage)),
             several => {
                 let message = format!(
@@ -50,15 +56,26 @@ impl Outage {
                     several.join("`, `")
                 );
                 let has_storage = |cluster: &&Cluster| storage_endpoint(cluster, storage).is_some();
-                let first = state.clusters.iter().find(has_storage).map(|cluster| cluster.id.to_string());
+                let first = state
+                    .clusters
+                    .iter()
+                    .find(has_storage)
+                    .map(|cluster| cluster.id.to_string());
                 Err(refused(message).hint(Hint::flag("--cluster", first.unwrap_or_default())))
             }
         }
     }
 
     /// Infers the failed storage. If that is ambiguous, returns the most used one and a question for the user.
-    pub(crate) fn find(state: &BaseState, clusters: &[&Cluster]) -> Result<(Self, Option<Question>), Failure> {
-        let diagnosed = state.request.diagnosis.as_ref().and_then(|diagnosis| diagnosis.outage(clusters));
+    pub(crate) fn find(
+        state: &BaseState,
+        clusters: &[&Cluster],
+    ) -> Result<(Self, Option<Question>), Failure> {
+        let diagnosed = state
+            .request
+            .diagnosis
+            .as_ref()
+            .and_then(|diagnosis| diagnosis.outage(clusters));
         if let Some(outage) = diagnosed {
             return Ok((outage, None));
         }
@@ -69,13 +86,21 @@ impl Outage {
         let usages = rank_endpoints(clusters);
         let outages: Vec<Self> = usages.iter().map(EndpointUsage::to_outage).collect();
         let Some(first) = outages.first() else {
-            let name = clusters.first().map(|cluster| cluster.id.namespaced_name()).unwrap_or_default();
+            let name = clusters
+                .first()
+                .map(|cluster| cluster.id.namespaced_name())
+                .unwrap_or_default();
             return Err(mention_unmanaged(
                 state,
-                refused(format!("`{name}` lists no storage: there are no backups to move")),
+                refused(format!(
+                    "`{name}` lists no storage: there are no backups to move"
+                )),
             ));
         };
-        let names: Vec<&str> = outages.iter().map(|outage| outage.storage.as_str()).collect();
+        let names: Vec<&str> = outages
+            .iter()
+            .map(|outage| outage.storage.as_str())
+            .collect();
         let question = (outages.len() > 1).then(|| Question {
             option: MissingOption::Storage,
             answers: usages.iter().map(EndpointUsage::to_answer).collect(),
@@ -91,8 +116,16 @@ impl Outage {
         let backup = &cluster.backup;
         let endpoint = self.endpoint.as_ref()?;
         let is_on_endpoint = |name: &&String| backup.storages[*name].endpoint() == *endpoint;
-        let used = backup.storages.keys().filter(is_on_endpoint).find(|name| backup.uses(name));
-        let named = backup.storages.keys().filter(is_on_endpoint).find(|name| **name == self.storage);
+        let used = backup
+            .storages
+            .keys()
+            .filter(is_on_endpoint)
+            .find(|name| backup.uses(name));
+        let named = backup
+            .storages
+            .keys()
+            .filter(is_on_endpoint)
+            .find(|name| **name == self.storage);
         if let Some(used) = used {
             return Some(named.unwrap_or(used).clone());
         }
@@ -106,7 +139,9 @@ impl Outage {
             .incidents_of(&cluster.id)
             .into_iter()
             .map(|merged| &merged.incident)
-            .find(|incident| requested_id == Some(&*incident.id) || incident.from.endpoint == *endpoint)?;
+            .find(|incident| {
+                requested_id == Some(&*incident.id) || incident.from.endpoint == *endpoint
+            })?;
         incident.original_storages().into_iter().next()
     }
 }
@@ -132,55 +167,96 @@ impl EndpointUsage {
 }
 
 /// Returns the outage that the clusters' open incidents record, or `None` if there are none or they disagree.
-fn outage_of_open_incident(state: &BaseState, clusters: &[&Cluster]) -> Result<Option<Outage>, Failure> {
+fn outage_of_open_incident(
+    state: &BaseState,
+    clusters: &[&Cluster],
+) -> Result<Option<Outage>, Failure> {
     let IncidentOptions { id, action, .. } = &state.request.incident;
-    let expected_action = action.or_else(|| target_action(state, clusters.first()?)).filter(|_| id.is_none());
+    let expected_action = action
+        .or_else(|| target_action(state, clusters.first()?))
+        .filter(|_| id.is_none());
 
     let mut open = state.candidate_incidents();
     // Moving backups on from volumes to S3 is another action, and so a new incident.
-    open.retain(|incident| expected_action.is_none_or(|expected_action| incident.action == expected_action));
+    open.retain(|incident| {
+        expected_action.is_none_or(|expected_action| incident.action == expected_action)
+    });
     let ids: BTreeSet<&ClusterId> = clusters.iter().map(|cluster| &cluster.id).collect();
-    open.retain(|incident| state.find_cluster(incident).is_some_and(|cluster| ids.contains(&cluster.id)));
+    open.retain(|incident| {
+        state
+            .find_cluster(incident)
+            .is_some_and(|cluster| ids.contains(&cluster.id))
+    });
     let Some(first) = open.first() else {
         let message = "no merged incident has point-in-time recovery to turn on again: merge stage protect first";
         return match state.request.incident.stage {
             Stage::Protect => Ok(None),
             _ if let Some(failure) = state.missing_cluster_error() => Err(failure),
-            Stage::Resume => Err(usage(message).hint(SuggestedCommand::leeward(Subcommand::Status))),
+            Stage::Resume => {
+                Err(usage(message).hint(SuggestedCommand::leeward(Subcommand::Status)))
+            }
             Stage::Failback | Stage::Cleanup => Err(no_merged_incident_error()),
         };
     };
-    if state.request.incident.stage != Stage::Protect && open.iter().any(|incident| incident.id != first.id) {
+    if state.request.incident.stage != Stage::Protect
+        && open.iter().any(|incident| incident.id != first.id)
+    {
         // A failback undoes a chain of incidents from its start. Other stages continue at its end.
         let suggested = match state.request.incident.stage {
             Stage::Failback => open.iter().min_by_key(|incident| &incident.opened_at),
-            _ => open.iter().find(|incident| !state.incidents_in_base().any(|later| later.supersedes(incident))),
+            _ => open.iter().find(|incident| {
+                !state
+                    .incidents_in_base()
+                    .any(|later| later.supersedes(incident))
+            }),
         };
-        return Err(usage("several incidents are open").hint(Hint::flag("--incident", &suggested.unwrap_or(first).id)));
+        return Err(usage("several incidents are open")
+            .hint(Hint::flag("--incident", &suggested.unwrap_or(first).id)));
     }
-    if open.iter().any(|incident| incident.from.endpoint != first.from.endpoint) {
+    if open
+        .iter()
+        .any(|incident| incident.from.endpoint != first.from.endpoint)
+    {
         return Ok(None);
     }
     let endpoint = Some(first.from.endpoint.clone());
-    Ok(first.original_storages().into_iter().next().map(|storage| Outage { storage, endpoint }))
+    Ok(first
+        .original_storages()
+        .into_iter()
+        .next()
+        .map(|storage| Outage { storage, endpoint }))
 }
 
 /// Returns the storages that clusters back up to, one for each endpoint, the one with the most schedules first.
 pub fn storages_in_use(clusters: &[&Cluster]) -> Vec<String> {
-    rank_endpoints(clusters).iter().map(|endpoint| endpoint.to_outage().storage).collect()
+    rank_endpoints(clusters)
+        .iter()
+        .map(|endpoint| endpoint.to_outage().storage)
+        .collect()
 }
 
 /// Returns the endpoints in use, the one with the most schedules first. If none is in use, returns all of them.
 fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
     let is_used = |cluster: &Cluster, name: &String| cluster.backup.uses(name);
-    let is_any_used = clusters.iter().any(|cluster| cluster.backup.storages.keys().any(|name| is_used(cluster, name)));
+    let is_any_used = clusters.iter().any(|cluster| {
+        cluster
+            .backup
+            .storages
+            .keys()
+            .any(|name| is_used(cluster, name))
+    });
     let mut usages: BTreeMap<String, EndpointUsage> = BTreeMap::new();
     for cluster in clusters {
-        let counted = cluster.backup.storages.iter().filter(|(name, _)| !is_any_used || is_used(cluster, name));
+        let counted = cluster
+            .backup
+            .storages
+            .iter()
+            .filter(|(name, _)| !is_any_used || is_used(cluster, name));
         for (name, storage) in counted {
             let endpoint_usage = usages.entry(storage.endpoint()).or_default();
             endpoint_usage.endpoint = storage.endpoint();
-            *endpoint_usage.schedules.entry(name.clone()).or_default() += cluster.backup.schedules_on(name).count();
+            *endpoint_usage.schedules.entry(name.clone()).or_default() +=
+                cluster.backup.schedules_on(name).count();
             endpoint_usage.clusters.insert(cluster.id.clone());
         }
     }
@@ -191,23 +267,40 @@ fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
 
 /// Resolves the value of `--storage`. It may also be the target of a merged incident, because `status` shows that name.
 pub(crate) fn resolve_storage_name(state: &BaseState, name: &str) -> String {
-    if state.clusters.iter().any(|cluster| cluster.backup.storages.contains_key(name)) {
+    if state
+        .clusters
+        .iter()
+        .any(|cluster| cluster.backup.storages.contains_key(name))
+    {
         return name.to_owned();
     }
 
-    let mut moved = state.incidents_in_base().filter(|incident| incident.has_moved() && incident.to.target == name);
+    let mut moved = state
+        .incidents_in_base()
+        .filter(|incident| incident.has_moved() && incident.to.target == name);
     let storage = moved.find_map(|incident| incident.to.storages.first());
     storage.map_or(name, String::as_str).to_owned()
 }
 
 fn unknown_storage_error(state: &BaseState, storage: &str) -> Failure {
-    let mut names: Vec<&str> =
-        state.clusters.iter().flat_map(|cluster| cluster.backup.storages.keys()).map(String::as_str).collect();
+    let mut names: Vec<&str> = state
+        .clusters
+        .iter()
+        .flat_map(|cluster| cluster.backup.storages.keys())
+        .map(String::as_str)
+        .collect();
     names.sort_unstable();
     names.dedup();
     if names.is_empty() {
         return refused("no cluster lists a storage: there are no backups to move");
     }
-    let message = format!("no storage `{}`; the clusters have `{}`", storage.escape_debug(), names.join("`, `"));
-    refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(closest_name(storage, names), "NAME")))
+    let message = format!(
+        "no storage `{}`; the clusters have `{}`",
+        storage.escape_debug(),
+        names.join("`, `")
+    );
+    refused(message).hint(Hint::flag(
+        "--storage",
+        ArgumentValue::known_or(closest_name(storage, names), "NAME"),
+    ))
 }

@@ -15,10 +15,14 @@ use crate::workflow::recovery::base::BaseState;
 ///
 /// # Errors
 /// Returns a question for the user unless exactly one target is suitable.
-pub(crate) fn infer_target_name(state: &BaseState, selected: &[SelectedCluster]) -> Result<Option<String>, Question> {
+pub(crate) fn infer_target_name(
+    state: &BaseState,
+    selected: &[SelectedCluster],
+) -> Result<Option<String>, Question> {
     let request = state.request;
     let action = known_action(state, selected);
-    let needs_no_target = request.incident.stage != Stage::Protect || action == Some(Action::Rotate);
+    let needs_no_target =
+        request.incident.stage != Stage::Protect || action == Some(Action::Rotate);
     if needs_no_target || request.target.name.is_some() || request.target.inline.is_some() {
         return Ok(request.target.name.clone());
     }
@@ -43,7 +47,12 @@ pub(crate) fn infer_target_name(state: &BaseState, selected: &[SelectedCluster])
             let answers: Vec<PossibleAnswer> = preferred.iter().chain(&others).cloned().collect();
             let names: Vec<&str> = answers.iter().map(|answer| answer.value.as_str()).collect();
             let reason = format!("`leeward.yaml` has the targets `{}`", names.join("`, `"));
-            Err(Question { option: MissingOption::Target, answers, reason, example })
+            Err(Question {
+                option: MissingOption::Target,
+                answers,
+                reason,
+                example,
+            })
         }
     }
 }
@@ -79,14 +88,23 @@ fn target_of_open_incident(
 ) -> Option<String> {
     let requested_id = state.request.incident.id.as_deref();
     let is_continued = |incident: &&Incident| {
-        let is_same_outage = requested_id.map_or(incident.from.endpoint == failed_endpoint, |id| incident.id == id);
-        is_same_outage && incident.action != Action::Rotate && action.is_none_or(|action| incident.action == action)
+        let is_same_outage = requested_id.map_or(incident.from.endpoint == failed_endpoint, |id| {
+            incident.id == id
+        });
+        is_same_outage
+            && incident.action != Action::Rotate
+            && action.is_none_or(|action| incident.action == action)
     };
-    let newest = state.known_incidents().filter(is_continued).max_by(|a, b| a.opened_at.cmp(&b.opened_at))?;
+    let newest = state
+        .known_incidents()
+        .filter(is_continued)
+        .max_by(|a, b| a.opened_at.cmp(&b.opened_at))?;
 
     let name = &newest.to.target;
     let cluster = state.cluster(&selected.first()?.id)?;
-    let is_in_base = state.incidents_in_base().any(|incident| incident.id == newest.id);
+    let is_in_base = state
+        .incidents_in_base()
+        .any(|incident| incident.id == newest.id);
     let is_defined = is_in_base
         || cluster.backup.storages.contains_key(name)
         || find_configured_target(state, cluster, name).is_some();
@@ -100,29 +118,58 @@ fn suitable_targets(
     target_type: TargetType,
     failed_endpoint: &str,
 ) -> Vec<PossibleAnswer> {
-    let clusters: Vec<&Cluster> =
-        selected.iter().filter_map(|selected_cluster| state.cluster(&selected_cluster.id)).collect();
-    let cluster_targets = |cluster: &&Cluster| state.config.cluster(&cluster.id).map(|entry| entry.targets.keys());
-    let names: BTreeSet<&String> =
-        state.config.targets.keys().chain(clusters.iter().filter_map(cluster_targets).flatten()).collect();
+    let clusters: Vec<&Cluster> = selected
+        .iter()
+        .filter_map(|selected_cluster| state.cluster(&selected_cluster.id))
+        .collect();
+    let cluster_targets = |cluster: &&Cluster| {
+        state
+            .config
+            .cluster(&cluster.id)
+            .map(|entry| entry.targets.keys())
+    };
+    let names: BTreeSet<&String> = state
+        .config
+        .targets
+        .keys()
+        .chain(clusters.iter().filter_map(cluster_targets).flatten())
+        .collect();
     let is_suitable = |entry: &&TargetEntry| {
-        entry.r#type == target_type && entry.canonical_endpoint().is_none_or(|endpoint| endpoint != failed_endpoint)
+        entry.r#type == target_type
+            && entry
+                .canonical_endpoint()
+                .is_none_or(|endpoint| endpoint != failed_endpoint)
     };
     let mut targets = Vec::new();
     for name in names {
-        let entries: Option<Vec<&TargetEntry>> =
-            clusters.iter().map(|cluster| find_configured_target(state, cluster, name).filter(is_suitable)).collect();
+        let entries: Option<Vec<&TargetEntry>> = clusters
+            .iter()
+            .map(|cluster| find_configured_target(state, cluster, name).filter(is_suitable))
+            .collect();
         if let Some(entries) = entries {
-            let description = entries.first().map(|entry| describe_target(entry)).unwrap_or_default();
-            targets.push(PossibleAnswer { value: name.clone(), description });
+            let description = entries
+                .first()
+                .map(|entry| describe_target(entry))
+                .unwrap_or_default();
+            targets.push(PossibleAnswer {
+                value: name.clone(),
+                description,
+            });
         }
     }
     targets
 }
 
 /// Looks up a target in `leeward.yaml`. The cluster's own targets take precedence over the global ones.
-fn find_configured_target<'a>(state: &'a BaseState, cluster: &Cluster, name: &str) -> Option<&'a TargetEntry> {
-    let cluster_target = state.config.cluster(&cluster.id).and_then(|entry| entry.targets.get(name));
+fn find_configured_target<'a>(
+    state: &'a BaseState,
+    cluster: &Cluster,
+    name: &str,
+) -> Option<&'a TargetEntry> {
+    let cluster_target = state
+        .config
+        .cluster(&cluster.id)
+        .and_then(|entry| entry.targets.get(name));
     cluster_target.or_else(|| state.config.targets.get(name))
 }
 
@@ -141,7 +188,10 @@ pub(crate) fn choose_target(
     question: Option<Question>,
 ) -> anyhow::Result<Option<String>> {
     let target = infer_target_name(state, selected);
-    let questions: Vec<Question> = question.into_iter().chain(target.as_ref().err().cloned()).collect();
+    let questions: Vec<Question> = question
+        .into_iter()
+        .chain(target.as_ref().err().cloned())
+        .collect();
     if !questions.is_empty() {
         return Err(Undecided::new(state.request, questions).into());
     }

@@ -64,10 +64,17 @@ impl Undecided {
         let mut command = request.plan_command(&request.repository);
         let mut messages = Vec::new();
         for question in &questions {
-            messages.push(format!("`{}` is missing: {}", question.option.flag(), question.reason));
+            messages.push(format!(
+                "`{}` is missing: {}",
+                question.option.flag(),
+                question.reason
+            ));
             command = command.append(&question.example);
         }
 
-        Self { failure: usage(messages.join("; ")).hint(command), questions }
+        Self {
+            failure: usage(messages.join("; ")).hint(command),
+            questions,
+        }
     }
 }

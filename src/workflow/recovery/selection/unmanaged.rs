@@ -11,16 +11,27 @@ use crate::suggestion::quoted;
 use crate::workflow::recovery::base::BaseState;
 
 /// Returns the refusal for clusters that leeward cannot change, or `None` if there are none.
-pub(crate) fn refuse_unmanaged(state: &BaseState, filter: impl Fn(&UnmanagedCluster) -> bool) -> Option<Failure> {
-    let clusters: Vec<&UnmanagedCluster> = state.inventory.unmanaged.iter().filter(|cluster| filter(cluster)).collect();
+pub(crate) fn refuse_unmanaged(
+    state: &BaseState,
+    filter: impl Fn(&UnmanagedCluster) -> bool,
+) -> Option<Failure> {
+    let clusters: Vec<&UnmanagedCluster> = state
+        .inventory
+        .unmanaged
+        .iter()
+        .filter(|cluster| filter(cluster))
+        .collect();
     if clusters.is_empty() {
         return None;
     }
 
     let action = state.request.incident.action.unwrap_or(Action::Failover);
     Some(
-        refused(format!("leeward cannot change {}", list_clusters(&clusters)))
-            .hint(manual_change_advice(&clusters, action)),
+        refused(format!(
+            "leeward cannot change {}",
+            list_clusters(&clusters)
+        ))
+        .hint(manual_change_advice(&clusters, action)),
     )
 }
 
@@ -35,8 +46,10 @@ pub(crate) fn mention_unmanaged(state: &BaseState, mut failure: Failure) -> Fail
 
 /// Names each cluster with its files.
 pub(crate) fn list_clusters(clusters: &[&UnmanagedCluster]) -> String {
-    let descriptions: BTreeSet<String> =
-        clusters.iter().map(|cluster| redact::url_credentials(&cluster.to_string())).collect();
+    let descriptions: BTreeSet<String> = clusters
+        .iter()
+        .map(|cluster| redact::url_credentials(&cluster.to_string()))
+        .collect();
     Vec::from_iter(descriptions).join("; ")
 }
 

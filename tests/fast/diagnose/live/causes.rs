@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use super::helpers::{cause_and_confidence, cause_name, diagnosed_cause, field, finding_ids};
 use crate::support::http::Response;
 use crate::support::live_cluster::{
-    BACKUP_LOG, COLLECTOR_POD, ContainerLog, FAILED_BACKUP, LiveCluster, backup_job, backup_lease, backup_pod,
-    collector_pod, failed_container, scheduled_backup,
+    BACKUP_LOG, COLLECTOR_POD, ContainerLog, FAILED_BACKUP, LiveCluster, backup_job, backup_lease,
+    backup_pod, collector_pod, failed_container, scheduled_backup,
 };
 
 /// Returns a cluster in which last night's failed backup is the only sign of the outage.
@@ -17,7 +17,11 @@ fn ready_cluster_with_failed_backup() -> LiveCluster {
     let mut live = LiveCluster::during_outage();
     live.set_ready();
     live.logs.retain(|log| log.container != "pitr");
-    live.logs.push(ContainerLog::new(COLLECTOR_POD, "pitr", "successfully wrote binlog file binlog.000007\n"));
+    live.logs.push(ContainerLog::new(
+        COLLECTOR_POD,
+        "pitr",
+        "successfully wrote binlog file binlog.000007\n",
+    ));
     live.backups.remove(0);
     live
 }
@@ -34,15 +38,33 @@ fn the_report_shows_the_cause_its_start_and_the_data_at_risk() {
     let run = LiveCluster::during_outage().diagnose_json();
     assert_eq!(cause_and_confidence(&run), "EndpointUnreachable (certain)");
     assert_eq!(field(&run, "/site/since/at"), "2026-11-22T03:00:00Z");
-    assert_eq!(field(&run, "/site/storages"), json!(["minio-a", "minio-a-binlogs"]));
-    assert_eq!(field(&run, "/site/last_good/name"), "cron-cluster1-minio-a-20261121300-372f8");
-    assert_eq!(field(&run, "/evidence/0/source").as_str().unwrap().split(',').nth(1), Some(" container pitr"));
+    assert_eq!(
+        field(&run, "/site/storages"),
+        json!(["minio-a", "minio-a-binlogs"])
+    );
+    assert_eq!(
+        field(&run, "/site/last_good/name"),
+        "cron-cluster1-minio-a-20261121300-372f8"
+    );
+    assert_eq!(
+        field(&run, "/evidence/0/source")
+            .as_str()
+            .unwrap()
+            .split(',')
+            .nth(1),
+        Some(" container pitr")
+    );
 }
 
 #[test]
 fn a_later_successful_backup_marks_older_errors_as_resolved() {
     let mut live = ready_cluster_with_failed_backup();
-    live.backups.push(scheduled_backup("again", "minio-a", "2026-11-22T08:00:00Z", "Succeeded"));
+    live.backups.push(scheduled_backup(
+        "again",
+        "minio-a",
+        "2026-11-22T08:00:00Z",
+        "Succeeded",
+    ));
     let run = live.diagnose_json();
     assert_eq!(run.code, 0, "{run:?}");
     assert_eq!(cause_and_confidence(&run), "Healthy (likely)", "{run:?}");
@@ -52,12 +74,23 @@ fn a_later_successful_backup_marks_older_errors_as_resolved() {
 
     // A success on another storage does not resolve them.
     let mut live = ready_cluster_with_failed_backup();
-    live.backups.push(scheduled_backup("elsewhere", "minio-b", "2026-11-22T08:00:00Z", "Succeeded"));
+    live.backups.push(scheduled_backup(
+        "elsewhere",
+        "minio-b",
+        "2026-11-22T08:00:00Z",
+        "Succeeded",
+    ));
     let run = live.diagnose_json();
     assert_eq!(cause_and_confidence(&run), "EndpointUnreachable (likely)");
 
     let ruled_out = "storage `minio-b`: a backup succeeded there at 2026-11-22T08:07:00Z";
-    assert!(field(&run, "/site/not").as_array().unwrap().contains(&ruled_out.into()), "{run:?}");
+    assert!(
+        field(&run, "/site/not")
+            .as_array()
+            .unwrap()
+            .contains(&ruled_out.into()),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -66,25 +99,43 @@ fn a_successful_backup_resolves_collector_errors_only_if_the_collector_runs_agai
         let mut live = LiveCluster::during_outage();
 
         // This backup to the same endpoint finished at 08:07, after the collector's last crash.
-        live.backups = vec![scheduled_backup("again", "minio-a", "2026-11-22T08:00:00Z", "Succeeded")];
+        live.backups = vec![scheduled_backup(
+            "again",
+            "minio-a",
+            "2026-11-22T08:00:00Z",
+            "Succeeded",
+        )];
         live.jobs.clear();
         live.backup_pods.clear();
         let ended = json!({
             "terminated": {"exitCode": 1, "reason": "Error", "finishedAt": "2026-11-22T08:05:00Z"},
         });
-        live.collector_pods = vec![collector_pod(&json!({"restartCount": 12, "state": state, "lastState": ended}))];
+        live.collector_pods = vec![collector_pod(
+            &json!({"restartCount": 12, "state": state, "lastState": ended}),
+        )];
         diagnosed_cause(&live)
     };
     let crash_loop = json!({"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 5m0s"}});
-    assert_eq!(cause_with_collector_state(&crash_loop), "EndpointUnreachable (certain)");
-    assert!(!cause_with_collector_state(&json!({"running": {}})).starts_with("EndpointUnreachable"));
+    assert_eq!(
+        cause_with_collector_state(&crash_loop),
+        "EndpointUnreachable (certain)"
+    );
+    assert!(
+        !cause_with_collector_state(&json!({"running": {}})).starts_with("EndpointUnreachable")
+    );
 }
 
 #[test]
 fn the_latest_failed_backup_decides_the_cause() {
     let mut live = ready_cluster_with_failed_backup();
-    live.backups.push(scheduled_backup("later", "minio-a", "2026-11-22T08:00:00Z", "Failed"));
-    live.jobs.push(backup_job("later", Some("BackoffLimitExceeded")));
+    live.backups.push(scheduled_backup(
+        "later",
+        "minio-a",
+        "2026-11-22T08:00:00Z",
+        "Failed",
+    ));
+    live.jobs
+        .push(backup_job("later", Some("BackoffLimitExceeded")));
     live.backup_pods.push(backup_pod(
         "xb-later-1",
         "later",
@@ -93,7 +144,8 @@ fn the_latest_failed_backup_decides_the_cause() {
         &failed_container("2026-11-22T08:01:00Z"),
     ));
     let full = "An error occurred (XMinioStorageFull) when calling the PutObject operation: full\n";
-    live.logs.push(ContainerLog::new("xb-later-1", "xtrabackup", full));
+    live.logs
+        .push(ContainerLog::new("xb-later-1", "xtrabackup", full));
     let run = live.diagnose_json();
     assert_eq!(cause_and_confidence(&run), "StorageFull (certain)");
     assert_eq!(field(&run, "/over/0/cause"), "EndpointUnreachable");
@@ -108,7 +160,8 @@ fn cluster_with_backup(pod_state: Option<Value>, error: &str, state: &str) -> Li
     live.backups[0]["status"]["error"] = error.into();
     live.clear_jobs_and_logs();
     live.jobs.push(backup_job("b", None));
-    live.backup_pods.extend(pod_state.map(|state| backup_pod("xb-b-1", "b", created, "Pending", &state)));
+    live.backup_pods
+        .extend(pod_state.map(|state| backup_pod("xb-b-1", "b", created, "Pending", &state)));
     live
 }
 
@@ -117,12 +170,22 @@ fn object_statuses_and_events_count_as_evidence() {
     let waiting = |reason: &str, message: &str| json!({"restartCount": 0, "state": {"waiting": {"reason": reason, "message": message}}});
 
     let secret = waiting("CreateContainerConfigError", "secret \"keys\" not found");
-    assert_eq!(diagnosed_cause(&cluster_with_backup(Some(secret), "", "Starting")), "SecretMissing (certain)");
+    assert_eq!(
+        diagnosed_cause(&cluster_with_backup(Some(secret), "", "Starting")),
+        "SecretMissing (certain)"
+    );
 
     let image = waiting("ImagePullBackOff", "Back-off pulling image \"x\"");
-    assert_eq!(diagnosed_cause(&cluster_with_backup(Some(image), "", "Starting")), "ClusterWiring (certain)");
     assert_eq!(
-        diagnosed_cause(&cluster_with_backup(None, "storage minio-a doesn't exist", "Failed")),
+        diagnosed_cause(&cluster_with_backup(Some(image), "", "Starting")),
+        "ClusterWiring (certain)"
+    );
+    assert_eq!(
+        diagnosed_cause(&cluster_with_backup(
+            None,
+            "storage minio-a doesn't exist",
+            "Failed"
+        )),
         "ClusterWiring (certain)"
     );
 
@@ -132,9 +195,13 @@ fn object_statuses_and_events_count_as_evidence() {
         "status": "False",
         "message": "0/3 nodes are available: 3 Insufficient cpu.",
     }]);
-    assert_eq!(diagnosed_cause(&unschedulable), "VolumeUnschedulable (certain)");
+    assert_eq!(
+        diagnosed_cause(&unschedulable),
+        "VolumeUnschedulable (certain)"
+    );
 
-    let mut with_warning_event = cluster_with_backup(Some(waiting("ContainerCreating", "")), "", "Starting");
+    let mut with_warning_event =
+        cluster_with_backup(Some(waiting("ContainerCreating", "")), "", "Starting");
     with_warning_event.events = vec![json!({
         "apiVersion": "v1",
         "kind": "Event",
@@ -168,7 +235,12 @@ fn object_statuses_and_events_count_as_evidence() {
 fn a_held_or_leaked_lease_is_reported_with_a_fix() {
     let mut live = ready_cluster_with_failed_backup();
     live.cluster["spec"]["backup"]["allowParallel"] = false.into();
-    live.backups = vec![scheduled_backup("one", "minio-a", "2026-11-22T03:00:00Z", "Running")];
+    live.backups = vec![scheduled_backup(
+        "one",
+        "minio-a",
+        "2026-11-22T03:00:00Z",
+        "Running",
+    )];
     live.jobs = vec![backup_job("one", None)];
     live.backup_pods = vec![backup_pod(
         "xb-one-1",
@@ -182,13 +254,22 @@ fn a_held_or_leaked_lease_is_reported_with_a_fix() {
     let finding = |live: &LiveCluster| {
         let run = live.diagnose_json();
         assert_eq!(cause_name(&run), "EndpointUnreachable", "{run:?}");
-        (field(&run, "/site/findings/0/id"), field(&run, "/site/findings/0/hint"))
+        (
+            field(&run, "/site/findings/0/id"),
+            field(&run, "/site/findings/0/hint"),
+        )
     };
     let end_job = "kubectl patch job xb-one -n pxc --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'";
     assert_eq!(finding(&live), ("lease-held".into(), end_job.into()));
 
     live.lease = Some(backup_lease("gone-uid"));
-    assert_eq!(finding(&live), ("lease-leaked".into(), "kubectl delete lease pxc-cluster1-backup-lock -n pxc".into()));
+    assert_eq!(
+        finding(&live),
+        (
+            "lease-leaked".into(),
+            "kubectl delete lease pxc-cluster1-backup-lock -n pxc".into()
+        )
+    );
 
     live.lease = None;
     assert_eq!(finding(&live).0, Value::Null);
@@ -202,22 +283,38 @@ fn a_due_run_without_a_backup_is_evidence() {
     live.backup_pods.clear();
     live.cluster["status"]["state"] = "initializing".into();
     let run = live.diagnose_json();
-    assert_eq!(cause_and_confidence(&run), "DatabaseSide (likely)", "{run:?}");
+    assert_eq!(
+        cause_and_confidence(&run),
+        "DatabaseSide (likely)",
+        "{run:?}"
+    );
     assert_eq!(field(&run, "/site/since/missed"), 1);
     assert_eq!(field(&run, "/site/since/at"), "2026-11-22T03:00:00Z");
     assert_eq!(finding_ids(&live), ["not-ready"]);
 
     live.cluster["status"]["state"] = "ready".into();
     let run = live.diagnose(&[]);
-    assert!(run.code == 4 && run.stdout.contains("no Backup object for the run due 2026-11-22T03:00:00Z"), "{run:?}");
+    assert!(
+        run.code == 4
+            && run
+                .stdout
+                .contains("no Backup object for the run due 2026-11-22T03:00:00Z"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn status_messages_count_only_while_the_cluster_is_in_error() {
     let mut live = ready_cluster_with_failed_backup();
     live.clear_jobs_and_logs();
-    live.backups = vec![scheduled_backup("ok", "minio-a", "2026-11-22T09:00:00Z", "Succeeded")];
-    live.cluster["status"]["message"] = json!(["wrong PXC options: validate cr: storage gone doesn't exist"]);
+    live.backups = vec![scheduled_backup(
+        "ok",
+        "minio-a",
+        "2026-11-22T09:00:00Z",
+        "Succeeded",
+    )];
+    live.cluster["status"]["message"] =
+        json!(["wrong PXC options: validate cr: storage gone doesn't exist"]);
     assert_eq!(diagnosed_cause(&live), "Healthy (certain)");
     assert_eq!(finding_ids(&live), ["messages-stale"]);
 
@@ -229,8 +326,14 @@ fn status_messages_count_only_while_the_cluster_is_in_error() {
 #[test]
 fn of_two_failing_storages_the_latest_failure_is_reported_first() {
     let mut live = ready_cluster_with_failed_backup();
-    live.backups.push(scheduled_backup("b", "minio-b", "2026-11-22T05:00:00Z", "Failed"));
-    live.jobs.push(backup_job("b", Some("BackoffLimitExceeded")));
+    live.backups.push(scheduled_backup(
+        "b",
+        "minio-b",
+        "2026-11-22T05:00:00Z",
+        "Failed",
+    ));
+    live.jobs
+        .push(backup_job("b", Some("BackoffLimitExceeded")));
     live.backup_pods.push(backup_pod(
         "xb-b-1",
         "b",
@@ -238,27 +341,48 @@ fn of_two_failing_storages_the_latest_failure_is_reported_first() {
         "Failed",
         &failed_container("2026-11-22T05:01:00Z"),
     ));
-    let unknown = "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\n";
-    live.logs.push(ContainerLog::new("xb-b-1", "xtrabackup", unknown));
+    let unknown =
+        "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\n";
+    live.logs
+        .push(ContainerLog::new("xb-b-1", "xtrabackup", unknown));
     let leading_and_other_cause = |args: &[&str]| {
         let run = live.diagnose(&[args, &["--format", "json"]].concat());
-        (cause_name(&run), field(&run, "/elsewhere/0/suspect/cause"), field(&run, "/elsewhere/0/storages/0"))
+        (
+            cause_name(&run),
+            field(&run, "/elsewhere/0/suspect/cause"),
+            field(&run, "/elsewhere/0/storages/0"),
+        )
     };
     assert_eq!(
         leading_and_other_cause(&[]),
-        ("AccessKeyUnknown".to_owned(), "EndpointUnreachable".into(), "minio-a".into())
+        (
+            "AccessKeyUnknown".to_owned(),
+            "EndpointUnreachable".into(),
+            "minio-a".into()
+        )
     );
     assert_eq!(
         leading_and_other_cause(&["--storage", "minio-a"]),
-        ("EndpointUnreachable".to_owned(), "AccessKeyUnknown".into(), "minio-b".into())
+        (
+            "EndpointUnreachable".to_owned(),
+            "AccessKeyUnknown".into(),
+            "minio-b".into()
+        )
     );
 
     let text = live.diagnose(&[]).stdout;
     assert!(
-        text.contains("\n  elsewhere storage `minio-a`, `minio-a-binlogs`:\n            EndpointUnreachable: "),
+        text.contains(
+            "\n  elsewhere storage `minio-a`, `minio-a-binlogs`:\n            EndpointUnreachable: "
+        ),
         "{text}"
     );
-    assert!(text.ends_with("Next: leeward plan --cluster pxc/cluster1 --storage minio-b --action rotate\n"), "{text}");
+    assert!(
+        text.ends_with(
+            "Next: leeward plan --cluster pxc/cluster1 --storage minio-b --action rotate\n"
+        ),
+        "{text}"
+    );
 }
 
 #[test]
@@ -270,18 +394,35 @@ fn only_operator_log_lines_about_this_cluster_count() {
             "2026-11-22T09:00:00.000Z ERROR Reconciler error {{\"namespace\": \"pxc\", \"name\": \"{name}\", \"error\": \"{error}\"}}\n"
         )
     };
-    let log = line("other", "wrong PXC options: validate cr: storage x doesn't exist")
-        + &line(FAILED_BACKUP, "create backup job: secret \\\"keys\\\" not found");
+    let log = line(
+        "other",
+        "wrong PXC options: validate cr: storage x doesn't exist",
+    ) + &line(
+        FAILED_BACKUP,
+        "create backup job: secret \\\"keys\\\" not found",
+    );
     live.add_operator(&log);
     let run = live.diagnose_json();
-    assert_eq!(cause_and_confidence(&run), "SecretMissing (likely)", "{run:?}");
-    assert_eq!(field(&run, "/looked_at/1"), json!({"name": "pod operator-1, container percona", "lines": 1}));
+    assert_eq!(
+        cause_and_confidence(&run),
+        "SecretMissing (likely)",
+        "{run:?}"
+    );
+    assert_eq!(
+        field(&run, "/looked_at/1"),
+        json!({"name": "pod operator-1, container percona", "lines": 1})
+    );
 }
 
 #[test]
 fn a_backup_without_a_pod_counts_as_stuck() {
     let mut live = ready_cluster_with_failed_backup();
-    live.backups = vec![scheduled_backup("b", "minio-a", "2026-11-22T09:00:00Z", "Starting")];
+    live.backups = vec![scheduled_backup(
+        "b",
+        "minio-a",
+        "2026-11-22T09:00:00Z",
+        "Starting",
+    )];
     live.clear_jobs_and_logs();
     live.jobs.push(backup_job("b", None));
     let run = live.diagnose_json();
@@ -311,28 +452,57 @@ fn a_backup_without_a_pod_counts_as_stuck() {
 fn a_full_volume_is_reported_without_an_endpoint() {
     let mut live = ready_cluster_with_failed_backup();
     let claim = json!({"persistentVolumeClaim": {"resources": {"requests": {"storage": "1G"}}}});
-    live.cluster["spec"]["backup"]["storages"]["nas"] = json!({"type": "filesystem", "volume": claim});
-    live.backups = vec![scheduled_backup("b", "nas", "2026-11-22T09:00:00Z", "Failed")];
+    live.cluster["spec"]["backup"]["storages"]["nas"] =
+        json!({"type": "filesystem", "volume": claim});
+    live.backups = vec![scheduled_backup(
+        "b",
+        "nas",
+        "2026-11-22T09:00:00Z",
+        "Failed",
+    )];
     live.jobs = vec![backup_job("b", Some("BackoffLimitExceeded"))];
-    live.backup_pods =
-        vec![backup_pod("xb-b-1", "b", "2026-11-22T09:00:02Z", "Failed", &failed_container("2026-11-22T09:01:00Z"))];
+    live.backup_pods = vec![backup_pod(
+        "xb-b-1",
+        "b",
+        "2026-11-22T09:00:02Z",
+        "Failed",
+        &failed_container("2026-11-22T09:01:00Z"),
+    )];
     let full = "xbstream: Can't write 8192 bytes: No space left on device\n";
-    live.logs.push(ContainerLog::new("xb-b-1", "xtrabackup", full));
+    live.logs
+        .push(ContainerLog::new("xb-b-1", "xtrabackup", full));
     let run = live.diagnose_json();
-    assert_eq!(cause_and_confidence(&run), "BufferFull (certain)", "{run:?}");
+    assert_eq!(
+        cause_and_confidence(&run),
+        "BufferFull (certain)",
+        "{run:?}"
+    );
     assert_eq!(field(&run, "/site/endpoint"), Value::Null);
     assert_eq!(field(&run, "/site/storages"), json!(["nas"]));
 
     let next = field(&run, "/next");
-    assert!(next.as_str().unwrap().starts_with("leeward diagnose --cluster pxc/cluster1 --storage nas"), "{next}");
+    assert!(
+        next.as_str()
+            .unwrap()
+            .starts_with("leeward diagnose --cluster pxc/cluster1 --storage nas"),
+        "{next}"
+    );
 }
 
 #[test]
 fn thousands_of_old_backups_do_not_change_the_diagnosis() {
     let mut live = ready_cluster_with_failed_backup();
     let old = |number: usize| {
-        let state = if number.is_multiple_of(3) { "Failed" } else { "Succeeded" };
-        let day = format!("2025-{:02}-{:02}T03:00:00Z", 1 + number / 28 % 12, 1 + number % 28);
+        let state = if number.is_multiple_of(3) {
+            "Failed"
+        } else {
+            "Succeeded"
+        };
+        let day = format!(
+            "2025-{:02}-{:02}T03:00:00Z",
+            1 + number / 28 % 12,
+            1 + number % 28
+        );
         scheduled_backup(&format!("old-{number}"), "minio-a", &day, state)
     };
     live.backups.extend((0..2_000).map(old));
@@ -341,7 +511,13 @@ fn thousands_of_old_backups_do_not_change_the_diagnosis() {
     let run = live.diagnose(&["--format", "json", "--timeout", "300"]);
     assert_eq!(cause_name(&run), "EndpointUnreachable");
     assert_eq!(field(&run, "/site/since/failed"), 1);
-    assert!(field(&run, "/site/objects").as_str().unwrap().starts_with("2002 Backups, "), "{run:?}");
+    assert!(
+        field(&run, "/site/objects")
+            .as_str()
+            .unwrap()
+            .starts_with("2002 Backups, "),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -350,7 +526,8 @@ fn a_minio_image_that_docker_hub_no_longer_has_gets_a_hint_for_quay() {
     live.cluster["spec"]["backup"]["storages"]["minio-a"]["s3"]["endpointUrl"] =
         "http://minio.storage.svc.cluster.local:9000".into();
     let hint_for = |image: &str, reason: &str| {
-        let waiting = json!({"name": "minio", "image": image, "state": {"waiting": {"reason": reason}}});
+        let waiting =
+            json!({"name": "minio", "image": image, "state": {"waiting": {"reason": reason}}});
         let pod = json!({
             "apiVersion": "v1",
             "kind": "Pod",
@@ -359,15 +536,29 @@ fn a_minio_image_that_docker_hub_no_longer_has_gets_a_hint_for_quay() {
         });
         let list = json!({"apiVersion": "v1", "kind": "PodList", "metadata": {}, "items": [pod]});
         let path = "/api/v1/namespaces/storage/pods?limit=500";
-        let run = live.clone().with_route(path, Response::json(200, &list)).diagnose_json();
+        let run = live
+            .clone()
+            .with_route(path, Response::json(200, &list))
+            .diagnose_json();
         let findings = field(&run, "/site/findings");
-        let hint = findings.as_array().unwrap().iter().find(|finding| finding["id"] == "server-image-gone").cloned();
+        let hint = findings
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|finding| finding["id"] == "server-image-gone")
+            .cloned();
         hint.map(|finding| finding["hint"].as_str().unwrap().to_owned())
     };
     let image = "minio/minio:RELEASE.2025-09-07T16-13-09Z";
     let hint = Some(format!("image: quay.io/{image}"));
-    assert_eq!(hint_for(&format!("docker.io/{image}"), "ImagePullBackOff"), hint);
+    assert_eq!(
+        hint_for(&format!("docker.io/{image}"), "ImagePullBackOff"),
+        hint
+    );
     assert_eq!(hint_for(image, "ErrImagePull"), hint);
     assert_eq!(hint_for(image, "ContainerCreating"), None);
-    assert_eq!(hint_for(&format!("quay.io/{image}"), "ImagePullBackOff"), None);
+    assert_eq!(
+        hint_for(&format!("quay.io/{image}"), "ImagePullBackOff"),
+        None
+    );
 }

@@ -9,7 +9,10 @@ use crate::support::repo::{LEEWARD, NOW, Run, isolated_command};
 impl LiveCluster {
     /// Serves this cluster and runs `diagnose` on it, without probes.
     pub(super) fn diagnose(&self, flags: &[&str]) -> Run {
-        diagnose_with_api(&self.start_api(), &[&["--cluster", "pxc/cluster1"], flags].concat())
+        diagnose_with_api(
+            &self.start_api(),
+            &[&["--cluster", "pxc/cluster1"], flags].concat(),
+        )
     }
 
     pub(super) fn diagnose_json(&self) -> Run {
@@ -20,9 +23,18 @@ impl LiveCluster {
 /// Runs `diagnose` with the server's kubeconfig. Probes are off, because the storages have made-up host names.
 pub(super) fn diagnose_with_api(api: &FakeKubeApi, flags: &[&str]) -> Run {
     let kubeconfig = api.kubeconfig_path();
-    let command = ["diagnose", "--no-probe", "--kubeconfig", kubeconfig.to_str().unwrap()];
+    let command = [
+        "diagnose",
+        "--no-probe",
+        "--kubeconfig",
+        kubeconfig.to_str().unwrap(),
+    ];
     let run = run_leeward(api, &[&command, flags].concat());
-    Run { stdout: api.mask_url(&run.stdout), stderr: api.mask_url(&run.stderr), ..run }
+    Run {
+        stdout: api.mask_url(&run.stdout),
+        stderr: api.mask_url(&run.stderr),
+        ..run
+    }
 }
 
 /// Runs leeward in the server's temporary folder.
@@ -30,9 +42,17 @@ pub(super) fn run_leeward(api: &FakeKubeApi, args: &[&str]) -> Run {
     run_leeward_with_env(api, args, &[])
 }
 
-pub(super) fn run_leeward_with_env(api: &FakeKubeApi, args: &[&str], variables: &[(&str, &str)]) -> Run {
+pub(super) fn run_leeward_with_env(
+    api: &FakeKubeApi,
+    args: &[&str],
+    variables: &[(&str, &str)],
+) -> Run {
     let mut command = isolated_command(LEEWARD, api.folder());
-    command.current_dir(api.folder()).args(args).env("LEEWARD_NOW", NOW).envs(variables.iter().copied());
+    command
+        .current_dir(api.folder())
+        .args(args)
+        .env("LEEWARD_NOW", NOW)
+        .envs(variables.iter().copied());
     Run::from_output(command.output().unwrap())
 }
 
@@ -47,7 +67,11 @@ pub(super) fn cause_name(run: &Run) -> String {
 
 /// Returns a text such as `StorageFull (certain)`.
 pub(super) fn cause_and_confidence(run: &Run) -> String {
-    format!("{} ({})", cause_name(run), field(run, "/confidence").as_str().unwrap())
+    format!(
+        "{} ({})",
+        cause_name(run),
+        field(run, "/confidence").as_str().unwrap()
+    )
 }
 
 /// Diagnoses the cluster and returns the [`cause_and_confidence`].
@@ -58,5 +82,10 @@ pub(super) fn diagnosed_cause(live: &LiveCluster) -> String {
 /// Diagnoses the cluster and returns the ids of the findings, which are problems other than the main cause.
 pub(super) fn finding_ids(live: &LiveCluster) -> Vec<String> {
     let findings = field(&live.diagnose_json(), "/site/findings");
-    findings.as_array().unwrap().iter().map(|finding| finding["id"].as_str().unwrap().to_owned()).collect()
+    findings
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|finding| finding["id"].as_str().unwrap().to_owned())
+        .collect()
 }

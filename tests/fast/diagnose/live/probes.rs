@@ -27,8 +27,15 @@ fn cluster_with_endpoint(endpoint: &str) -> LiveCluster {
 
 fn diagnose_with_probes(api: &FakeKubeApi, args: &[&str]) -> Run {
     let kubeconfig = api.kubeconfig_path();
-    let command =
-        ["diagnose", "--cluster", "pxc/cluster1", "--format", "json", "--kubeconfig", kubeconfig.to_str().unwrap()];
+    let command = [
+        "diagnose",
+        "--cluster",
+        "pxc/cluster1",
+        "--format",
+        "json",
+        "--kubeconfig",
+        kubeconfig.to_str().unwrap(),
+    ];
     run_leeward(api, &[&command[..], args].concat())
 }
 
@@ -36,22 +43,40 @@ fn diagnose_with_probes(api: &FakeKubeApi, args: &[&str]) -> Run {
 fn a_storage_that_only_the_pods_cannot_reach_is_a_contradiction() {
     // The header of the health check is the only sign that this is an S3 server.
     let health = Response::new(200, "").with_header("x-amz-request-id", "1");
-    let storage = FakeS3::start().on(url_contains("/minio/health/live"), health).on(|_| true, page_not_found());
+    let storage = FakeS3::start()
+        .on(url_contains("/minio/health/live"), health)
+        .on(|_| true, page_not_found());
     let api = cluster_with_endpoint(&storage.endpoint()).start_api();
     let run = diagnose_with_probes(&api, &["--save", "bundle"]);
     assert_eq!(run.code, 0, "{run:?}");
-    assert_eq!(cause_and_confidence(&run), "EndpointUnreachable (likely)", "{run:?}");
+    assert_eq!(
+        cause_and_confidence(&run),
+        "EndpointUnreachable (likely)",
+        "{run:?}"
+    );
     assert_eq!(field(&run, "/contradiction/kind"), "only-the-logs");
     assert_eq!(field(&run, "/calls_for"), "look-further");
 
     let next = field(&run, "/next");
-    assert!(next.as_str().unwrap().starts_with("leeward diagnose --cluster pxc/cluster1 --storage minio-a"), "{next}");
+    assert!(
+        next.as_str()
+            .unwrap()
+            .starts_with("leeward diagnose --cluster pxc/cluster1 --storage minio-a"),
+        "{next}"
+    );
 
-    let storages: Vec<Value> =
-        field(&run, "/places").as_array().unwrap().iter().map(|location| location["storage"].clone()).collect();
+    let storages: Vec<Value> = field(&run, "/places")
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|location| location["storage"].clone())
+        .collect();
     assert_eq!(storages, ["minio-a", "minio-a-binlogs", "minio-b"]);
 
-    let again = run_leeward(&api, &["diagnose", "--evidence", "bundle", "--format", "json"]);
+    let again = run_leeward(
+        &api,
+        &["diagnose", "--evidence", "bundle", "--format", "json"],
+    );
 
     // The reports differ only in the next command, which has `--kubeconfig` if the run had it.
     let without_next = |run: &Run| {
@@ -63,7 +88,10 @@ fn a_storage_that_only_the_pods_cannot_reach_is_a_contradiction() {
     assert_eq!(without_next(&again), without_next(&run));
 
     storage.server.clear_requests();
-    assert_eq!(field(&diagnose_with_probes(&api, &["--no-probe"]), "/confidence"), "likely");
+    assert_eq!(
+        field(&diagnose_with_probes(&api, &["--no-probe"]), "/confidence"),
+        "likely"
+    );
     assert_eq!(storage.request_lines(), [""; 0]);
 }
 
@@ -71,7 +99,11 @@ fn a_storage_that_only_the_pods_cannot_reach_is_a_contradiction() {
 fn a_web_page_at_the_endpoint_does_not_contradict_the_pods() {
     let storage = FakeS3::always(page_not_found());
     let run = diagnose_with_probes(&cluster_with_endpoint(&storage.endpoint()).start_api(), &[]);
-    assert_eq!((run.code, cause_name(&run).as_str()), (0, "EndpointUnreachable"), "{run:?}");
+    assert_eq!(
+        (run.code, cause_name(&run).as_str()),
+        (0, "EndpointUnreachable"),
+        "{run:?}"
+    );
     assert_eq!(field(&run, "/contradiction"), Value::Null, "{run:?}");
     assert_eq!(field(&run, "/calls_for"), "failover", "{run:?}");
 }
@@ -84,9 +116,18 @@ fn a_failed_probe_confirms_a_failed_backup_and_contradicts_a_successful_one() {
     assert_eq!(field(&run, "/contradiction"), Value::Null, "{run:?}");
 
     let mut recovered = cluster_with_endpoint(&endpoint);
-    recovered.backups.push(scheduled_backup("again", "minio-a", "2026-11-22T08:00:00Z", "Succeeded"));
+    recovered.backups.push(scheduled_backup(
+        "again",
+        "minio-a",
+        "2026-11-22T08:00:00Z",
+        "Succeeded",
+    ));
     let run = diagnose_with_probes(&recovered.start_api(), &[]);
-    assert_eq!(field(&run, "/contradiction/kind"), "only-the-probe", "{run:?}");
+    assert_eq!(
+        field(&run, "/contradiction/kind"),
+        "only-the-probe",
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -102,30 +143,53 @@ fn keys_are_read_from_secrets_only_with_read_secrets() {
         "data": data,
     });
     let uses_key = |request: &Request| {
-        request.headers.get("authorization").is_some_and(|value| value.contains("Credential=sesame-id/"))
+        request
+            .headers
+            .get("authorization")
+            .is_some_and(|value| value.contains("Credential=sesame-id/"))
     };
-    let live = cluster_with_endpoint(&storage.endpoint()).with_route(SECRET_PATH, Response::json(200, &secret));
+    let live = cluster_with_endpoint(&storage.endpoint())
+        .with_route(SECRET_PATH, Response::json(200, &secret));
     let api = live.start_api();
     diagnose_with_probes(&api, &[]);
     assert!(!api.received("/secrets"));
     assert_eq!(storage.count_requests(uses_key), 0);
 
     let run = diagnose_with_probes(&api, &["--read-secrets", "--save", "bundle"]);
-    assert!(storage.count_requests(uses_key) > 0, "{:?}", storage.request_lines());
-    assert_eq!(api.sorted_requests().iter().filter(|line| line.contains("/secrets")).count(), 1);
+    assert!(
+        storage.count_requests(uses_key) > 0,
+        "{:?}",
+        storage.request_lines()
+    );
+    assert_eq!(
+        api.sorted_requests()
+            .iter()
+            .filter(|line| line.contains("/secrets"))
+            .count(),
+        1
+    );
 
     let objects = std::fs::read_to_string(api.folder().join("bundle/objects.json")).unwrap();
-    assert!(!objects.contains("c2VzYW1l") && !run.stdout.contains("sesame"), "{run:?}");
+    assert!(
+        !objects.contains("c2VzYW1l") && !run.stdout.contains("sesame"),
+        "{run:?}"
+    );
 }
 
 #[test]
 fn a_missing_secret_is_distinguished_from_a_forbidden_one() {
     let storage = FakeS3::always(page_not_found());
-    let not_found =
-        failure_with_details(404, "NotFound", "secrets \"keys\" not found", json!({"name": "keys", "kind": "secrets"}));
+    let not_found = failure_with_details(
+        404,
+        "NotFound",
+        "secrets \"keys\" not found",
+        json!({"name": "keys", "kind": "secrets"}),
+    );
     let diagnose_with_secret = |response: Response| {
         diagnose_with_probes(
-            &cluster_with_endpoint(&storage.endpoint()).with_route(SECRET_PATH, response).start_api(),
+            &cluster_with_endpoint(&storage.endpoint())
+                .with_route(SECRET_PATH, response)
+                .start_api(),
             &["--read-secrets"],
         )
     };
@@ -135,7 +199,15 @@ fn a_missing_secret_is_distinguished_from_a_forbidden_one() {
     let message = "secrets \"keys\" is forbidden: User \"system:serviceaccount:ops:leeward\" cannot get resource \"secrets\" in API group \"\" in the namespace \"pxc\"";
     let run = diagnose_with_secret(failure(403, "Forbidden", message));
     let unseen = field(&run, "/site/unseen");
-    let line = unseen.as_array().unwrap().iter().find(|line| line["what"] == "Secret `keys`").unwrap();
-    assert_eq!(line["hint"], "grant verb `get` on `secrets` in namespace `pxc`");
+    let line = unseen
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|line| line["what"] == "Secret `keys`")
+        .unwrap();
+    assert_eq!(
+        line["hint"],
+        "grant verb `get` on `secrets` in namespace `pxc`"
+    );
     assert_ne!(field(&run, "/places/0/cause"), "SecretMissing", "{run:?}");
 }

@@ -11,24 +11,59 @@ use crate::support::live_cluster::{COLLECTOR_LOG, LiveCluster};
 #[test]
 fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
     let mut live = LiveCluster::during_outage();
-    live.cluster["status"]["message"] = json!(["Get https://u:sesame-street@minio/: token: sesame-street"]);
+    live.cluster["status"]["message"] =
+        json!(["Get https://u:sesame-street@minio/: token: sesame-street"]);
     live.logs[0].text += "\nlast line without end, password=sesame-street";
     let api = live.start_api();
     for format in ["text", "markdown", "json"] {
-        let first = diagnose_with_api(&api, &["--cluster", "pxc/cluster1", "--format", format, "--save", format]);
+        let first = diagnose_with_api(
+            &api,
+            &[
+                "--cluster",
+                "pxc/cluster1",
+                "--format",
+                format,
+                "--save",
+                format,
+            ],
+        );
         assert_eq!(first.code, 0, "{first:?}");
-        assert_eq!(live.diagnose(&["--format", format]).stdout, first.stdout, "saving changes nothing");
+        assert_eq!(
+            live.diagnose(&["--format", format]).stdout,
+            first.stdout,
+            "saving changes nothing"
+        );
 
-        let again = run_leeward(&api, &["diagnose", "--format", format, "--evidence", format]);
+        let again = run_leeward(
+            &api,
+            &["diagnose", "--format", format, "--evidence", format],
+        );
         assert_eq!((again.code, again.stdout), (0, first.stdout.clone()));
 
         let copy = format!("{format}-copy");
-        let copied = run_leeward(&api, &["diagnose", "--format", format, "--evidence", format, "--save", &copy]);
+        let copied = run_leeward(
+            &api,
+            &[
+                "diagnose",
+                "--format",
+                format,
+                "--evidence",
+                format,
+                "--save",
+                &copy,
+            ],
+        );
         assert_eq!(copied.stdout, first.stdout);
 
-        for file in ["objects.json", "evidence.json", "logs/01.log", "logs/04.log"] {
-            let [saved, saved_again] =
-                [format, &copy].map(|folder| std::fs::read_to_string(api.folder().join(folder).join(file)).unwrap());
+        for file in [
+            "objects.json",
+            "evidence.json",
+            "logs/01.log",
+            "logs/04.log",
+        ] {
+            let [saved, saved_again] = [format, &copy].map(|folder| {
+                std::fs::read_to_string(api.folder().join(folder).join(file)).unwrap()
+            });
             assert_eq!(saved, saved_again, "{file}");
             assert!(!saved.contains("sesame"), "{file}: {saved}");
         }
@@ -39,7 +74,10 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
 #[test]
 fn an_invalid_objects_file_is_refused() {
     let api = LiveCluster::during_outage().start_api();
-    assert_eq!(diagnose_with_api(&api, &["--cluster", "pxc/cluster1", "--save", "bundle"]).code, 0);
+    assert_eq!(
+        diagnose_with_api(&api, &["--cluster", "pxc/cluster1", "--save", "bundle"]).code,
+        0
+    );
 
     let file = api.folder().join("bundle/objects.json");
     let valid = std::fs::read_to_string(&file).unwrap();
@@ -48,19 +86,26 @@ fn an_invalid_objects_file_is_refused() {
         let run = run_leeward(&api, &["diagnose", "--evidence", "bundle"]);
         assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
         assert!(
-            run.stderr.starts_with("error: failed to read evidence `bundle`\ncaused by: ")
+            run.stderr
+                .starts_with("error: failed to read evidence `bundle`\ncaused by: ")
                 && run.stderr.ends_with("\nhint: --evidence DIR\n"),
             "{run:?}"
         );
     };
     assert_refused("{");
     assert_refused("[]");
-    assert_refused(&valid.replace("\"namespace\": \"pxc\",\n  \"name\"", "\"more\": 1,\n  \"name\""));
+    assert_refused(&valid.replace(
+        "\"namespace\": \"pxc\",\n  \"name\"",
+        "\"more\": 1,\n  \"name\"",
+    ));
     assert_refused(&valid.replace("\"at\": \"2026-11-22T10:00:00Z\"", "\"at\": \"soon\""));
 
     std::fs::remove_file(&file).unwrap();
     let run = run_leeward(&api, &["diagnose", "--evidence", "bundle"]);
-    assert!(run.code == 3 && run.stderr.contains("it has no file `objects.json`"), "{run:?}");
+    assert!(
+        run.code == 3 && run.stderr.contains("it has no file `objects.json`"),
+        "{run:?}"
+    );
 
     std::fs::write(&file, valid).unwrap();
     let run = diagnose_with_api(&api, &["--evidence", "bundle"]);
@@ -74,8 +119,15 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
     std::fs::write(api.folder().join("pod.log"), COLLECTOR_LOG).unwrap();
     let kubeconfig = api.kubeconfig_path();
     let variables = [("LEEWARD_KUBECONFIG", kubeconfig.to_str().unwrap())];
-    let run = run_leeward_with_env(&api, &["diagnose", "--log", "pod.log", "--cluster", "pxc/cluster1"], &variables);
-    assert!(run.code == 0 && run.stdout.starts_with("EndpointUnreachable: "), "{run:?}");
+    let run = run_leeward_with_env(
+        &api,
+        &["diagnose", "--log", "pod.log", "--cluster", "pxc/cluster1"],
+        &variables,
+    );
+    assert!(
+        run.code == 0 && run.stdout.starts_with("EndpointUnreachable: "),
+        "{run:?}"
+    );
     assert_eq!(api.sorted_requests(), [""; 0]);
 
     let api = LiveCluster::during_outage().start_api();
@@ -84,7 +136,17 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
         "An error occurred (XMinioStorageFull) when calling the PutObject operation: full\n",
     )
     .unwrap();
-    let run = diagnose_with_api(&api, &["--cluster", "pxc/cluster1", "--log", "pod.log", "--format", "json"]);
+    let run = diagnose_with_api(
+        &api,
+        &[
+            "--cluster",
+            "pxc/cluster1",
+            "--log",
+            "pod.log",
+            "--format",
+            "json",
+        ],
+    );
     assert_eq!(field(&run, "/others/0/cause"), "StorageFull", "{run:?}");
 
     let empty_list = Response::json(
@@ -96,8 +158,17 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
         }),
     );
     let api = LiveCluster::during_outage()
-        .with_route("/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500", empty_list)
+        .with_route(
+            "/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500",
+            empty_list,
+        )
         .start_api();
     let run = diagnose_with_api(&api, &[]);
-    assert_eq!((run.code, run.stderr.as_str()), (3, "error: there is no cluster\nhint: --cluster NAMESPACE/NAME\n"));
+    assert_eq!(
+        (run.code, run.stderr.as_str()),
+        (
+            3,
+            "error: there is no cluster\nhint: --cluster NAMESPACE/NAME\n"
+        )
+    );
 }

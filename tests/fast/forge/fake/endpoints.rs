@@ -4,7 +4,11 @@ use leeward::forge::ForgeKind;
 
 /// Returns the path of the only project: owner and repository, or on GitLab group, subgroup and repository.
 pub(crate) fn project_path(kind: ForgeKind) -> &'static str {
-    if kind == ForgeKind::GitLab { "g/s/r" } else { "o/r" }
+    if kind == ForgeKind::GitLab {
+        "g/s/r"
+    } else {
+        "o/r"
+    }
 }
 
 pub(crate) fn current_user(kind: ForgeKind) -> String {
@@ -23,7 +27,10 @@ pub(crate) fn create_comment(kind: ForgeKind, pull_number: u64) -> String {
     match kind {
         ForgeKind::GitLab => format!("POST {}/{pull_number}/notes", pulls_path(kind)),
         ForgeKind::GitHub | ForgeKind::Gitea => {
-            format!("POST {}/repos/o/r/issues/{pull_number}/comments", api_root(kind))
+            format!(
+                "POST {}/repos/o/r/issues/{pull_number}/comments",
+                api_root(kind)
+            )
         }
     }
 }

@@ -3,12 +3,16 @@
 use serde_json::{Value, json};
 
 use crate::forge::fake::find_field_error;
-use crate::forge::fake::responses::{error_response, json_response, page_with_links, page_with_total, user_json};
+use crate::forge::fake::responses::{
+    error_response, json_response, page_with_links, page_with_total, user_json,
+};
 use crate::forge::fake::state::{Comment, ForgeState, StoredPull};
 use crate::support::http::{Request, Response};
 
 pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
-    let Some(path) = request.path.strip_prefix("/api/v1/") else { return state.reject_invalid(request, "path") };
+    let Some(path) = request.path.strip_prefix("/api/v1/") else {
+        return state.reject_invalid(request, "path");
+    };
     let segments: Vec<&str> = path.split('/').collect();
     match (request.method.as_str(), segments.as_slice()) {
         ("GET", ["user"]) if state.forbids_user_lookup => json_response(
@@ -16,12 +20,20 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
             &json!({"message": "token does not have at least one of required scope(s), required=[read:user]"}),
         ),
         ("GET", ["user"]) => json_response(200, &user_json("bot")),
-        ("GET", ["orgs", "o", "labels"]) => error_response(404, "user redirect does not exist [name: o]"),
+        ("GET", ["orgs", "o", "labels"]) => {
+            error_response(404, "user redirect does not exist [name: o]")
+        }
         ("GET", ["repos", "o", "r", "pulls"]) => list_pulls(state, request),
         ("GET", ["repos", "o", "r", "pulls", "main", head]) => {
             // Gitea returns an arbitrary match. The fake picks the oldest.
-            let found = state.pulls.iter().find(|pull| !pull.is_fork && pull.head.replace('/', "%2F") == *head);
-            found.map_or_else(|| error_response(404, "not found"), |pull| json_response(200, &pull_json(pull)))
+            let found = state
+                .pulls
+                .iter()
+                .find(|pull| !pull.is_fork && pull.head.replace('/', "%2F") == *head);
+            found.map_or_else(
+                || error_response(404, "not found"),
+                |pull| json_response(200, &pull_json(pull)),
+            )
         }
         ("POST", ["repos", "o", "r", "pulls"]) => create_pull(state, request),
         ("PATCH", ["repos", "o", "r", "pulls", number]) => update_pull(state, request, number),
@@ -29,7 +41,9 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
             request_reviewers(state, request, number)
         }
         (_, ["repos", "o", "r", "labels", ..]) => handle_labels(state, request),
-        ("POST", ["repos", "o", "r", "issues", number, "labels"]) => add_labels(state, request, number),
+        ("POST", ["repos", "o", "r", "issues", number, "labels"]) => {
+            add_labels(state, request, number)
+        }
         (_, ["repos", "o", "r", "issues", rest @ ..]) => handle_comments(state, request, rest),
         _ => state.reject_invalid(request, "no such endpoint"),
     }
@@ -41,21 +55,35 @@ fn list_pulls(state: &mut ForgeState, request: &Request) -> Response {
         return state.reject_invalid(request, "query");
     }
     let is_open = request.parameter("state").unwrap() == "open";
-    let newest_first: Vec<Value> =
-        state.pulls.iter().rev().filter(|pull| pull.is_open == is_open).map(pull_json).collect();
+    let newest_first: Vec<Value> = state
+        .pulls
+        .iter()
+        .rev()
+        .filter(|pull| pull.is_open == is_open)
+        .map(pull_json)
+        .collect();
     page_with_links(request, &newest_first)
 }
 
 fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
     let body = request.json();
-    if let Some(problem) = find_field_error(&body, &["title", "head", "base", "body"], &["labels", "reviewers"]) {
+    if let Some(problem) = find_field_error(
+        &body,
+        &["title", "head", "base", "body"],
+        &["labels", "reviewers"],
+    ) {
         return state.reject_invalid(request, &problem);
     }
     let text = |name: &str| body[name].as_str().unwrap().to_owned();
     let ids: Vec<u64> = serde_json::from_value(body["labels"].clone()).unwrap_or_default();
     match state.create_pull(&text("title"), &text("body"), &text("head"), &text("base")) {
         Some(pull) => {
-            let names = state.labels.iter().filter(|(id, _)| ids.contains(id)).map(|(_, name)| name.clone()).collect();
+            let names = state
+                .labels
+                .iter()
+                .filter(|(id, _)| ids.contains(id))
+                .map(|(_, name)| name.clone())
+                .collect();
             state.pull_mut(&pull.number.to_string()).labels = names;
             json_response(201, &pull_json(state.pull_mut(&pull.number.to_string())))
         }
@@ -91,7 +119,12 @@ fn request_reviewers(state: &mut ForgeState, request: &Request, number: &str) ->
 
 fn add_labels(state: &mut ForgeState, request: &Request, number: &str) -> Response {
     for requested_id in request.json()["labels"].as_array().unwrap() {
-        let (_, name) = state.labels.iter().find(|(id, _)| *requested_id == *id).unwrap().clone();
+        let (_, name) = state
+            .labels
+            .iter()
+            .find(|(id, _)| *requested_id == *id)
+            .unwrap()
+            .clone();
         state.pull_mut(number).labels.push(name);
     }
     json_response(200, &json!([]))
@@ -101,11 +134,16 @@ fn handle_labels(state: &mut ForgeState, request: &Request) -> Response {
     match request.method.as_str() {
         "GET" => {
             let label_json = |(id, name): &(u64, String)| json!({"id": id, "name": name});
-            page_with_total(request, &state.labels.iter().map(label_json).collect::<Vec<_>>())
+            page_with_total(
+                request,
+                &state.labels.iter().map(label_json).collect::<Vec<_>>(),
+            )
         }
         "POST" => {
             let body = request.json();
-            if let Some(problem) = find_field_error(&body, &["name", "color"], &["description", "exclusive"]) {
+            if let Some(problem) =
+                find_field_error(&body, &["name", "color"], &["description", "exclusive"])
+            {
                 return state.reject_invalid(request, &problem);
             }
             let id = state.next_id();
@@ -129,9 +167,16 @@ fn handle_comments(state: &mut ForgeState, request: &Request, rest: &[&str]) -> 
             // Gitea does not paginate comments.
             json_response(200, &state.comments_on(number).map(comment_json).collect())
         }
-        ("POST", [number, "comments"]) => json_response(201, &comment_json(&state.add_comment(number, "bot", &text()))),
+        ("POST", [number, "comments"]) => json_response(
+            201,
+            &comment_json(&state.add_comment(number, "bot", &text())),
+        ),
         (_, ["comments", id]) => {
-            let Some(index) = state.comments.iter().position(|comment| comment.id.to_string() == *id) else {
+            let Some(index) = state
+                .comments
+                .iter()
+                .position(|comment| comment.id.to_string() == *id)
+            else {
                 return error_response(404, "not found");
             };
             if request.method == "DELETE" {
@@ -146,12 +191,19 @@ fn handle_comments(state: &mut ForgeState, request: &Request, rest: &[&str]) -> 
 }
 
 fn pull_json(pull: &StoredPull) -> Value {
-    let labels: Vec<Value> = pull.labels.iter().map(|name| json!({"id": 7, "name": name})).collect();
+    let labels: Vec<Value> = pull
+        .labels
+        .iter()
+        .map(|name| json!({"id": 7, "name": name}))
+        .collect();
     let reviewers: Vec<Value> = pull.reviewers.iter().map(|name| user_json(name)).collect();
 
     // After a merge deletes the branch, Gitea reports the pull request's own ref instead.
-    let head_ref =
-        if pull.merge_commit.is_some() { format!("refs/pull/{}/head", pull.number) } else { pull.head.clone() };
+    let head_ref = if pull.merge_commit.is_some() {
+        format!("refs/pull/{}/head", pull.number)
+    } else {
+        pull.head.clone()
+    };
 
     json!({
         "number": pull.number,

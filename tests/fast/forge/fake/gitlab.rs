@@ -8,60 +8,128 @@ use crate::forge::fake::state::{Comment, ForgeState, StoredPull};
 use crate::support::http::{Request, Response};
 
 pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
-    let Some(path) = request.path.strip_prefix("/api/v4/") else { return state.reject_invalid(request, "path") };
+    let Some(path) = request.path.strip_prefix("/api/v4/") else {
+        return state.reject_invalid(request, "path");
+    };
     let segments: Vec<&str> = path.split('/').collect();
     match (request.method.as_str(), segments.as_slice()) {
-        ("GET", ["user"]) if state.forbids_user_lookup => json_response(403, &json!({"error": "insufficient_scope"})),
+        ("GET", ["user"]) if state.forbids_user_lookup => {
+            json_response(403, &json!({"error": "insufficient_scope"}))
+        }
         ("GET", ["user"]) => json_response(200, &user_json("bot")),
         ("GET", ["users"]) => {
             // Every user except `nobody` exists. The id is derived from the length of the name.
             let name = request.parameter("username").unwrap();
             let id = 1000 + u64::try_from(name.len()).unwrap();
-            json_response(200, &if name == "nobody" { json!([]) } else { json!([{"id": id, "username": name}]) })
+            json_response(
+                200,
+                &if name == "nobody" {
+                    json!([])
+                } else {
+                    json!([{"id": id, "username": name}])
+                },
+            )
         }
         ("GET", ["projects", "g%2Fs%2Fr", "merge_requests"]) => list_pulls(state, request),
         ("POST", ["projects", "g%2Fs%2Fr", "merge_requests"]) => create_pull(state, request),
-        ("PUT", ["projects", "g%2Fs%2Fr", "merge_requests", number]) => update_pull(state, request, number),
-        (_, ["projects", "g%2Fs%2Fr", "merge_requests", number, "notes", rest @ ..]) => {
-            handle_comments(state, request, number, rest)
+        ("PUT", ["projects", "g%2Fs%2Fr", "merge_requests", number]) => {
+            update_pull(state, request, number)
         }
+        (
+            _,
+            [
+                "projects",
+                "g%2Fs%2Fr",
+                "merge_requests",
+                number,
+                "notes",
+                rest @ ..,
+            ],
+        ) => handle_comments(state, request, number, rest),
         _ => state.reject_invalid(request, "no such endpoint"),
     }
 }
 
 fn list_pulls(state: &mut ForgeState, request: &Request) -> Response {
-    let expected = [("state", "all"), ("order_by", "created_at"), ("sort", "desc"), ("per_page", "100")];
-    if expected.iter().any(|(name, value)| request.parameter(name) != Some(value)) {
+    let expected = [
+        ("state", "all"),
+        ("order_by", "created_at"),
+        ("sort", "desc"),
+        ("per_page", "100"),
+    ];
+    if expected
+        .iter()
+        .any(|(name, value)| request.parameter(name) != Some(value))
+    {
         return state.reject_invalid(request, "query");
     }
-    let head = request.parameter("source_branch").unwrap().replace("%2F", "/");
-    let newest_first: Vec<Value> = state.pulls.iter().rev().filter(|pull| pull.head == head).map(pull_json).collect();
+    let head = request
+        .parameter("source_branch")
+        .unwrap()
+        .replace("%2F", "/");
+    let newest_first: Vec<Value> = state
+        .pulls
+        .iter()
+        .rev()
+        .filter(|pull| pull.head == head)
+        .map(pull_json)
+        .collect();
     page_with_links(request, &newest_first)
 }
 
 fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
     let body = request.json();
-    let required = ["title", "source_branch", "target_branch", "description", "labels"];
+    let required = [
+        "title",
+        "source_branch",
+        "target_branch",
+        "description",
+        "labels",
+    ];
     if let Some(problem) = find_field_error(&body, &required, &["reviewer_ids"]) {
         return state.reject_invalid(request, &problem);
     }
     let text = |name: &str| body[name].as_str().unwrap().to_owned();
     let head = text("source_branch");
-    let Some(created) = state.create_pull(&text("title"), &text("description"), &head, &text("target_branch")) else {
-        let existing = state.pulls.iter().find(|pull| pull.is_open && pull.head == head).unwrap().number;
-        let message = format!("Another open merge request already exists for this source branch: !{existing}");
+    let Some(created) = state.create_pull(
+        &text("title"),
+        &text("description"),
+        &head,
+        &text("target_branch"),
+    ) else {
+        let existing = state
+            .pulls
+            .iter()
+            .find(|pull| pull.is_open && pull.head == head)
+            .unwrap()
+            .number;
+        let message = format!(
+            "Another open merge request already exists for this source branch: !{existing}"
+        );
         return json_response(409, &json!({"message": [message]}));
     };
     let pull = state.pull_mut(&created.number.to_string());
-    pull.labels = text("labels").split(',').filter(|label| !label.is_empty()).map(str::to_owned).collect();
+    pull.labels = text("labels")
+        .split(',')
+        .filter(|label| !label.is_empty())
+        .map(str::to_owned)
+        .collect();
     json_response(201, &pull_json(pull))
 }
 
 fn update_pull(state: &mut ForgeState, request: &Request, number: &str) -> Response {
     let body = request.json();
-    if let Some(problem) =
-        find_field_error(&body, &[], &["title", "description", "state_event", "add_labels", "reviewer_ids"])
-    {
+    if let Some(problem) = find_field_error(
+        &body,
+        &[],
+        &[
+            "title",
+            "description",
+            "state_event",
+            "add_labels",
+            "reviewer_ids",
+        ],
+    ) {
         return state.reject_invalid(request, &problem);
     }
     let pull = state.pull_mut(number);
@@ -79,13 +147,31 @@ fn update_pull(state: &mut ForgeState, request: &Request, number: &str) -> Respo
 }
 
 /// Handles comments, which GitLab calls notes.
-fn handle_comments(state: &mut ForgeState, request: &Request, number: &str, rest: &[&str]) -> Response {
+fn handle_comments(
+    state: &mut ForgeState,
+    request: &Request,
+    number: &str,
+    rest: &[&str],
+) -> Response {
     let text = || request.json()["body"].as_str().unwrap().to_owned();
     match (request.method.as_str(), rest) {
-        ("GET", []) => page_with_links(request, &state.comments_on(number).map(comment_json).collect::<Vec<_>>()),
-        ("POST", []) => json_response(201, &comment_json(&state.add_comment(number, "bot", &text()))),
+        ("GET", []) => page_with_links(
+            request,
+            &state
+                .comments_on(number)
+                .map(comment_json)
+                .collect::<Vec<_>>(),
+        ),
+        ("POST", []) => json_response(
+            201,
+            &comment_json(&state.add_comment(number, "bot", &text())),
+        ),
         ("PUT" | "DELETE", [id]) => {
-            let Some(index) = state.comments.iter().position(|comment| comment.id.to_string() == *id) else {
+            let Some(index) = state
+                .comments
+                .iter()
+                .position(|comment| comment.id.to_string() == *id)
+            else {
                 return error_response(404, "404 Not found");
             };
             if request.method == "DELETE" {

@@ -45,7 +45,11 @@ impl FakeForge {
                 respond(kind, &mut server_state.lock().unwrap(), request)
             }
         });
-        Self { kind, server, state }
+        Self {
+            kind,
+            server,
+            state,
+        }
     }
 
     /// Starts one forge of each kind.
@@ -59,8 +63,12 @@ impl FakeForge {
     }
 
     /// Opens or updates the pull request with a new client and default options, as one run of leeward does.
-    pub(crate) fn open_or_update(&self, draft: &PullRequestSpec) -> anyhow::Result<PullRequestOutcome> {
-        self.client().open_or_update(draft, &marker(), ReopenPolicy::default())
+    pub(crate) fn open_or_update(
+        &self,
+        draft: &PullRequestSpec,
+    ) -> anyhow::Result<PullRequestOutcome> {
+        self.client()
+            .open_or_update(draft, &marker(), ReopenPolicy::default())
     }
 
     /// Returns a copy of the stored data. Panics if any request was invalid.
@@ -93,13 +101,21 @@ impl FakeForge {
 
     /// Sends `response` instead of executing the next request for `endpoint`, such as `GET /api/v3/user`.
     pub(crate) fn fail_next(&self, endpoint: &str, response: Response) {
-        let entry = ResponseOverride { endpoint: endpoint.to_owned(), response, executes_request: false };
+        let entry = ResponseOverride {
+            endpoint: endpoint.to_owned(),
+            response,
+            executes_request: false,
+        };
         self.edit(|state| state.overrides.push(entry));
     }
 
     /// Executes the next request for `endpoint`, but sends `response` instead of the result.
     pub(crate) fn replace_next_response(&self, endpoint: &str, response: Response) {
-        let entry = ResponseOverride { endpoint: endpoint.to_owned(), response, executes_request: true };
+        let entry = ResponseOverride {
+            endpoint: endpoint.to_owned(),
+            response,
+            executes_request: true,
+        };
         self.edit(|state| state.overrides.push(entry));
     }
 
@@ -132,7 +148,9 @@ impl FakeForge {
 }
 
 fn respond(kind: ForgeKind, state: &mut ForgeState, request: &Request) -> Response {
-    let Some(entry) = state.take_override(request) else { return execute(kind, state, request) };
+    let Some(entry) = state.take_override(request) else {
+        return execute(kind, state, request);
+    };
     if entry.executes_request {
         execute(kind, state, request);
     }
@@ -165,9 +183,12 @@ fn has_valid_headers(kind: ForgeKind, request: &Request) -> bool {
                 && header("accept") == "application/vnd.github+json"
                 && header("x-github-api-version") == "2022-11-28"
         }
-        ForgeKind::GitLab => header("private-token") == CANARY && header("accept") == "application/json",
+        ForgeKind::GitLab => {
+            header("private-token") == CANARY && header("accept") == "application/json"
+        }
         ForgeKind::Gitea => {
-            header("authorization") == format!("token {CANARY}") && header("accept") == "application/json"
+            header("authorization") == format!("token {CANARY}")
+                && header("accept") == "application/json"
         }
     };
     let has_content_type = request.body.is_empty() || header("content-type") == "application/json";
@@ -182,7 +203,8 @@ fn find_field_error(body: &Value, required: &[&str], optional: &[&str]) -> Optio
         return Some(format!("missing field `{missing}`"));
     }
 
-    let unknown =
-        fields.keys().find(|name| !required.contains(&name.as_str()) && !optional.contains(&name.as_str()))?;
+    let unknown = fields
+        .keys()
+        .find(|name| !required.contains(&name.as_str()) && !optional.contains(&name.as_str()))?;
     Some(format!("unknown field `{unknown}`"))
 }

@@ -30,14 +30,20 @@ pub(crate) fn truncated_response() -> Response {
 /// next page itself instead of sending its token wherever a link leads.
 pub(crate) fn page_link(page: usize, relation: &str) -> String {
     static PORT: LazyLock<u16> = LazyLock::new(closed_port);
-    format!("<http://127.0.0.1:{}/elsewhere?page={page}>; rel=\"{relation}\"", *PORT)
+    format!(
+        "<http://127.0.0.1:{}/elsewhere?page={page}>; rel=\"{relation}\"",
+        *PORT
+    )
 }
 
 /// Returns the requested page of `items`. The `Link` header shows whether more pages follow.
 pub(super) fn page_with_links(request: &Request, items: &[Value]) -> Response {
     let has_more = page_number(request) * PAGE_SIZE < items.len();
-    let links =
-        if has_more { format!("{}, {}", page_link(2, "next"), page_link(9, "last")) } else { page_link(1, "first") };
+    let links = if has_more {
+        format!("{}, {}", page_link(2, "next"), page_link(9, "last"))
+    } else {
+        page_link(1, "first")
+    };
     page(request, items).with_header("link", &links)
 }
 
@@ -48,12 +54,19 @@ pub(super) fn page_with_total(request: &Request, items: &[Value]) -> Response {
 
 /// Describes a user with the fields of all three forges.
 pub(super) fn user_json(name: &str) -> Value {
-    let user_type = if name.ends_with("[bot]") { "Bot" } else { "User" };
+    let user_type = if name.ends_with("[bot]") {
+        "Bot"
+    } else {
+        "User"
+    };
     json!({"login": name, "username": name, "id": 1, "type": user_type})
 }
 
 fn page(request: &Request, items: &[Value]) -> Response {
-    let page = items.chunks(PAGE_SIZE).nth(page_number(request) - 1).unwrap_or_default();
+    let page = items
+        .chunks(PAGE_SIZE)
+        .nth(page_number(request) - 1)
+        .unwrap_or_default();
     Response::json(200, &json!(page))
 }
 

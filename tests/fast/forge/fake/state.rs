@@ -91,18 +91,34 @@ impl ForgeState {
     /// Finds a pull request by its number, given as in a URL.
     pub(crate) fn pull_mut(&mut self, number: &str) -> &mut StoredPull {
         let number: u64 = number.parse().unwrap();
-        self.pulls.iter_mut().find(|pull| pull.number == number).unwrap()
+        self.pulls
+            .iter_mut()
+            .find(|pull| pull.number == number)
+            .unwrap()
     }
 
     /// Returns `None` if a pull request between these branches is already open.
-    pub(super) fn create_pull(&mut self, title: &str, body: &str, head: &str, base: &str) -> Option<StoredPull> {
-        if self.pulls.iter().any(|pull| pull.is_open && !pull.is_fork && pull.head == head && pull.base == base) {
+    pub(super) fn create_pull(
+        &mut self,
+        title: &str,
+        body: &str,
+        head: &str,
+        base: &str,
+    ) -> Option<StoredPull> {
+        if self
+            .pulls
+            .iter()
+            .any(|pull| pull.is_open && !pull.is_fork && pull.head == head && pull.base == base)
+        {
             return None;
         }
 
         let number = self.next_id();
-        let pull =
-            StoredPull { title: title.to_owned(), base: base.to_owned(), ..StoredPull::new(number, "bot", head, body) };
+        let pull = StoredPull {
+            title: title.to_owned(),
+            base: base.to_owned(),
+            ..StoredPull::new(number, "bot", head, body)
+        };
         self.pulls.extend(self.hidden_pull.take());
         self.pulls.push(pull.clone());
         Some(pull)
@@ -121,12 +137,16 @@ impl ForgeState {
 
     pub(super) fn comments_on(&self, pull_number: &str) -> impl Iterator<Item = &Comment> {
         let pull_number: u64 = pull_number.parse().unwrap();
-        self.comments.iter().filter(move |comment| comment.pull_number == pull_number)
+        self.comments
+            .iter()
+            .filter(move |comment| comment.pull_number == pull_number)
     }
 
     /// Counts one listing of the pull requests, and applies the delayed labels if they are due.
     pub(super) fn advance_delayed_labels(&mut self) {
-        let Some(delayed) = &mut self.delayed_labels else { return };
+        let Some(delayed) = &mut self.delayed_labels else {
+            return;
+        };
         if delayed.after_listings > 0 {
             delayed.after_listings -= 1;
             return;
@@ -139,13 +159,21 @@ impl ForgeState {
     }
 
     pub(super) fn take_override(&mut self, request: &Request) -> Option<ResponseOverride> {
-        let index = self.overrides.iter().position(|entry| entry.endpoint == request.line())?;
+        let index = self
+            .overrides
+            .iter()
+            .position(|entry| entry.endpoint == request.line())?;
         Some(self.overrides.remove(index))
     }
 
     /// Records a request that does not match the API, and returns status 400.
     pub(super) fn reject_invalid(&mut self, request: &Request, problem: &str) -> Response {
-        self.invalid_requests.push(format!("{} {} {}: {problem}", request.method, request.target, request.text()));
+        self.invalid_requests.push(format!(
+            "{} {} {}: {problem}",
+            request.method,
+            request.target,
+            request.text()
+        ));
         error_response(400, problem)
     }
 }

@@ -14,7 +14,10 @@ const CANARY: &str = "canary-0f1e2d3c";
 
 /// Returns the `Authorization` header that the server accepts.
 fn authorization() -> String {
-    format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(format!("pat:{CANARY}")))
+    format!(
+        "Basic {}",
+        base64::engine::general_purpose::STANDARD.encode(format!("pat:{CANARY}"))
+    )
 }
 
 fn setup_requiring_token() -> PushSetup {
@@ -39,10 +42,20 @@ fn never_prompts_for_credentials() {
     let setup = setup_requiring_token();
     let marker = setup.local.temp_dir().join("asked");
     let askpass = setup.local.temp_dir().join("ssh-askpass");
-    write_script(&askpass, &format!("touch '{}'; echo {CANARY}", marker.display()));
-    let result =
-        run_child(push_command(&[], &setup.local.path()).env("SSH_ASKPASS", &askpass).env("DISPLAY", ":0")).value();
-    assert!(result.starts_with("AuthFailed") && result.contains("could not read Username"), "{result}");
+    write_script(
+        &askpass,
+        &format!("touch '{}'; echo {CANARY}", marker.display()),
+    );
+    let result = run_child(
+        push_command(&[], &setup.local.path())
+            .env("SSH_ASKPASS", &askpass)
+            .env("DISPLAY", ":0"),
+    )
+    .value();
+    assert!(
+        result.starts_with("AuthFailed") && result.contains("could not read Username"),
+        "{result}"
+    );
     assert!(!marker.exists() && !setup.is_published());
 }
 
@@ -54,7 +67,10 @@ fn reports_a_wrong_token_without_showing_it() {
 
     let child = run_child(push_command(&[], &setup.local.path()).env("GIT_ASKPASS", &askpass));
     let result = child.value();
-    assert!(result.starts_with("AuthFailed") && result.contains("Authentication failed"), "{result}");
+    assert!(
+        result.starts_with("AuthFailed") && result.contains("Authentication failed"),
+        "{result}"
+    );
     assert!(!child.output.contains("wrong-canary-token"));
 }
 
@@ -62,23 +78,43 @@ fn reports_a_wrong_token_without_showing_it() {
 fn takes_a_credential_from_an_askpass_program() {
     let setup = setup_requiring_token();
     let askpass = setup.local.temp_dir().join("askpass");
-    write_script(&askpass, &format!("case $1 in Username*) echo pat;; *) echo {CANARY};; esac"));
+    write_script(
+        &askpass,
+        &format!("case $1 in Username*) echo pat;; *) echo {CANARY};; esac"),
+    );
 
-    let result = run_child(push_command(&[], &setup.local.path()).env("GIT_ASKPASS", &askpass)).value();
+    let result =
+        run_child(push_command(&[], &setup.local.path()).env("GIT_ASKPASS", &askpass)).value();
     assert_eq!(result, "Pushed");
 
     let setup = setup_requiring_token();
-    setup.local.git(&["config", "core.askPass", askpass.to_str().unwrap()]);
-    assert_eq!(run_child(&mut push_command(&[], &setup.local.path())).value(), "Pushed");
+    setup
+        .local
+        .git(&["config", "core.askPass", askpass.to_str().unwrap()]);
+    assert_eq!(
+        run_child(&mut push_command(&[], &setup.local.path())).value(),
+        "Pushed"
+    );
 }
 
 #[test]
 fn takes_a_credential_from_a_helper() {
     let setup = setup_requiring_token();
     let helper = setup.local.temp_dir().join("credential-helper");
-    write_script(&helper, &format!("test $1 = get && printf 'username=pat\\npassword={CANARY}\\n' || true"));
-    setup.local.git(&["config", "--add", "credential.helper", helper.to_str().unwrap()]);
-    assert_eq!(run_child(&mut push_command(&[], &setup.local.path())).value(), "Pushed");
+    write_script(
+        &helper,
+        &format!("test $1 = get && printf 'username=pat\\npassword={CANARY}\\n' || true"),
+    );
+    setup.local.git(&[
+        "config",
+        "--add",
+        "credential.helper",
+        helper.to_str().unwrap(),
+    ]);
+    assert_eq!(
+        run_child(&mut push_command(&[], &setup.local.path())).value(),
+        "Pushed"
+    );
 }
 
 #[test]
@@ -89,7 +125,11 @@ fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
     let encoded = header.split_once(' ').unwrap().1;
 
     // The server echoes the credentials back to the client.
-    install_hook(&setup.origin, "post-receive", &format!("echo 'got {header} of pat:{CANARY}' >&2; env >&2"));
+    install_hook(
+        &setup.origin,
+        "post-receive",
+        &format!("echo 'got {header} of pat:{CANARY}' >&2; env >&2"),
+    );
 
     // A wrapper around git records its arguments and environment.
     let log = tempfile::NamedTempFile::new().unwrap();
@@ -103,23 +143,48 @@ fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
 
     let mut command = push_command(&[], &setup.local.path());
     command
-        .env("PATH", prepend_to_path(temp_dir.join("bin").to_str().unwrap()))
+        .env(
+            "PATH",
+            prepend_to_path(temp_dir.join("bin").to_str().unwrap()),
+        )
         .env("GIT_TRACE_CURL", "1")
         .env("GIT_TRACE_REDACT", "0");
-    command.env("GIT_CONFIG_COUNT", "1").env("GIT_CONFIG_KEY_0", "http.extraHeader");
+    command
+        .env("GIT_CONFIG_COUNT", "1")
+        .env("GIT_CONFIG_KEY_0", "http.extraHeader");
     command.env("GIT_CONFIG_VALUE_0", format!("Authorization: {header}"));
 
     let child = run_child(&mut command);
     assert_eq!(child.value(), "Pushed");
 
     let log = std::fs::read_to_string(log.path()).unwrap();
-    let argv: Vec<&str> = log.lines().filter_map(|line| line.strip_prefix("argv: ")).collect();
-    assert!(argv.iter().any(|line| line.contains(" push --porcelain ")), "{argv:?}");
-    assert!(argv.iter().all(|line| !line.contains(encoded) && !line.contains(CANARY)), "{argv:?}");
+    let argv: Vec<&str> = log
+        .lines()
+        .filter_map(|line| line.strip_prefix("argv: "))
+        .collect();
+    assert!(
+        argv.iter().any(|line| line.contains(" push --porcelain ")),
+        "{argv:?}"
+    );
+    assert!(
+        argv.iter()
+            .all(|line| !line.contains(encoded) && !line.contains(CANARY)),
+        "{argv:?}"
+    );
 
     let env: Vec<&str> = log.lines().filter(|line| line.contains(encoded)).collect();
-    assert!(!env.is_empty() && env.iter().all(|line| line.starts_with("env: GIT_CONFIG_VALUE_0=")), "{env:?}");
-    assert!(!child.output.contains(encoded) && !child.output.contains(CANARY), "{}", child.output);
+    assert!(
+        !env.is_empty()
+            && env
+                .iter()
+                .all(|line| line.starts_with("env: GIT_CONFIG_VALUE_0=")),
+        "{env:?}"
+    );
+    assert!(
+        !child.output.contains(encoded) && !child.output.contains(CANARY),
+        "{}",
+        child.output
+    );
     assert_no_file_contains(&setup.local.path(), &[CANARY, encoded]);
 }
 
@@ -128,17 +193,35 @@ fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
 fn no_argument_of_any_child_holds_a_token() {
     let setup = setup_requiring_token();
     let log = setup.local.temp_dir().join("strace");
-    let strace = ["strace", "-f", "-qq", "-s", "65536", "-e", "trace=execve", "-o", log.to_str().unwrap()];
+    let strace = [
+        "strace",
+        "-f",
+        "-qq",
+        "-s",
+        "65536",
+        "-e",
+        "trace=execve",
+        "-o",
+        log.to_str().unwrap(),
+    ];
     let header = authorization();
 
     let mut command = push_command(&strace, &setup.local.path());
-    command.env("GIT_CONFIG_COUNT", "1").env("GIT_CONFIG_KEY_0", "http.extraHeader");
+    command
+        .env("GIT_CONFIG_COUNT", "1")
+        .env("GIT_CONFIG_KEY_0", "http.extraHeader");
     command.env("GIT_CONFIG_VALUE_0", format!("Authorization: {header}"));
     assert_eq!(run_child(&mut command).value(), "Pushed");
 
     let log = std::fs::read_to_string(log).unwrap();
-    assert!(log.contains("git-remote-http") && log.contains("--porcelain"), "{log}");
-    assert!(!log.contains(CANARY) && !log.contains(header.split_once(' ').unwrap().1), "{log}");
+    assert!(
+        log.contains("git-remote-http") && log.contains("--porcelain"),
+        "{log}"
+    );
+    assert!(
+        !log.contains(CANARY) && !log.contains(header.split_once(' ').unwrap().1),
+        "{log}"
+    );
 }
 
 #[test]
@@ -148,9 +231,14 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
 
     // Each script records its name if it is run.
     let touch = format!("echo \"$0\" >> '{}'", marker.display());
-    for name in
-        ["pre-push", "reference-transaction", "post-checkout", "pre-auto-gc", "post-merge", "fsmonitor-watchman"]
-    {
+    for name in [
+        "pre-push",
+        "reference-transaction",
+        "post-checkout",
+        "pre-auto-gc",
+        "post-merge",
+        "fsmonitor-watchman",
+    ] {
         install_hook(&setup.local, name, &touch);
     }
     let folder = setup.local.path().join("hooks");
@@ -161,12 +249,33 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
     for name in ["git", "git-remote-http", "ssh", "gpg"] {
         write_script(&setup.local.path().join(name), &touch);
     }
-    setup.local.write(".gitattributes", "* filter=evil diff=evil merge=evil\n");
-    setup.local.write(".gitmodules", "[submodule \"a\"]\n\tpath = a\n\turl = ../bare.git\n\tupdate = !touch ran\n");
+    setup
+        .local
+        .write(".gitattributes", "* filter=evil diff=evil merge=evil\n");
+    setup.local.write(
+        ".gitmodules",
+        "[submodule \"a\"]\n\tpath = a\n\turl = ../bare.git\n\tupdate = !touch ran\n",
+    );
 
-    setup.local.git(&["-c", "core.hooksPath=/dev/null", "add", "-A"]);
-    setup.local.git(&["-c", "core.hooksPath=/dev/null", "commit", "-q", "-m", "content"]);
-    setup.local.git(&["-c", "core.hooksPath=/dev/null", "push", "-q", "origin", "main"]);
+    setup
+        .local
+        .git(&["-c", "core.hooksPath=/dev/null", "add", "-A"]);
+    setup.local.git(&[
+        "-c",
+        "core.hooksPath=/dev/null",
+        "commit",
+        "-q",
+        "-m",
+        "content",
+    ]);
+    setup.local.git(&[
+        "-c",
+        "core.hooksPath=/dev/null",
+        "push",
+        "-q",
+        "origin",
+        "main",
+    ]);
     for (key, value) in [
         ("core.hooksPath", "hooks"),
         ("core.fsmonitor", ".git/hooks/fsmonitor-watchman"),
@@ -180,7 +289,15 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
     ] {
         setup.local.git(&["config", key, value]);
     }
-    setup.local.git(&["-c", "core.hooksPath=/dev/null", "tag", "-a", "-m", "v1", "v1"]);
+    setup.local.git(&[
+        "-c",
+        "core.hooksPath=/dev/null",
+        "tag",
+        "-a",
+        "-m",
+        "v1",
+        "v1",
+    ]);
 
     // Any hook that ran so far was started by the setup, not by leeward.
     if marker.exists() {
@@ -189,10 +306,17 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
     let mut command = push_command(&[], &setup.local.path());
     command.env("PATH", prepend_to_path("."));
     assert_eq!(run_child(&mut command).value(), "Pushed");
-    assert!(!marker.exists(), "{}", std::fs::read_to_string(&marker).unwrap());
+    assert!(
+        !marker.exists(),
+        "{}",
+        std::fs::read_to_string(&marker).unwrap()
+    );
 
     let names = setup.origin.git(&["for-each-ref", "--format=%(refname)"]);
-    assert_eq!(names, "refs/heads/leeward/minio-a/protect\nrefs/heads/main", "the tag is not pushed");
+    assert_eq!(
+        names, "refs/heads/leeward/minio-a/protect\nrefs/heads/main",
+        "the tag is not pushed"
+    );
 }
 
 #[test]
@@ -202,7 +326,10 @@ fn reports_a_missing_or_outdated_git() {
     std::fs::create_dir(&folder).unwrap();
     let assert_push_fails = |message: &str| {
         let error = run_child(push_command(&[], &setup.local.path()).env("PATH", &folder)).error();
-        assert_eq!([error.kind, error.hint, error.message], ["outside", "install git 2.31 or newer", message]);
+        assert_eq!(
+            [error.kind, error.hint, error.message],
+            ["outside", "install git 2.31 or newer", message]
+        );
     };
 
     assert_push_fails("program `git` is not in PATH");
@@ -225,19 +352,43 @@ fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
     for name in ["ssh", "own-ssh"] {
         write_script(&bin.join(name), &ssh);
     }
-    setup.local.git(&["remote", "set-url", "origin", &format!("git@host.invalid:{}", setup.origin.path().display())]);
+    setup.local.git(&[
+        "remote",
+        "set-url",
+        "origin",
+        &format!("git@host.invalid:{}", setup.origin.path().display()),
+    ]);
     let path = prepend_to_path(bin.to_str().unwrap());
-    assert_eq!(run_child(push_command(&[], &setup.local.path()).env("PATH", &path)).value(), "Pushed");
+    assert_eq!(
+        run_child(push_command(&[], &setup.local.path()).env("PATH", &path)).value(),
+        "Pushed"
+    );
 
     let lines = std::fs::read_to_string(&log).unwrap();
-    let cannot_prompt = |line: &str| line.contains("/ssh -oBatchMode=yes ") && line.ends_with(" force");
-    assert!(lines.lines().all(cannot_prompt) && lines.contains("git-receive-pack"), "{lines}");
+    let cannot_prompt =
+        |line: &str| line.contains("/ssh -oBatchMode=yes ") && line.ends_with(" force");
+    assert!(
+        lines.lines().all(cannot_prompt) && lines.contains("git-receive-pack"),
+        "{lines}"
+    );
 
     std::fs::remove_file(&log).unwrap();
-    setup.origin.git(&["update-ref", "-d", "refs/heads/leeward/minio-a/protect"]);
-    setup.local.git(&["config", "core.sshCommand", "own-ssh -F none"]);
-    assert_eq!(run_child(push_command(&[], &setup.local.path()).env("PATH", &path)).value(), "Pushed");
+    setup
+        .origin
+        .git(&["update-ref", "-d", "refs/heads/leeward/minio-a/protect"]);
+    setup
+        .local
+        .git(&["config", "core.sshCommand", "own-ssh -F none"]);
+    assert_eq!(
+        run_child(push_command(&[], &setup.local.path()).env("PATH", &path)).value(),
+        "Pushed"
+    );
 
     let lines = std::fs::read_to_string(&log).unwrap();
-    assert!(lines.lines().all(|line| line.contains("/own-ssh -F none ") && !line.contains("BatchMode")), "{lines}");
+    assert!(
+        lines
+            .lines()
+            .all(|line| line.contains("/own-ssh -F none ") && !line.contains("BatchMode")),
+        "{lines}"
+    );
 }

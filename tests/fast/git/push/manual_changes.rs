@@ -36,7 +36,11 @@ fn pushes_nothing_if_the_proposal_is_below_a_manual_commit() {
     assert_push(&again, &PushOutcome::AlreadyThere, 1);
     assert_eq!(again.commit.id.as_str(), manual_commit.as_str());
     assert_eq!(setup.remote_tip(), manual_commit);
-    assert_eq!(setup.local.rev_parse(BRANCH), manual_commit, "the local branch follows the remote one");
+    assert_eq!(
+        setup.local.rev_parse(BRANCH),
+        manual_commit,
+        "the local branch follows the remote one"
+    );
 }
 
 #[test]
@@ -45,7 +49,12 @@ fn refuses_to_overwrite_an_edited_overlay() {
     setup.publish("one\n").unwrap();
     let manual_commit = setup.push_as_colleague(BRANCH, OVERLAY, "by a person\n");
     let hint = format!("git show {}", &manual_commit[..7]);
-    assert_fails(setup.publish("two\n"), FailureKind::Refused, Some(&hint), &["leeward does not overwrite it"]);
+    assert_fails(
+        setup.publish("two\n"),
+        FailureKind::Refused,
+        Some(&hint),
+        &["leeward does not overwrite it"],
+    );
     assert_eq!(setup.remote_tip(), manual_commit);
 }
 
@@ -53,7 +62,9 @@ fn refuses_to_overwrite_an_edited_overlay() {
 fn recreates_a_deleted_remote_branch() {
     let setup = PushSetup::with_file_remote();
     let first = setup.publish("one\n").unwrap();
-    setup.colleague.git(&["push", "-q", "origin", "--delete", BRANCH]);
+    setup
+        .colleague
+        .git(&["push", "-q", "origin", "--delete", BRANCH]);
 
     let second = setup.publish("two\n").unwrap();
     assert_push(&second, &PushOutcome::Pushed, 1);
@@ -82,7 +93,12 @@ fn discards_an_unpushed_leeward_commit_but_not_a_manual_one() {
     setup.local.git(&["checkout", "-q", "main"]);
     setup.push_as_colleague(BRANCH, "docs/there.md", "only there\n");
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
-    assert_fails(setup.publish("one\n"), FailureKind::Refused, Some(&hint), &["have diverged"]);
+    assert_fails(
+        setup.publish("one\n"),
+        FailureKind::Refused,
+        Some(&hint),
+        &["have diverged"],
+    );
     assert_eq!(setup.local.rev_parse(BRANCH), local_commit);
 }
 
@@ -97,7 +113,12 @@ fn keeps_a_locally_amended_commit() {
     setup.local.git(&["checkout", "-q", "main"]);
     let local_commit = setup.local.rev_parse(BRANCH);
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
-    assert_fails(setup.publish("two\n"), FailureKind::Refused, Some(&hint), &["have diverged"]);
+    assert_fails(
+        setup.publish("two\n"),
+        FailureKind::Refused,
+        Some(&hint),
+        &["have diverged"],
+    );
     assert_eq!(setup.local.rev_parse(BRANCH), local_commit);
 }
 
@@ -107,7 +128,9 @@ fn starts_from_the_base_if_the_remote_branch_is_fully_merged() {
     let first = setup.publish("one\n").unwrap();
     setup.colleague.git(&["fetch", "-q"]);
     setup.colleague.git(&["checkout", "-q", "main"]);
-    setup.colleague.git(&["merge", "-q", "--no-ff", &format!("origin/{BRANCH}")]);
+    setup
+        .colleague
+        .git(&["merge", "-q", "--no-ff", &format!("origin/{BRANCH}")]);
     setup.colleague.git(&["push", "-q", "origin", "main"]);
     let merged = setup.origin.rev_parse("main");
 

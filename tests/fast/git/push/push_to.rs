@@ -13,13 +13,29 @@ use crate::support::git_http::is_push_handshake;
 /// Commits the sample change on top of `base` and pushes it to the remote's `branch`.
 fn publish_to(repo: &Repository, branch: &str, base: &str) -> anyhow::Result<Option<Publication>> {
     let remote = repo.open_remote(None, GIT_TIMEOUT)?;
-    remote.publish(&PushDestination { branch, base: None, max_attempts: 3 }, |_| {
-        let base = repo.base(Some(base))?.commit;
-        let draft =
-            CommitRequest { base: &base, branch: BRANCH, changes: &changes_with_overlay("one\n"), incident: INCIDENT };
-        let prepared = repo.prepare_on_base(&draft)?;
-        Ok(Some(offer_without_inputs(repo.commit(prepared, MESSAGE, now(), Signing::Never)?)))
-    })
+    remote.publish(
+        &PushDestination {
+            branch,
+            base: None,
+            max_attempts: 3,
+        },
+        |_| {
+            let base = repo.base(Some(base))?.commit;
+            let draft = CommitRequest {
+                base: &base,
+                branch: BRANCH,
+                changes: &changes_with_overlay("one\n"),
+                incident: INCIDENT,
+            };
+            let prepared = repo.prepare_on_base(&draft)?;
+            Ok(Some(offer_without_inputs(repo.commit(
+                prepared,
+                MESSAGE,
+                now(),
+                Signing::Never,
+            )?)))
+        },
+    )
 }
 
 #[test]
@@ -28,14 +44,22 @@ fn pushes_to_the_base_and_a_rerun_changes_nothing() {
     let before = setup.origin.rev_parse("main");
     setup.local.git(&["checkout", "-q", "--detach"]);
 
-    let publication = publish_to(&setup.local.open(), "main", "origin/main").unwrap().unwrap();
+    let publication = publish_to(&setup.local.open(), "main", "origin/main")
+        .unwrap()
+        .unwrap();
     assert_push(&publication, &PushOutcome::Pushed, 1);
     assert_eq!(setup.origin.rev_parse("main"), publication.commit.id);
     assert_eq!(setup.origin.parents("main"), [before.as_str()]);
     assert!(!setup.is_published(), "the proposal branch is not pushed");
-    assert_eq!(setup.local.rev_parse("main"), before, "the local `main` does not move");
+    assert_eq!(
+        setup.local.rev_parse("main"),
+        before,
+        "the local `main` does not move"
+    );
 
-    let again = publish_to(&setup.local.open(), "main", "origin/main").unwrap().unwrap();
+    let again = publish_to(&setup.local.open(), "main", "origin/main")
+        .unwrap()
+        .unwrap();
     assert_push(&again, &PushOutcome::AlreadyThere, 1);
     assert_eq!(again.commit.id, publication.commit.id);
 }
@@ -48,7 +72,9 @@ fn retries_on_top_of_a_concurrent_push() {
         commit_and_push(&colleague, "main", "docs/README.md", "meanwhile\n");
     });
 
-    let publication = publish_to(&setup.local.open(), "main", "origin/main").unwrap().unwrap();
+    let publication = publish_to(&setup.local.open(), "main", "origin/main")
+        .unwrap()
+        .unwrap();
     assert_push(&publication, &PushOutcome::Pushed, 2);
     assert_eq!(setup.origin.show("main", "docs/README.md"), "meanwhile\n");
     assert_eq!(setup.origin.show("main", OVERLAY), "one\n");
@@ -58,11 +84,18 @@ fn retries_on_top_of_a_concurrent_push() {
 #[test]
 fn refuses_a_branch_that_the_proposal_does_not_start_from() {
     let setup = PushSetup::with_file_remote();
-    setup.colleague.git(&["push", "-q", "origin", "main:refs/heads/staging"]);
+    setup
+        .colleague
+        .git(&["push", "-q", "origin", "main:refs/heads/staging"]);
     let manual_commit = setup.push_as_colleague("staging", "docs/README.md", "staging\n");
 
     let result = publish_to(&setup.local.open(), "staging", "origin/main");
-    assert_fails(result, FailureKind::Refused, Some("--base origin/staging"), &["does not include"]);
+    assert_fails(
+        result,
+        FailureKind::Refused,
+        Some("--base origin/staging"),
+        &["does not include"],
+    );
     assert_eq!(setup.origin.rev_parse("staging"), manual_commit);
 }
 
@@ -76,7 +109,12 @@ fn keeps_a_local_branch_with_manual_commits() {
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
 
     let result = publish_to(&setup.local.open(), "main", "origin/main");
-    assert_fails(result, FailureKind::Refused, Some(&hint), &["has commits that are not from leeward"]);
+    assert_fails(
+        result,
+        FailureKind::Refused,
+        Some(&hint),
+        &["has commits that are not from leeward"],
+    );
     assert_eq!(setup.local.rev_parse(BRANCH), local_commit);
 }
 
@@ -84,13 +122,19 @@ fn keeps_a_local_branch_with_manual_commits() {
 fn pushes_to_the_base_through_a_separate_push_url() {
     let setup = PushSetup::with_file_remote();
     let url = format!("file://{}", setup.origin.path().display());
-    setup.local.git(&["remote", "set-url", "--push", "origin", &url]);
+    setup
+        .local
+        .git(&["remote", "set-url", "--push", "origin", &url]);
 
-    let publication = publish_to(&setup.local.open(), "main", "origin/main").unwrap().unwrap();
+    let publication = publish_to(&setup.local.open(), "main", "origin/main")
+        .unwrap()
+        .unwrap();
     assert_push(&publication, &PushOutcome::Pushed, 1);
 
     let moved = setup.push_as_colleague("main", "docs/README.md", "meanwhile\n");
-    let again = publish_to(&setup.local.open(), "main", "origin/main").unwrap().unwrap();
+    let again = publish_to(&setup.local.open(), "main", "origin/main")
+        .unwrap()
+        .unwrap();
     assert_push(&again, &PushOutcome::AlreadyThere, 1);
     assert_eq!(setup.origin.rev_parse("main"), moved);
     assert_eq!(again.commit.id, moved);
@@ -101,6 +145,11 @@ fn refuses_invalid_branch_names() {
     let setup = PushSetup::with_file_remote();
     for name in ["main:refs/heads/other", "+main", "--all", "a b", "", "x..y"] {
         let result = publish_to(&setup.local.open(), name, "origin/main");
-        assert_fails(result, FailureKind::Refused, Some("--push-to BRANCH"), &["is not a valid branch name"]);
+        assert_fails(
+            result,
+            FailureKind::Refused,
+            Some("--push-to BRANCH"),
+            &["is not a valid branch name"],
+        );
     }
 }

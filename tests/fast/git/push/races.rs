@@ -7,7 +7,9 @@ use std::thread;
 use leeward::failure::FailureKind;
 use leeward::git::{Publication, PushCandidate, PushDestination, PushOutcome};
 
-use crate::git::fixture::{BRANCH, OVERLAY, TestRepoExt as _, assert_fails, changes_with_overlay, now};
+use crate::git::fixture::{
+    BRANCH, OVERLAY, TestRepoExt as _, assert_fails, changes_with_overlay, now,
+};
 use crate::git::push::server::ServerAction;
 use crate::git::push::setup::{
     GIT_TIMEOUT, PushError, PushSetup, assert_push, commit_at, install_hook, offer_without_inputs,
@@ -33,18 +35,33 @@ enum Race {
 }
 
 /// The races of consecutive rounds.
-const RACES: [Race; 5] =
-    [Race::CommitBeforePush, Race::CommitDuringPush, Race::CommitToBase, Race::CommitBeforePush, Race::DeleteBranch];
+const RACES: [Race; 5] = [
+    Race::CommitBeforePush,
+    Race::CommitDuringPush,
+    Race::CommitToBase,
+    Race::CommitBeforePush,
+    Race::DeleteBranch,
+];
 
 /// Makes the race happen once, during the next push. The channel then receives the colleague's commit, if any.
 fn schedule_race(setup: &PushSetup, race: Race, round: usize) -> Receiver<Option<String>> {
     let (sender, receiver) = mpsc::channel();
     let colleague = setup.colleague_handle();
-    let trigger = if race == Race::CommitDuringPush { is_push } else { is_push_handshake };
+    let trigger = if race == Race::CommitDuringPush {
+        is_push
+    } else {
+        is_push_handshake
+    };
 
     setup.server().once_before(trigger, move || {
-        let commit_to =
-            |branch| commit_and_push(&colleague, branch, &format!("docs/person-{round}.md"), "by a person\n");
+        let commit_to = |branch| {
+            commit_and_push(
+                &colleague,
+                branch,
+                &format!("docs/person-{round}.md"),
+                "by a person\n",
+            )
+        };
         let commit = match race {
             Race::CommitBeforePush | Race::CommitDuringPush => Some(commit_to(BRANCH)),
             Race::CommitToBase => Some(commit_to("main")),
@@ -65,7 +82,9 @@ fn publish_concurrently<'a>(clones: impl IntoIterator<Item = &'a TestRepo>) -> V
         let mut runs = Vec::new();
         for (second, clone) in clones.into_iter().enumerate() {
             let time = format!("2026-11-22T10:00:{second:02}Z").parse().unwrap();
-            runs.push(scope.spawn(move || publish_at(&clone.open(), "one\n", time, GIT_TIMEOUT).unwrap()));
+            runs.push(
+                scope.spawn(move || publish_at(&clone.open(), "one\n", time, GIT_TIMEOUT).unwrap()),
+            );
         }
         runs.into_iter().map(|run| run.join().unwrap()).collect()
     })
@@ -75,8 +94,16 @@ fn publish_concurrently<'a>(clones: impl IntoIterator<Item = &'a TestRepo>) -> V
 fn no_race_loses_or_overwrites_a_commit() {
     let setup = PushSetup::with_http_remote();
     let log = setup.local.temp_dir().join("pushes");
-    install_hook(&setup.origin, "post-receive", &format!("cat >> '{}'", log.display()));
-    assert_push(&setup.publish("round none\n").unwrap(), &PushOutcome::Pushed, 1);
+    install_hook(
+        &setup.origin,
+        "post-receive",
+        &format!("cat >> '{}'", log.display()),
+    );
+    assert_push(
+        &setup.publish("round none\n").unwrap(),
+        &PushOutcome::Pushed,
+        1,
+    );
 
     let mut commits = Vec::new();
     for round in 0..round_count() {
@@ -99,9 +126,15 @@ fn no_race_loses_or_overwrites_a_commit() {
     }
     let pushes = std::fs::read_to_string(log).unwrap();
     for line in pushes.lines() {
-        let [old, new, _] = line.split(' ').collect::<Vec<_>>()[..] else { panic!("{line}") };
-        let creates_or_deletes = old.bytes().all(|digit| digit == b'0') || new.bytes().all(|digit| digit == b'0');
-        assert!(creates_or_deletes || setup.origin.is_ancestor(old, new), "{line} overwrites commits");
+        let [old, new, _] = line.split(' ').collect::<Vec<_>>()[..] else {
+            panic!("{line}")
+        };
+        let creates_or_deletes =
+            old.bytes().all(|digit| digit == b'0') || new.bytes().all(|digit| digit == b'0');
+        assert!(
+            creates_or_deletes || setup.origin.is_ancestor(old, new),
+            "{line} overwrites commits"
+        );
     }
     assert!(pushes.lines().count() > round_count());
     setup.origin.assert_fsck_passes();
@@ -117,23 +150,44 @@ fn gives_up_after_the_last_attempt_and_names_the_new_tip() {
     setup.server().set_rule(move |request| {
         if is_push_handshake(request) {
             edits += 1;
-            commit_and_push(&colleague, BRANCH, "docs/README.md", &format!("edit {edits}\n"));
+            commit_and_push(
+                &colleague,
+                BRANCH,
+                "docs/README.md",
+                &format!("edit {edits}\n"),
+            );
         }
         ServerAction::Serve
     });
     let repo = setup.local.open();
     let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
-    let destination = PushDestination { max_attempts: 3, ..proposal_destination() };
+    let destination = PushDestination {
+        max_attempts: 3,
+        ..proposal_destination()
+    };
 
     let result = remote.publish(&destination, |_| {
-        Ok(Some(offer_without_inputs(commit_at(&repo, &changes_with_overlay("two\n"), now())?)))
+        Ok(Some(offer_without_inputs(commit_at(
+            &repo,
+            &changes_with_overlay("two\n"),
+            now(),
+        )?)))
     });
     let publication = result.unwrap().unwrap();
     let tip = setup.remote_tip();
-    assert_push(&publication, &PushOutcome::Moved { to: Some(tip.clone()) }, 3);
+    assert_push(
+        &publication,
+        &PushOutcome::Moved {
+            to: Some(tip.clone()),
+        },
+        3,
+    );
     let PushError { hint, message } = push_error(&publication);
     assert_eq!(hint, "run the command again");
-    assert!(message.contains(&format!("now at `{}`", &tip[..7])), "{message}");
+    assert!(
+        message.contains(&format!("now at `{}`", &tip[..7])),
+        "{message}"
+    );
     assert_eq!(setup.origin.show(BRANCH, "docs/README.md"), "edit 3\n");
 }
 
@@ -143,7 +197,12 @@ fn does_not_retry_if_an_input_file_changed_on_the_base() {
     let colleague = setup.colleague_handle();
     setup.publish("one\n").unwrap();
     setup.server().once_before(is_push_handshake, move || {
-        commit_and_push(&colleague, "main", "clusters/prod/cr.yaml", "kind: PerconaXtraDBCluster\nspec: {}\n");
+        commit_and_push(
+            &colleague,
+            "main",
+            "clusters/prod/cr.yaml",
+            "kind: PerconaXtraDBCluster\nspec: {}\n",
+        );
         commit_and_push(&colleague, BRANCH, "docs/README.md", "meanwhile\n");
     });
     let repo = setup.local.open();
@@ -153,11 +212,24 @@ fn does_not_retry_if_an_input_file_changed_on_the_base() {
     let result = remote.publish(&proposal_destination(), |_| {
         let base = repo.base(None)?.commit;
         let file = "clusters/prod/cr.yaml";
-        let inputs = BTreeMap::from([(file.to_owned(), setup.local.git(&["ls-tree", &base.id, file]))]);
-        Ok(Some(PushCandidate { commit: commit_at(&repo, &changes_with_overlay("two\n"), now())?, inputs }))
+        let inputs = BTreeMap::from([(
+            file.to_owned(),
+            setup.local.git(&["ls-tree", &base.id, file]),
+        )]);
+        Ok(Some(PushCandidate {
+            commit: commit_at(&repo, &changes_with_overlay("two\n"), now())?,
+            inputs,
+        }))
     });
-    let fragments = ["`clusters/prod/cr.yaml` changed at `origin` while leeward was running; nothing was pushed"];
-    assert_fails(result, FailureKind::Refused, Some("run the command again"), &fragments);
+    let fragments = [
+        "`clusters/prod/cr.yaml` changed at `origin` while leeward was running; nothing was pushed",
+    ];
+    assert_fails(
+        result,
+        FailureKind::Refused,
+        Some("run the command again"),
+        &fragments,
+    );
     assert_ne!(setup.remote_tip(), before);
     assert_eq!(setup.origin.show(BRANCH, OVERLAY), "one\n");
 }
@@ -167,21 +239,54 @@ fn concurrent_runs_in_separate_clones_publish_one_commit() {
     let setup = PushSetup::with_http_remote();
     let clones: Vec<TestRepo> = (0..8)
         .map(|n| {
-            let clone = setup.origin.clone_to(&format!("clone-{n}"), &[]).with_local_settings();
-            clone.git(&["remote", "set-url", "origin", &setup.server().url("bare.git")]);
+            let clone = setup
+                .origin
+                .clone_to(&format!("clone-{n}"), &[])
+                .with_local_settings();
+            clone.git(&[
+                "remote",
+                "set-url",
+                "origin",
+                &setup.server().url("bare.git"),
+            ]);
             clone
         })
         .collect();
     let results = publish_concurrently(&clones);
-    assert!(results.iter().all(|result| result.push.is_success()), "{results:?}");
-    assert_eq!(results.iter().filter(|result| result.push == PushOutcome::Pushed).count(), 1);
-    assert_eq!(setup.origin.git(&["rev-list", "--count", &format!("main..{BRANCH}")]), "1");
-    assert!(results.iter().all(|result| result.commit.id == setup.remote_tip()));
+    assert!(
+        results.iter().all(|result| result.push.is_success()),
+        "{results:?}"
+    );
+    assert_eq!(
+        results
+            .iter()
+            .filter(|result| result.push == PushOutcome::Pushed)
+            .count(),
+        1
+    );
+    assert_eq!(
+        setup
+            .origin
+            .git(&["rev-list", "--count", &format!("main..{BRANCH}")]),
+        "1"
+    );
+    assert!(
+        results
+            .iter()
+            .all(|result| result.commit.id == setup.remote_tip())
+    );
 
     for clone in clones {
         // A run that found the proposal already published has created no local branch.
-        let local = clone.git(&["for-each-ref", "--format=%(objectname)", &format!("refs/heads/{BRANCH}")]);
-        assert!(local.is_empty() || local == setup.remote_tip(), "the local branch follows the remote one");
+        let local = clone.git(&[
+            "for-each-ref",
+            "--format=%(objectname)",
+            &format!("refs/heads/{BRANCH}"),
+        ]);
+        assert!(
+            local.is_empty() || local == setup.remote_tip(),
+            "the local branch follows the remote one"
+        );
     }
 }
 
@@ -189,7 +294,15 @@ fn concurrent_runs_in_separate_clones_publish_one_commit() {
 fn concurrent_runs_in_one_clone_publish_one_commit() {
     let setup = PushSetup::with_file_remote();
     let results = publish_concurrently([&setup.local; 8]);
-    assert!(results.iter().all(|result| result.push.is_success()), "{results:?}");
-    assert_eq!(setup.origin.git(&["rev-list", "--count", &format!("main..{BRANCH}")]), "1");
+    assert!(
+        results.iter().all(|result| result.push.is_success()),
+        "{results:?}"
+    );
+    assert_eq!(
+        setup
+            .origin
+            .git(&["rev-list", "--count", &format!("main..{BRANCH}")]),
+        "1"
+    );
     setup.local.assert_fsck_passes();
 }

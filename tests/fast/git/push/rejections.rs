@@ -16,13 +16,27 @@ struct Rejection {
 
 /// Publishes to a remote whose pre-receive hook runs `hook_script` and then fails.
 fn publish_rejected(setup: &PushSetup, hook_script: &str) -> Rejection {
-    install_hook(&setup.origin, "pre-receive", &format!("{hook_script}\nexit 1"));
+    install_hook(
+        &setup.origin,
+        "pre-receive",
+        &format!("{hook_script}\nexit 1"),
+    );
     let publication = setup.publish("one\n").unwrap();
-    let PushOutcome::Refused { reason, .. } = publication.push else { panic!("{publication:?}") };
+    let PushOutcome::Refused { reason, .. } = publication.push else {
+        panic!("{publication:?}")
+    };
     assert!(!setup.is_published());
-    assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id, "the local commit is kept");
+    assert_eq!(
+        setup.local.rev_parse(BRANCH),
+        publication.commit.id,
+        "the local commit is kept"
+    );
     let PushError { hint, message } = push_error(&publication);
-    Rejection { reason, hint, message }
+    Rejection {
+        reason,
+        hint,
+        message,
+    }
 }
 
 #[test]
@@ -39,17 +53,26 @@ fn quotes_the_server_and_gives_a_hint_for_each_reason() {
     assert_eq!(protected.message, message);
 
     let gitlab = "echo 'GitLab: You are not allowed to push code to protected branches on this project.' >&2";
-    assert_eq!(publish_rejected(&setup, gitlab).reason, PushRejection::Protected);
+    assert_eq!(
+        publish_rejected(&setup, gitlab).reason,
+        PushRejection::Protected
+    );
 
     let unsigned = publish_rejected(&setup, "echo 'Commits must have verified signatures.' >&2");
-    assert_eq!((unsigned.reason, unsigned.hint.as_str()), (PushRejection::Unsigned, "--sign"));
+    assert_eq!(
+        (unsigned.reason, unsigned.hint.as_str()),
+        (PushRejection::Unsigned, "--sign")
+    );
 
     let custom = publish_rejected(&setup, "echo 'no deploys on Friday' >&2");
     let commit = setup.local.rev_parse(BRANCH);
     assert_eq!(custom.reason, PushRejection::Other);
     assert_eq!(
         custom.hint,
-        format!("git -C {} push origin {commit}:refs/heads/{BRANCH}", setup.local.path().display())
+        format!(
+            "git -C {} push origin {commit}:refs/heads/{BRANCH}",
+            setup.local.path().display()
+        )
     );
 }
 
@@ -59,23 +82,54 @@ fn removes_credentials_and_control_characters_from_server_messages() {
     let hook_script = r"printf 'denied for https://pat:canary-secret@h.example/a.git \033[2J\342\200\256 Authorization: Bearer canary-secret\n' >&2";
 
     let message = publish_rejected(&setup, hook_script).message;
-    assert!(!message.contains("canary") && !message.contains('\u{1b}') && !message.contains('\u{202e}'), "{message}");
-    assert!(message.contains("denied for https://***@h.example/a.git [2J Authorization: Bearer ***"), "{message}");
+    assert!(
+        !message.contains("canary") && !message.contains('\u{1b}') && !message.contains('\u{202e}'),
+        "{message}"
+    );
+    assert!(
+        message.contains("denied for https://***@h.example/a.git [2J Authorization: Bearer ***"),
+        "{message}"
+    );
 }
 
 #[test]
 fn a_rejected_shallow_update_suggests_unshallowing() {
     let setup = PushSetup::with_file_remote();
     setup.push_as_colleague("main", "docs/README.md", "second\n");
-    let shallow = setup.origin.clone_to("shallow", &["--depth=1"]).with_local_settings();
+    let shallow = setup
+        .origin
+        .clone_to("shallow", &["--depth=1"])
+        .with_local_settings();
     let push_target = setup.local.temp_dir().join("other.git");
     let first = setup.colleague.rev_parse("main");
-    setup.colleague.git(&["init", "-q", "--bare", push_target.to_str().unwrap()]);
-    setup.colleague.git(&["push", "-q", push_target.to_str().unwrap(), &format!("{first}:refs/heads/main")]);
-    shallow.git(&["remote", "set-url", "--push", "origin", push_target.to_str().unwrap()]);
+    setup
+        .colleague
+        .git(&["init", "-q", "--bare", push_target.to_str().unwrap()]);
+    setup.colleague.git(&[
+        "push",
+        "-q",
+        push_target.to_str().unwrap(),
+        &format!("{first}:refs/heads/main"),
+    ]);
+    shallow.git(&[
+        "remote",
+        "set-url",
+        "--push",
+        "origin",
+        push_target.to_str().unwrap(),
+    ]);
 
     let publication = publish(&shallow, "one\n").unwrap();
-    assert!(matches!(publication.push, PushOutcome::Refused { reason: PushRejection::Shallow, .. }), "{publication:?}");
+    assert!(
+        matches!(
+            publication.push,
+            PushOutcome::Refused {
+                reason: PushRejection::Shallow,
+                ..
+            }
+        ),
+        "{publication:?}"
+    );
     assert_eq!(push_error(&publication).hint, "git fetch --unshallow");
 }
 
@@ -83,8 +137,16 @@ fn a_rejected_shallow_update_suggests_unshallowing() {
 fn a_shallow_clone_publishes() {
     let setup = PushSetup::with_http_remote();
     setup.push_as_colleague("main", "docs/README.md", "second\n");
-    let shallow = setup.origin.clone_to("shallow", &["--depth=1"]).with_local_settings();
-    shallow.git(&["remote", "set-url", "origin", &setup.server().url("bare.git")]);
+    let shallow = setup
+        .origin
+        .clone_to("shallow", &["--depth=1"])
+        .with_local_settings();
+    shallow.git(&[
+        "remote",
+        "set-url",
+        "origin",
+        &setup.server().url("bare.git"),
+    ]);
 
     let publication = publish(&shallow, "one\n").unwrap();
     assert_push(&publication, &PushOutcome::Pushed, 1);
@@ -100,13 +162,20 @@ fn a_branch_name_conflict_is_not_retried() {
     setup.origin.git(&["branch", "leeward", "main"]);
 
     let publication = setup.publish("one\n").unwrap();
-    let PushOutcome::Refused { reason: PushRejection::BranchName, .. } = publication.push else {
+    let PushOutcome::Refused {
+        reason: PushRejection::BranchName,
+        ..
+    } = publication.push
+    else {
         panic!("{publication:?}")
     };
     assert_eq!(publication.attempts, 1);
     let PushError { hint, message } = push_error(&publication);
     assert_eq!(hint, "--push-to BRANCH");
-    assert!(message.contains("'refs/heads/leeward' exists; cannot create"), "{message}");
+    assert!(
+        message.contains("'refs/heads/leeward' exists; cannot create"),
+        "{message}"
+    );
 }
 
 #[test]
@@ -114,18 +183,38 @@ fn a_stale_lock_on_the_server_is_retried_and_then_reported() {
     let setup = PushSetup::with_file_remote();
     setup.publish("one\n").unwrap();
     let tip = setup.remote_tip();
-    std::fs::write(setup.origin.path().join(format!("refs/heads/{BRANCH}.lock")), "").unwrap();
+    std::fs::write(
+        setup
+            .origin
+            .path()
+            .join(format!("refs/heads/{BRANCH}.lock")),
+        "",
+    )
+    .unwrap();
     let repository = setup.local.open();
     let remote = repository.open_remote(None, GIT_TIMEOUT).unwrap();
-    let destination = PushDestination { max_attempts: 2, ..proposal_destination() };
+    let destination = PushDestination {
+        max_attempts: 2,
+        ..proposal_destination()
+    };
 
     let result = remote.publish(&destination, |_| {
-        Ok(Some(offer_without_inputs(commit_at(&repository, &changes_with_overlay("two\n"), now())?)))
+        Ok(Some(offer_without_inputs(commit_at(
+            &repository,
+            &changes_with_overlay("two\n"),
+            now(),
+        )?)))
     });
     let publication = result.unwrap().unwrap();
-    assert!(matches!(publication.push, PushOutcome::Refused { .. }), "{publication:?}");
+    assert!(
+        matches!(publication.push, PushOutcome::Refused { .. }),
+        "{publication:?}"
+    );
     assert_eq!(publication.attempts, 2);
     assert_eq!(setup.remote_tip(), tip);
     let PushError { hint, message } = push_error(&publication);
-    assert!(hint.contains(" push origin ") && message.contains("File exists"), "{hint} {message}");
+    assert!(
+        hint.contains(" push origin ") && message.contains("File exists"),
+        "{hint} {message}"
+    );
 }

@@ -3,17 +3,25 @@
 use leeward::failure::FailureKind;
 use leeward::git::{PushDestination, PushOutcome};
 
-use crate::git::fixture::{BRANCH, MESSAGE, TestRepoExt as _, assert_fails, changes_with_overlay, now, sample_repo};
+use crate::git::fixture::{
+    BRANCH, MESSAGE, TestRepoExt as _, assert_fails, changes_with_overlay, now, sample_repo,
+};
 use crate::git::push::setup::{
-    GIT_TIMEOUT, PushError, PushSetup, assert_push, commit_at, offer_without_inputs, proposal_destination, publish,
-    push_error,
+    GIT_TIMEOUT, PushError, PushSetup, assert_push, commit_at, offer_without_inputs,
+    proposal_destination, publish, push_error,
 };
 use crate::support::repo::{Run, TestRepo};
 
 #[test]
 fn refuses_an_unknown_or_ambiguous_remote() {
     let setup = PushSetup::with_file_remote();
-    let select_remote = |name: Option<&str>| setup.local.open().open_remote(name, GIT_TIMEOUT).map(|_| ());
+    let select_remote = |name: Option<&str>| {
+        setup
+            .local
+            .open()
+            .open_remote(name, GIT_TIMEOUT)
+            .map(|_| ())
+    };
     assert_fails(
         select_remote(Some("nowhere")),
         FailureKind::Refused,
@@ -29,26 +37,59 @@ fn refuses_an_unknown_or_ambiguous_remote() {
 
     setup.local.git(&["remote", "rename", "origin", "one"]);
     setup.local.git(&["remote", "add", "two", "/nonexistent"]);
-    assert!(select_remote(None).is_ok(), "the checked-out branch tracks remote `one`");
+    assert!(
+        select_remote(None).is_ok(),
+        "the checked-out branch tracks remote `one`"
+    );
 
     setup.local.git(&["branch", "--unset-upstream"]);
-    assert_fails(select_remote(None), FailureKind::Refused, Some("--remote one"), &["is the default"]);
+    assert_fails(
+        select_remote(None),
+        FailureKind::Refused,
+        Some("--remote one"),
+        &["is the default"],
+    );
 
     let without_remote = sample_repo();
-    let result = without_remote.open().open_remote(None, GIT_TIMEOUT).map(|_| ());
-    assert_fails(result, FailureKind::Refused, Some("git remote add origin URL"), &["the repository has no remote"]);
+    let result = without_remote
+        .open()
+        .open_remote(None, GIT_TIMEOUT)
+        .map(|_| ());
+    assert_fails(
+        result,
+        FailureKind::Refused,
+        Some("git remote add origin URL"),
+        &["the repository has no remote"],
+    );
 }
 
 #[test]
 fn applies_url_rewrites_and_hides_credentials() {
     let setup = PushSetup::with_file_remote();
     let folder = setup.origin.temp_dir().display();
-    setup.local.git(&["remote", "set-url", "origin", "host:bare.git"]);
-    setup.local.git(&["config", &format!("url.{folder}/.insteadOf"), "host:"]);
+    setup
+        .local
+        .git(&["remote", "set-url", "origin", "host:bare.git"]);
+    setup
+        .local
+        .git(&["config", &format!("url.{folder}/.insteadOf"), "host:"]);
     assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::Pushed, 1);
-    assert_eq!(setup.local.open().open_remote(None, GIT_TIMEOUT).unwrap().url(), setup.origin.path().to_str().unwrap());
+    assert_eq!(
+        setup
+            .local
+            .open()
+            .open_remote(None, GIT_TIMEOUT)
+            .unwrap()
+            .url(),
+        setup.origin.path().to_str().unwrap()
+    );
 
-    setup.local.git(&["remote", "set-url", "origin", "https://pat:token@h.example:8443/a/b.git"]);
+    setup.local.git(&[
+        "remote",
+        "set-url",
+        "origin",
+        "https://pat:token@h.example:8443/a/b.git",
+    ]);
     let repo = setup.local.open();
     let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
     assert_eq!(remote.name(), "origin");
@@ -58,40 +99,93 @@ fn applies_url_rewrites_and_hides_credentials() {
 /// Creates another repository by running `git ARGS PATH`.
 fn create_remote(setup: &PushSetup, name: &str, args: &[&str]) -> TestRepo {
     let remote = setup.origin.sibling(name);
-    setup.origin.git(&[args, &[remote.path().to_str().unwrap()]].concat());
+    setup
+        .origin
+        .git(&[args, &[remote.path().to_str().unwrap()]].concat());
     remote.with_local_settings()
 }
 
 #[test]
 fn reads_and_writes_the_branch_at_the_push_url() {
     let setup = PushSetup::with_file_remote();
-    let fork = create_remote(&setup, "fork.git", &["clone", "-q", "--bare", setup.origin.path().to_str().unwrap()]);
-    setup.local.git(&["remote", "set-url", "--push", "origin", fork.path().to_str().unwrap()]);
+    let fork = create_remote(
+        &setup,
+        "fork.git",
+        &[
+            "clone",
+            "-q",
+            "--bare",
+            setup.origin.path().to_str().unwrap(),
+        ],
+    );
+    setup.local.git(&[
+        "remote",
+        "set-url",
+        "--push",
+        "origin",
+        fork.path().to_str().unwrap(),
+    ]);
 
     let first = setup.publish("one\n").unwrap();
     assert_push(&first, &PushOutcome::Pushed, 1);
     assert_eq!(fork.rev_parse(BRANCH), first.commit.id);
     assert!(!setup.is_published());
-    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere, 1);
+    assert_push(
+        &setup.publish("one\n").unwrap(),
+        &PushOutcome::AlreadyThere,
+        1,
+    );
     assert_push(&setup.publish("two\n").unwrap(), &PushOutcome::Pushed, 1);
 
-    setup.local.git(&["remote", "set-url", "--push", "--add", "origin", setup.origin.path().to_str().unwrap()]);
-    assert_fails(setup.publish("two\n"), FailureKind::Refused, Some("--remote NAME"), &["has 2 push addresses"]);
+    setup.local.git(&[
+        "remote",
+        "set-url",
+        "--push",
+        "--add",
+        "origin",
+        setup.origin.path().to_str().unwrap(),
+    ]);
+    assert_fails(
+        setup.publish("two\n"),
+        FailureKind::Refused,
+        Some("--remote NAME"),
+        &["has 2 push addresses"],
+    );
 }
 
 #[test]
 fn pushes_to_the_requested_remote() {
     let setup = PushSetup::with_file_remote();
-    let second = create_remote(&setup, "second.git", &["clone", "-q", "--bare", setup.origin.path().to_str().unwrap()]);
-    setup.local.git(&["remote", "add", "second", second.path().to_str().unwrap()]);
+    let second = create_remote(
+        &setup,
+        "second.git",
+        &[
+            "clone",
+            "-q",
+            "--bare",
+            setup.origin.path().to_str().unwrap(),
+        ],
+    );
+    setup
+        .local
+        .git(&["remote", "add", "second", second.path().to_str().unwrap()]);
     let repo = setup.local.open();
     let remote = repo.open_remote(Some("second"), GIT_TIMEOUT).unwrap();
 
     let result = remote.publish(&proposal_destination(), |_| {
-        Ok(Some(offer_without_inputs(commit_at(&repo, &changes_with_overlay("one\n"), now())?)))
+        Ok(Some(offer_without_inputs(commit_at(
+            &repo,
+            &changes_with_overlay("one\n"),
+            now(),
+        )?)))
     });
     assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed, 1);
-    assert_eq!(second.rev_parse(BRANCH), setup.local.rev_parse(&format!("refs/remotes/second/{BRANCH}")));
+    assert_eq!(
+        second.rev_parse(BRANCH),
+        setup
+            .local
+            .rev_parse(&format!("refs/remotes/second/{BRANCH}"))
+    );
     assert!(!setup.is_published());
 }
 
@@ -99,18 +193,37 @@ fn pushes_to_the_requested_remote() {
 fn refuses_to_give_an_empty_remote_its_first_branch() {
     let setup = PushSetup::with_file_remote();
     let empty = create_remote(&setup, "empty.git", &["init", "-q", "--bare", "-b", "main"]);
-    setup.local.git(&["remote", "set-url", "origin", empty.path().to_str().unwrap()]);
+    setup.local.git(&[
+        "remote",
+        "set-url",
+        "origin",
+        empty.path().to_str().unwrap(),
+    ]);
     let fragments = ["remote `origin` is empty"];
-    assert_fails(setup.publish("one\n"), FailureKind::Refused, Some("git push origin HEAD"), &fragments);
+    assert_fails(
+        setup.publish("one\n"),
+        FailureKind::Refused,
+        Some("git push origin HEAD"),
+        &fragments,
+    );
     assert_eq!(empty.git(&["for-each-ref"]), "");
 
     let repo = setup.local.open();
     let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
-    let destination = PushDestination { branch: "main", base: None, max_attempts: 1 };
+    let destination = PushDestination {
+        branch: "main",
+        base: None,
+        max_attempts: 1,
+    };
     let main = repo.base(Some("main")).unwrap().commit;
-    let result = remote.publish(&destination, |_| Ok(Some(offer_without_inputs(main.clone()))));
+    let result = remote.publish(&destination, |_| {
+        Ok(Some(offer_without_inputs(main.clone())))
+    });
     assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed, 1);
-    assert_eq!(empty.git(&["for-each-ref", "--format=%(refname)"]), "refs/heads/main");
+    assert_eq!(
+        empty.git(&["for-each-ref", "--format=%(refname)"]),
+        "refs/heads/main"
+    );
 }
 
 #[test]
@@ -120,39 +233,76 @@ fn keeps_the_commit_if_the_remote_is_gone_and_suggests_a_working_push() {
     std::fs::rename(&setup.origin.path(), &moved).unwrap();
 
     let publication = setup.publish("one\n").unwrap();
-    assert!(matches!(publication.push, PushOutcome::Unreachable { .. }), "{publication:?}");
+    assert!(
+        matches!(publication.push, PushOutcome::Unreachable { .. }),
+        "{publication:?}"
+    );
     let PushError { hint, message } = push_error(&publication);
-    assert!(message.starts_with("cannot reach `origin`, so the commit is only in this repository: "), "{message}");
+    assert!(
+        message.starts_with("cannot reach `origin`, so the commit is only in this repository: "),
+        "{message}"
+    );
     assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id);
 
     std::fs::rename(&moved, &setup.origin.path()).unwrap();
     Run::from_command(&mut setup.local.shell_command(&format!("cd .. && {hint} -q"))).success();
     assert_eq!(setup.remote_tip(), publication.commit.id);
-    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere, 1);
+    assert_push(
+        &setup.publish("one\n").unwrap(),
+        &PushOutcome::AlreadyThere,
+        1,
+    );
 }
 
 #[test]
 fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
     let setup = PushSetup::with_file_remote();
-    setup.local.git(&["worktree", "add", "-q", "--detach", "../linked", "main"]);
+    setup
+        .local
+        .git(&["worktree", "add", "-q", "--detach", "../linked", "main"]);
 
     let first = publish(&setup.local.sibling("linked"), "one\n").unwrap();
     assert_push(&first, &PushOutcome::Pushed, 1);
 
-    let single_branch = setup.origin.clone_to("narrow", &["--single-branch", "--branch=main"]).with_local_settings();
+    let single_branch = setup
+        .origin
+        .clone_to("narrow", &["--single-branch", "--branch=main"])
+        .with_local_settings();
     let second = publish(&single_branch, "two\n").unwrap();
     assert_push(&second, &PushOutcome::Pushed, 1);
-    assert_eq!(setup.origin.parents(BRANCH), [first.commit.id.as_str()], "the branch was fetched all the same");
+    assert_eq!(
+        setup.origin.parents(BRANCH),
+        [first.commit.id.as_str()],
+        "the branch was fetched all the same"
+    );
 
-    let mirror =
-        create_remote(&setup, "mirror.git", &["clone", "-q", "--mirror", setup.origin.path().to_str().unwrap()]);
+    let mirror = create_remote(
+        &setup,
+        "mirror.git",
+        &[
+            "clone",
+            "-q",
+            "--mirror",
+            setup.origin.path().to_str().unwrap(),
+        ],
+    );
     let repo = mirror.open();
     let remote = repo.open_remote(Some("origin"), GIT_TIMEOUT).unwrap();
     let result = remote.publish(&proposal_destination(), |_| {
         let base = repo.base(Some("main"))?.commit;
         let changes = changes_with_overlay("three\n");
-        let draft = leeward::git::CommitRequest { base: &base, branch: BRANCH, changes: &changes, incident: "minio-a" };
-        let commit = repo.commit(repo.prepare(&draft)?, MESSAGE, now(), leeward::git::Signing::Never)?;
+        let draft = leeward::git::CommitRequest {
+            base: &base,
+            branch: BRANCH,
+            changes: &changes,
+            incident: "minio-a",
+        };
+        let commit = repo.commit(
+            repo.prepare(&draft)?,
+            MESSAGE,
+            now(),
+            leeward::git::Signing::Never,
+        )?;
         Ok(Some(offer_without_inputs(commit)))
     });
     assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed, 1);

@@ -36,7 +36,9 @@ impl GitServer {
         // The handler lives until the process exits, and must not keep a rule's temporary directory alive.
         let weak_rule = Arc::downgrade(&rule);
         let http = Server::start(move |request| {
-            let Some(rule) = weak_rule.upgrade() else { return Response::Disconnect };
+            let Some(rule) = weak_rule.upgrade() else {
+                return Response::Disconnect;
+            };
             let action = rule.lock().unwrap()(request);
 
             match action {
@@ -57,7 +59,11 @@ impl GitServer {
     }
 
     /// Serves all requests, but calls `callback` before the first one that matches `trigger`.
-    pub(crate) fn once_before(&self, trigger: fn(&Request) -> bool, callback: impl FnOnce() + Send + 'static) {
+    pub(crate) fn once_before(
+        &self,
+        trigger: fn(&Request) -> bool,
+        callback: impl FnOnce() + Send + 'static,
+    ) {
         let mut pending = Some(callback);
         self.set_rule(move |request| {
             if trigger(request)

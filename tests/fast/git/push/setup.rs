@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use leeward::git::{
-    Commit, CommitRequest, PUSH_ATTEMPTS, Publication, PushCandidate, PushDestination, PushOutcome, Repository, Signing,
+    Commit, CommitRequest, PUSH_ATTEMPTS, Publication, PushCandidate, PushDestination, PushOutcome,
+    Repository, Signing,
 };
 
 use crate::git::fixture::{
@@ -38,13 +39,20 @@ impl PushSetup {
             git::run(origin.temp_dir(), &["clone", "-q", "bare.git", name]);
             origin.sibling(name).with_local_settings()
         };
-        Self { local: create_clone("local"), colleague: create_clone("colleague"), origin, server: None }
+        Self {
+            local: create_clone("local"),
+            colleague: create_clone("colleague"),
+            origin,
+            server: None,
+        }
     }
 
     pub(crate) fn with_http_remote() -> Self {
         let mut setup = Self::with_file_remote();
         let server = GitServer::start(setup.origin.temp_dir());
-        setup.local.git(&["remote", "set-url", "origin", &server.url("bare.git")]);
+        setup
+            .local
+            .git(&["remote", "set-url", "origin", &server.url("bare.git")]);
         setup.server = Some(server);
         setup
     }
@@ -84,19 +92,35 @@ pub(crate) fn install_hook(repo: &TestRepo, name: &str, shell_code: &str) {
 }
 
 /// Commits `changes` to the local proposal branch, against the default base.
-pub(crate) fn commit_at(repository: &Repository, changes: &Changes, time: jiff::Timestamp) -> anyhow::Result<Commit> {
+pub(crate) fn commit_at(
+    repository: &Repository,
+    changes: &Changes,
+    time: jiff::Timestamp,
+) -> anyhow::Result<Commit> {
     let base = repository.base(None)?.commit;
-    let prepared = repository.prepare(&CommitRequest { base: &base, branch: BRANCH, changes, incident: INCIDENT })?;
+    let prepared = repository.prepare(&CommitRequest {
+        base: &base,
+        branch: BRANCH,
+        changes,
+        incident: INCIDENT,
+    })?;
     repository.commit(prepared, MESSAGE, time, Signing::Never)
 }
 
 /// Wraps a commit for publishing. It lists no input files, so no change of the base prevents a retry.
 pub(crate) fn offer_without_inputs(commit: Commit) -> PushCandidate {
-    PushCandidate { commit, inputs: BTreeMap::new() }
+    PushCandidate {
+        commit,
+        inputs: BTreeMap::new(),
+    }
 }
 
 pub(crate) fn proposal_destination() -> PushDestination<'static> {
-    PushDestination { branch: BRANCH, base: None, max_attempts: PUSH_ATTEMPTS }
+    PushDestination {
+        branch: BRANCH,
+        base: None,
+        max_attempts: PUSH_ATTEMPTS,
+    }
 }
 
 pub(crate) fn publish(clone: &TestRepo, overlay_text: &str) -> anyhow::Result<Publication> {
@@ -120,7 +144,12 @@ pub(crate) fn publish_at(
 /// Asserts the outcome of a push and the number of attempts that it took.
 #[track_caller]
 pub(crate) fn assert_push(publication: &Publication, expected: &PushOutcome, attempts: u32) {
-    assert_eq!((&publication.push, publication.attempts), (expected, attempts), "{:?}", publication.failure);
+    assert_eq!(
+        (&publication.push, publication.attempts),
+        (expected, attempts),
+        "{:?}",
+        publication.failure
+    );
     assert_eq!(publication.failure.is_none(), expected.is_success());
 }
 
@@ -134,5 +163,8 @@ pub(crate) struct PushError {
 pub(crate) fn push_error(publication: &Publication) -> PushError {
     let failure = publication.failure.clone().unwrap();
     assert_eq!(failure.kind.exit_code(), 4);
-    PushError { hint: failure.hint_text().unwrap(), message: failure.message }
+    PushError {
+        hint: failure.hint_text().unwrap(),
+        message: failure.message,
+    }
 }

@@ -16,20 +16,43 @@ fn assert_push_rerun_and_update(setup: &PushSetup) {
     assert_push(&first, &PushOutcome::Pushed, 1);
     assert_eq!(setup.remote_tip(), first.commit.id);
     assert_eq!(setup.origin.parents(BRANCH), [main.as_str()]);
-    assert_eq!(setup.origin.git(&["diff", "--name-only", "main", BRANCH]), format!("{KUSTOMIZATION}\n{OVERLAY}"));
-    assert_eq!(setup.local.rev_parse(&format!("origin/{BRANCH}")), first.commit.id, "the tracking branch is updated");
+    assert_eq!(
+        setup.origin.git(&["diff", "--name-only", "main", BRANCH]),
+        format!("{KUSTOMIZATION}\n{OVERLAY}")
+    );
+    assert_eq!(
+        setup.local.rev_parse(&format!("origin/{BRANCH}")),
+        first.commit.id,
+        "the tracking branch is updated"
+    );
 
-    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere, 1);
-    assert_eq!(setup.remote_tip(), first.commit.id, "a rerun makes no commit");
+    assert_push(
+        &setup.publish("one\n").unwrap(),
+        &PushOutcome::AlreadyThere,
+        1,
+    );
+    assert_eq!(
+        setup.remote_tip(),
+        first.commit.id,
+        "a rerun makes no commit"
+    );
 
     let second = setup.publish("two\n").unwrap();
     assert_push(&second, &PushOutcome::Pushed, 1);
-    assert_eq!(setup.origin.parents(BRANCH), [first.commit.id.as_str()], "a published branch goes forward");
+    assert_eq!(
+        setup.origin.parents(BRANCH),
+        [first.commit.id.as_str()],
+        "a published branch goes forward"
+    );
     assert_eq!(
         setup.origin.git(&["for-each-ref", "--format=%(refname)"]),
         format!("refs/heads/{BRANCH}\nrefs/heads/main")
     );
-    assert_eq!(before, setup.local.work_tree_snapshot(), "work tree, index and head are as they were");
+    assert_eq!(
+        before,
+        setup.local.work_tree_snapshot(),
+        "work tree, index and head are as they were"
+    );
     assert_eq!(setup.origin.rev_parse("main"), main);
     setup.local.assert_fsck_passes();
     setup.origin.assert_fsck_passes();
@@ -61,7 +84,12 @@ fn pushes_nothing_if_there_is_no_commit() {
     let setup = PushSetup::with_file_remote();
     let repo = setup.local.open();
     let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
-    assert_eq!(remote.publish(&proposal_destination(), |_| Ok(None)).unwrap(), None);
+    assert_eq!(
+        remote
+            .publish(&proposal_destination(), |_| Ok(None))
+            .unwrap(),
+        None
+    );
     assert!(!setup.is_published());
 }
 

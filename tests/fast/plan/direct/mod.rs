@@ -8,12 +8,28 @@ use crate::support::gitops::build_backup_spec;
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 use crate::support::repo::TestRepo;
 
-const FLAGS: [&str; 6] = ["--storage", "minio-a", "--to", "minio-b", "--cluster", "pxc-a/cluster1"];
+const FLAGS: [&str; 6] = [
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+    "--cluster",
+    "pxc-a/cluster1",
+];
 
 /// Returns the patch that the script passes to `kubectl patch` for an object.
 fn extract_patch(script: &str, object: &str) -> Value {
-    let line = script.lines().find(|line| line.starts_with(&format!("kubectl patch {object} "))).unwrap();
-    let text = line.split_once(" -p '").unwrap().1.rsplit_once('\'').unwrap().0;
+    let line = script
+        .lines()
+        .find(|line| line.starts_with(&format!("kubectl patch {object} ")))
+        .unwrap();
+    let text = line
+        .split_once(" -p '")
+        .unwrap()
+        .1
+        .rsplit_once('\'')
+        .unwrap()
+        .0;
     serde_json::from_str(text).unwrap()
 }
 
@@ -22,7 +38,11 @@ fn apply_json_patch(mut object: Value, steps: &Value) -> Value {
     for step in steps.as_array().unwrap() {
         let (parent, key) = step["path"].as_str().unwrap().rsplit_once('/').unwrap();
         if step["op"] == "test" {
-            assert_eq!(object.pointer(step["path"].as_str().unwrap()), Some(&step["value"]), "{step}");
+            assert_eq!(
+                object.pointer(step["path"].as_str().unwrap()),
+                Some(&step["value"]),
+                "{step}"
+            );
         } else {
             object.pointer_mut(parent).unwrap()[key] = step["value"].clone();
         }
@@ -38,29 +58,58 @@ fn the_commands_change_the_cluster_as_the_proposal_does() {
     run.assert_clean_exit();
 
     let flux = "kustomization.kustomize.toolkit.fluxcd.io pxc-a -n flux-system";
-    assert_eq!(extract_patch(&run.stdout, flux)["spec"], json!({"suspend": true}));
-    let live =
-        apply_json_patch(before, &extract_patch(&run.stdout, "perconaxtradbcluster.pxc.percona.com cluster1 -n pxc-a"));
+    assert_eq!(
+        extract_patch(&run.stdout, flux)["spec"],
+        json!({"suspend": true})
+    );
+    let live = apply_json_patch(
+        before,
+        &extract_patch(
+            &run.stdout,
+            "perconaxtradbcluster.pxc.percona.com cluster1 -n pxc-a",
+        ),
+    );
 
-    let propose = run.stdout.lines().find_map(|line| line.strip_prefix("# leeward ")).unwrap();
-    repo.leeward(&propose.split(' ').collect::<Vec<_>>()).success();
+    let propose = run
+        .stdout
+        .lines()
+        .find_map(|line| line.strip_prefix("# leeward "))
+        .unwrap();
+    repo.leeward(&propose.split(' ').collect::<Vec<_>>())
+        .success();
     let cluster = json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "spec": live["spec"],
         "metadata": {"name": "cluster1", "namespace": "pxc-a"}, "status": {"state": "ready"},
     });
     let responses = [
-        (pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster),
-        (pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), backup_list(&[])),
+        (
+            pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"),
+            cluster,
+        ),
+        (
+            pxc_path("pxc-a", "perconaxtradbclusterbackups", ""),
+            backup_list(&[]),
+        ),
     ];
     let kubeconfig = serve_json(&repo, responses);
 
-    let status_args = ["status", "--context", "prod-a", "--kubeconfig", kubeconfig.to_str().unwrap()];
+    let status_args = [
+        "status",
+        "--context",
+        "prod-a",
+        "--kubeconfig",
+        kubeconfig.to_str().unwrap(),
+    ];
     let ahead = "the cluster has the change and Git does not";
     let status = repo.leeward(&status_args);
     assert!(status.stdout.contains(ahead), "{status:?}");
 
     repo.fast_forward("leeward/minio-a-1122/protect");
-    assert_eq!(build_backup_spec(&repo), live["spec"]["backup"], "the merge changes nothing more");
+    assert_eq!(
+        build_backup_spec(&repo),
+        live["spec"]["backup"],
+        "the merge changes nothing more"
+    );
     let status = repo.leeward_details(&status_args);
     assert!(!status.stdout.contains(ahead), "{status:?}");
 }

@@ -30,8 +30,13 @@ fn create_sites(configured: &[&str]) -> TestRepo {
 
     for site in SITES {
         sites.unshare_base(site);
-        sites.repo.replace(&format!("{site}/db.yaml"), "pxc/", &format!("pxc/{site}/"));
-        sites.repo.write(&format!("deploy/{site}/db.yaml"), &flux_kustomization("apps", site).to_string());
+        sites
+            .repo
+            .replace(&format!("{site}/db.yaml"), "pxc/", &format!("pxc/{site}/"));
+        sites.repo.write(
+            &format!("deploy/{site}/db.yaml"),
+            &flux_kustomization("apps", site).to_string(),
+        );
     }
     sites.repo.git(&["rm", "-rq", "base"]);
     sites.repo
@@ -57,7 +62,11 @@ impl Execution {
             .map(|call| {
                 // A call reads `patch KIND NAME -n NAMESPACE [--context CONTEXT] ...`.
                 let args: Vec<_> = call.split(' ').collect();
-                let context = if args[5] == "--context" { args[6] } else { "current" };
+                let context = if args[5] == "--context" {
+                    args[6]
+                } else {
+                    "current"
+                };
                 format!("{context} {}/{}", args[4], args[2])
             })
             .collect()
@@ -69,10 +78,22 @@ fn execute(repo: &TestRepo, plan: &Run, setup: &str) -> Execution {
     assert_eq!(plan.code, 0, "{plan:?}");
     let stubs = r#"kubectl() { case "$*" in $failing) return 1;; esac; printf '%s\n' "$*"; }; leeward() { exit 9; }"#;
     let script = format!("{stubs}\n{setup}\n{}", plan.stdout);
-    let output = repo.command("sh").args(["-c", &script]).current_dir(repo.temp_dir()).output().unwrap();
-    let calls = String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect();
+    let output = repo
+        .command("sh")
+        .args(["-c", &script])
+        .current_dir(repo.temp_dir())
+        .output()
+        .unwrap();
+    let calls = String::from_utf8(output.stdout)
+        .unwrap()
+        .lines()
+        .map(str::to_owned)
+        .collect();
 
-    Execution { succeeded: output.status.success(), calls }
+    Execution {
+        succeeded: output.status.success(),
+        calls,
+    }
 }
 
 #[test]
@@ -82,20 +103,44 @@ fn each_site_is_suspended_and_patched_in_its_own_context() {
         let execution = execute(&repo, &plan(&repo, &["--context", context]), "");
 
         assert!(execution.succeeded);
-        assert_eq!(execution.patched(), ["eu flux-system/apps", "eu shop/db", "us flux-system/apps", "us shop/db"]);
+        assert_eq!(
+            execution.patched(),
+            [
+                "eu flux-system/apps",
+                "eu shop/db",
+                "us flux-system/apps",
+                "us shop/db"
+            ]
+        );
 
         for call in &execution.calls {
-            let other_folder = if call.contains("--context eu") { "/us" } else { "/eu" };
-            assert!(call.contains("--context") && !call.contains(other_folder) && !call.contains("null"), "{call}");
+            let other_folder = if call.contains("--context eu") {
+                "/us"
+            } else {
+                "/eu"
+            };
+            assert!(
+                call.contains("--context")
+                    && !call.contains(other_folder)
+                    && !call.contains("null"),
+                "{call}"
+            );
         }
     }
 }
 
 #[test]
 fn refuses_one_context_for_clusters_with_the_same_name() {
-    for (configured, flags) in [(&[][..], &[][..]), (&[], &["--context", "eu"]), (&["eu"], &["--context", "eu"])] {
+    for (configured, flags) in [
+        (&[][..], &[][..]),
+        (&[], &["--context", "eu"]),
+        (&["eu"], &["--context", "eu"]),
+    ] {
         let run = plan(&create_sites(configured), flags);
-        assert!(run.code == 3 && run.stdout.is_empty() && run.stderr.contains("--cluster"), "{run:?}");
+        assert!(
+            run.code == 3 && run.stdout.is_empty() && run.stderr.contains("--cluster"),
+            "{run:?}"
+        );
     }
 }
 
@@ -107,7 +152,11 @@ fn a_failed_step_stops_the_patch_of_that_site_only() {
     for step in ["get", "wait", "patch kustomization"] {
         let execution = execute(&repo, &script, &format!("failing='{step}*--context eu*'"));
         assert!(!execution.succeeded);
-        assert_eq!(execution.patched(), ["us flux-system/apps", "us shop/db"], "{step}");
+        assert_eq!(
+            execution.patched(),
+            ["us flux-system/apps", "us shop/db"],
+            "{step}"
+        );
     }
 }
 
@@ -123,10 +172,16 @@ fn a_controller_on_another_api_server_needs_its_own_context() {
         repo.write("deploy/eu/db.yaml", &owner.to_string());
 
         let run = plan(&repo, &[]);
-        assert!(run.code == 3 && run.stderr.contains("--controller-context"), "{run:?}");
+        assert!(
+            run.code == 3 && run.stderr.contains("--controller-context"),
+            "{run:?}"
+        );
 
         let execution = execute(&repo, &plan(&repo, &["--controller-context", "hub"]), "");
-        assert_eq!(execution.patched(), [expected, "eu shop/db", "us flux-system/apps", "us shop/db"]);
+        assert_eq!(
+            execution.patched(),
+            [expected, "eu shop/db", "us flux-system/apps", "us shop/db"]
+        );
     }
 }
 
@@ -134,15 +189,17 @@ fn a_controller_on_another_api_server_needs_its_own_context() {
 fn an_application_is_suspended_even_if_a_merge_needs_another_step() {
     let mut hydrated = application("apps", "eu");
     let source = hydrated["spec"]["source"].take();
-    hydrated["spec"]["sourceHydrator"] =
-        json!({"drySource": source, "syncSource": {"targetBranch": "live"}, "hydrateTo": {"targetBranch": "next"}});
+    hydrated["spec"]["sourceHydrator"] = json!({"drySource": source, "syncSource": {"targetBranch": "live"}, "hydrateTo": {"targetBranch": "next"}});
     let mut manual = application("apps", "eu");
     manual["spec"]["syncPolicy"] = json!({});
 
     for owner in [hydrated, manual] {
         let repo = create_sites(&["eu"]);
         repo.write("deploy/eu/db.yaml", &owner.to_string());
-        assert_eq!(execute(&repo, &plan(&repo, &ONLY_EU), "").patched(), ["eu argocd/apps", "eu shop/db"]);
+        assert_eq!(
+            execute(&repo, &plan(&repo, &ONLY_EU), "").patched(),
+            ["eu argocd/apps", "eu shop/db"]
+        );
     }
 }
 
@@ -150,31 +207,48 @@ fn an_application_is_suspended_even_if_a_merge_needs_another_step() {
 fn an_app_of_apps_is_suspended_first_if_it_would_reset_its_child() {
     let annotation = "commonAnnotations: {argocd.argoproj.io/skip-reconcile: 'false'}";
 
-    for (setting, option, resets) in
-        [("", "Prune=true", false), (annotation, "Prune=true", true), ("", "Replace=true", true)]
-    {
+    for (setting, option, resets) in [
+        ("", "Prune=true", false),
+        (annotation, "Prune=true", true),
+        ("", "Replace=true", true),
+    ] {
         let repo = create_sites(&["eu"]);
         let mut parent = application("root", "deploy/eu");
         parent["spec"]["syncPolicy"]["syncOptions"] = json!([option]);
         repo.write("deploy/eu/root.yaml", &parent.to_string());
         repo.write("deploy/eu/db.yaml", &application("apps", "eu").to_string());
-        repo.write("deploy/eu/kustomization.yaml", &format!("resources: [db.yaml, root.yaml]\n{setting}\n"));
+        repo.write(
+            "deploy/eu/kustomization.yaml",
+            &format!("resources: [db.yaml, root.yaml]\n{setting}\n"),
+        );
 
         let mut expected = vec!["eu argocd/apps", "eu shop/db"];
         if resets {
             expected.insert(0, "eu argocd/root");
         }
-        assert_eq!(execute(&repo, &plan(&repo, &ONLY_EU), "").patched(), expected);
+        assert_eq!(
+            execute(&repo, &plan(&repo, &ONLY_EU), "").patched(),
+            expected
+        );
     }
 }
 
 #[test]
 fn the_controller_has_the_name_that_its_parent_gives_it() {
     let repo = create_sites(&["eu"]);
-    repo.write("bootstrap/eu.yaml", &flux_kustomization("root", "deploy/eu").to_string());
-    repo.write("deploy/eu/kustomization.yaml", "resources: [db.yaml]\nnamespace: team\nnamePrefix: eu-\n");
+    repo.write(
+        "bootstrap/eu.yaml",
+        &flux_kustomization("root", "deploy/eu").to_string(),
+    );
+    repo.write(
+        "deploy/eu/kustomization.yaml",
+        "resources: [db.yaml]\nnamespace: team\nnamePrefix: eu-\n",
+    );
 
-    assert_eq!(execute(&repo, &plan(&repo, &ONLY_EU), "").patched(), ["eu team/eu-apps", "eu shop/db"]);
+    assert_eq!(
+        execute(&repo, &plan(&repo, &ONLY_EU), "").patched(),
+        ["eu team/eu-apps", "eu shop/db"]
+    );
 }
 
 #[test]
@@ -202,8 +276,16 @@ fn comments_run_nothing_in_a_shell_that_takes_them_for_commands() {
     script.stdout = format!("\n{}", script.stdout).replace("\n#", "\nfalse");
 
     let execution = execute(&repo, &script, "");
-    assert!(execution.succeeded && execution.calls.len() == 4, "{:?}", execution.calls);
-    assert!(execution.calls.iter().all(|call| call.contains(context)), "{:?}", execution.calls);
+    assert!(
+        execution.succeeded && execution.calls.len() == 4,
+        "{:?}",
+        execution.calls
+    );
+    assert!(
+        execution.calls.iter().all(|call| call.contains(context)),
+        "{:?}",
+        execution.calls
+    );
 }
 
 #[test]
@@ -223,12 +305,27 @@ fn nothing_is_suspended_for_a_change_that_is_already_merged() {
 #[test]
 fn a_folder_that_two_sites_deploy_is_refused() {
     let repo = create_sites(&[]);
-    repo.write("deploy/us/db.yaml", &flux_kustomization("apps", "eu").to_string());
+    repo.write(
+        "deploy/us/db.yaml",
+        &flux_kustomization("apps", "eu").to_string(),
+    );
     repo.commit("first");
 
-    let rotate = ["plan", "--direct", "--storage", "old", "--action", "rotate", "--credentials-secret", "new"];
+    let rotate = [
+        "plan",
+        "--direct",
+        "--storage",
+        "old",
+        "--action",
+        "rotate",
+        "--credentials-secret",
+        "new",
+    ];
     let run = repo.leeward(&[&rotate[..], &ONLY_EU].concat());
-    assert!(run.code == 3 && run.stderr.contains("the script would change only one"), "{run:?}");
+    assert!(
+        run.code == 3 && run.stderr.contains("the script would change only one"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -236,8 +333,21 @@ fn the_current_context_is_written_into_every_command() {
     let repo = create_sites(&[]);
     let kubeconfig = serve_json(&repo, []);
 
-    let run = plan(&repo, &[ONLY_EU, ["--kubeconfig", kubeconfig.to_str().unwrap()]].concat());
+    let run = plan(
+        &repo,
+        &[ONLY_EU, ["--kubeconfig", kubeconfig.to_str().unwrap()]].concat(),
+    );
 
-    let commands: Vec<&str> = run.stdout.lines().filter(|line| line.contains("kubectl ")).collect();
-    assert!(commands.len() > 2 && commands.iter().all(|line| line.contains("--context prod-a")), "{run:?}");
+    let commands: Vec<&str> = run
+        .stdout
+        .lines()
+        .filter(|line| line.contains("kubectl "))
+        .collect();
+    assert!(
+        commands.len() > 2
+            && commands
+                .iter()
+                .all(|line| line.contains("--context prod-a")),
+        "{run:?}"
+    );
 }

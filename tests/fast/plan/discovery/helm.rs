@@ -3,7 +3,11 @@
 
 use super::*;
 
-const ADVICE: [&str; 3] = ["keep the old storages", "under a new name", "`backup.pitr.enabled: false`"];
+const ADVICE: [&str; 3] = [
+    "keep the old storages",
+    "under a new name",
+    "`backup.pitr.enabled: false`",
+];
 
 fn helm_release(mut spec: Value) -> Value {
     spec["chart"] = json!({"spec": {"chart": "pxc-db"}});
@@ -36,12 +40,27 @@ fn assert_names_values_file(file: &str, install: impl Fn(&TestRepo, &Value)) {
 fn helm_release_with_a_chart_reference_and_a_variable() {
     assert_names_values_file("wiki/object.yaml", |repo, values| {
         let source = json!({"url": "oci://charts.example/pxc-db"});
-        write(repo, "chart.yaml", &object("source.toolkit.fluxcd.io/v1", "OCIRepository", "mysql", &source));
+        write(
+            repo,
+            "chart.yaml",
+            &object(
+                "source.toolkit.fluxcd.io/v1",
+                "OCIRepository",
+                "mysql",
+                &source,
+            ),
+        );
         let mut release = helm_release(json!({}));
         release["spec"] = json!({"chartRef": {"kind": "OCIRepository", "name": "mysql"}, "values": {"backup": backup("${site}", "wiki")}});
         write_root(repo, "wiki", &release);
-        let endpoint = values["backup"]["storages"]["old"]["s3"]["endpointUrl"].as_str().unwrap();
-        write(repo, "sync.yaml", &flux_kustomization("wiki", "wiki", site_variable(endpoint)));
+        let endpoint = values["backup"]["storages"]["old"]["s3"]["endpointUrl"]
+            .as_str()
+            .unwrap();
+        write(
+            repo,
+            "sync.yaml",
+            &flux_kustomization("wiki", "wiki", site_variable(endpoint)),
+        );
     });
 }
 
@@ -51,7 +70,9 @@ fn helm_release_with_a_config_map() {
         write_root(
             repo,
             "wiki",
-            &helm_release(json!({"valuesFrom": [{"kind": "ConfigMap", "name": "v", "valuesKey": "k"}]})),
+            &helm_release(
+                json!({"valuesFrom": [{"kind": "ConfigMap", "name": "v", "valuesKey": "k"}]}),
+            ),
         );
         let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "v"}, "data": {"k": values.to_string()}});
         write(repo, "settings/wiki.yaml", &config);
@@ -61,10 +82,13 @@ fn helm_release_with_a_config_map() {
 #[test]
 fn helm_release_with_a_generated_config_map() {
     assert_names_values_file("wiki/mine.yaml", |repo, values| {
-        write_root(repo, "wiki", &helm_release(json!({"valuesFrom": [{"kind": "ConfigMap", "name": "v"}]})));
+        write_root(
+            repo,
+            "wiki",
+            &helm_release(json!({"valuesFrom": [{"kind": "ConfigMap", "name": "v"}]})),
+        );
         write(repo, "wiki/mine.yaml", values);
-        let generator =
-            json!({"name": "v", "files": ["values.yaml=mine.yaml"], "options": {"disableNameSuffixHash": true}});
+        let generator = json!({"name": "v", "files": ["values.yaml=mine.yaml"], "options": {"disableNameSuffixHash": true}});
         let kustomization = json!({"namespace": "db", "resources": ["object.yaml"], "configMapGenerator": [generator]});
         write(repo, "wiki/kustomization.yaml", &kustomization);
     });
@@ -73,9 +97,21 @@ fn helm_release_with_a_generated_config_map() {
 #[test]
 fn helm_release_with_an_overlay() {
     assert_names_values_file("eu/patch.yaml", |repo, values| {
-        write_root(repo, "wiki", &helm_release(json!({"values": {"backup": backup(OLD, "base")}})));
-        write(repo, "eu/patch.yaml", &helm_release(json!({"values": values})));
-        write(repo, "eu/kustomization.yaml", &json!({"resources": ["../wiki"], "patches": [{"path": "patch.yaml"}]}));
+        write_root(
+            repo,
+            "wiki",
+            &helm_release(json!({"values": {"backup": backup(OLD, "base")}})),
+        );
+        write(
+            repo,
+            "eu/patch.yaml",
+            &helm_release(json!({"values": values})),
+        );
+        write(
+            repo,
+            "eu/kustomization.yaml",
+            &json!({"resources": ["../wiki"], "patches": [{"path": "patch.yaml"}]}),
+        );
     });
 }
 
@@ -85,7 +121,11 @@ fn application_with_inline_values_for_a_fork() {
         write(
             repo,
             "wiki.yaml",
-            &application("wiki", &json!({"chart": "mysql", "helm": {"values": values.to_string()}}), "eu"),
+            &application(
+                "wiki",
+                &json!({"chart": "mysql", "helm": {"values": values.to_string()}}),
+                "eu",
+            ),
         );
     });
 }
@@ -93,9 +133,14 @@ fn application_with_inline_values_for_a_fork() {
 #[test]
 fn application_set_with_a_values_file() {
     assert_names_values_file("values/eu.yaml", |repo, values| {
-        let source = json!({"chart": "pxc-db", "helm": {"valueFiles": ["$git/values/{{site}}.yaml"]}});
+        let source =
+            json!({"chart": "pxc-db", "helm": {"valueFiles": ["$git/values/{{site}}.yaml"]}});
         let generator = json!({"list": {"elements": [{"site": "eu"}]}});
-        write(repo, "set.yaml", &application_set(&generator, &application("wiki", &source, "{{site}}")));
+        write(
+            repo,
+            "set.yaml",
+            &application_set(&generator, &application("wiki", &source, "{{site}}")),
+        );
         write(repo, "values/eu.yaml", values);
     });
 }
@@ -108,12 +153,20 @@ fn umbrella_chart_with_an_alias() {
             "wiki/Chart.yaml",
             &json!({"name": "wiki", "dependencies": [{"name": "pxc-db", "alias": "mysql"}]}),
         );
-        write(repo, "wiki/values.yaml", &json!({"mysql": {"backup": backup(OLD, "default")}}));
+        write(
+            repo,
+            "wiki/values.yaml",
+            &json!({"mysql": {"backup": backup(OLD, "default")}}),
+        );
         write(repo, "wiki/eu.yaml", &json!({"mysql": values}));
         write(
             repo,
             "app.yaml",
-            &application("wiki", &json!({"path": "wiki", "helm": {"valueFiles": ["eu.yaml"]}}), "eu"),
+            &application(
+                "wiki",
+                &json!({"path": "wiki", "helm": {"valueFiles": ["eu.yaml"]}}),
+                "eu",
+            ),
         );
     });
 }
@@ -121,8 +174,14 @@ fn umbrella_chart_with_an_alias() {
 #[test]
 fn helmfile_and_kustomize_charts() {
     for (file, content) in [
-        ("helmfile.yaml", json!({"releases": [{"name": "wiki", "chart": "percona/pxc-db", "values": ["v.yaml"]}]})),
-        ("kustomization.yaml", json!({"helmCharts": [{"name": "pxc-db", "valuesFile": "v.yaml"}]})),
+        (
+            "helmfile.yaml",
+            json!({"releases": [{"name": "wiki", "chart": "percona/pxc-db", "values": ["v.yaml"]}]}),
+        ),
+        (
+            "kustomization.yaml",
+            json!({"helmCharts": [{"name": "pxc-db", "valuesFile": "v.yaml"}]}),
+        ),
     ] {
         assert_names_values_file("wiki/v.yaml", |repo, values| {
             write(repo, &format!("wiki/{file}"), &content);
@@ -148,16 +207,25 @@ fn values_without_a_release() {
 
 #[test]
 fn unreadable_settings_count_as_possibly_affected() {
-    let from_secret = helm_release(json!({"valuesFrom": [{"kind": "Secret", "name": "values"}]})).to_string();
-    let other_shape = helm_release(json!({"values": {"backup": {"s3": {"config": {"endpointUrl": OLD}}}}})).to_string();
+    let from_secret =
+        helm_release(json!({"valuesFrom": [{"kind": "Secret", "name": "values"}]})).to_string();
+    let other_shape =
+        helm_release(json!({"values": {"backup": {"s3": {"config": {"endpointUrl": OLD}}}}}))
+            .to_string();
     let valid_yaml_template = cluster("{{ .Release.Name }}", &json!({})).to_string();
     for (file, text) in [
         ("release.yaml", from_secret.as_str()),
         ("release.yaml", &other_shape),
         ("chart/templates/db.yaml", &valid_yaml_template),
-        ("main.tf", "resource \"helm_release\" \"wiki\" {\n  chart = \"pxc-db\"\n}\n"),
+        (
+            "main.tf",
+            "resource \"helm_release\" \"wiki\" {\n  chart = \"pxc-db\"\n}\n",
+        ),
         ("install.sh", "helm upgrade --install wiki percona/pxc-db\n"),
-        ("db.yaml.j2", "kind: PerconaXtraDBCluster\n{% include 'spec' %}\n"),
+        (
+            "db.yaml.j2",
+            "kind: PerconaXtraDBCluster\n{% include 'spec' %}\n",
+        ),
         ("db.jsonnet", "{ kind: 'PerconaXtraDBCluster' }\n"),
     ] {
         let repo = TestRepo::empty();
@@ -173,10 +241,26 @@ fn unreadable_settings_count_as_possibly_affected() {
 #[test]
 fn a_leftover_manifest_does_not_hide_a_release() {
     let repo = TestRepo::empty();
-    write(&repo, "attic/cluster.yaml", &cluster("orders", &backup(OLD, "orders")));
-    write_root(&repo, "wiki", &helm_release(json!({"values": {"backup": backup(OLD, "wiki")}})));
+    write(
+        &repo,
+        "attic/cluster.yaml",
+        &cluster("orders", &backup(OLD, "orders")),
+    );
+    write_root(
+        &repo,
+        "wiki",
+        &helm_release(json!({"values": {"backup": backup(OLD, "wiki")}})),
+    );
 
-    for (flags, code) in [("", 3), ("--create-kustomization", 0), ("--cluster db/wiki-pxc-db", 3)] {
-        assert_output(&run(&repo, &format!("plan {FAILOVER} {flags}")), code, &["`db/wiki`", "wiki/object.yaml"]);
+    for (flags, code) in [
+        ("", 3),
+        ("--create-kustomization", 0),
+        ("--cluster db/wiki-pxc-db", 3),
+    ] {
+        assert_output(
+            &run(&repo, &format!("plan {FAILOVER} {flags}")),
+            code,
+            &["`db/wiki`", "wiki/object.yaml"],
+        );
     }
 }

@@ -11,8 +11,7 @@ use crate::support::repo::{Run, TestRepo, kustomize_build};
 
 const OLD: &str = "https://old.example";
 const HEALTHY: &str = "https://healthy.example";
-const FAILOVER: &str =
-    "--storage old --to new --endpoint https://new.example --bucket rescue --region us-east-1 --credentials-secret new";
+const FAILOVER: &str = "--storage old --to new --endpoint https://new.example --bucket rescue --region us-east-1 --credentials-secret new";
 
 /// Returns backup settings with a schedule and point-in-time recovery on one endpoint.
 fn backup(endpoint: &str, bucket: &str) -> Value {
@@ -32,13 +31,23 @@ fn object(api_version: &str, kind: &str, name: &str, spec: &Value) -> Value {
 }
 
 fn cluster(name: &str, backup: &Value) -> Value {
-    object("pxc.percona.com/v1", "PerconaXtraDBCluster", name, &json!({"crVersion": "1.19.0", "backup": backup}))
+    object(
+        "pxc.percona.com/v1",
+        "PerconaXtraDBCluster",
+        name,
+        &json!({"crVersion": "1.19.0", "backup": backup}),
+    )
 }
 
 fn flux_kustomization(name: &str, path: &str, mut spec: Value) -> Value {
     spec["path"] = json!(path);
     spec["sourceRef"] = json!({"kind": "GitRepository", "name": "flux-system"});
-    object("kustomize.toolkit.fluxcd.io/v1", "Kustomization", name, &spec)
+    object(
+        "kustomize.toolkit.fluxcd.io/v1",
+        "Kustomization",
+        name,
+        &spec,
+    )
 }
 
 /// Returns the part of a Flux Kustomization's `spec` that defines `${site}`.
@@ -52,7 +61,12 @@ fn application(name: &str, source: &Value, server: &str) -> Value {
 }
 
 fn application_set(generator: &Value, template: &Value) -> Value {
-    object("argoproj.io/v1alpha1", "ApplicationSet", "all", &json!({"generators": [generator], "template": template}))
+    object(
+        "argoproj.io/v1alpha1",
+        "ApplicationSet",
+        "all",
+        &json!({"generators": [generator], "template": template}),
+    )
 }
 
 /// Returns an entry of `patches` that sets one field of the objects with a name.
@@ -67,7 +81,10 @@ fn write(repo: &TestRepo, path: &str, value: &Value) {
 /// Writes a kustomization that has one object, in `object.yaml`.
 fn write_root(repo: &TestRepo, folder: &str, object: &Value) {
     write(repo, &format!("{folder}/object.yaml"), object);
-    repo.write(&format!("{folder}/kustomization.yaml"), "resources:\n- object.yaml\n");
+    repo.write(
+        &format!("{folder}/kustomization.yaml"),
+        "resources:\n- object.yaml\n",
+    );
 }
 
 /// Returns a repository with the cluster `db/orders` in the root `orders`.
@@ -89,7 +106,11 @@ fn plan(repo: &TestRepo) -> Run {
 
 /// Proposes a stage of the incident `old-1122` and merges it.
 fn merge_stage(repo: &TestRepo, stage: &str, flags: &str) {
-    assert_output(&run(repo, &format!("propose --stage {stage} {flags}")), 0, &[]);
+    assert_output(
+        &run(repo, &format!("propose --stage {stage} {flags}")),
+        0,
+        &[],
+    );
     repo.git(&["merge", "-q", &format!("leeward/old-1122/{stage}")]);
 }
 
@@ -100,7 +121,11 @@ fn built_backup(repo: &TestRepo, folder: &str) -> Value {
 
 /// Returns both streams without line wrapping.
 fn output(run: &Run) -> String {
-    run.stdout.split_whitespace().chain(run.stderr.split_whitespace()).collect::<Vec<_>>().join(" ")
+    run.stdout
+        .split_whitespace()
+        .chain(run.stderr.split_whitespace())
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 #[track_caller]
@@ -114,5 +139,9 @@ fn assert_output(run: &Run, code: i32, expected: &[&str]) {
 
 #[track_caller]
 fn assert_succeeds_without(run: &Run, unexpected: &str) {
-    assert!(run.code == 0 && !output(run).contains(unexpected), "{}", output(run));
+    assert!(
+        run.code == 0 && !output(run).contains(unexpected),
+        "{}",
+        output(run)
+    );
 }

@@ -7,7 +7,11 @@ const REFUSED: &str = "refused sites-share-location";
 
 fn deploy_on_two_sites(repo: &TestRepo) {
     for site in ["eu", "us"] {
-        write(repo, &format!("sites/{site}/orders.yaml"), &flux_kustomization("orders", "orders", site_variable(site)));
+        write(
+            repo,
+            &format!("sites/{site}/orders.yaml"),
+            &flux_kustomization("orders", "orders", site_variable(site)),
+        );
     }
 }
 
@@ -18,42 +22,81 @@ fn refuses_owners_with_identical_names_but_allows_a_buffer() {
 
     for selection in ["", "--cluster orders:db/orders", "--action move"] {
         let run = run(&repo, &format!("propose {FAILOVER} {selection}"));
-        assert_output(&run, 3, &[REFUSED, "sites/eu", "sites/us", "a folder of its own"]);
+        assert_output(
+            &run,
+            3,
+            &[REFUSED, "sites/eu", "sites/us", "a folder of its own"],
+        );
     }
     assert_eq!(repo.git(&["branch", "--list", "leeward/*"]), "");
-    assert_output(&run(&repo, "plan --storage old --action buffer --size 1Gi"), 0, &["root-shared"]);
+    assert_output(
+        &run(&repo, "plan --storage old --action buffer --size 1Gi"),
+        0,
+        &["root-shared"],
+    );
 }
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn refuses_one_owner_that_two_sites_include_until_each_has_a_folder() {
     let repo = repository("orders");
-    write_root(&repo, "common", &flux_kustomization("orders", "orders", json!({})));
+    write_root(
+        &repo,
+        "common",
+        &flux_kustomization("orders", "orders", json!({})),
+    );
     for site in ["eu", "us"] {
-        write(&repo, &format!("sites/{site}/kustomization.yaml"), &json!({"resources": ["../../common"]}));
+        write(
+            &repo,
+            &format!("sites/{site}/kustomization.yaml"),
+            &json!({"resources": ["../../common"]}),
+        );
     }
     assert_output(&plan(&repo), 3, &[REFUSED, "sites/eu", "sites/us"]);
 
     for site in ["eu", "us"] {
-        let kustomization =
-            json!({"resources": ["../../common"], "patches": [patch("orders", "/spec/path", &json!(site))]});
-        write(&repo, &format!("sites/{site}/kustomization.yaml"), &kustomization);
-        write(&repo, &format!("{site}/kustomization.yaml"), &json!({"resources": ["../orders"]}));
+        let kustomization = json!({"resources": ["../../common"], "patches": [patch("orders", "/spec/path", &json!(site))]});
+        write(
+            &repo,
+            &format!("sites/{site}/kustomization.yaml"),
+            &kustomization,
+        );
+        write(
+            &repo,
+            &format!("{site}/kustomization.yaml"),
+            &json!({"resources": ["../orders"]}),
+        );
     }
     merge_stage(&repo, "protect", FAILOVER);
     for name in ["new", "new-binlogs"] {
-        let buckets = ["eu", "us"].map(|site| built_backup(&repo, site)["storages"][name]["s3"]["bucket"].take());
-        assert!(buckets.iter().all(Value::is_string) && buckets[0] != buckets[1], "{buckets:?}");
+        let buckets = ["eu", "us"]
+            .map(|site| built_backup(&repo, site)["storages"][name]["s3"]["bucket"].take());
+        assert!(
+            buckets.iter().all(Value::is_string) && buckets[0] != buckets[1],
+            "{buckets:?}"
+        );
     }
 }
 
 #[test]
 fn counts_each_bootstrapped_site_once() {
     let repo = repository("orders");
-    write(&repo, "common/orders.yaml", &flux_kustomization("orders", "orders", json!({})));
+    write(
+        &repo,
+        "common/orders.yaml",
+        &flux_kustomization("orders", "orders", json!({})),
+    );
     let bootstrap = |site: &str| {
-        write_root(&repo, &format!("{site}/flux-system"), &flux_kustomization("flux-system", site, json!({})));
-        write(&repo, &format!("{site}/apps.yaml"), &flux_kustomization("apps", "common", json!({})));
+        write_root(
+            &repo,
+            &format!("{site}/flux-system"),
+            &flux_kustomization("flux-system", site, json!({})),
+        );
+        write(
+            &repo,
+            &format!("{site}/apps.yaml"),
+            &flux_kustomization("apps", "common", json!({})),
+        );
     };
 
     bootstrap("eu");
@@ -65,13 +108,32 @@ fn counts_each_bootstrapped_site_once() {
 #[test]
 fn two_owners_on_one_site_share_only_if_they_create_two_clusters() {
     let repo = repository("orders");
-    write_root(&repo, "site/flux-system", &flux_kustomization("flux-system", "site", json!({})));
-    write(&repo, "site/a.yaml", &flux_kustomization("a", "orders", json!({})));
-    write(&repo, "site/b.yaml", &flux_kustomization("b", "orders", json!({})));
+    write_root(
+        &repo,
+        "site/flux-system",
+        &flux_kustomization("flux-system", "site", json!({})),
+    );
+    write(
+        &repo,
+        "site/a.yaml",
+        &flux_kustomization("a", "orders", json!({})),
+    );
+    write(
+        &repo,
+        "site/b.yaml",
+        &flux_kustomization("b", "orders", json!({})),
+    );
     assert_succeeds_without(&plan(&repo), REFUSED);
 
-    for spec in [json!({"targetNamespace": "other"}), json!({"kubeConfig": {"secretRef": {"name": "us"}}})] {
-        write(&repo, "site/b.yaml", &flux_kustomization("b", "orders", spec));
+    for spec in [
+        json!({"targetNamespace": "other"}),
+        json!({"kubeConfig": {"secretRef": {"name": "us"}}}),
+    ] {
+        write(
+            &repo,
+            "site/b.yaml",
+            &flux_kustomization("b", "orders", spec),
+        );
         assert_output(&plan(&repo), 3, &[REFUSED]);
     }
 }
@@ -80,8 +142,13 @@ fn two_owners_on_one_site_share_only_if_they_create_two_clusters() {
 fn refuses_two_argo_destinations() {
     let repo = repository("orders");
     let source = json!({"path": "orders"});
-    let applications = ["eu", "us"].map(|site| application(site, &source, &format!("https://{site}.example")));
-    write(&repo, "apps.yaml", &json!({"apiVersion": "v1", "kind": "List", "items": applications}));
+    let applications =
+        ["eu", "us"].map(|site| application(site, &source, &format!("https://{site}.example")));
+    write(
+        &repo,
+        "apps.yaml",
+        &json!({"apiVersion": "v1", "kind": "List", "items": applications}),
+    );
 
     assert_output(&plan(&repo), 3, &[REFUSED, "eu.example", "us.example"]);
 }
@@ -99,14 +166,30 @@ fn counts_the_destinations_of_an_application_set() {
         (list, "{{app}}", false),
         (json!({"clusters": {}}), "orders", true),
         (json!({"clusters": {}}), "{{name}}", false),
-        (json!({"git": {"files": [{"path": "sites/*/config.json"}]}}), "orders", true),
-        (json!({"git": {"files": [{"path": "sites/eu/*.json"}]}}), "orders", false),
-        (json!({"matrix": {"generators": [directories, {"clusters": {}}]}}), "{{ .path.path }}", true),
+        (
+            json!({"git": {"files": [{"path": "sites/*/config.json"}]}}),
+            "orders",
+            true,
+        ),
+        (
+            json!({"git": {"files": [{"path": "sites/eu/*.json"}]}}),
+            "orders",
+            false,
+        ),
+        (
+            json!({"matrix": {"generators": [directories, {"clusters": {}}]}}),
+            "{{ .path.path }}",
+            true,
+        ),
     ] {
         let template = application("app", &json!({"path": path}), "{{server}}");
         write(&repo, "set.yaml", &application_set(&generator, &template));
         let run = plan(&repo);
-        assert_eq!((output(&run).contains(REFUSED), run.code != 0), (is_shared, is_shared), "{generator}: {run:?}");
+        assert_eq!(
+            (output(&run).contains(REFUSED), run.code != 0),
+            (is_shared, is_shared),
+            "{generator}: {run:?}"
+        );
     }
 }
 
@@ -117,8 +200,15 @@ fn a_templated_destination_alone_does_not_mean_several_sites() {
     write(&repo, "app.yaml", &template);
     assert_succeeds_without(&plan(&repo), REFUSED);
 
-    for (elements, code) in [(json!([{"server": "EU"}]), 0), (json!([{"server": "EU"}, {"server": "US"}]), 3)] {
-        write(&repo, "app.yaml", &application_set(&json!({"list": {"elements": elements}}), &template));
+    for (elements, code) in [
+        (json!([{"server": "EU"}]), 0),
+        (json!([{"server": "EU"}, {"server": "US"}]), 3),
+    ] {
+        write(
+            &repo,
+            "app.yaml",
+            &application_set(&json!({"list": {"elements": elements}}), &template),
+        );
         assert_output(&plan(&repo), code, &[]);
     }
 }
@@ -133,7 +223,11 @@ fn accepts_a_listed_storage_only_if_a_variable_separates_the_sites() {
         write_root(&repo, "orders", &cluster("orders", &settings));
         deploy_on_two_sites(&repo);
 
-        assert_output(&run(&repo, "plan --storage old --to spare"), code, &[finding]);
+        assert_output(
+            &run(&repo, "plan --storage old --to spare"),
+            code,
+            &[finding],
+        );
     }
 }
 
@@ -141,21 +235,46 @@ fn accepts_a_listed_storage_only_if_a_variable_separates_the_sites() {
 #[test]
 fn a_merged_incident_cannot_resume_but_can_fail_back() {
     let repo = repository("orders-${site}");
-    write(&repo, "sites/eu/orders.yaml", &flux_kustomization("orders", "orders", site_variable("eu")));
+    write(
+        &repo,
+        "sites/eu/orders.yaml",
+        &flux_kustomization("orders", "orders", site_variable("eu")),
+    );
     merge_stage(&repo, "protect", FAILOVER);
     deploy_on_two_sites(&repo);
     repo.commit("Deploy on a second site");
 
     // The suggested failback needs a backup on the old storage first, so it cannot be followed automatically.
-    let run_unchecked = |line: &str| Run::from_output(repo.shell_command(&format!("leeward {line}")).output().unwrap());
-    assert_output(&run_unchecked(&format!("plan {FAILOVER}")), 0, &["warning sites-share-location"]);
-    assert_output(&run_unchecked("propose --stage resume --confirmed-backup one"), 3, &[REFUSED, "--stage failback"]);
+    let run_unchecked = |line: &str| {
+        Run::from_output(
+            repo.shell_command(&format!("leeward {line}"))
+                .output()
+                .unwrap(),
+        )
+    };
+    assert_output(
+        &run_unchecked(&format!("plan {FAILOVER}")),
+        0,
+        &["warning sites-share-location"],
+    );
+    assert_output(
+        &run_unchecked("propose --stage resume --confirmed-backup one"),
+        3,
+        &[REFUSED, "--stage failback"],
+    );
 
     merge_stage(&repo, "failback", "--confirmed-backup two");
     let built = built_backup(&repo, "orders");
     for pointer in ["/schedule", "/pitr", "/storages/old", "/storages/logs"] {
-        assert_eq!(built.pointer(pointer), backup(OLD, "orders-${site}").pointer(pointer));
+        assert_eq!(
+            built.pointer(pointer),
+            backup(OLD, "orders-${site}").pointer(pointer)
+        );
     }
 
-    assert_output(&run(&repo, "plan --stage cleanup"), 3, &["backups-not-read", "deployed several times"]);
+    assert_output(
+        &run(&repo, "plan --stage cleanup"),
+        3,
+        &["backups-not-read", "deployed several times"],
+    );
 }

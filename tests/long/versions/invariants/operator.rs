@@ -11,28 +11,57 @@ use crate::versions::scenario::{RecoveryKind, ScenarioStage};
 
 /// Retention counts backups by schedule name across storages. A moved schedule that kept its name would delete old backups.
 pub(crate) fn no_schedule_keeps_its_name(case: &MergedStage) -> Result<(), String> {
-    let before: BTreeSet<&str> = case.before.schedules().iter().map(|schedule| text(&schedule["name"])).collect();
+    let before: BTreeSet<&str> = case
+        .before
+        .schedules()
+        .iter()
+        .map(|schedule| text(&schedule["name"]))
+        .collect();
     for (old, new) in case.affected_schedules() {
         let is_new = !before.contains(text(&new["name"]));
-        ensure(is_new == case.kind.moves_schedules(), format!("{} is now {}", old["name"], new["name"]))?;
+        ensure(
+            is_new == case.kind.moves_schedules(),
+            format!("{} is now {}", old["name"], new["name"]),
+        )?;
     }
-    let names: BTreeSet<&str> = case.after.schedules().iter().map(|schedule| text(&schedule["name"])).collect();
-    ensure(names.len() == case.after.schedules().len(), "two schedules have one name")
+    let names: BTreeSet<&str> = case
+        .after
+        .schedules()
+        .iter()
+        .map(|schedule| text(&schedule["name"]))
+        .collect();
+    ensure(
+        names.len() == case.after.schedules().len(),
+        "two schedules have one name",
+    )
 }
 
 /// With point-in-time recovery on, a missing binlog storage or any use of volumes puts the cluster into state `error`.
 pub(crate) fn binlogs_go_to_s3(case: &MergedStage) -> Result<(), String> {
     let storages = case.after.storages();
-    let storage_type = |name: &str| storages.get(name).map(|storage| text(&storage["type"])).unwrap_or_default();
-    let Some(binlogs) = case.after.binlog_storage() else { return Ok(()) };
+    let storage_type = |name: &str| {
+        storages
+            .get(name)
+            .map(|storage| text(&storage["type"]))
+            .unwrap_or_default()
+    };
+    let Some(binlogs) = case.after.binlog_storage() else {
+        return Ok(());
+    };
     ensure(
         ["s3", "azure"].contains(&storage_type(binlogs)),
         format!("binlogs go to {binlogs}, a {}", storage_type(binlogs)),
     )?;
 
-    let on_volumes =
-        case.after.schedules().iter().find(|schedule| storage_type(text(&schedule["storageName"])) == "filesystem");
-    ensure(on_volumes.is_none(), format!("{on_volumes:?} writes to volumes while binlogs are collected"))
+    let on_volumes = case
+        .after
+        .schedules()
+        .iter()
+        .find(|schedule| storage_type(text(&schedule["storageName"])) == "filesystem");
+    ensure(
+        on_volumes.is_none(),
+        format!("{on_volumes:?} writes to volumes while binlogs are collected"),
+    )
 }
 
 /// The operator creates a volume for each backup from the storage's claim, so the claim must match `leeward.yaml`.
@@ -41,11 +70,14 @@ pub(crate) fn volumes_are_as_declared(case: &MergedStage) -> Result<(), String> 
         "storageClassName": "nfs-backup", "accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "200Gi"}},
     });
     let added = case.new_storages();
-    let mut volumes = added.values().filter(|storage| storage["type"] == "filesystem");
+    let mut volumes = added
+        .values()
+        .filter(|storage| storage["type"] == "filesystem");
     match (case.kind, volumes.next()) {
-        (RecoveryKind::Buffer, Some(storage)) => {
-            ensure(storage["volume"]["persistentVolumeClaim"] == claim, storage.to_string())
-        }
+        (RecoveryKind::Buffer, Some(storage)) => ensure(
+            storage["volume"]["persistentVolumeClaim"] == claim,
+            storage.to_string(),
+        ),
         (RecoveryKind::Buffer, None) => Err("no volumes were added".to_owned()),
         (_, volume) => ensure(volume.is_none(), "volumes were added"),
     }
@@ -65,25 +97,49 @@ pub(crate) fn simultaneous_backups_do_not_collide(case: &MergedStage) -> Result<
                 && crons_coincide(text(&a["schedule"]), text(&b["schedule"]));
             ensure(
                 is_rotation || !collide,
-                format!("{} and {} both write to {:?}", a["name"], b["name"], location(a)),
+                format!(
+                    "{} and {} both write to {:?}",
+                    a["name"],
+                    b["name"],
+                    location(a)
+                ),
             )?;
         }
     }
-    let binlogs = case.after.binlog_storage().and_then(|name| destination(storages[name]));
-    let shared = schedules.iter().find(|schedule| binlogs.is_some() && location(schedule) == binlogs);
-    ensure(shared.is_none(), format!("{shared:?} writes where binlogs go"))
+    let binlogs = case
+        .after
+        .binlog_storage()
+        .and_then(|name| destination(storages[name]));
+    let shared = schedules
+        .iter()
+        .find(|schedule| binlogs.is_some() && location(schedule) == binlogs);
+    ensure(
+        shared.is_none(),
+        format!("{shared:?} writes where binlogs go"),
+    )
 }
 
 /// Restoring a Backup needs the storage and the Secret that it names, so both must remain.
 pub(crate) fn old_backups_stay_readable(case: &MergedStage) -> Result<(), String> {
     let after = case.after.storages();
-    let lost = FAILED_STORAGES.iter().find(|name| !after.contains_key(**name));
+    let lost = FAILED_STORAGES
+        .iter()
+        .find(|name| !after.contains_key(**name));
     ensure(lost.is_none(), format!("{lost:?} is gone"))?;
     let is_secret = |object: &&Value| object["kind"] == "ExternalSecret";
-    let secrets = |objects: &[Value]| objects.iter().filter(is_secret).cloned().collect::<Vec<_>>();
+    let secrets = |objects: &[Value]| {
+        objects
+            .iter()
+            .filter(is_secret)
+            .cloned()
+            .collect::<Vec<_>>()
+    };
     let old = secrets(&case.before.0);
     let new = secrets(&case.after.0);
-    ensure(!old.is_empty() && old == new, format!("Secrets were {old:?} and are {new:?}"))
+    ensure(
+        !old.is_empty() && old == new,
+        format!("Secrets were {old:?} and are {new:?}"),
+    )
 }
 
 /// The operator names a Backup after the cron and the first 16 characters of the storage (docs/operator.md 12.5).
@@ -96,13 +152,18 @@ pub(crate) fn names_fit(case: &MergedStage) -> Result<(), String> {
             seen.insert((storage, text(&schedule["schedule"]))),
             format!("{} shares a Backup's name", schedule["name"]),
         )?;
-        ensure(text(&schedule["name"]).len() <= 57, format!("{} is too long for a label", schedule["name"]))?;
+        ensure(
+            text(&schedule["name"]).len() <= 57,
+            format!("{} is too long for a label", schedule["name"]),
+        )?;
     }
     let is_label = |name: &str| {
         name.len() <= 63
             && !name.starts_with('-')
             && !name.ends_with('-')
-            && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
+            && name
+                .chars()
+                .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
     };
     let added = case.new_storages();
     let invalid = added.keys().find(|name| !is_label(name));
@@ -115,7 +176,8 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
     let new = case.after.schedules();
     ensure(old.len() == new.len(), "a schedule was added or removed")?;
     for (old, new) in old.iter().zip(new) {
-        let moves = case.kind.moves_schedules() && FAILED_STORAGES.contains(&text(&old["storageName"]));
+        let moves =
+            case.kind.moves_schedules() && FAILED_STORAGES.contains(&text(&old["storageName"]));
         let mut expected = old.clone();
         if moves {
             expected["name"] = new["name"].clone();
@@ -125,16 +187,23 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
             && new.get("retention").is_some()
             && let Some(count) = old.get("keep")
         {
-            expected["retention"] = json!({"type": "count", "count": count, "deleteFromStorage": true});
+            expected["retention"] =
+                json!({"type": "count", "count": count, "deleteFromStorage": true});
             expected.as_object_mut().unwrap().remove("keep");
         }
         if moves && case.kind == RecoveryKind::Buffer {
             match expected.get("keep") {
                 Some(_) => expected["keep"] = json!(2),
-                None => expected["retention"] = json!({"type": "count", "count": 2, "deleteFromStorage": true}),
+                None => {
+                    expected["retention"] =
+                        json!({"type": "count", "count": 2, "deleteFromStorage": true})
+                }
             }
         }
-        ensure(*new == expected, format!("schedule is {new}, not {expected}"))?;
+        ensure(
+            *new == expected,
+            format!("schedule is {new}, not {expected}"),
+        )?;
     }
     Ok(())
 }
@@ -142,22 +211,27 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
 /// A successful backup confirms only its own endpoint, Secret and TLS settings. Binlogs must use the same ones
 /// (docs/operator.md 12.10).
 pub(crate) fn binlogs_connect_like_backups(case: &MergedStage) -> Result<(), String> {
-    let binlogs_move =
-        matches!(case.kind, RecoveryKind::Failover | RecoveryKind::ExistingStorage) && case.pitr == PitrState::On;
+    let binlogs_move = matches!(
+        case.kind,
+        RecoveryKind::Failover | RecoveryKind::ExistingStorage
+    ) && case.pitr == PitrState::On;
     if !binlogs_move && case.stage == ScenarioStage::Protect {
         return Ok(());
     }
     let storages = case.after.storages();
     let connection = |name: &str| {
         let storage = &storages[name];
-        let s3_fields =
-            ["endpointUrl", "credentialsSecret", "caBundle", "region"].map(|field| storage["s3"].get(field).cloned());
+        let s3_fields = ["endpointUrl", "credentialsSecret", "caBundle", "region"]
+            .map(|field| storage["s3"].get(field).cloned());
         (s3_fields, storage.get("verifyTLS").cloned())
     };
     let binlogs = text(&case.after.backup()["pitr"]["storageName"]);
     for (_, new) in case.affected_schedules() {
         let storage = text(&new["storageName"]);
-        ensure(connection(storage) == connection(binlogs), format!("{binlogs} is not like {storage}"))?;
+        ensure(
+            connection(storage) == connection(binlogs),
+            format!("{binlogs} is not like {storage}"),
+        )?;
     }
     Ok(())
 }

@@ -25,8 +25,12 @@ const KEPT_KEYWORDS: [&str; 14] = [
     "x-kubernetes-preserve-unknown-fields",
 ];
 /// Keywords that describe a field and not its type. They stay next to a `$ref`.
-const FIELD_KEYWORDS: [&str; 4] =
-    ["default", "nullable", "x-kubernetes-patch-merge-key", "x-kubernetes-patch-strategy"];
+const FIELD_KEYWORDS: [&str; 4] = [
+    "default",
+    "nullable",
+    "x-kubernetes-patch-merge-key",
+    "x-kubernetes-patch-strategy",
+];
 /// The start of the regular expression for a Kubernetes quantity, which is enough to recognize it.
 const QUANTITY_PATTERN: &str = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))";
 const REF_PREFIX: &str = "#/components/schemas/";
@@ -34,15 +38,28 @@ const REF_PREFIX: &str = "#/components/schemas/";
 /// Returns a file's name, size and checksum.
 pub(crate) fn fingerprint(folder: &Path, file: &str) -> String {
     let bytes = std::fs::read(folder.join(file)).unwrap();
-    format!("{file}, {} bytes, crc32 {:08x}", bytes.len(), crc32fast::hash(&bytes))
+    format!(
+        "{file}, {} bytes, crc32 {:08x}",
+        bytes.len(),
+        crc32fast::hash(&bytes)
+    )
 }
 
 /// Renders the table with one definition per line, which keeps diffs readable.
-pub(crate) fn render_table(title: &str, files: &[String], definitions: &Map<String, Value>) -> String {
-    let lines: Vec<String> =
-        definitions.iter().map(|(name, schema)| format!("{}:{schema}", Value::from(name.as_str()))).collect();
+pub(crate) fn render_table(
+    title: &str,
+    files: &[String],
+    definitions: &Map<String, Value>,
+) -> String {
+    let lines: Vec<String> = definitions
+        .iter()
+        .map(|(name, schema)| format!("{}:{schema}", Value::from(name.as_str())))
+        .collect();
     let info = json!({"title": title, "files": files});
-    format!("{{\"info\":{info},\"components\":{{\"schemas\":{{\n{}\n}}}}}}\n", lines.join(",\n"))
+    format!(
+        "{{\"info\":{info},\"components\":{{\"schemas\":{{\n{}\n}}}}}}\n",
+        lines.join(",\n")
+    )
 }
 
 /// Returns a schema with only the keywords that leeward uses.
@@ -51,13 +68,19 @@ pub(crate) fn strip_unused(schema: &Value) -> Value {
     for (name, value) in schema.as_object().unwrap() {
         let value = match name.as_str() {
             "properties" => {
-                let fields = value.as_object().unwrap().iter().map(|(name, field)| (name.clone(), strip_unused(field)));
+                let fields = value
+                    .as_object()
+                    .unwrap()
+                    .iter()
+                    .map(|(name, field)| (name.clone(), strip_unused(field)));
                 Value::Object(fields.collect())
             }
             "items" | "additionalProperties" if value.is_object() => strip_unused(value),
             "additionalProperties" => value.clone(),
             "format" if value == "int-or-string" => value.clone(),
-            "pattern" if value.as_str().unwrap().starts_with(QUANTITY_PATTERN) => QUANTITY_PATTERN.into(),
+            "pattern" if value.as_str().unwrap().starts_with(QUANTITY_PATTERN) => {
+                QUANTITY_PATTERN.into()
+            }
             name if KEPT_KEYWORDS.contains(&name) => value.clone(),
             _ => continue,
         };
@@ -67,7 +90,11 @@ pub(crate) fn strip_unused(schema: &Value) -> Value {
 }
 
 /// Copies the definition `name`, and every definition that it refers to, into `written`.
-pub(crate) fn add_with_references(definitions: &Value, name: &str, written: &mut Map<String, Value>) {
+pub(crate) fn add_with_references(
+    definitions: &Value,
+    name: &str,
+    written: &mut Map<String, Value>,
+) {
     if written.contains_key(name) {
         return;
     }
@@ -94,14 +121,24 @@ impl Deduplicator {
     /// Counts the object schemas in `schema`. The children of a repeated one are counted only once.
     pub(crate) fn count(&mut self, schema: &Value) {
         if schema.get("properties").is_some() {
-            let occurrences = self.occurrences.entry(without_field_keywords(schema).to_string()).or_default();
+            let occurrences = self
+                .occurrences
+                .entry(without_field_keywords(schema).to_string())
+                .or_default();
             *occurrences += 1;
             if *occurrences > 1 {
                 return;
             }
         }
-        let fields = schema.get("properties").and_then(Value::as_object).into_iter().flatten().map(|(_, field)| field);
-        let inner = ["items", "additionalProperties"].into_iter().filter_map(|name| schema.get(name));
+        let fields = schema
+            .get("properties")
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten()
+            .map(|(_, field)| field);
+        let inner = ["items", "additionalProperties"]
+            .into_iter()
+            .filter_map(|name| schema.get(name));
         fields.chain(inner).for_each(|child| self.count(child));
     }
 
@@ -113,7 +150,12 @@ impl Deduplicator {
     /// Deduplicates the children of `schema`, which belongs to the field `field`.
     fn deduplicate_children(&mut self, schema: &Value, field: &str) -> Value {
         let mut schema = schema.clone();
-        for (name, child) in schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten() {
+        for (name, child) in schema
+            .get_mut("properties")
+            .and_then(Value::as_object_mut)
+            .into_iter()
+            .flatten()
+        {
             *child = self.deduplicate(child, name);
         }
         for name in ["items", "additionalProperties"] {
@@ -128,7 +170,11 @@ impl Deduplicator {
     fn deduplicate(&mut self, schema: &Value, field: &str) -> Value {
         let type_schema = without_field_keywords(schema);
         let key = type_schema.to_string();
-        if self.occurrences.get(&key).is_none_or(|occurrences| *occurrences == 1) {
+        if self
+            .occurrences
+            .get(&key)
+            .is_none_or(|occurrences| *occurrences == 1)
+        {
             return self.deduplicate_children(schema, field);
         }
         if !self.names.contains_key(&key) {
@@ -141,7 +187,10 @@ impl Deduplicator {
             self.add(&name, &type_schema);
         }
         let mut reference = schema.clone();
-        reference.as_object_mut().unwrap().retain(|name, _| FIELD_KEYWORDS.contains(&name.as_str()));
+        reference
+            .as_object_mut()
+            .unwrap()
+            .retain(|name, _| FIELD_KEYWORDS.contains(&name.as_str()));
         reference["$ref"] = format!("{REF_PREFIX}{}", self.names[&key]).into();
         reference
     }

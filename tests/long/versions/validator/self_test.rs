@@ -7,7 +7,8 @@ use crate::versions::validator::validate;
 
 /// Returns a cluster with one S3 storage and one schedule. The fields of `schedule` are added to a valid default.
 fn cluster(s3: &Value, schedule: &Value) -> Value {
-    let mut full_schedule = json!({"name": "daily", "schedule": "0 0 * * *", "storageName": "minio-a"});
+    let mut full_schedule =
+        json!({"name": "daily", "schedule": "0 0 * * *", "storageName": "minio-a"});
     for (name, value) in schedule.as_object().unwrap() {
         full_schedule[name] = value.clone();
     }
@@ -20,8 +21,14 @@ fn cluster(s3: &Value, schedule: &Value) -> Value {
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn finds_the_fields_that_each_version_prunes() {
-    let ca = cluster(&json!({"bucket": "b", "caBundle": {"name": "ca", "key": "ca.crt"}}), &json!({}));
-    let retention = cluster(&json!({}), &json!({"retention": {"type": "count", "count": 3}}));
+    let ca = cluster(
+        &json!({"bucket": "b", "caBundle": {"name": "ca", "key": "ca.crt"}}),
+        &json!({}),
+    );
+    let retention = cluster(
+        &json!({}),
+        &json!({"retention": {"type": "count", "count": 3}}),
+    );
     let prefix = cluster(&json!({"prefix": "p"}), &json!({"keep": 3}));
     let errors = SAMPLES.map(|(version, _)| {
         let crd = ClusterCrd::load(version);
@@ -33,43 +40,72 @@ fn finds_the_fields_that_each_version_prunes() {
 
     // `retention` exists since 1.18, `caBundle` since 1.19 and `prefix` since 1.20.
     assert_eq!(errors[..6], [[ca, retention, prefix]; 6]);
-    assert_eq!(errors[6..], [[ca, "", prefix], ["", "", prefix], ["", "", ""]]);
+    assert_eq!(
+        errors[6..],
+        [[ca, "", prefix], ["", "", prefix], ["", "", ""]]
+    );
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn finds_invalid_values() {
     let crd = ClusterCrd::load("1.20.0-dev");
-    let errors = |s3: Value, schedule: Value| validate(crd.schema("v1"), &cluster(&s3, &schedule)).join(", ");
+    let errors = |s3: Value, schedule: Value| {
+        validate(crd.schema("v1"), &cluster(&s3, &schedule)).join(", ")
+    };
     let s3 = "/spec/backup/storages/minio-a/s3";
-    assert_eq!(errors(json!({"bucket": 7}), json!({})), format!("{s3}/bucket: not of type \"string\""));
-    assert_eq!(errors(json!({"bucket": null}), json!({})), format!("{s3}/bucket: null"));
-    assert_eq!(errors(json!({"caBundle": {"name": "ca"}}), json!({})), format!("{s3}/caBundle: `key` is missing"));
+    assert_eq!(
+        errors(json!({"bucket": 7}), json!({})),
+        format!("{s3}/bucket: not of type \"string\"")
+    );
+    assert_eq!(
+        errors(json!({"bucket": null}), json!({})),
+        format!("{s3}/bucket: null")
+    );
+    assert_eq!(
+        errors(json!({"caBundle": {"name": "ca"}}), json!({})),
+        format!("{s3}/caBundle: `key` is missing")
+    );
     assert_eq!(
         errors(json!({"forcePathStyle": "yes"}), json!({})),
         format!("{s3}/forcePathStyle: not of type \"boolean\"")
     );
-    let wrong = errors(json!({}), json!({"retention": {"type": "days", "count": -1}}));
+    let wrong = errors(
+        json!({}),
+        json!({"retention": {"type": "days", "count": -1}}),
+    );
     let retention = "/spec/backup/schedule/0/retention";
     assert_eq!(
         wrong,
-        format!("{retention}/count: -1 against minimum 0, {retention}/type: \"days\" against enum [\"count\"]")
+        format!(
+            "{retention}/count: -1 against minimum 0, {retention}/type: \"days\" against enum [\"count\"]"
+        )
     );
 
     let mut invalid = cluster(&json!({}), &json!({"storageName": "x"}));
-    invalid["spec"]["backup"]["schedule"][0].as_object_mut().unwrap().remove("storageName");
+    invalid["spec"]["backup"]["schedule"][0]
+        .as_object_mut()
+        .unwrap()
+        .remove("storageName");
     invalid["spec"]["backup"]["backoffLimit"] = json!(5_000_000_000_u64);
-    invalid["spec"]["backup"]["pitr"] = json!({"resources": {"limits": {"cpu": true, "memory": "1 GB"}}});
+    invalid["spec"]["backup"]["pitr"] =
+        json!({"resources": {"limits": {"cpu": true, "memory": "1 GB"}}});
     let errors = validate(crd.schema("v1"), &invalid);
     let expected = [
         "/spec/backup/backoffLimit: 5000000000 against format \"int32\"",
         "/spec/backup/pitr/resources/limits/cpu: not of type null",
         "/spec/backup/schedule/0: `storageName` is missing",
     ];
-    assert!(expected.iter().all(|error| errors.contains(&(*error).to_owned())), "{errors:#?}");
+    assert!(
+        expected
+            .iter()
+            .all(|error| errors.contains(&(*error).to_owned())),
+        "{errors:#?}"
+    );
     assert_eq!(errors.len(), 4, "{errors:#?}");
     assert!(
-        errors[2].starts_with("/spec/backup/pitr/resources/limits/memory: \"1 GB\" against pattern"),
+        errors[2]
+            .starts_with("/spec/backup/pitr/resources/limits/memory: \"1 GB\" against pattern"),
         "{errors:#?}"
     );
 }
@@ -77,7 +113,10 @@ fn finds_invalid_values() {
 #[test]
 fn reports_an_unimplemented_keyword() {
     let schema = json!({"type": "object", "not": {"required": ["a"]}});
-    assert_eq!(validate(&schema, &json!({})), [": keyword `not` is not implemented"]);
+    assert_eq!(
+        validate(&schema, &json!({})),
+        [": keyword `not` is not implemented"]
+    );
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
@@ -85,6 +124,10 @@ fn reports_an_unimplemented_keyword() {
 fn passes_every_sample_of_the_operator() {
     for (version, _) in SAMPLES {
         let object: Value = serde_yaml::from_str(&read_sample(version)).unwrap();
-        assert_eq!(validate(ClusterCrd::load(version).schema("v1"), &object), [""; 0], "{version}");
+        assert_eq!(
+            validate(ClusterCrd::load(version).schema("v1"), &object),
+            [""; 0],
+            "{version}"
+        );
     }
 }

@@ -29,7 +29,15 @@ struct MysqlConnection {
 pub(super) fn serve_in_background(listener: TcpListener) {
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            std::thread::spawn(move || drop(MysqlConnection { stream, sequence_id: 0 }.serve()));
+            std::thread::spawn(move || {
+                drop(
+                    MysqlConnection {
+                        stream,
+                        sequence_id: 0,
+                    }
+                    .serve(),
+                )
+            });
         }
     });
 }
@@ -43,7 +51,9 @@ impl MysqlConnection {
         loop {
             let command = self.read_packet()?;
             match command.split_first() {
-                Some((&COM_QUERY, query)) => self.respond_to_query(&String::from_utf8_lossy(query))?,
+                Some((&COM_QUERY, query)) => {
+                    self.respond_to_query(&String::from_utf8_lossy(query))?
+                }
                 Some((&COM_QUIT, _)) | None => return Ok(()),
                 Some(_) => self.write_packet(&OK_PACKET)?,
             }
@@ -51,7 +61,9 @@ impl MysqlConnection {
     }
 
     fn respond_to_query(&mut self, query: &str) -> std::io::Result<()> {
-        let Some(row) = result_row(query) else { return self.write_packet(&OK_PACKET) };
+        let Some(row) = result_row(query) else {
+            return self.write_packet(&OK_PACKET);
+        };
         let columns = row.len().max(1);
         self.write_packet(&[u8::try_from(columns).unwrap()])?;
         for _ in 0..columns {
@@ -68,7 +80,8 @@ impl MysqlConnection {
     fn read_packet(&mut self) -> std::io::Result<Vec<u8>> {
         let mut head = [0; 4];
         self.stream.read_exact(&mut head)?;
-        let mut body = vec![0; usize::from(head[0]) | usize::from(head[1]) << 8 | usize::from(head[2]) << 16];
+        let mut body =
+            vec![0; usize::from(head[0]) | usize::from(head[1]) << 8 | usize::from(head[2]) << 16];
         self.stream.read_exact(&mut body)?;
         self.sequence_id = head[3].wrapping_add(1);
         Ok(body)
@@ -76,7 +89,8 @@ impl MysqlConnection {
 
     fn write_packet(&mut self, body: &[u8]) -> std::io::Result<()> {
         let length = u32::try_from(body.len()).unwrap().to_le_bytes();
-        self.stream.write_all(&[&length[..3], &[self.sequence_id], body].concat())?;
+        self.stream
+            .write_all(&[&length[..3], &[self.sequence_id], body].concat())?;
         self.sequence_id = self.sequence_id.wrapping_add(1);
         Ok(())
     }
@@ -121,7 +135,9 @@ fn handshake_packet() -> Vec<u8> {
 /// Returns the definition of a string column named `c`.
 fn column_definition() -> Vec<u8> {
     let mut packet = encode_string("def");
-    packet.extend([0, 0, 0, 1, b'c', 0, 0x0c, 33, 0, 0, 1, 0, 0, 0xfd, 0, 0, 0, 0, 0]);
+    packet.extend([
+        0, 0, 0, 1, b'c', 0, 0x0c, 33, 0, 0, 1, 0, 0, 0xfd, 0, 0, 0, 0, 0,
+    ]);
     packet
 }
 

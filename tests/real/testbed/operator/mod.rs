@@ -94,17 +94,25 @@ impl RunningOperator {
     pub(crate) fn create_namespace(&self) -> Result<(SharedAccess<'_>, String), String> {
         let access = self.access.read().unwrap_or_else(PoisonError::into_inner);
         let number = self.namespace_count.fetch_add(1, Ordering::Relaxed);
-        let name = test_namespaces().nth(usize::from(number)).ok_or("too many namespaces: raise MAX_NAMESPACES")?;
+        let name = test_namespaces()
+            .nth(usize::from(number))
+            .ok_or("too many namespaces: raise MAX_NAMESPACES")?;
         self.kubernetes.create_namespace(&name)?;
         Ok((access, name))
     }
 
     /// Waits until the namespace's cluster has this `status.state`, and returns the cluster.
     pub(crate) fn wait_for_cluster(&self, namespace: &str, state: &str) -> Result<Value, String> {
-        let path = format!("/apis/pxc.percona.com/v1/namespaces/{namespace}/perconaxtradbclusters/{CLUSTER}");
+        let path = format!(
+            "/apis/pxc.percona.com/v1/namespaces/{namespace}/perconaxtradbclusters/{CLUSTER}"
+        );
         let result = wait_until(START_TIMEOUT, || {
             let cluster = self.kubernetes.read(&path)?;
-            if cluster["status"]["state"] == state { Ok(cluster) } else { Err(cluster["status"].to_string()) }
+            if cluster["status"]["state"] == state {
+                Ok(cluster)
+            } else {
+                Err(cluster["status"].to_string())
+            }
         });
         result.map_err(|error| format!("{error}\n--- the operator's log ---\n{}", self.log_tail()))
     }
@@ -141,7 +149,8 @@ impl RunningOperator {
 
     /// Restarts the operator after a crash.
     pub(crate) fn restart(&self) -> Result<(), String> {
-        *self.process.lock().unwrap() = start_operator(&self.sandbox, &self.kubernetes, "pxc-operator-again")?;
+        *self.process.lock().unwrap() =
+            start_operator(&self.sandbox, &self.kubernetes, "pxc-operator-again")?;
         Ok(())
     }
 
@@ -169,7 +178,9 @@ impl RunningOperator {
 /// Port 33062 is in the kernel's ephemeral range, so call this before any test opens a connection.
 pub(crate) fn bind_mysql_ports() -> &'static Result<Vec<TcpListener>, String> {
     static PORTS: OnceLock<Result<Vec<TcpListener>, String>> = OnceLock::new();
-    let bind = |port| TcpListener::bind(("127.0.0.1", port)).map_err(|error| format!("port {port}: {error}"));
+    let bind = |port| {
+        TcpListener::bind(("127.0.0.1", port)).map_err(|error| format!("port {port}: {error}"))
+    };
     PORTS.get_or_init(|| fake_mysql::PORTS.into_iter().map(bind).collect())
 }
 
@@ -182,7 +193,9 @@ fn test_namespaces() -> impl Iterator<Item = String> {
 fn create_operator_pod(cluster: &ControlPlane) -> Result<(), String> {
     cluster.create_namespace(OPERATOR_NAMESPACE)?;
     cluster.wait_for_controllers()?;
-    wait_until(START_TIMEOUT, || cluster.kubectl(&["get", "serviceaccount", "default", "-n", OPERATOR_NAMESPACE]))?;
+    wait_until(START_TIMEOUT, || {
+        cluster.kubectl(&["get", "serviceaccount", "default", "-n", OPERATOR_NAMESPACE])
+    })?;
     let container = json!({"name": "percona-xtradb-cluster-operator", "image": IMAGE});
     let pod = json!({
         "apiVersion": "v1", "kind": "Pod",
@@ -193,17 +206,27 @@ fn create_operator_pod(cluster: &ControlPlane) -> Result<(), String> {
 }
 
 /// Starts the operator and waits until it is ready.
-fn start_operator(sandbox: &Arc<Sandbox>, cluster: &ControlPlane, name: &'static str) -> Result<ServerProcess, String> {
+fn start_operator(
+    sandbox: &Arc<Sandbox>,
+    cluster: &ControlPlane,
+    name: &'static str,
+) -> Result<ServerProcess, String> {
     let mut operator = ServerProcess::start(sandbox, name, operator_command(sandbox, cluster)?)?;
     operator.wait_until_ready(START_TIMEOUT, || check_health(HEALTH_PORT, "/readyz"))?;
     Ok(operator)
 }
 
-fn operator_command(sandbox: &Sandbox, cluster: &ControlPlane) -> Result<std::process::Command, String> {
-    std::fs::write(sandbox.path().join("hosts"), hosts_file()).map_err(|error| error.to_string())?;
+fn operator_command(
+    sandbox: &Sandbox,
+    cluster: &ControlPlane,
+) -> Result<std::process::Command, String> {
+    std::fs::write(sandbox.path().join("hosts"), hosts_file())
+        .map_err(|error| error.to_string())?;
     let inner = program_command(sandbox, "pxc-operator")?;
     let mut operator = crate::testbed::process::clean_command(sandbox, "unshare");
-    operator.args(["-m", "sh", "-c", MOUNT_WRAPPER, "sh"]).arg(inner.get_program());
+    operator
+        .args(["-m", "sh", "-c", MOUNT_WRAPPER, "sh"])
+        .arg(inner.get_program());
     operator.args([
         "--metrics-bind-address=127.0.0.1:8080",
         &format!("--health-probe-bind-address=127.0.0.1:{HEALTH_PORT}"),
@@ -214,9 +237,15 @@ fn operator_command(sandbox: &Sandbox, cluster: &ControlPlane) -> Result<std::pr
         .env("OWN_NAMESPACE", OPERATOR_NAMESPACE)
         .env("KUBECONFIG", cluster.kubeconfig());
     // Watch all namespaces. With one cache per namespace, the operator times out while it fills them.
-    operator.env("WATCH_NAMESPACE", "").env("HOSTNAME", "operator");
-    operator.env("OPERATOR_NAME", "percona-xtradb-cluster-operator").env("DISABLE_TELEMETRY", "true");
-    operator.env("LOG_STRUCTURED", "true").env("PXCO_LEADER_ELECTION_ENABLED", "false");
+    operator
+        .env("WATCH_NAMESPACE", "")
+        .env("HOSTNAME", "operator");
+    operator
+        .env("OPERATOR_NAME", "percona-xtradb-cluster-operator")
+        .env("DISABLE_TELEMETRY", "true");
+    operator
+        .env("LOG_STRUCTURED", "true")
+        .env("PXCO_LEADER_ELECTION_ENABLED", "false");
     Ok(operator)
 }
 
@@ -226,11 +255,19 @@ fn hosts_file() -> String {
     for namespace in test_namespaces() {
         for host in ["pxc", "pxc-unready", "haproxy"] {
             let name = format!("{CLUSTER}-{host}.{namespace}");
-            writeln!(hosts, "127.0.0.1 {name} {name}.svc {name}.svc.cluster.local").unwrap();
+            writeln!(
+                hosts,
+                "127.0.0.1 {name} {name}.svc {name}.svc.cluster.local"
+            )
+            .unwrap();
         }
         for pod in 0..3 {
             let name = format!("{CLUSTER}-pxc-{pod}.{CLUSTER}-pxc.{namespace}");
-            writeln!(hosts, "127.0.0.1 {name} {name}.svc {name}.svc.cluster.local").unwrap();
+            writeln!(
+                hosts,
+                "127.0.0.1 {name} {name}.svc {name}.svc.cluster.local"
+            )
+            .unwrap();
         }
     }
     hosts

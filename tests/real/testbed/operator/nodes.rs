@@ -16,8 +16,13 @@ use crate::testbed::sandbox::{Sandbox, free_port};
 use crate::testbed::wait::wait_until;
 
 /// The stages (`kwok`'s rules for status changes) to install, as paths in its source.
-const STAGES: [&str; 5] =
-    ["node/fast", "node/heartbeat-with-lease", "pod/fast/pod-ready.yaml", "pod/fast/pod-delete.yaml", "volume/fast"];
+const STAGES: [&str; 5] = [
+    "node/fast",
+    "node/heartbeat-with-lease",
+    "pod/fast/pod-ready.yaml",
+    "pod/fast/pod-delete.yaml",
+    "volume/fast",
+];
 
 /// Selects the Secrets that a pod's environment refers to.
 const SECRET_NAMES_QUERY: &str = ".spec.containers[].env[]?.valueFrom.secretKeyRef.name";
@@ -35,7 +40,11 @@ impl SimulatedNodes {
         cluster.install_crds(&[&manifests.join("crd/bases")])?;
         for stage in STAGES {
             let path = manifests.join("stage").join(stage);
-            let mut manifest = if path.is_dir() { kustomize_build(cluster, &path)? } else { read_file(&path)? };
+            let mut manifest = if path.is_dir() {
+                kustomize_build(cluster, &path)?
+            } else {
+                read_file(&path)?
+            };
             if stage.ends_with("pod-ready.yaml") {
                 manifest = exclude_missing_secret(&manifest);
             }
@@ -59,8 +68,16 @@ impl SimulatedNodes {
         }
         wait_until(START_TIMEOUT, || {
             let nodes = cluster.read("/api/v1/nodes")?;
-            let ready = nodes["items"].as_array().into_iter().flatten().filter(|node| is_ready(node));
-            if ready.count() == 3 { Ok(()) } else { Err(format!("the nodes: {nodes}")) }
+            let ready = nodes["items"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(|node| is_ready(node));
+            if ready.count() == 3 {
+                Ok(())
+            } else {
+                Err(format!("the nodes: {nodes}"))
+            }
         })?;
         Ok(Self { kwok, scheduler })
     }
@@ -72,20 +89,31 @@ impl SimulatedNodes {
 }
 
 fn is_ready(node: &serde_json::Value) -> bool {
-    let mut conditions = node["status"]["conditions"].as_array().into_iter().flatten();
+    let mut conditions = node["status"]["conditions"]
+        .as_array()
+        .into_iter()
+        .flatten();
     conditions.any(|condition| condition["type"] == "Ready" && condition["status"] == "True")
 }
 
 /// Writes a container log with one line, in the CRI format, and returns its path.
 fn write_log(sandbox: &Sandbox, name: &str, line: &str) -> PathBuf {
     let path = sandbox.path().join(name);
-    std::fs::write(&path, format!("2026-11-22T00:00:00.000000000Z stdout F {line}\n")).unwrap();
+    std::fs::write(
+        &path,
+        format!("2026-11-22T00:00:00.000000000Z stdout F {line}\n"),
+    )
+    .unwrap();
     path
 }
 
 fn kustomize_build(cluster: &ControlPlane, folder: &Path) -> Result<String, String> {
     let folder = folder.display().to_string();
-    cluster.kubectl(&["kustomize", "--load-restrictor=LoadRestrictionsNone", &folder])
+    cluster.kubectl(&[
+        "kustomize",
+        "--load-restrictor=LoadRestrictionsNone",
+        &folder,
+    ])
 }
 
 fn read_file(path: &Path) -> Result<String, String> {
@@ -103,15 +131,21 @@ fn default_logs(default: &Path, collector: &Path) -> serde_json::Value {
 
 /// Makes the `pod-ready` stage skip pods that refer to [`MISSING_SECRET`]. Unlike a kubelet, `kwok` reads no Secrets.
 fn exclude_missing_secret(stage: &str) -> String {
-    let condition =
-        format!("    - key: '{SECRET_NAMES_QUERY}'\n      operator: NotIn\n      values: [{MISSING_SECRET}]\n");
-    stage.replacen("    matchExpressions:\n", &format!("    matchExpressions:\n{condition}"), 1)
+    let condition = format!(
+        "    - key: '{SECRET_NAMES_QUERY}'\n      operator: NotIn\n      values: [{MISSING_SECRET}]\n"
+    );
+    stage.replacen(
+        "    matchExpressions:\n",
+        &format!("    matchExpressions:\n{condition}"),
+        1,
+    )
 }
 
 /// Returns a stage that reports `CreateContainerConfigError` for pods that refer to [`MISSING_SECRET`].
 fn missing_secret_stage() -> serde_json::Value {
-    let waiting =
-        format!("waiting: {{reason: CreateContainerConfigError, message: 'secret \"{MISSING_SECRET}\" not found'}}");
+    let waiting = format!(
+        "waiting: {{reason: CreateContainerConfigError, message: 'secret \"{MISSING_SECRET}\" not found'}}"
+    );
     let container = format!(
         "{{name: {{{{ .name }}}}, image: {{{{ .image }}}}, ready: false, restartCount: 0, state: {{{waiting}}}}}"
     );
@@ -143,7 +177,10 @@ fn collector_exec(programs: &Path) -> serde_json::Value {
 fn write_collector_scripts(sandbox: &Sandbox) -> PathBuf {
     let folder = sandbox.folder("collector");
     for program in ["cat", "rm"] {
-        write_script(&folder.join(program), "echo 'No such file or directory' >&2\nexit 1");
+        write_script(
+            &folder.join(program),
+            "echo 'No such file or directory' >&2\nexit 1",
+        );
     }
     folder
 }
@@ -152,7 +189,8 @@ fn node(number: usize) -> serde_json::Value {
     let capacity = json!({"cpu": "32", "memory": "256Gi", "pods": "110"});
     // Unless a node has both types, kwok erases its addresses when it initializes the node a second time.
     // `kubectl logs` and `exec` then fail.
-    let addresses = ["InternalIP", "Hostname"].map(|kind| json!({"type": kind, "address": "127.0.0.1"}));
+    let addresses =
+        ["InternalIP", "Hostname"].map(|kind| json!({"type": kind, "address": "127.0.0.1"}));
 
     json!({
         "apiVersion": "v1", "kind": "Node",
@@ -164,7 +202,10 @@ fn node(number: usize) -> serde_json::Value {
     })
 }
 
-fn start_scheduler(sandbox: &Arc<Sandbox>, cluster: &ControlPlane) -> Result<ServerProcess, String> {
+fn start_scheduler(
+    sandbox: &Arc<Sandbox>,
+    cluster: &ControlPlane,
+) -> Result<ServerProcess, String> {
     let config = cluster.kubeconfig().display().to_string();
     let port = free_port();
     let mut scheduler = program_command(sandbox, "kube-scheduler")?;
@@ -191,7 +232,10 @@ fn start_kwok(sandbox: &Arc<Sandbox>, cluster: &ControlPlane) -> Result<ServerPr
         &format!("--server-address=127.0.0.1:{port}"),
         &format!("--node-port={port}"),
         &format!("--tls-cert-file={}", pki.join("server.crt").display()),
-        &format!("--tls-private-key-file={}", pki.join("server.key").display()),
+        &format!(
+            "--tls-private-key-file={}",
+            pki.join("server.key").display()
+        ),
         "--node-lease-duration-seconds=40",
         "--cidr=10.244.0.0/16",
         "--node-ip=127.0.0.1",

@@ -20,7 +20,12 @@ pub(crate) enum PodExit {
 
 impl RunningOperator {
     /// Creates an on-demand Backup.
-    pub(crate) fn create_backup(&self, namespace: &str, name: &str, storage: &str) -> Result<(), String> {
+    pub(crate) fn create_backup(
+        &self,
+        namespace: &str,
+        name: &str,
+        storage: &str,
+    ) -> Result<(), String> {
         let backup = json!({
             "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
             "metadata": {"name": name, "namespace": namespace},
@@ -30,31 +35,56 @@ impl RunningOperator {
     }
 
     /// Waits until a Backup has this `status.state`, and returns it.
-    pub(crate) fn wait_for_backup(&self, namespace: &str, name: &str, state: &str) -> Result<Value, String> {
-        let path = format!("/apis/pxc.percona.com/v1/namespaces/{namespace}/perconaxtradbclusterbackups/{name}");
+    pub(crate) fn wait_for_backup(
+        &self,
+        namespace: &str,
+        name: &str,
+        state: &str,
+    ) -> Result<Value, String> {
+        let path = format!(
+            "/apis/pxc.percona.com/v1/namespaces/{namespace}/perconaxtradbclusterbackups/{name}"
+        );
         wait_until(START_TIMEOUT, || {
             let backup = self.kubernetes.read(&path)?;
-            if backup["status"]["state"] == state { Ok(backup) } else { Err(backup["status"].to_string()) }
+            if backup["status"]["state"] == state {
+                Ok(backup)
+            } else {
+                Err(backup["status"].to_string())
+            }
         })
     }
 
     /// Waits until a Backup's Job has a running pod, and returns the pod.
-    pub(crate) fn wait_for_backup_pod(&self, namespace: &str, backup: &str) -> Result<Value, String> {
-        let path = format!("/api/v1/namespaces/{namespace}/pods?labelSelector=percona.com%2Fbackup-name%3D{backup}");
+    pub(crate) fn wait_for_backup_pod(
+        &self,
+        namespace: &str,
+        backup: &str,
+    ) -> Result<Value, String> {
+        let path = format!(
+            "/api/v1/namespaces/{namespace}/pods?labelSelector=percona.com%2Fbackup-name%3D{backup}"
+        );
         wait_until(START_TIMEOUT, || {
             let pods = self.kubernetes.read(&path)?;
             let mut items = pods["items"].as_array().into_iter().flatten();
-            items.find(|pod| pod["status"]["phase"] == "Running").cloned().ok_or(format!("pods of {backup}: {pods}"))
+            items
+                .find(|pod| pod["status"]["phase"] == "Running")
+                .cloned()
+                .ok_or(format!("pods of {backup}: {pods}"))
         })
     }
 
     /// Waits until the binlog collector has a running pod, and returns the pod.
     pub(crate) fn wait_for_collector(&self, namespace: &str) -> Result<Value, String> {
-        let path = format!("/api/v1/namespaces/{namespace}/pods?labelSelector=app.kubernetes.io%2Fcomponent%3Dpitr");
+        let path = format!(
+            "/api/v1/namespaces/{namespace}/pods?labelSelector=app.kubernetes.io%2Fcomponent%3Dpitr"
+        );
         wait_until(START_TIMEOUT, || {
             let pods = self.kubernetes.read(&path)?;
             let mut items = pods["items"].as_array().into_iter().flatten();
-            items.find(|pod| pod["status"]["phase"] == "Running").cloned().ok_or(format!("collectors: {pods}"))
+            items
+                .find(|pod| pod["status"]["phase"] == "Running")
+                .cloned()
+                .ok_or(format!("collectors: {pods}"))
         })
     }
 
@@ -91,7 +121,17 @@ impl RunningOperator {
             "lastState": {"terminated": {"exitCode": 1, "reason": "Error"}},
         });
         let patch = json!({"status": {"containerStatuses": [container]}}).to_string();
-        let args = ["patch", "pod", &name, "-n", &namespace, "--subresource=status", "--type=merge", "-p", &patch];
+        let args = [
+            "patch",
+            "pod",
+            &name,
+            "-n",
+            &namespace,
+            "--subresource=status",
+            "--type=merge",
+            "-p",
+            &patch,
+        ];
         self.kubernetes.kubectl(&args).map(drop)
     }
 
@@ -100,7 +140,8 @@ impl RunningOperator {
         let (namespace, name) = namespace_and_name(pod);
         let programs = self.folder(&format!("gap-{namespace}"));
         let program = programs.join("cat");
-        let text = "case $1 in *gap*) echo 00000000-0000-0000-0000-000000000000:1-9 ;; *) exit 1 ;; esac";
+        let text =
+            "case $1 in *gap*) echo 00000000-0000-0000-0000-000000000000:1-9 ;; *) exit 1 ;; esac";
         write_script(&program, text);
         let local = json!({"envs": [{"name": "PATH", "value": programs}]});
         let exec = json!({
@@ -123,15 +164,35 @@ impl RunningOperator {
                 "state": {"terminated": {"exitCode": code, "reason": reason}},
             })
         };
-        let containers: Vec<Value> =
-            pod["spec"]["containers"].as_array().into_iter().flatten().map(terminated_status).collect();
-        let patch = json!({"status": {"phase": phase, "containerStatuses": containers}}).to_string();
-        let args = ["patch", "pod", &name, "-n", &namespace, "--subresource=status", "--type=merge", "-p", &patch];
+        let containers: Vec<Value> = pod["spec"]["containers"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(terminated_status)
+            .collect();
+        let patch =
+            json!({"status": {"phase": phase, "containerStatuses": containers}}).to_string();
+        let args = [
+            "patch",
+            "pod",
+            &name,
+            "-n",
+            &namespace,
+            "--subresource=status",
+            "--type=merge",
+            "-p",
+            &patch,
+        ];
         self.kubernetes.kubectl(&args).map(drop)
     }
 }
 
 fn namespace_and_name(object: &Value) -> (String, String) {
-    let field_text = |field: &str| object["metadata"][field].as_str().unwrap_or_default().to_owned();
+    let field_text = |field: &str| {
+        object["metadata"][field]
+            .as_str()
+            .unwrap_or_default()
+            .to_owned()
+    };
     (field_text("namespace"), field_text("name"))
 }

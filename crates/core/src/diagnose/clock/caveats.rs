@@ -9,17 +9,28 @@ use crate::model::cron::{Cron, CronHazard, find_hazard};
 pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
     let mut unknown = Vec::new();
     if facts.live.is_none() {
-        let reason =
-            if facts.read_failed { "the cluster could not be read" } else { "no cluster was read (`--context NAME`)" };
-        unknown.push(format!("which backups exist and which were missed: Git does not show it, and {reason}"));
+        let reason = if facts.read_failed {
+            "the cluster could not be read"
+        } else {
+            "no cluster was read (`--context NAME`)"
+        };
+        unknown.push(format!(
+            "which backups exist and which were missed: Git does not show it, and {reason}"
+        ));
     }
     if let Some(live) = &facts.live {
         if live.is_paused {
-            unknown.push("when the next backup runs: the cluster is paused, and the operator makes none".to_owned());
+            unknown.push(
+                "when the next backup runs: the cluster is paused, and the operator makes none"
+                    .to_owned(),
+            );
         }
         for Schedule { name, .. } in &facts.backup.schedules {
-            let has_backup =
-                facts.backups().into_iter().flatten().any(|backup| backup.schedule.as_deref() == Some(name));
+            let has_backup = facts
+                .backups()
+                .into_iter()
+                .flatten()
+                .any(|backup| backup.schedule.as_deref() == Some(name));
             if !has_backup && !live.schedule_starts.contains_key(name) {
                 unknown
                     .push(format!("which backups `{name}` missed: it has made none yet, and its start is not known"));
@@ -27,7 +38,11 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
         }
     }
     if facts.bucket.lifecycle_days.is_none()
-        && facts.backup.storages.values().any(|storage| storage.kind() != "filesystem")
+        && facts
+            .backup
+            .storages
+            .values()
+            .any(|storage| storage.kind() != "filesystem")
     {
         unknown.push("whether lifecycle rules of a bucket delete old backups".to_owned());
     }
@@ -46,14 +61,19 @@ pub fn warnings(facts: &ClockFacts<'_>) -> Vec<String> {
     for schedule in &facts.backup.schedules {
         let reason = match find_hazard(&schedule.cron) {
             Some(CronHazard::Every) => "it crashes the operator, and no later schedule runs",
-            Some(CronHazard::Unreadable) => "the operator cannot read it, and makes no backup for it",
+            Some(CronHazard::Unreadable) => {
+                "the operator cannot read it, and makes no backup for it"
+            }
             Some(CronHazard::ShortChecksum) => {
                 "it crashes the operator when it is due, because its checksum is too short: choose another minute"
             }
             None if is_never_due(facts, schedule) => "that day does not exist",
             None => continue,
         };
-        warnings.push(format!("cron `{}` of `{}`: {reason}", schedule.cron, schedule.name));
+        warnings.push(format!(
+            "cron `{}` of `{}`: {reason}",
+            schedule.cron, schedule.name
+        ));
     }
     warnings
 }
@@ -65,10 +85,16 @@ fn is_never_due(facts: &ClockFacts<'_>, schedule: &Schedule) -> bool {
 
 /// Lists the unchecked assumptions behind the risk clock.
 pub fn assumptions(facts: &ClockFacts<'_>) -> Vec<String> {
-    let crons: Vec<Cron> = facts.backup.schedules.iter().filter_map(|schedule| Cron::parse(&schedule.cron)).collect();
+    let crons: Vec<Cron> = facts
+        .backup
+        .schedules
+        .iter()
+        .filter_map(|schedule| Cron::parse(&schedule.cron))
+        .collect();
     let mut assumptions = Vec::new();
     if crons.iter().any(|cron| cron.zone().is_none()) {
-        assumptions.push("the operator's container runs in UTC, and so do crons without a time zone");
+        assumptions
+            .push("the operator's container runs in UTC, and so do crons without a time zone");
     }
     if crons.iter().any(|cron| cron.zone().is_some()) {
         assumptions.push("the operator's container knows the time zones of the crons");
@@ -88,10 +114,12 @@ fn binlog_expiry_assumption(source: ExpiryFrom) -> Option<&'static str> {
         ExpiryFrom::Default8 => Some(
             "`binlog_expire_logs_seconds` is 2592000, the default of MySQL 8: nothing in `spec.pxc.configuration` sets it",
         ),
-        ExpiryFrom::Default57 => {
-            Some("`expire_logs_days` is 0, the default of MySQL 5.7: nothing in `spec.pxc.configuration` sets it")
+        ExpiryFrom::Default57 => Some(
+            "`expire_logs_days` is 0, the default of MySQL 5.7: nothing in `spec.pxc.configuration` sets it",
+        ),
+        ExpiryFrom::Configuration => {
+            Some("the nodes run with the binlog settings of `spec.pxc.configuration`")
         }
-        ExpiryFrom::Configuration => Some("the nodes run with the binlog settings of `spec.pxc.configuration`"),
         ExpiryFrom::User => None,
     }
 }

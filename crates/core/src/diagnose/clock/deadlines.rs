@@ -44,7 +44,9 @@ pub struct ActBefore {
 }
 
 /// The data that expires first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum FirstLoss {
     /// Nodes purge binlogs that were not collected: changes between the newest restorable point and the next full backup.
@@ -54,27 +56,47 @@ pub enum FirstLoss {
 }
 
 /// Returns when `backups` (oldest first) expire, or `None` if no lifecycle rule is known.
-pub(super) fn backup_expiries(facts: &ClockFacts<'_>, backups: &[SuccessfulBackup]) -> Option<Expiries> {
+pub(super) fn backup_expiries(
+    facts: &ClockFacts<'_>,
+    backups: &[SuccessfulBackup],
+) -> Option<Expiries> {
     let days = facts.bucket.lifecycle_days?;
     let expiry = |backup: &SuccessfulBackup| earliest_expiry(facts, days, backup.began);
-    Some(Expiries { days, oldest: backups.first().and_then(expiry), newest: backups.last().and_then(expiry) })
+    Some(Expiries {
+        days,
+        oldest: backups.first().and_then(expiry),
+        newest: backups.last().and_then(expiry),
+    })
 }
 
 /// Returns the earliest expiry of an object. Lifecycle rules count whole UTC days, excluding the day on which the
 /// object was written (docs/s3.md 4). Object lock can delay the expiry.
 fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Option<Timestamp> {
-    let day = written.to_zoned(TimeZone::UTC).date().checked_add((i64::from(days) + 1).days()).ok()?;
+    let day = written
+        .to_zoned(TimeZone::UTC)
+        .date()
+        .checked_add((i64::from(days) + 1).days())
+        .ok()?;
     let by_rule = day.to_zoned(TimeZone::UTC).ok()?.timestamp();
-    let locked = facts.bucket.lock_days.map(|days| SignedDuration::from_hours(24 * i64::from(days)));
+    let locked = facts
+        .bucket
+        .lock_days
+        .map(|days| SignedDuration::from_hours(24 * i64::from(days)));
     let by_lock = locked.and_then(|locked| written.checked_add(locked).ok());
     Some(by_lock.map_or(by_rule, |by_lock| by_lock.max(by_rule)))
 }
 
 /// Returns when binlogs may be purged, or `None` if no binlog storage is configured.
-pub(super) fn binlog_clock(facts: &ClockFacts<'_>, restorable: Option<&RestorePoint>) -> Option<BinlogClock> {
+pub(super) fn binlog_clock(
+    facts: &ClockFacts<'_>,
+    restorable: Option<&RestorePoint>,
+) -> Option<BinlogClock> {
     facts.backup.pitr.storage.as_ref()?;
     let expiry = facts.binlogs;
-    let retention = expiry.seconds.and_then(|seconds| i64::try_from(seconds).ok()).map(SignedDuration::from_secs);
+    let retention = expiry
+        .seconds
+        .and_then(|seconds| i64::try_from(seconds).ok())
+        .map(SignedDuration::from_secs);
     let safe_until = match (restorable, retention) {
         // A binlog with changes after the restore point was closed after it, so it cannot expire sooner than this.
         (Some(point), Some(retention)) => point.at.checked_add(retention).ok(),
@@ -89,8 +111,16 @@ pub(super) fn earliest_deadline(
     expiries: Option<Expiries>,
     binlogs: Option<BinlogClock>,
 ) -> Option<ActBefore> {
-    let purged = binlogs.and_then(|binlogs| binlogs.safe_until).map(|time| (time, FirstLoss::BinlogsPurged));
-    let expired = expiries.and_then(|expiries| expiries.newest).map(|time| (time, FirstLoss::NewestExpires));
+    let purged = binlogs
+        .and_then(|binlogs| binlogs.safe_until)
+        .map(|time| (time, FirstLoss::BinlogsPurged));
+    let expired = expiries
+        .and_then(|expiries| expiries.newest)
+        .map(|time| (time, FirstLoss::NewestExpires));
     let (time, reason) = [purged, expired].into_iter().flatten().min()?;
-    Some(ActBefore { at: time, reason, is_past: time <= now })
+    Some(ActBefore {
+        at: time,
+        reason,
+        is_past: time <= now,
+    })
 }

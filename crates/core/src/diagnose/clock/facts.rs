@@ -82,20 +82,32 @@ impl<'a> ClockFacts<'a> {
 
     /// Returns whether the cluster is paused. The live state takes precedence over Git.
     pub(super) fn is_paused(&self) -> bool {
-        self.live.as_ref().map_or(self.is_paused, |live| live.is_paused)
+        self.live
+            .as_ref()
+            .map_or(self.is_paused, |live| live.is_paused)
     }
 
     /// Returns the cluster's Backups, or `None` if the cluster was not read.
-    pub(super) fn backups(&self) -> Option<impl Iterator<Item = &'a BackupObject> + Clone + use<'a>> {
+    pub(super) fn backups(
+        &self,
+    ) -> Option<impl Iterator<Item = &'a BackupObject> + Clone + use<'a>> {
         let live = self.live.as_ref()?;
         let backups = live.backups;
         let cluster = live.cluster;
-        Some(backups.iter().filter(move |backup| backup.cluster == cluster))
+        Some(
+            backups
+                .iter()
+                .filter(move |backup| backup.cluster == cluster),
+        )
     }
 
     /// Returns the sorted names of the Backups that are being deleted.
     pub(super) fn terminating(&self) -> Vec<String> {
-        let terminating = self.backups().into_iter().flatten().filter(|backup| backup.meta.deleted.is_some());
+        let terminating = self
+            .backups()
+            .into_iter()
+            .flatten()
+            .filter(|backup| backup.meta.deleted.is_some());
         let mut names: Vec<String> = terminating.map(|backup| backup.meta.name.clone()).collect();
         names.sort();
         names

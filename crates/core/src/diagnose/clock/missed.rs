@@ -63,7 +63,11 @@ pub(super) fn count_missed_runs(
 
     let since = period_start(live, schedule, &backups)?;
     let until = facts.now.checked_sub(GRACE).ok()?.min(until);
-    let skipped = if live.is_paused { Vec::new() } else { runs_without_backup(cron, since, until, &backups) };
+    let skipped = if live.is_paused {
+        Vec::new()
+    } else {
+        runs_without_backup(cron, since, until, &backups)
+    };
 
     let mut failed = Vec::new();
     let mut unfinished = 0;
@@ -95,18 +99,26 @@ fn runs_without_backup(
     backups: &[(Timestamp, &BackupObject)],
 ) -> Vec<Timestamp> {
     let mut runs = cron.runs_after(since).peekable();
-    let mut creation_times =
-        backups.iter().map(|(created, _)| *created).skip_while(|created| *created <= since).peekable();
+    let mut creation_times = backups
+        .iter()
+        .map(|(created, _)| *created)
+        .skip_while(|created| *created <= since)
+        .peekable();
 
     let mut skipped = Vec::new();
     for _ in 0..MAX_RUNS {
-        let Some(due) = runs.next_if(|due| *due <= until) else { break };
+        let Some(due) = runs.next_if(|due| *due <= until) else {
+            break;
+        };
         // A Backup belongs to this run if it was created within the grace period and before the next run.
         let grace_end = due.saturating_add(GRACE).unwrap_or(Timestamp::MAX);
         let window_end = runs.peek().map_or(grace_end, |next| grace_end.min(*next));
 
         while creation_times.next_if(|created| *created < due).is_some() {}
-        if creation_times.next_if(|created| *created < window_end).is_none() {
+        if creation_times
+            .next_if(|created| *created < window_end)
+            .is_none()
+        {
             skipped.push(due);
         }
     }
@@ -120,9 +132,18 @@ fn period_start(
     schedule: &Schedule,
     backups: &[(Timestamp, &BackupObject)],
 ) -> Option<Timestamp> {
-    let last_success =
-        backups.iter().rev().find(|(_, backup)| backup.state == BackupState::Succeeded).map(|(created, _)| *created);
-    let before_first_backup = || backups.first().and_then(|(created, _)| created.checked_sub(GRACE).ok());
+    let last_success = backups
+        .iter()
+        .rev()
+        .find(|(_, backup)| backup.state == BackupState::Succeeded)
+        .map(|(created, _)| *created);
+    let before_first_backup = || {
+        backups
+            .first()
+            .and_then(|(created, _)| created.checked_sub(GRACE).ok())
+    };
     let schedule_start = live.schedule_starts.get(&schedule.name).copied();
-    last_success.or_else(before_first_backup).max(schedule_start)
+    last_success
+        .or_else(before_first_backup)
+        .max(schedule_start)
 }

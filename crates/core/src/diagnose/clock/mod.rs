@@ -101,12 +101,29 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
     let (restorable, restorable_without_failed) = restore_points::newest_restore_points(facts);
     let lifecycle = deadlines::backup_expiries(facts, &backups);
     let binlogs = deadlines::binlog_clock(facts, restorable.as_ref());
-    let schedules = facts.backup.schedules.iter().map(|schedule| schedule_clock(facts, schedule, &backups));
-    let replaced = facts.replaced.iter().filter_map(|replaced| replaced_schedule_clock(facts, replaced, &backups));
-    let age_in_seconds = |point: &RestorePoint| facts.now.duration_since(point.at).max(SignedDuration::ZERO).as_secs();
+    let schedules = facts
+        .backup
+        .schedules
+        .iter()
+        .map(|schedule| schedule_clock(facts, schedule, &backups));
+    let replaced = facts
+        .replaced
+        .iter()
+        .filter_map(|replaced| replaced_schedule_clock(facts, replaced, &backups));
+    let age_in_seconds = |point: &RestorePoint| {
+        facts
+            .now
+            .duration_since(point.at)
+            .max(SignedDuration::ZERO)
+            .as_secs()
+    };
     RiskClock {
         at: facts.now,
-        from: if facts.live.is_some() { ClockFrom::Cluster } else { ClockFrom::Git },
+        from: if facts.live.is_some() {
+            ClockFrom::Cluster
+        } else {
+            ClockFrom::Git
+        },
         newest_backup: backups.last().cloned(),
         oldest_backup: backups.first().cloned(),
         newest_elsewhere: restore_points::newest_on_working_storage(facts, &backups),
@@ -125,10 +142,16 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
     }
 }
 
-fn schedule_clock(facts: &ClockFacts<'_>, schedule: &Schedule, backups: &[SuccessfulBackup]) -> ScheduleClock {
+fn schedule_clock(
+    facts: &ClockFacts<'_>,
+    schedule: &Schedule,
+    backups: &[SuccessfulBackup],
+) -> ScheduleClock {
     let cron = Cron::parse(&schedule.cron);
-    let scheduled: Vec<&SuccessfulBackup> =
-        backups.iter().filter(|backup| backup.schedule.as_ref() == Some(&schedule.name)).collect();
+    let scheduled: Vec<&SuccessfulBackup> = backups
+        .iter()
+        .filter(|backup| backup.schedule.as_ref() == Some(&schedule.name))
+        .collect();
     let (keeps, deletes_data) = schedule.retention();
     let next = match &cron {
         Some(cron) if !facts.is_paused() => cron.runs_after(facts.now).next(),
@@ -140,7 +163,9 @@ fn schedule_clock(facts: &ClockFacts<'_>, schedule: &Schedule, backups: &[Succes
         cron: schedule.cron.clone(),
         next,
         last_good: scheduled.last().map(|backup| backup.at),
-        missed: cron.as_ref().and_then(|cron| missed::count_missed_runs(facts, schedule, cron, facts.now)),
+        missed: cron
+            .as_ref()
+            .and_then(|cron| missed::count_missed_runs(facts, schedule, cron, facts.now)),
         keeps,
         deletes_data,
         evicts: next_evicted(keeps, &scheduled),
@@ -166,7 +191,9 @@ fn replaced_schedule_clock(
     let original = &replaced.original;
     let cron = Cron::parse(&original.cron)?;
     let missed = missed::count_missed_runs(facts, original, &cron, replaced.replaced_at)?;
-    let replacement_succeeded = backups.iter().any(|backup| backup.schedule.as_ref() == Some(&replaced.replacement));
+    let replacement_succeeded = backups
+        .iter()
+        .any(|backup| backup.schedule.as_ref() == Some(&replaced.replacement));
     if missed.count() == 0 || replacement_succeeded {
         return None;
     }

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 use serde_json::json;
 
-use super::tests::{backup_spec, backup_with_status, first_missed_run, live_facts, successful_backup, time};
+use super::tests::{
+    backup_spec, backup_with_status, first_missed_run, live_facts, successful_backup, time,
+};
 use super::*;
 use crate::model::observed::BackupObject;
 
@@ -22,11 +24,18 @@ const CRONS: [&str; 9] = [
     "0 0 31 2 *",
 ];
 /// Start times shortly before a daylight saving change in one of those zones.
-const STARTS: [&str; 3] = ["2026-10-24T12:00:00Z", "2026-04-04T06:00:00Z", "2018-11-03T20:00:00Z"];
+const STARTS: [&str; 3] = [
+    "2026-10-24T12:00:00Z",
+    "2026-04-04T06:00:00Z",
+    "2018-11-03T20:00:00Z",
+];
 
 /// Returns a time some minutes and seconds after the start.
 fn time_after(start: &str, minutes: i64, seconds: i64) -> String {
-    time(start).checked_add(SignedDuration::from_secs(minutes * 60 + seconds)).unwrap().to_string()
+    time(start)
+        .checked_add(SignedDuration::from_secs(minutes * 60 + seconds))
+        .unwrap()
+        .to_string()
 }
 
 /// A generated backup run. Its time is an offset from the start of the test period.
@@ -52,32 +61,54 @@ fn backup_objects(start: &str, runs: &[Run]) -> Vec<BackupObject> {
             Outcome::Succeeded => successful_backup("daily", &created),
             Outcome::Failed => backup_with_status("daily", &created, &json!({"state": "Failed"})),
             Outcome::Running => backup_with_status("daily", &created, &json!({"state": "Running"})),
-            Outcome::OtherScheduleSucceeded => {
-                backup_with_status("other", &created, &json!({"state": "Succeeded", "completed": created}))
-            }
+            Outcome::OtherScheduleSucceeded => backup_with_status(
+                "other",
+                &created,
+                &json!({"state": "Succeeded", "completed": created}),
+            ),
         }
     };
     runs.iter().map(to_object).collect()
 }
 
 /// Counts the due runs without a Backup by checking every minute since the last success, or since the first Backup.
-fn count_missed_by_brute_force(cron: &Cron, backups: &[BackupObject], now: Timestamp) -> Option<usize> {
-    let mut daily: Vec<&BackupObject> =
-        backups.iter().filter(|backup| backup.schedule.as_deref() == Some("daily")).collect();
+fn count_missed_by_brute_force(
+    cron: &Cron,
+    backups: &[BackupObject],
+    now: Timestamp,
+) -> Option<usize> {
+    let mut daily: Vec<&BackupObject> = backups
+        .iter()
+        .filter(|backup| backup.schedule.as_deref() == Some("daily"))
+        .collect();
     daily.sort_by_key(|backup| backup.meta.created);
     let created = |backup: &&BackupObject| backup.meta.created.unwrap();
-    let successful = daily.iter().filter(|backup| backup.state == crate::model::observed::BackupState::Succeeded);
-    let first = daily.first().map(|backup| created(backup) - SignedDuration::from_mins(2));
+    let successful = daily
+        .iter()
+        .filter(|backup| backup.state == crate::model::observed::BackupState::Succeeded);
+    let first = daily
+        .first()
+        .map(|backup| created(backup) - SignedDuration::from_mins(2));
     let since = successful.map(created).max().or(first)?;
 
     let start = since - SignedDuration::from_mins(3);
-    let due: BTreeSet<Timestamp> = cron.runs_after(start).take_while(|run| *run <= now).collect();
+    let due: BTreeSet<Timestamp> = cron
+        .runs_after(start)
+        .take_while(|run| *run <= now)
+        .collect();
     let mut minute = Timestamp::from_second(since.as_second() / 60 * 60).unwrap();
     let mut missed = 0;
     while minute + SignedDuration::from_mins(2) <= now {
         let next = minute + SignedDuration::from_mins(1);
-        let end = if due.contains(&next) { next } else { minute + SignedDuration::from_mins(2) };
-        let has_backup = daily.iter().map(created).any(|time| time > since && time >= minute && time < end);
+        let end = if due.contains(&next) {
+            next
+        } else {
+            minute + SignedDuration::from_mins(2)
+        };
+        let has_backup = daily
+            .iter()
+            .map(created)
+            .any(|time| time > since && time >= minute && time < end);
         missed += usize::from(minute > since && due.contains(&minute) && !has_backup);
         minute = next;
     }
@@ -85,12 +116,19 @@ fn count_missed_by_brute_force(cron: &Cron, backups: &[BackupObject], now: Times
 }
 
 fn runs() -> impl Strategy<Value = Vec<Run>> {
-    let outcomes = vec![Outcome::Succeeded, Outcome::Failed, Outcome::Running, Outcome::OtherScheduleSucceeded];
-    let run = (0_i64..1500, 0_i64..60, proptest::sample::select(outcomes)).prop_map(|(minute, second, outcome)| Run {
-        minute,
-        second,
-        outcome,
-    });
+    let outcomes = vec![
+        Outcome::Succeeded,
+        Outcome::Failed,
+        Outcome::Running,
+        Outcome::OtherScheduleSucceeded,
+    ];
+    let run = (0_i64..1500, 0_i64..60, proptest::sample::select(outcomes)).prop_map(
+        |(minute, second, outcome)| Run {
+            minute,
+            second,
+            outcome,
+        },
+    );
     proptest::collection::vec(run, 0..12)
 }
 

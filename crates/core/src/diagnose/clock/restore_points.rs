@@ -73,7 +73,10 @@ pub enum PitrState {
 pub(super) fn successful_backups(facts: &ClockFacts<'_>) -> Vec<SuccessfulBackup> {
     let summarize = |(time, backup): (Timestamp, &BackupObject)| SuccessfulBackup {
         at: time,
-        began: backup.meta.created.map_or(time, |created| created.min(time)),
+        began: backup
+            .meta
+            .created
+            .map_or(time, |created| created.min(time)),
         name: backup.meta.name.clone(),
         schedule: backup.schedule.as_deref().map(str::to_owned),
         storage: backup.storage.clone(),
@@ -92,17 +95,33 @@ pub(super) fn newest_on_working_storage(
     if !has_failed(&backups.last()?) {
         return None;
     }
-    backups.iter().rev().find(|backup| !has_failed(backup)).cloned()
+    backups
+        .iter()
+        .rev()
+        .find(|backup| !has_failed(backup))
+        .cloned()
 }
 
 /// Returns the newest restore point and, if that needs a failed storage, the newest one that does not.
-pub(super) fn newest_restore_points(facts: &ClockFacts<'_>) -> (Option<RestorePoint>, Option<RestorePoint>) {
+pub(super) fn newest_restore_points(
+    facts: &ClockFacts<'_>,
+) -> (Option<RestorePoint>, Option<RestorePoint>) {
     let points = all_restore_points(facts);
     // On a tie, prefer the point that needs no failed storage.
-    let sort_key = |point: &&RestorePoint| (point.at, point.needs.is_none(), point.by_binlogs, point.backup.clone());
+    let sort_key = |point: &&RestorePoint| {
+        (
+            point.at,
+            point.needs.is_none(),
+            point.by_binlogs,
+            point.backup.clone(),
+        )
+    };
     let newest = points.iter().max_by_key(sort_key).cloned();
     let needs_failed = newest.as_ref().is_some_and(|point| point.needs.is_some());
-    let available = points.iter().filter(|point| needs_failed && point.needs.is_none()).max_by_key(sort_key);
+    let available = points
+        .iter()
+        .filter(|point| needs_failed && point.needs.is_none())
+        .max_by_key(sort_key);
     (newest, available.cloned())
 }
 
@@ -135,10 +154,15 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
 
 /// Returns how far point-in-time recovery reaches.
 pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
-    let newest =
-        usable_backups(facts).max_by_key(|(time, backup)| (*time, &backup.meta.name)).map(|(_, newest)| newest);
-    let gap = newest.filter(|newest| newest.pitr_ready == Some(false)).map(|newest| newest.meta.name.clone());
-    let ready = usable_backups(facts).map(|(_, backup)| backup).filter(|backup| backup.pitr_ready != Some(false));
+    let newest = usable_backups(facts)
+        .max_by_key(|(time, backup)| (*time, &backup.meta.name))
+        .map(|(_, newest)| newest);
+    let gap = newest
+        .filter(|newest| newest.pitr_ready == Some(false))
+        .map(|newest| newest.meta.name.clone());
+    let ready = usable_backups(facts)
+        .map(|(_, backup)| backup)
+        .filter(|backup| backup.pitr_ready != Some(false));
     let restorable_times = ready.filter_map(|backup| backup.latest_restorable_time);
     let (state, until, backup) = match (gap, restorable_times.max()) {
         _ if !facts.backup.pitr.enabled => (PitrState::Off, None, None),
@@ -147,14 +171,25 @@ pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
         (None, Some(until)) => (PitrState::Until, Some(until), None),
         (None, None) => (PitrState::Unknown, None, None),
     };
-    let failed = facts.failed_storages.iter().find(|name| facts.backup.active_pitr_storage() == Some(name.as_str()));
-    PitrCoverage { state, until, backup, failed_storage: failed.cloned() }
+    let failed = facts
+        .failed_storages
+        .iter()
+        .find(|name| facts.backup.active_pitr_storage() == Some(name.as_str()));
+    PitrCoverage {
+        state,
+        until,
+        backup,
+        failed_storage: failed.cloned(),
+    }
 }
 
 /// Returns the successful Backups that are not being deleted, each with its completion time.
 /// The fallback is the creation time, which never makes a backup look newer than it is.
-fn usable_backups<'a>(facts: &ClockFacts<'a>) -> impl Iterator<Item = (Timestamp, &'a BackupObject)> + use<'a> {
+fn usable_backups<'a>(
+    facts: &ClockFacts<'a>,
+) -> impl Iterator<Item = (Timestamp, &'a BackupObject)> + use<'a> {
     let backups = facts.backups().into_iter().flatten();
-    let usable = backups.filter(|backup| backup.state == BackupState::Succeeded && backup.meta.deleted.is_none());
+    let usable = backups
+        .filter(|backup| backup.state == BackupState::Succeeded && backup.meta.deleted.is_none());
     usable.filter_map(|backup| Some((backup.completed.or(backup.meta.created)?, backup)))
 }

@@ -118,13 +118,17 @@ const MULTILINE_TEMPLATES: [&str; 8] = [
     "AWS_SECRET_ACCESS_KEY=\"a\n{}\" x",
 ];
 /// An error that matches a signature, so that the scanner keeps its line.
-const ERROR_LINE: &str = "An error occurred (AccessDenied) when calling the PutObject operation: no";
+const ERROR_LINE: &str =
+    "An error occurred (AccessDenied) when calling the PutObject operation: no";
 /// Any substring of a secret with this length counts as a leak.
 const MIN_LEAK_LENGTH: usize = 6;
 
 fn mask(log: &[u8], block_size: usize) -> Vec<u8> {
     let mut masker = Masker::new();
-    let mut out: Vec<u8> = log.chunks(block_size).flat_map(|part| masker.feed(part)).collect();
+    let mut out: Vec<u8> = log
+        .chunks(block_size)
+        .flat_map(|part| masker.feed(part))
+        .collect();
     out.extend(masker.finish());
     out
 }
@@ -145,7 +149,14 @@ fn scan(log: &[u8], block_size: usize) -> Vec<String> {
 /// Inserts `secret` into `template`. Directly after `://`, slashes are replaced, because they would start the URL's path.
 fn fill_template(template: &str, secret: &str) -> String {
     let follows_scheme = template.contains("://{}");
-    template.replace("{}", &if follows_scheme { secret.replace('/', "+") } else { secret.to_owned() })
+    template.replace(
+        "{}",
+        &if follows_scheme {
+            secret.replace('/', "+")
+        } else {
+            secret.to_owned()
+        },
+    )
 }
 
 /// Checks the three properties. With an overlong line, the quoted text is not compared, because masking shifts the
@@ -153,17 +164,25 @@ fn fill_template(template: &str, secret: &str) -> String {
 fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestCaseError> {
     let masked = mask(log.as_bytes(), block_size);
     let matches = scan(log.as_bytes(), block_size);
-    let output = format!("{}\n{matches:?}", String::from_utf8(masked.clone()).expect("what is saved is text"));
+    let output = format!(
+        "{}\n{matches:?}",
+        String::from_utf8(masked.clone()).expect("what is saved is text")
+    );
     for part in secret.as_bytes().windows(MIN_LEAK_LENGTH) {
         let part = std::str::from_utf8(part).expect("secrets are ASCII");
         let offset = output.find(part);
-        let around = offset
-            .map(|offset| &output[output.floor_char_boundary(offset.saturating_sub(60))..offset + MIN_LEAK_LENGTH]);
+        let around = offset.map(|offset| {
+            &output[output.floor_char_boundary(offset.saturating_sub(60))..offset + MIN_LEAK_LENGTH]
+        });
         prop_assert!(offset.is_none(), "`{part}` of `{secret}`: {around:?}");
     }
     let has_no_overlong_line = log.lines().all(|line| line.len() < LINE_MAX);
     let comparable = |entry: &String| {
-        if has_no_overlong_line { entry.clone() } else { entry.split('[').next().unwrap_or_default().to_owned() }
+        if has_no_overlong_line {
+            entry.clone()
+        } else {
+            entry.split('[').next().unwrap_or_default().to_owned()
+        }
     };
     let masked_matches: Vec<_> = scan(&masked, block_size).iter().map(comparable).collect();
     let matches: Vec<_> = matches.iter().map(comparable).collect();
@@ -191,7 +210,9 @@ fn every_template_is_masked() {
             fill_template(template, secret),
             fill_template(template, secret)
         );
-        check_masking(&log, secret, 64).err().map(|error| format!("{template}: {error}"))
+        check_masking(&log, secret, 64)
+            .err()
+            .map(|error| format!("{template}: {error}"))
     };
     let leaks: Vec<String> = TEMPLATES.iter().filter_map(find_leak).collect();
     assert!(leaks.is_empty(), "{}", leaks.join("\n"));

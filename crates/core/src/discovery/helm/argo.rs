@@ -21,16 +21,24 @@ pub(super) fn read_releases(
     let spec = &application.value["spec"];
     let mut releases = Vec::new();
     for (_, source) in sources(spec) {
-        let Some(chart) = chart_of(scan, source)? else { continue };
+        let Some(chart) = chart_of(scan, source)? else {
+            continue;
+        };
         let folder = RepoPath::parse(chart).unwrap_or_default();
         let helm = &source["helm"];
         let name = helm["releaseName"].as_str().unwrap_or(&application.id.name);
 
         let mut release = Release::new(file, chart);
-        release.name = Some(qualified_name(spec["destination"]["namespace"].as_str(), name));
+        release.name = Some(qualified_name(
+            spec["destination"]["namespace"].as_str(),
+            name,
+        ));
         for path in strings(&helm["valueFiles"]) {
             // `$source/path` and `/path` start at the top of a repository.
-            let layer = match path.split_once('/').filter(|_| path.starts_with(['$', '/'])) {
+            let layer = match path
+                .split_once('/')
+                .filter(|_| path.starts_with(['$', '/']))
+            {
                 Some((_, from_top)) => ValuesLayer::read(scan, &RepoPath::default(), from_top)?,
                 None => ValuesLayer::read(scan, &folder, path)?,
             };
@@ -39,9 +47,14 @@ pub(super) fn read_releases(
         release.add_inline(helm.get("valuesObject").unwrap_or(&helm["values"]));
         release.add_overrides(helm, &["parameters", "fileParameters"]);
 
-        for name in [".argocd-source.yaml".to_owned(), format!(".argocd-source-{}.yaml", application.id.name)] {
+        for name in [
+            ".argocd-source.yaml".to_owned(),
+            format!(".argocd-source-{}.yaml", application.id.name),
+        ] {
             if has_file(scan, &folder, &name) {
-                release.layers.push(ValuesLayer::unread(format!("`{folder}/{name}`")));
+                release
+                    .layers
+                    .push(ValuesLayer::unread(format!("`{folder}/{name}`")));
             }
         }
         releases.push(release);
@@ -51,13 +64,22 @@ pub(super) fn read_releases(
 
 /// Returns the name, path or address of a source's chart, or `None` for other kinds of sources.
 fn chart_of<'a>(scan: &TreeScan<'_>, source: &'a Value) -> anyhow::Result<Option<&'a str>> {
-    let oci_address = source["repoURL"].as_str().filter(|url| url.starts_with("oci://"));
+    let oci_address = source["repoURL"]
+        .as_str()
+        .filter(|url| url.starts_with("oci://"));
     if let Some(chart) = source["chart"].as_str().or(oci_address) {
         return Ok(Some(chart));
     }
 
-    let Some(path) = source["path"].as_str().map(|path| path.trim_start_matches('/')) else { return Ok(None) };
-    let Ok(folder) = RepoPath::parse(path) else { return Ok(None) };
+    let Some(path) = source["path"]
+        .as_str()
+        .map(|path| path.trim_start_matches('/'))
+    else {
+        return Ok(None);
+    };
+    let Ok(folder) = RepoPath::parse(path) else {
+        return Ok(None);
+    };
     let is_chart = source.get("helm").is_some()
         || has_file(scan, &folder, "Chart.yaml")
         || folder.name() == CHART && scan.files.entry(folder.as_str())?.is_none();

@@ -34,8 +34,15 @@ pub(super) struct Dependency {
 impl Dependency {
     /// Evaluates `condition`: the first of its paths that has a boolean decides.
     pub(super) fn is_enabled(&self, values: &Value) -> bool {
-        for path in self.condition.iter().flat_map(|condition| condition.split(',')) {
-            let value = path.trim().split('.').fold(values, |parent, key| &parent[key]);
+        for path in self
+            .condition
+            .iter()
+            .flat_map(|condition| condition.split(','))
+        {
+            let value = path
+                .trim()
+                .split('.')
+                .fold(values, |parent, key| &parent[key]);
             if let Some(is_enabled) = value.as_bool() {
                 return is_enabled;
             }
@@ -59,15 +66,27 @@ impl LocalCharts {
                 continue;
             }
             let metadata = ValuesLayer::parse(file, text).values;
-            for entry in items(&metadata["dependencies"]).iter().filter(|entry| entry["name"] == CHART) {
+            for entry in items(&metadata["dependencies"])
+                .iter()
+                .filter(|entry| entry["name"] == CHART)
+            {
                 let key = text_field(entry, "alias").unwrap_or_else(|| CHART.to_owned());
-                let dependency = Dependency { key, condition: text_field(entry, "condition") };
-                charts.entry(file.parent()).or_default().dependencies.push(dependency);
+                let dependency = Dependency {
+                    key,
+                    condition: text_field(entry, "condition"),
+                };
+                charts
+                    .entry(file.parent())
+                    .or_default()
+                    .dependencies
+                    .push(dependency);
             }
         }
 
         for template in templates {
-            let Some(folder) = chart_of_template(scan, template) else { continue };
+            let Some(folder) = chart_of_template(scan, template) else {
+                continue;
+            };
             let text = read_text(scan.files, template)?;
             let copies_values = folder.name() == CHART || text.contains("toYaml .Values.backup ");
             let chart = charts.entry(folder).or_default();
@@ -90,22 +109,36 @@ impl LocalCharts {
 
     /// Returns releases for the charts that none of `known` installs: one with the defaults, and one for each further
     /// values file in the chart's folder.
-    pub(super) fn implied_releases(&self, scan: &TreeScan<'_>, known: &[Release]) -> anyhow::Result<Vec<Release>> {
-        let installed: BTreeSet<RepoPath> = known.iter().flat_map(|release| RepoPath::parse(&release.chart)).collect();
+    pub(super) fn implied_releases(
+        &self,
+        scan: &TreeScan<'_>,
+        known: &[Release],
+    ) -> anyhow::Result<Vec<Release>> {
+        let installed: BTreeSet<RepoPath> = known
+            .iter()
+            .flat_map(|release| RepoPath::parse(&release.chart))
+            .collect();
         let mut releases = Vec::new();
         for (folder, chart) in &self.0 {
-            let is_vendored = folder.name() == CHART && folder.ancestors().any(|outer| self.0.contains_key(&outer));
+            let is_vendored = folder.name() == CHART
+                && folder.ancestors().any(|outer| self.0.contains_key(&outer));
             if installed.contains(folder) || is_vendored {
                 continue;
             }
 
-            let file = chart.template.clone().map_or_else(|| folder.join("Chart.yaml"), Ok)?;
+            let file = chart
+                .template
+                .clone()
+                .map_or_else(|| folder.join("Chart.yaml"), Ok)?;
             releases.push(Release::new(&file, folder.as_str()));
             for (name, _) in scan.files.list(folder.as_str())? {
                 let is_default = ["values.yaml", "values.schema.json"].contains(&name.as_str());
                 if name.contains("values") && is_yaml(&name) && !is_default {
                     let layers = vec![ValuesLayer::read(scan, folder, &name)?];
-                    releases.push(Release { layers, ..Release::new(&file, folder.as_str()) });
+                    releases.push(Release {
+                        layers,
+                        ..Release::new(&file, folder.as_str())
+                    });
                 }
             }
         }
@@ -114,7 +147,10 @@ impl LocalCharts {
 }
 
 /// Returns the folder of the chart that has `file` among its templates.
-pub(in crate::discovery) fn chart_of_template(scan: &TreeScan<'_>, file: &RepoPath) -> Option<RepoPath> {
+pub(in crate::discovery) fn chart_of_template(
+    scan: &TreeScan<'_>,
+    file: &RepoPath,
+) -> Option<RepoPath> {
     file.ancestors()
         .filter(|folder| folder.name() == "templates")
         .map(|folder| folder.parent())
@@ -122,5 +158,7 @@ pub(in crate::discovery) fn chart_of_template(scan: &TreeScan<'_>, file: &RepoPa
 }
 
 pub(super) fn has_file(scan: &TreeScan<'_>, folder: &RepoPath, name: &str) -> bool {
-    folder.join(name).is_ok_and(|file| scan.entries.contains_key(file.as_str()))
+    folder
+        .join(name)
+        .is_ok_and(|file| scan.entries.contains_key(file.as_str()))
 }

@@ -9,14 +9,19 @@ use super::release::{Release, ValuesLayer};
 use super::{CandidateFiles, argo};
 use crate::discovery::application_set::generate_applications;
 use crate::discovery::deployment::DeployClaim;
-use crate::discovery::rendering::{BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects};
+use crate::discovery::rendering::{
+    BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects,
+};
 use crate::discovery::{IndexedTree, kustomization, list_build_inputs};
 use crate::kustomize::Cache;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 
-pub(super) fn find_releases(tree: &IndexedTree<'_>, candidates: &CandidateFiles) -> anyhow::Result<Vec<Release>> {
+pub(super) fn find_releases(
+    tree: &IndexedTree<'_>,
+    candidates: &CandidateFiles,
+) -> anyhow::Result<Vec<Release>> {
     let written = find_release_objects(tree, candidates);
     if written.is_empty() {
         return Ok(Vec::new());
@@ -31,13 +36,27 @@ pub(super) fn find_releases(tree: &IndexedTree<'_>, candidates: &CandidateFiles)
         let rendered = index.render(scan.files, &input, &cache)?;
         let sources = SourceFiles::new(&written, &input);
         let mut build = describe_build(tree, candidates, &input, claim);
-        for object in rendered.objects.iter().filter(|object| object.id.kind == "ConfigMap") {
-            build.config_maps.entry(&object.id.name).or_default().push(object);
+        for object in rendered
+            .objects
+            .iter()
+            .filter(|object| object.id.kind == "ConfigMap")
+        {
+            build
+                .config_maps
+                .entry(&object.id.name)
+                .or_default()
+                .push(object);
         }
 
         let first_new = releases.len();
-        for object in rendered.objects.iter().filter(|object| can_install_chart(object)) {
-            let Some(file) = sources.find(object) else { continue };
+        for object in rendered
+            .objects
+            .iter()
+            .filter(|object| can_install_chart(object))
+        {
+            let Some(file) = sources.find(object) else {
+                continue;
+            };
             match object.id.kind.as_str() {
                 "HelmRelease" => releases.push(reader.read(object, file, &build)?),
                 "Application" => releases.extend(argo::read_releases(scan, object, file)?),
@@ -64,17 +83,30 @@ pub(super) fn find_releases(tree: &IndexedTree<'_>, candidates: &CandidateFiles)
 fn can_install_chart(object: &Object) -> bool {
     matches!(
         (object.id.group.as_str(), object.id.kind.as_str()),
-        ("helm.toolkit.fluxcd.io", "HelmRelease") | ("argoproj.io", "Application" | "ApplicationSet")
+        ("helm.toolkit.fluxcd.io", "HelmRelease")
+            | ("argoproj.io", "Application" | "ApplicationSet")
     )
 }
 
-fn find_release_objects(tree: &IndexedTree<'_>, candidates: &CandidateFiles) -> BTreeMap<RepoPath, Vec<Object>> {
-    let flux = candidates.iter().filter(|(_, text)| text.contains("HelmRelease"));
-    let argo = tree.scan.owners.iter().filter(|file| file.text.contains("argoproj.io/"));
+fn find_release_objects(
+    tree: &IndexedTree<'_>,
+    candidates: &CandidateFiles,
+) -> BTreeMap<RepoPath, Vec<Object>> {
+    let flux = candidates
+        .iter()
+        .filter(|(_, text)| text.contains("HelmRelease"));
+    let argo = tree
+        .scan
+        .owners
+        .iter()
+        .filter(|file| file.text.contains("argoproj.io/"));
 
     let mut written = BTreeMap::new();
     for (file, text) in flux.chain(argo.map(|file| (&file.path, &file.text))) {
-        let objects: Vec<Object> = parse_objects(text).into_iter().filter(can_install_chart).collect();
+        let objects: Vec<Object> = parse_objects(text)
+            .into_iter()
+            .filter(can_install_chart)
+            .collect();
         if !objects.is_empty() {
             written.insert(file.clone(), objects);
         }
@@ -83,7 +115,10 @@ fn find_release_objects(tree: &IndexedTree<'_>, candidates: &CandidateFiles) -> 
 }
 
 /// Returns the builds that contain indexed files, each with the claim that deploys it, if there is one.
-fn find_builds<'a>(tree: &'a IndexedTree<'_>, index: &ResourceIndex<'_>) -> Vec<(BuildInput, Option<&'a DeployClaim>)> {
+fn find_builds<'a>(
+    tree: &'a IndexedTree<'_>,
+    index: &ResourceIndex<'_>,
+) -> Vec<(BuildInput, Option<&'a DeployClaim>)> {
     let mut builds = Vec::new();
     let mut deployed = BTreeSet::new();
     for deployment in tree.owners.all_deployments() {
@@ -94,7 +129,9 @@ fn find_builds<'a>(tree: &'a IndexedTree<'_>, index: &ResourceIndex<'_>) -> Vec<
         }
     }
 
-    let unowned = index.top_level_resources().filter(|resource| !deployed.contains(*resource));
+    let unowned = index
+        .top_level_resources()
+        .filter(|resource| !deployed.contains(*resource));
     builds.extend(unowned.map(|resource| (index.resource_input(resource), None)));
     builds
 }
@@ -112,7 +149,9 @@ fn describe_build<'a>(
         files.extend(list_build_inputs(tree.scan.files, folder).unwrap_or_default());
     }
 
-    let patching_owner = claim.map(|claim| &claim.owner.file).filter(|_| input.settings.contains_key("patches"));
+    let patching_owner = claim
+        .map(|claim| &claim.owner.file)
+        .filter(|_| input.settings.contains_key("patches"));
     let patches = files
         .iter()
         .filter(|file| tree.graph.is_patch(file) || kustomization::NAMES.contains(&file.name()))
@@ -122,12 +161,22 @@ fn describe_build<'a>(
         .map(|(file, text)| (file, text.as_str()))
         .collect();
 
-    let entry_point = claim.map(|claim| claim.site.entry_point.clone()).unwrap_or_default();
-    ReleaseBuild { files, patches, entry_point, ..ReleaseBuild::default() }
+    let entry_point = claim
+        .map(|claim| claim.site.entry_point.clone())
+        .unwrap_or_default();
+    ReleaseBuild {
+        files,
+        patches,
+        entry_point,
+        ..ReleaseBuild::default()
+    }
 }
 
 fn substitute_variables(release: &mut Release, substitution: &Substitution) {
-    release.name = release.name.as_deref().map(|name| substitution.apply_to_str(name));
+    release.name = release
+        .name
+        .as_deref()
+        .map(|name| substitution.apply_to_str(name));
     for layer in &mut release.layers {
         substitution.apply(&mut layer.values);
     }

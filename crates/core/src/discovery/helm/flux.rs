@@ -51,12 +51,23 @@ impl<'a> HelmReleaseReader<'a> {
                 for text in data.filter_map(|(_, value)| value.as_str()) {
                     files_by_text.entry(text.to_owned()).or_default().push(file);
                 }
-                if let Some(chart) = object.string_at("/spec/chart").or(object.string_at("/spec/url")) {
-                    chart_sources.insert(format!("{}/{}", object.id.kind, object.id.name), chart.to_owned());
+                if let Some(chart) = object
+                    .string_at("/spec/chart")
+                    .or(object.string_at("/spec/url"))
+                {
+                    chart_sources.insert(
+                        format!("{}/{}", object.id.kind, object.id.name),
+                        chart.to_owned(),
+                    );
                 }
             }
         }
-        Self { scan, config: ConfigObjects::new(scan), chart_sources, files_by_text }
+        Self {
+            scan,
+            config: ConfigObjects::new(scan),
+            chart_sources,
+            files_by_text,
+        }
     }
 
     /// Reads the `HelmRelease` `object`, which is defined in `file`, with its values in order of precedence.
@@ -69,25 +80,51 @@ impl<'a> HelmReleaseReader<'a> {
         let spec = &object.value["spec"];
         let namespace = object.id.namespace.as_deref();
         let mut release = Release::new(file, self.chart_of(object));
-        release.name = Some(qualified_name(spec["targetNamespace"].as_str().or(namespace), &object.id.name));
+        release.name = Some(qualified_name(
+            spec["targetNamespace"].as_str().or(namespace),
+            &object.id.name,
+        ));
 
         for path in strings(&spec["chart"]["spec"]["valuesFiles"]) {
-            release.layers.push(ValuesLayer::read(self.scan, &RepoPath::default(), path)?);
+            release
+                .layers
+                .push(ValuesLayer::read(self.scan, &RepoPath::default(), path)?);
         }
         for entry in items(&spec["valuesFrom"]) {
             let kind = entry["kind"].as_str().unwrap_or_default();
             let name = entry["name"].as_str().unwrap_or_default();
-            let reference = ConfigReference { kind, name, namespace, file, entry_point: &build.entry_point };
-            if entry["targetPath"].as_str().is_none_or(|path| path.contains("backup")) {
-                release.layers.push(self.read_values_from(entry, &reference, build)?);
+            let reference = ConfigReference {
+                kind,
+                name,
+                namespace,
+                file,
+                entry_point: &build.entry_point,
+            };
+            if entry["targetPath"]
+                .as_str()
+                .is_none_or(|path| path.contains("backup"))
+            {
+                release
+                    .layers
+                    .push(self.read_values_from(entry, &reference, build)?);
             }
         }
 
         // A JSON patch does not name its target.
-        let patches =
-            build.patches.iter().filter(|(_, text)| text.contains(&object.id.name) || text.contains("/values"));
-        let files = [file].into_iter().chain(patches.map(|(file, _)| *file)).cloned().collect();
-        release.layers.push(ValuesLayer { files, values: spec["values"].clone(), unread: None });
+        let patches = build
+            .patches
+            .iter()
+            .filter(|(_, text)| text.contains(&object.id.name) || text.contains("/values"));
+        let files = [file]
+            .into_iter()
+            .chain(patches.map(|(file, _)| *file))
+            .cloned()
+            .collect();
+        release.layers.push(ValuesLayer {
+            files,
+            values: spec["values"].clone(),
+            unread: None,
+        });
         release.add_overrides(spec, &["postRenderers"]);
         Ok(release)
     }
@@ -95,8 +132,13 @@ impl<'a> HelmReleaseReader<'a> {
     fn chart_of<'s>(&'s self, object: &'s Object) -> &'s str {
         let kind = object.string_at("/spec/chartRef/kind").unwrap_or_default();
         let name = object.string_at("/spec/chartRef/name").unwrap_or_default();
-        let referenced = self.chart_sources.get(&format!("{kind}/{name}")).map_or(name, String::as_str);
-        object.string_at("/spec/chart/spec/chart").unwrap_or(referenced)
+        let referenced = self
+            .chart_sources
+            .get(&format!("{kind}/{name}"))
+            .map_or(name, String::as_str);
+        object
+            .string_at("/spec/chart/spec/chart")
+            .unwrap_or(referenced)
     }
 
     /// Reads an entry of `valuesFrom`, preferably from the same build. The content of a Secret is never read.
@@ -108,21 +150,38 @@ impl<'a> HelmReleaseReader<'a> {
     ) -> anyhow::Result<ValuesLayer> {
         let written = self.config.find(reference)?;
         let written_file = written.map(|(file, _)| file);
-        let mut config_maps = build.config_maps.get(reference.name).into_iter().flatten().copied();
+        let mut config_maps = build
+            .config_maps
+            .get(reference.name)
+            .into_iter()
+            .flatten()
+            .copied();
         let text = config_maps
             .find(|object| object.id.namespace.as_deref() == reference.namespace)
             .or(written.map(|(_, object)| object))
             .filter(|object| reference.kind == "ConfigMap" && object.value.get("sops").is_none())
-            .and_then(|object| object.value["data"][entry["valuesKey"].as_str().unwrap_or("values.yaml")].as_str());
+            .and_then(|object| {
+                object.value["data"][entry["valuesKey"].as_str().unwrap_or("values.yaml")].as_str()
+            });
 
         let Some(text) = text.filter(|_| entry.get("targetPath").is_none()) else {
-            let location = written_file.map(|file| format!(" in `{file}`")).unwrap_or_default();
-            return Ok(ValuesLayer::unread(format!("{} `{}`{location}", reference.kind, reference.name)));
+            let location = written_file
+                .map(|file| format!(" in `{file}`"))
+                .unwrap_or_default();
+            return Ok(ValuesLayer::unread(format!(
+                "{} `{}`{location}",
+                reference.kind, reference.name
+            )));
         };
 
         // A generated ConfigMap has no file of its own, so look for the build input with the same text.
         let same_text = self.files_by_text.get(text).into_iter().flatten().copied();
-        let file = same_text.filter(|file| build.files.contains(*file)).max_by_key(|file| Some(*file) == written_file);
-        Ok(ValuesLayer::parse(file.or(written_file).unwrap_or(reference.file), text))
+        let file = same_text
+            .filter(|file| build.files.contains(*file))
+            .max_by_key(|file| Some(*file) == written_file);
+        Ok(ValuesLayer::parse(
+            file.or(written_file).unwrap_or(reference.file),
+            text,
+        ))
     }
 }

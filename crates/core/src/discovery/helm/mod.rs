@@ -28,7 +28,8 @@ pub(super) const CHART: &str = "pxc-db";
 /// Matches the chart in a field or a command line, outside comments.
 static CHART_REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
     let before = r#"(?:chart(?:_ref|Name)?["']? *[:=] *["']?(?:[!-~]*/)?|percona/|helm .*/)"#;
-    Regex::new(&format!(r"(?m)^[^#\n]*{before}{CHART}(?:[^a-z0-9/.-]|$)")).expect("the pattern is constant")
+    Regex::new(&format!(r"(?m)^[^#\n]*{before}{CHART}(?:[^a-z0-9/.-]|$)"))
+        .expect("the pattern is constant")
 });
 
 /// The text of each file that may have a release or values.
@@ -36,7 +37,14 @@ type CandidateFiles = BTreeMap<RepoPath, String>;
 
 /// Returns whether a YAML file may have a release or backup values.
 pub(super) fn is_candidate(text: &str) -> bool {
-    let markers = [CHART, "storageName", "endpointUrl", "helm.toolkit.fluxcd.io/", "helmCharts", "releases:"];
+    let markers = [
+        CHART,
+        "storageName",
+        "endpointUrl",
+        "helm.toolkit.fluxcd.io/",
+        "helmCharts",
+        "releases:",
+    ];
     markers.iter().any(|marker| text.contains(marker))
 }
 
@@ -55,7 +63,10 @@ pub(super) fn find_clusters(
     }
 
     let suggests_cluster = |(file, text): (&RepoPath, &String)| {
-        text.contains(CHART) || text.contains("storageName") && text.contains("storages") && !manifests.contains(file)
+        text.contains(CHART)
+            || text.contains("storageName")
+                && text.contains("storages")
+                && !manifests.contains(file)
     };
     if templates.is_empty() && !candidates.iter().any(suggests_cluster) {
         return Ok(Vec::new());
@@ -90,16 +101,27 @@ pub(super) fn find_clusters(
 fn unexplained_clusters(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster> {
     let mut clusters = Vec::new();
     if text.contains("storageName") && text.contains("storages") {
-        for document in parse_objects(text).into_iter().filter(|document| document.id.kind.is_empty()) {
+        for document in parse_objects(text)
+            .into_iter()
+            .filter(|document| document.id.kind.is_empty())
+        {
             let mut release = Release::new(file, "");
             release.add_inline(&document.value);
             clusters.extend(release.clusters(None));
         }
     }
 
-    let is_flux_source = text.contains("source.toolkit.fluxcd.io/") && !text.contains("HelmRelease");
-    if clusters.is_empty() && !is_flux_source && text.contains(CHART) && CHART_REFERENCE.is_match(text) {
-        clusters.push(UnmanagedCluster::new(ClusterOrigin::Chart(CHART.to_owned()), file));
+    let is_flux_source =
+        text.contains("source.toolkit.fluxcd.io/") && !text.contains("HelmRelease");
+    if clusters.is_empty()
+        && !is_flux_source
+        && text.contains(CHART)
+        && CHART_REFERENCE.is_match(text)
+    {
+        clusters.push(UnmanagedCluster::new(
+            ClusterOrigin::Chart(CHART.to_owned()),
+            file,
+        ));
     }
     clusters
 }

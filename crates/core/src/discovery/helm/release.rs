@@ -31,17 +31,31 @@ pub(super) struct ValuesLayer {
 
 impl ValuesLayer {
     pub(super) fn unread(description: impl Into<String>) -> Self {
-        Self { unread: Some(description.into()), ..Self::default() }
+        Self {
+            unread: Some(description.into()),
+            ..Self::default()
+        }
     }
 
     /// Parses values. Encrypted values and templates count as unread.
     pub(super) fn parse(file: &RepoPath, text: &str) -> Self {
         let files = vec![file.clone()];
         match yaml::parse_documents(text) {
-            Ok(documents) if documents.iter().all(|document| document.get("sops").is_none()) => {
-                Self { files, values: merge_all(&documents), unread: None }
+            Ok(documents)
+                if documents
+                    .iter()
+                    .all(|document| document.get("sops").is_none()) =>
+            {
+                Self {
+                    files,
+                    values: merge_all(&documents),
+                    unread: None,
+                }
             }
-            _ => Self { files, ..Self::unread(format!("the values in `{file}`")) },
+            _ => Self {
+                files,
+                ..Self::unread(format!("the values in `{file}`"))
+            },
         }
     }
 
@@ -54,7 +68,11 @@ impl ValuesLayer {
             }
         }
         // A URL can contain a token.
-        Ok(Self::unread(if path.contains("://") { "a remote values file".to_owned() } else { format!("`{path}`") }))
+        Ok(Self::unread(if path.contains("://") {
+            "a remote values file".to_owned()
+        } else {
+            format!("`{path}`")
+        }))
     }
 }
 
@@ -72,11 +90,21 @@ pub(super) struct Release {
 
 impl Release {
     pub(super) fn new(file: &RepoPath, chart: &str) -> Self {
-        Self { name: None, file: file.clone(), chart: chart.to_owned(), layers: Vec::new() }
+        Self {
+            name: None,
+            file: file.clone(),
+            chart: chart.to_owned(),
+            layers: Vec::new(),
+        }
     }
 
     pub(super) fn chart_name(&self) -> &str {
-        let last = self.chart.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+        let last = self
+            .chart
+            .trim_end_matches('/')
+            .rsplit('/')
+            .next()
+            .unwrap_or_default();
         last.split([':', '@', '?']).next().unwrap_or_default()
     }
 
@@ -84,14 +112,21 @@ impl Release {
     pub(super) fn add_inline(&mut self, values: &Value) {
         self.layers.push(match values {
             Value::String(text) => ValuesLayer::parse(&self.file, text),
-            _ => ValuesLayer { files: vec![self.file.clone()], values: values.clone(), unread: None },
+            _ => ValuesLayer {
+                files: vec![self.file.clone()],
+                values: values.clone(),
+                unread: None,
+            },
         });
     }
 
     /// Records the fields of `spec` that leeward does not evaluate, if they mention backups.
     pub(super) fn add_overrides(&mut self, spec: &Value, fields: &[&str]) {
-        let relevant = fields.iter().filter(|field| spec[**field].to_string().contains("backup"));
-        self.layers.extend(relevant.map(|field| ValuesLayer::unread(format!("`{field}`"))));
+        let relevant = fields
+            .iter()
+            .filter(|field| spec[**field].to_string().contains("backup"));
+        self.layers
+            .extend(relevant.map(|field| ValuesLayer::unread(format!("`{field}`"))));
     }
 
     /// Returns the clusters that the release creates. `chart` is its chart, if that is in the repository.
@@ -106,29 +141,54 @@ impl Release {
         // The origin of each cluster, by the JSON pointer to its backup values.
         let mut origins = BTreeMap::new();
         if let Some(chart) = chart {
-            let enabled = chart.dependencies.iter().filter(|dependency| dependency.is_enabled(&values));
+            let enabled = chart
+                .dependencies
+                .iter()
+                .filter(|dependency| dependency.is_enabled(&values));
             for dependency in enabled {
-                origins.insert(child_pointer("", &dependency.key) + "/backup", ClusterOrigin::Chart(CHART.to_owned()));
+                origins.insert(
+                    child_pointer("", &dependency.key) + "/backup",
+                    ClusterOrigin::Chart(CHART.to_owned()),
+                );
             }
             if let Some(template) = &chart.template {
-                let pointer = find_backup_values(&values, "").into_iter().find(|found| !origins.contains_key(found));
-                origins.insert(pointer.unwrap_or("/backup".to_owned()), ClusterOrigin::Template(template.clone()));
+                let pointer = find_backup_values(&values, "")
+                    .into_iter()
+                    .find(|found| !origins.contains_key(found));
+                origins.insert(
+                    pointer.unwrap_or("/backup".to_owned()),
+                    ClusterOrigin::Template(template.clone()),
+                );
             }
         } else if self.chart_name() == CHART {
             origins.insert("/backup".to_owned(), origin);
         } else {
-            origins.extend(find_backup_values(&values, "").into_iter().map(|pointer| (pointer, origin.clone())));
+            origins.extend(
+                find_backup_values(&values, "")
+                    .into_iter()
+                    .map(|pointer| (pointer, origin.clone())),
+            );
         }
 
         let has_several = origins.len() > 1;
         let mut clusters = Vec::new();
         for (pointer, origin) in origins {
             let mut cluster = self.cluster_at(&values, &pointer, origin);
-            if matches!(cluster.origin, ClusterOrigin::Template(_)) && chart.is_some_and(|chart| !chart.copies_values) {
+            if matches!(cluster.origin, ClusterOrigin::Template(_))
+                && chart.is_some_and(|chart| !chart.copies_values)
+            {
                 cluster.backup = None;
             }
-            if let Some(key) = pointer.rsplit('/').nth(1).filter(|key| has_several && !key.is_empty()) {
-                cluster.name = Some(self.name.as_ref().map_or_else(|| key.to_owned(), |name| format!("{name}-{key}")));
+            if let Some(key) = pointer
+                .rsplit('/')
+                .nth(1)
+                .filter(|key| has_several && !key.is_empty())
+            {
+                cluster.name = Some(
+                    self.name
+                        .as_ref()
+                        .map_or_else(|| key.to_owned(), |name| format!("{name}-{key}")),
+                );
             }
             clusters.push(cluster);
         }
@@ -137,11 +197,17 @@ impl Release {
 
     /// Describes the cluster whose backup settings are at the JSON `pointer` in the merged `values`.
     fn cluster_at(&self, values: &Value, pointer: &str, origin: ClusterOrigin) -> UnmanagedCluster {
-        let contributing = self.layers.iter().filter(|layer| layer.values.pointer(pointer).is_some());
-        let mut settings_files: Vec<RepoPath> = contributing.flat_map(|layer| layer.files.clone()).collect();
+        let contributing = self
+            .layers
+            .iter()
+            .filter(|layer| layer.values.pointer(pointer).is_some());
+        let mut settings_files: Vec<RepoPath> =
+            contributing.flat_map(|layer| layer.files.clone()).collect();
         settings_files.dedup();
 
-        let settings = values.pointer(pointer).filter(|settings| settings["enabled"] != false);
+        let settings = values
+            .pointer(pointer)
+            .filter(|settings| settings["enabled"] != false);
         // A chart with the same name may take other values. Enabled backups without storages go to an unknown location.
         let has_known_shape = settings.is_none_or(|settings| settings["storages"].is_object());
 
@@ -150,8 +216,14 @@ impl Release {
             origin,
             file: self.file.clone(),
             settings_files,
-            backup: BackupSpec::from_value(settings.unwrap_or(&Value::Null)).ok().filter(|_| has_known_shape),
-            unread: self.layers.iter().filter_map(|layer| layer.unread.clone()).collect(),
+            backup: BackupSpec::from_value(settings.unwrap_or(&Value::Null))
+                .ok()
+                .filter(|_| has_known_shape),
+            unread: self
+                .layers
+                .iter()
+                .filter_map(|layer| layer.unread.clone())
+                .collect(),
         }
     }
 }
@@ -171,8 +243,15 @@ fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
         return vec![pointer.to_owned()];
     }
 
-    let fields = value.as_object().into_iter().flatten().map(|(key, child)| (key.clone(), child));
-    let elements = items(value).iter().enumerate().map(|(index, child)| (index.to_string(), child));
+    let fields = value
+        .as_object()
+        .into_iter()
+        .flatten()
+        .map(|(key, child)| (key.clone(), child));
+    let elements = items(value)
+        .iter()
+        .enumerate()
+        .map(|(index, child)| (index.to_string(), child));
     fields
         .chain(elements)
         .filter(|(key, _)| key != SIMILAR_CHART)

@@ -10,16 +10,26 @@ use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
 use crate::model::path::RepoPath;
 
-pub(super) fn find_releases(scan: &TreeScan<'_>, candidates: &CandidateFiles) -> anyhow::Result<Vec<Release>> {
+pub(super) fn find_releases(
+    scan: &TreeScan<'_>,
+    candidates: &CandidateFiles,
+) -> anyhow::Result<Vec<Release>> {
     let mut releases = Vec::new();
     for (file, text) in candidates {
-        for document in
-            documents::parse_matching(text, |part| part.contains("releases:") || part.contains("helmCharts")).values
+        for document in documents::parse_matching(text, |part| {
+            part.contains("releases:") || part.contains("helmCharts")
+        })
+        .values
         {
-            for entry in items(&document["releases"]).iter().filter(|entry| entry["chart"].is_string()) {
+            for entry in items(&document["releases"])
+                .iter()
+                .filter(|entry| entry["chart"].is_string())
+            {
                 releases.push(read_helmfile_release(scan, file, entry)?);
             }
-            let chart_home = document["helmGlobals"]["chartHome"].as_str().unwrap_or("charts");
+            let chart_home = document["helmGlobals"]["chartHome"]
+                .as_str()
+                .unwrap_or("charts");
             for entry in items(&document["helmCharts"]) {
                 releases.push(read_kustomize_release(scan, file, entry, chart_home)?);
             }
@@ -28,20 +38,35 @@ pub(super) fn find_releases(scan: &TreeScan<'_>, candidates: &CandidateFiles) ->
     Ok(releases)
 }
 
-fn read_helmfile_release(scan: &TreeScan<'_>, file: &RepoPath, entry: &Value) -> anyhow::Result<Release> {
+fn read_helmfile_release(
+    scan: &TreeScan<'_>,
+    file: &RepoPath,
+    entry: &Value,
+) -> anyhow::Result<Release> {
     let mut release = new_release(scan, file, entry["chart"].as_str().unwrap_or_default());
-    release.name = entry["name"].as_str().map(|name| qualified_name(entry["namespace"].as_str(), name));
+    release.name = entry["name"]
+        .as_str()
+        .map(|name| qualified_name(entry["namespace"].as_str(), name));
 
     for values in items(&entry["values"]) {
         match values.as_str() {
-            Some(path) => release.layers.push(ValuesLayer::read(scan, &file.parent(), path)?),
+            Some(path) => release
+                .layers
+                .push(ValuesLayer::read(scan, &file.parent(), path)?),
             None => release.add_inline(values),
         }
     }
 
-    let opaque = ["secrets", "inherit", "valuesTemplate"].into_iter().filter(|field| entry.get(field).is_some());
-    release.layers.extend(opaque.map(|field| ValuesLayer::unread(format!("`{field}`"))));
-    release.add_overrides(entry, &["set", "setString", "jsonPatches", "strategicMergePatches"]);
+    let opaque = ["secrets", "inherit", "valuesTemplate"]
+        .into_iter()
+        .filter(|field| entry.get(field).is_some());
+    release
+        .layers
+        .extend(opaque.map(|field| ValuesLayer::unread(format!("`{field}`"))));
+    release.add_overrides(
+        entry,
+        &["set", "setString", "jsonPatches", "strategicMergePatches"],
+    );
     Ok(release)
 }
 
@@ -51,11 +76,25 @@ fn read_kustomize_release(
     entry: &Value,
     chart_home: &str,
 ) -> anyhow::Result<Release> {
-    let mut release = new_release(scan, file, &format!("{chart_home}/{}", entry["name"].as_str().unwrap_or_default()));
-    release.name = entry["releaseName"].as_str().map(|name| qualified_name(entry["namespace"].as_str(), name));
+    let mut release = new_release(
+        scan,
+        file,
+        &format!(
+            "{chart_home}/{}",
+            entry["name"].as_str().unwrap_or_default()
+        ),
+    );
+    release.name = entry["releaseName"]
+        .as_str()
+        .map(|name| qualified_name(entry["namespace"].as_str(), name));
 
-    if let Some(path) = entry["valuesFile"].as_str().filter(|_| entry["valuesMerge"] != "replace") {
-        release.layers.push(ValuesLayer::read(scan, &file.parent(), path)?);
+    if let Some(path) = entry["valuesFile"]
+        .as_str()
+        .filter(|_| entry["valuesMerge"] != "replace")
+    {
+        release
+            .layers
+            .push(ValuesLayer::read(scan, &file.parent(), path)?);
     }
     release.add_inline(&entry["valuesInline"]);
     if entry["valuesMerge"] == "merge" {
@@ -63,13 +102,19 @@ fn read_kustomize_release(
     }
 
     for path in strings(&entry["additionalValuesFiles"]) {
-        release.layers.push(ValuesLayer::read(scan, &file.parent(), path)?);
+        release
+            .layers
+            .push(ValuesLayer::read(scan, &file.parent(), path)?);
     }
     Ok(release)
 }
 
 /// Returns a release whose chart may be a path relative to `file`.
 fn new_release(scan: &TreeScan<'_>, file: &RepoPath, chart: &str) -> Release {
-    let local = file.parent().join(chart).ok().filter(|folder| has_file(scan, folder, "Chart.yaml"));
+    let local = file
+        .parent()
+        .join(chart)
+        .ok()
+        .filter(|folder| has_file(scan, folder, "Chart.yaml"));
     Release::new(file, local.as_ref().map_or(chart, RepoPath::as_str))
 }

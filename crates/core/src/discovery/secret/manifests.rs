@@ -70,13 +70,22 @@ pub(super) struct Manifests {
 
 impl Manifests {
     /// Reads a tree. `inputs` holds the input files of each root.
-    pub(super) fn read(tree: &SecretTree<'_>, inputs: &[BTreeSet<RepoPath>]) -> anyhow::Result<Self> {
+    pub(super) fn read(
+        tree: &SecretTree<'_>,
+        inputs: &[BTreeSet<RepoPath>],
+    ) -> anyhow::Result<Self> {
         let mut manifests = Self::default();
 
         // kustomize accepts a manifest with any file name.
         let all_inputs: BTreeSet<&RepoPath> = inputs.iter().flatten().collect();
-        for (path, _) in tree.paths.iter().filter(|(_, entry)| matches!(entry, Entry::File { .. })) {
-            let Ok(file) = RepoPath::parse(path) else { continue };
+        for (path, _) in tree
+            .paths
+            .iter()
+            .filter(|(_, entry)| matches!(entry, Entry::File { .. }))
+        {
+            let Ok(file) = RepoPath::parse(path) else {
+                continue;
+            };
             if scan::is_yaml(path) || all_inputs.contains(&file) {
                 manifests.read_file(tree.files, file)?;
             }
@@ -84,18 +93,36 @@ impl Manifests {
 
         let mut unbuilt: BTreeSet<RepoPath> = manifests.files.keys().cloned().collect();
         for (root, inputs) in tree.roots.iter().zip(inputs) {
-            let files: Vec<_> = inputs.iter().filter(|file| manifests.files.contains_key(file)).cloned().collect();
+            let files: Vec<_> = inputs
+                .iter()
+                .filter(|file| manifests.files.contains_key(file))
+                .cloned()
+                .collect();
             if files.is_empty() {
                 continue;
             }
 
             // Each owner has its own namespace and variables. In a plain folder, the other files have no effect.
-            for owner in std::iter::once(root.owner.clone()).chain(root.other_owners.iter().cloned().map(Some)) {
-                let root =
-                    Root { owner: owner.clone(), other_owners: Vec::new(), manifests: files.clone(), ..root.clone() };
-                let Some(objects) = (tree.build)(&root) else { continue };
+            for owner in std::iter::once(root.owner.clone())
+                .chain(root.other_owners.iter().cloned().map(Some))
+            {
+                let root = Root {
+                    owner: owner.clone(),
+                    other_owners: Vec::new(),
+                    manifests: files.clone(),
+                    ..root.clone()
+                };
+                let Some(objects) = (tree.build)(&root) else {
+                    continue;
+                };
 
-                manifests.add(DeployUnit { path: root.path, owner, is_built: true, files: files.clone(), objects });
+                manifests.add(DeployUnit {
+                    path: root.path,
+                    owner,
+                    is_built: true,
+                    files: files.clone(),
+                    objects,
+                });
                 for file in &files {
                     unbuilt.remove(file);
                 }
@@ -104,36 +131,72 @@ impl Manifests {
 
         for file in unbuilt {
             let objects = manifests.files[&file].objects.clone();
-            manifests.add(DeployUnit { path: file.parent(), owner: None, is_built: false, files: vec![file], objects });
+            manifests.add(DeployUnit {
+                path: file.parent(),
+                owner: None,
+                is_built: false,
+                files: vec![file],
+                objects,
+            });
         }
         Ok(manifests)
     }
 
     /// Returns the objects with a role that fit a cluster's namespace, on any site.
     pub(super) fn find(&self, role: &SecretRole, cluster: &ClusterId) -> Vec<Candidate<'_>> {
-        let positions = self.index.get(role).into_iter().flat_map(BTreeMap::values).flatten();
-        positions.map(|position| self.get(*position)).filter(|found| found.is_visible_to(cluster)).collect()
+        let positions = self
+            .index
+            .get(role)
+            .into_iter()
+            .flat_map(BTreeMap::values)
+            .flatten();
+        positions
+            .map(|position| self.get(*position))
+            .filter(|found| found.is_visible_to(cluster))
+            .collect()
     }
 
     /// Returns the objects with a role that a cluster's own root builds for its namespace.
-    pub(super) fn find_in_root(&self, role: &SecretRole, cluster: &ClusterId) -> Vec<Candidate<'_>> {
-        let positions = self.index.get(role).and_then(|roots| roots.get(&cluster.root)).into_iter().flatten();
+    pub(super) fn find_in_root(
+        &self,
+        role: &SecretRole,
+        cluster: &ClusterId,
+    ) -> Vec<Candidate<'_>> {
+        let positions = self
+            .index
+            .get(role)
+            .and_then(|roots| roots.get(&cluster.root))
+            .into_iter()
+            .flatten();
         let candidates = positions.map(|position| self.get(*position));
-        candidates.filter(|found| found.unit.is_built && found.is_visible_to(cluster)).collect()
+        candidates
+            .filter(|found| found.unit.is_built && found.is_visible_to(cluster))
+            .collect()
     }
 
     fn get(&self, position: Position) -> Candidate<'_> {
         let unit = &self.units[position.unit];
-        Candidate { unit, object: &unit.objects[position.object] }
+        Candidate {
+            unit,
+            object: &unit.objects[position.object],
+        }
     }
 
     fn add(&mut self, mut unit: DeployUnit) {
         unit.objects.retain(|object| !list_roles(object).is_empty());
 
         for (number, object) in unit.objects.iter().enumerate() {
-            let position = Position { unit: self.units.len(), object: number };
+            let position = Position {
+                unit: self.units.len(),
+                object: number,
+            };
             for role in list_roles(object) {
-                self.index.entry(role).or_default().entry(unit.path.clone()).or_default().push(position);
+                self.index
+                    .entry(role)
+                    .or_default()
+                    .entry(unit.path.clone())
+                    .or_default()
+                    .push(position);
             }
         }
         self.units.push(unit);
@@ -146,21 +209,32 @@ impl Manifests {
         let values = if kustomization::NAMES.contains(&file.name()) {
             read_generators(&text)
         } else {
-            documents::parse_matching(&text, |part| KEYWORDS.iter().any(|word| part.contains(word))).values
+            documents::parse_matching(&text, |part| {
+                KEYWORDS.iter().any(|word| part.contains(word))
+            })
+            .values
         };
-        let objects: Vec<_> =
-            values.into_iter().map(Object::new).filter(|object| !list_roles(object).is_empty()).collect();
-        let Some(first) = objects.first() else { return Ok(()) };
+        let objects: Vec<_> = values
+            .into_iter()
+            .map(Object::new)
+            .filter(|object| !list_roles(object).is_empty())
+            .collect();
+        let Some(first) = objects.first() else {
+            return Ok(());
+        };
 
-        for env_file in objects.iter().flat_map(|object| list_env_files(&file, object)) {
+        for env_file in objects
+            .iter()
+            .flat_map(|object| list_env_files(&file, object))
+        {
             if let Some(Entry::File { .. }) = files.entry(env_file.as_str())? {
                 let content = likely_text(&files.read(env_file.as_str())?).into_owned();
                 self.env_files.insert(env_file, content);
             }
         }
 
-        let is_shared =
-            !yaml::parse_documents(&text).is_ok_and(|documents| documents.len() == 1 && documents[0] == first.value);
+        let is_shared = !yaml::parse_documents(&text)
+            .is_ok_and(|documents| documents.len() == 1 && documents[0] == first.value);
         self.files.insert(file, SecretFile { objects, is_shared });
         Ok(())
     }
@@ -169,14 +243,22 @@ impl Manifests {
 impl Candidate<'_> {
     /// Returns the namespace that the object is deployed to, if Git shows it.
     pub(super) fn namespace(&self) -> Option<&str> {
-        self.object.id.namespace.as_deref().or_else(|| self.unit.owner.as_ref()?.namespace.as_deref())
+        self.object
+            .id
+            .namespace
+            .as_deref()
+            .or_else(|| self.unit.owner.as_ref()?.namespace.as_deref())
     }
 
     /// Returns whether the object can serve a cluster's namespace.
     pub(super) fn is_visible_to(&self, cluster: &ClusterId) -> bool {
         let kind = &self.object.id.kind;
         let serves_all = kind.starts_with("Cluster") || kind == "HelmRelease";
-        serves_all || self.namespace().zip(cluster.namespace.as_deref()).is_none_or(|(actual, wanted)| actual == wanted)
+        serves_all
+            || self
+                .namespace()
+                .zip(cluster.namespace.as_deref())
+                .is_none_or(|(actual, wanted)| actual == wanted)
     }
 
     /// Returns the controller object, if its patches or components may change this object after the build.
@@ -193,11 +275,15 @@ impl Candidate<'_> {
             None => patch.to_string().contains(kind),
         };
         let may_change = |options: &Value| {
-            let lists = ["patches", "patchesJson6902", "patchesStrategicMerge"].map(|field| options[field].as_array());
-            options["components"].get(0).is_some() || lists.into_iter().flatten().flatten().any(may_match)
+            let lists = ["patches", "patchesJson6902", "patchesStrategicMerge"]
+                .map(|field| options[field].as_array());
+            options["components"].get(0).is_some()
+                || lists.into_iter().flatten().flatten().any(may_match)
         };
 
-        let by_argo = argo::sources(spec).iter().any(|(_, source)| may_change(&source["kustomize"]));
+        let by_argo = argo::sources(spec)
+            .iter()
+            .any(|(_, source)| may_change(&source["kustomize"]));
         (by_argo || may_change(spec)).then_some(owner)
     }
 }
@@ -212,20 +298,36 @@ pub(super) fn list_inputs(files: &dyn Files, root: &Root) -> BTreeSet<RepoPath> 
 
 /// Returns the env files of a generator that is defined in `file`.
 pub(super) fn list_env_files(file: &RepoPath, generator: &Object) -> Vec<RepoPath> {
-    let entries = generator.value["envs"].as_array().into_iter().flatten().chain([&generator.value["env"]]);
-    entries.filter_map(|entry| file.parent().join(entry.as_str()?).ok()).collect()
+    let entries = generator.value["envs"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .chain([&generator.value["env"]]);
+    entries
+        .filter_map(|entry| file.parent().join(entry.as_str()?).ok())
+        .collect()
 }
 
 /// Returns each `secretGenerator` entry of a kustomization as an object.
 fn read_generators(text: &str) -> Vec<Value> {
-    let Ok(kustomization) = Kustomization::read(text) else { return Vec::new() };
+    let Ok(kustomization) = Kustomization::read(text) else {
+        return Vec::new();
+    };
 
     let convert = |entry: &Value| {
-        let namespace = kustomization.field("namespace").unwrap_or(&entry["namespace"]);
+        let namespace = kustomization
+            .field("namespace")
+            .unwrap_or(&entry["namespace"]);
         let metadata = json!({"name": entry["name"], "namespace": namespace});
         json!({"kind": GENERATOR, "metadata": metadata, "envs": entry["envs"], "env": entry["env"]})
     };
-    kustomization.field("secretGenerator").and_then(Value::as_array).into_iter().flatten().map(convert).collect()
+    kustomization
+        .field("secretGenerator")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten()
+        .map(convert)
+        .collect()
 }
 
 fn list_roles(object: &Object) -> BTreeSet<SecretRole> {
@@ -234,15 +336,22 @@ fn list_roles(object: &Object) -> BTreeSet<SecretRole> {
     }
 
     match object.id.kind.as_str() {
-        kind @ ("SecretStore" | "ClusterSecretStore") => {
-            [SecretRole::Store { kind: kind.to_owned(), name: object.id.name.clone() }].into()
-        }
+        kind @ ("SecretStore" | "ClusterSecretStore") => [SecretRole::Store {
+            kind: kind.to_owned(),
+            name: object.id.name.clone(),
+        }]
+        .into(),
         "HelmRelease" if object.string_at("/spec/chart/spec/chart") == Some("sealed-secrets") => {
             [SecretRole::SealingController].into()
         }
         // The schema of another operator is not known, so any name in its object may be that of the Secret.
-        kind if kind == "OnePasswordItem" || (kind.contains("Secret") && !kind.ends_with("PushSecret")) => {
-            collect_names(&object.value).into_iter().map(SecretRole::Secret).collect()
+        kind if kind == "OnePasswordItem"
+            || (kind.contains("Secret") && !kind.ends_with("PushSecret")) =>
+        {
+            collect_names(&object.value)
+                .into_iter()
+                .map(SecretRole::Secret)
+                .collect()
         }
         _ => BTreeSet::new(),
     }

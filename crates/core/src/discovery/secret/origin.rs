@@ -22,18 +22,30 @@ struct Written<'a> {
 /// Returns the source of a deployed object, or `None` if no single file holds its key.
 pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<SecretSource> {
     let deployed = candidate.object;
-    let source = |file: &RepoPath, form| SecretSource { file: file.clone(), object: deployed.clone(), form };
+    let source = |file: &RepoPath, form| SecretSource {
+        file: file.clone(),
+        object: deployed.clone(),
+        form,
+    };
 
     let mut inputs = Vec::new();
     for file in &candidate.unit.files {
         // kustomize may add a prefix and a suffix to a name.
-        let objects = manifests.files[file].objects.iter().filter(|object| deployed.id.name.contains(&object.id.name));
+        let objects = manifests.files[file]
+            .objects
+            .iter()
+            .filter(|object| deployed.id.name.contains(&object.id.name));
         inputs.extend(objects.map(|object| Written { file, object }));
     }
     inputs.sort_by_key(|input| input.object.id.name != deployed.id.name);
 
-    let inputs_of_kind =
-        |kind: &str| inputs.iter().copied().filter(|input| input.object.id.kind == kind).collect::<Vec<_>>();
+    let inputs_of_kind = |kind: &str| {
+        inputs
+            .iter()
+            .copied()
+            .filter(|input| input.object.id.kind == kind)
+            .collect::<Vec<_>>()
+    };
     let same_kind = inputs_of_kind(&deployed.id.kind);
     match deployed.id.kind.as_str() {
         "Secret" | "SealedSecret" => {}
@@ -41,12 +53,19 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
         _ => return Some(source(same_kind.first()?.file, SecretForm::Other)),
     }
 
-    let holders: Vec<_> = same_kind.iter().filter(|input| read_key(input.object) == read_key(deployed)).collect();
+    let holders: Vec<_> = same_kind
+        .iter()
+        .filter(|input| read_key(input.object) == read_key(deployed))
+        .collect();
     if let [holder] = holders[..] {
         let form = SecretForm::Manifest {
             written: holder.object.clone(),
             is_shared: manifests.files[holder.file].is_shared,
-            is_merged: inputs.iter().filter(|input| input.object.id.name == holder.object.id.name).count() > 1,
+            is_merged: inputs
+                .iter()
+                .filter(|input| input.object.id.name == holder.object.id.name)
+                .count()
+                > 1,
         };
         return Some(source(holder.file, form));
     }
@@ -57,10 +76,17 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
         // A suffix may be a hash of the content: a new key would then rename the Secret.
         .filter(|generator| deployed.id.name.ends_with(&generator.object.id.name))
         .flat_map(|generator| list_env_files(generator.file, generator.object))
-        .filter(|file| manifests.env_files.get(file).is_some_and(|content| holds_key(content, deployed)))
+        .filter(|file| {
+            manifests
+                .env_files
+                .get(file)
+                .is_some_and(|content| holds_key(content, deployed))
+        })
         .collect();
     if let [file] = &env_files[..] {
-        let is_encrypted = manifests.env_files[file].lines().any(|line| line.starts_with("AWS_SECRET_ACCESS_KEY=ENC["));
+        let is_encrypted = manifests.env_files[file]
+            .lines()
+            .any(|line| line.starts_with("AWS_SECRET_ACCESS_KEY=ENC["));
         return Some(source(file, SecretForm::EnvFile { is_encrypted }));
     }
 
@@ -70,14 +96,21 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
 /// Returns the raw values of the access key and the secret key, without decoding or decrypting them.
 fn read_key(object: &Object) -> [Option<&Value>; 2] {
     let sections = ["/stringData", "/data", "/spec/encryptedData"];
-    KEY_FIELDS.map(|field| sections.iter().find_map(|section| object.value.pointer(section)?.get(field)))
+    KEY_FIELDS.map(|field| {
+        sections
+            .iter()
+            .find_map(|section| object.value.pointer(section)?.get(field))
+    })
 }
 
 /// Returns whether an env file holds both values of a generated Secret.
 fn holds_key(content: &str, secret: &Object) -> bool {
     KEY_FIELDS.iter().all(|field| {
         // kustomize wraps long values.
-        let encoded = secret.value["data"][field].as_str().unwrap_or_default().replace('\n', "");
+        let encoded = secret.value["data"][field]
+            .as_str()
+            .unwrap_or_default()
+            .replace('\n', "");
         let value = STANDARD.decode(encoded).unwrap_or_default();
 
         let expected = format!("{field}={}", String::from_utf8_lossy(&value));

@@ -57,15 +57,25 @@ impl SiteMap {
         for cluster in tree.clusters {
             let site = map.roots.entry(cluster.id.root.clone()).or_default();
             site.clusters.insert(cluster.id.namespaced_name());
-            site.context = site.context.take().or_else(|| tree.contexts.get(&cluster.id).cloned());
+            site.context = site
+                .context
+                .take()
+                .or_else(|| tree.contexts.get(&cluster.id).cloned());
         }
 
-        let owners = || tree.roots.iter().flat_map(|root| root.owners().map(move |owner| (root, owner)));
+        let owners = || {
+            tree.roots
+                .iter()
+                .flat_map(|root| root.owners().map(move |owner| (root, owner)))
+        };
         let owner_files: BTreeSet<&RepoPath> = owners().map(|(_, owner)| &owner.file).collect();
         for (root, inputs) in tree.roots.iter().zip(inputs) {
             for file in inputs.iter().filter(|file| owner_files.contains(file)) {
                 for parent in root.owners().filter(|owner| owner.file != *file) {
-                    map.parents.entry(file.clone()).or_default().insert(parent.file.clone());
+                    map.parents
+                        .entry(file.clone())
+                        .or_default()
+                        .insert(parent.file.clone());
                 }
             }
         }
@@ -78,13 +88,25 @@ impl SiteMap {
             let mut unique_values = vec![(owner.object.clone(), owner.file.to_string())];
             if let Some(site) = map.roots.get_mut(&root.path) {
                 site.entry_points.extend(entry_points.iter().cloned());
-                unique_values.extend(site.clusters.iter().map(|name| (name.clone(), root.path.to_string())));
-                unique_values.extend(site.context.clone().map(|context| ("context".to_owned(), context)));
+                unique_values.extend(
+                    site.clusters
+                        .iter()
+                        .map(|name| (name.clone(), root.path.to_string())),
+                );
+                unique_values.extend(
+                    site.context
+                        .clone()
+                        .map(|context| ("context".to_owned(), context)),
+                );
             }
 
             for entry_point in entry_points {
                 for (name, value) in &unique_values {
-                    if seen.entry((entry_point.clone(), name.clone())).or_insert_with(|| value.clone()) != value {
+                    if seen
+                        .entry((entry_point.clone(), name.clone()))
+                        .or_insert_with(|| value.clone())
+                        != value
+                    {
                         map.multi_site_entry_points.insert(entry_point.clone());
                     }
                 }
@@ -96,12 +118,17 @@ impl SiteMap {
     /// Compares the site of `unit` with the site of `cluster`.
     pub(super) fn relate(&self, cluster: &ClusterId, unit: &DeployUnit) -> SiteRelation {
         if unit.is_built {
-            let entry_points = unit.owner.as_ref().map(|owner| self.find_entry_points(owner)).unwrap_or_default();
+            let entry_points = unit
+                .owner
+                .as_ref()
+                .map(|owner| self.find_entry_points(owner))
+                .unwrap_or_default();
             return self.relate_root(cluster, &unit.path, &entry_points);
         }
 
         // A file that no build reads belongs to the root beside it. In a subfolder, it may be meant for any site.
-        let Some(root) = ancestors(&unit.path).find(|folder| self.roots.contains_key(folder)) else {
+        let Some(root) = ancestors(&unit.path).find(|folder| self.roots.contains_key(folder))
+        else {
             return SiteRelation::Unknown;
         };
         match self.relate_root(cluster, &root, &self.roots[&root].entry_points) {
@@ -112,25 +139,45 @@ impl SiteMap {
 
     pub(super) fn relate_clusters(&self, cluster: &ClusterId, other: &ClusterId) -> SiteRelation {
         let site = self.roots.get(&other.root);
-        site.map_or(SiteRelation::Unknown, |site| self.relate_root(cluster, &other.root, &site.entry_points))
+        site.map_or(SiteRelation::Unknown, |site| {
+            self.relate_root(cluster, &other.root, &site.entry_points)
+        })
     }
 
     /// Returns whether a folder holds the root or entry point of this cluster, and none of another site's cluster.
     pub(super) fn is_exclusive_folder(&self, cluster: &ClusterId, folder: &RepoPath) -> bool {
         let is_inside = |root: &RepoPath, site: &SiteEvidence| {
-            root.is_in(folder) || site.entry_points.iter().any(|entry_point| entry_point.folder.is_in(folder))
+            root.is_in(folder)
+                || site
+                    .entry_points
+                    .iter()
+                    .any(|entry_point| entry_point.folder.is_in(folder))
         };
-        let mut inside = self.roots.iter().filter(|(root, site)| is_inside(root, site));
+        let mut inside = self
+            .roots
+            .iter()
+            .filter(|(root, site)| is_inside(root, site));
 
-        self.roots.get(&cluster.root).is_some_and(|site| is_inside(&cluster.root, site))
-            && inside.all(|(root, site)| self.relate_root(cluster, root, &site.entry_points) == SiteRelation::Same)
+        self.roots
+            .get(&cluster.root)
+            .is_some_and(|site| is_inside(&cluster.root, site))
+            && inside.all(|(root, site)| {
+                self.relate_root(cluster, root, &site.entry_points) == SiteRelation::Same
+            })
     }
 
-    fn relate_root(&self, cluster: &ClusterId, root: &RepoPath, entry_points: &BTreeSet<EntryPoint>) -> SiteRelation {
+    fn relate_root(
+        &self,
+        cluster: &ClusterId,
+        root: &RepoPath,
+        entry_points: &BTreeSet<EntryPoint>,
+    ) -> SiteRelation {
         if cluster.root == *root {
             return SiteRelation::Same;
         }
-        let Some(site) = self.roots.get(&cluster.root) else { return SiteRelation::Unknown };
+        let Some(site) = self.roots.get(&cluster.root) else {
+            return SiteRelation::Unknown;
+        };
 
         if let Some(other) = self.roots.get(root) {
             // Two clusters with the same namespace and name cannot run on one site.
@@ -138,11 +185,19 @@ impl SiteMap {
                 return SiteRelation::Different;
             }
             if let (Some(context), Some(other_context)) = (&site.context, &other.context) {
-                return if context == other_context { SiteRelation::Same } else { SiteRelation::Different };
+                return if context == other_context {
+                    SiteRelation::Same
+                } else {
+                    SiteRelation::Different
+                };
             }
         }
 
-        if site.entry_points.intersection(entry_points).any(|common| !self.multi_site_entry_points.contains(common)) {
+        if site
+            .entry_points
+            .intersection(entry_points)
+            .any(|common| !self.multi_site_entry_points.contains(common))
+        {
             SiteRelation::Same
         } else if site.entry_points.is_empty()
             || entry_points.is_empty()
@@ -157,8 +212,10 @@ impl SiteMap {
     /// Walks up from `owner` to the objects that nothing else deploys.
     fn find_entry_points(&self, owner: &Owner) -> BTreeSet<EntryPoint> {
         let spec = &owner.manifest["spec"];
-        let destination =
-            format!("{} {} {}", spec["kubeConfig"], spec["destination"]["server"], spec["destination"]["name"]);
+        let destination = format!(
+            "{} {} {}",
+            spec["kubeConfig"], spec["destination"]["server"], spec["destination"]["name"]
+        );
 
         let mut entry_points = BTreeSet::new();
         let mut visited = BTreeSet::from([&owner.file]);
@@ -167,7 +224,10 @@ impl SiteMap {
             if let Some(parents) = self.parents.get(file) {
                 pending.extend(parents.iter().filter(|parent| visited.insert(*parent)));
             } else {
-                entry_points.insert(EntryPoint { folder: file.parent(), destination: destination.clone() });
+                entry_points.insert(EntryPoint {
+                    folder: file.parent(),
+                    destination: destination.clone(),
+                });
             }
         }
         entry_points

@@ -11,8 +11,19 @@ use crate::model::cluster::ClusterId;
 use crate::model::path::RepoPath;
 
 /// Words that are expected in a certificate's file name. Any other word could be the name of a different site.
-const GENERIC_WORDS: [&str; 11] =
-    ["cert", "controller", "crt", "key", "kubeseal", "pem", "pub", "public", "sealed", "secret", "secrets"];
+const GENERIC_WORDS: [&str; 11] = [
+    "cert",
+    "controller",
+    "crt",
+    "key",
+    "kubeseal",
+    "pem",
+    "pub",
+    "public",
+    "sealed",
+    "secret",
+    "secrets",
+];
 
 /// The Sealed Secrets installation of a site, as far as Git shows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -32,26 +43,40 @@ impl SecretSources {
     /// Finds the Sealed Secrets installation of a cluster's site.
     pub fn find_sealing(&self, cluster: &ClusterId) -> Sealing {
         // A folder sorts after its parents, so the search starts with the nearest one.
-        let nearest =
-            self.certificates.iter().rev().find(|(folder, _)| self.sites.is_exclusive_folder(cluster, folder));
+        let nearest = self
+            .certificates
+            .iter()
+            .rev()
+            .find(|(folder, _)| self.sites.is_exclusive_folder(cluster, folder));
         let certificate = match nearest.map(|(_, files)| files.as_slice()) {
             Some([file]) if has_generic_name(file) => Some(file.clone()),
             _ => None,
         };
 
         let releases = self.find_on_site(cluster, &SecretRole::SealingController);
-        Sealing { certificate, controller: unique_candidate(&releases).and_then(read_controller) }
+        Sealing {
+            certificate,
+            controller: unique_candidate(&releases).and_then(read_controller),
+        }
     }
 }
 
 /// Returns the files that may be sealing certificates, by folder.
-pub(super) fn find_certificates(tree: &SecretTree<'_>) -> anyhow::Result<BTreeMap<RepoPath, Vec<RepoPath>>> {
+pub(super) fn find_certificates(
+    tree: &SecretTree<'_>,
+) -> anyhow::Result<BTreeMap<RepoPath, Vec<RepoPath>>> {
     let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (path, entry) in tree.paths {
         let has_extension = matches!(path.rsplit('.').next(), Some("pem" | "crt" | "cert"));
-        let is_candidate = has_extension && path.contains("seal") && matches!(entry, Entry::File { .. });
+        let is_candidate =
+            has_extension && path.contains("seal") && matches!(entry, Entry::File { .. });
 
-        if is_candidate && tree.files.read(path)?.starts_with(b"-----BEGIN CERTIFICATE") {
+        if is_candidate
+            && tree
+                .files
+                .read(path)?
+                .starts_with(b"-----BEGIN CERTIFICATE")
+        {
             let file = RepoPath::parse(path)?;
             found.entry(file.parent()).or_default().push(file);
         }
@@ -60,7 +85,9 @@ pub(super) fn find_certificates(tree: &SecretTree<'_>) -> anyhow::Result<BTreeMa
 }
 
 fn has_generic_name(file: &RepoPath) -> bool {
-    file.name().split(['-', '_', '.']).all(|word| word.is_empty() || GENERIC_WORDS.contains(&word))
+    file.name()
+        .split(['-', '_', '.'])
+        .all(|word| word.is_empty() || GENERIC_WORDS.contains(&word))
 }
 
 /// Returns the Service that the chart of a Flux `HelmRelease` creates.
@@ -73,12 +100,17 @@ fn read_controller(candidate: Candidate<'_>) -> Option<SealingController> {
         (None, None) => object.id.name.clone(),
     };
 
-    let chart = object.string_at("/spec/values/nameOverride").unwrap_or("sealed-secrets");
+    let chart = object
+        .string_at("/spec/values/nameOverride")
+        .unwrap_or("sealed-secrets");
     let name = match object.string_at("/spec/values/fullnameOverride") {
         Some(name) => name.to_owned(),
         None if object.value["spec"].get("valuesFrom").is_some() => return None,
         None if release.contains(chart) => release,
         None => format!("{release}-{chart}"),
     };
-    Some(SealingController { namespace: target.or(candidate.namespace())?.to_owned(), name })
+    Some(SealingController {
+        namespace: target.or(candidate.namespace())?.to_owned(),
+        name,
+    })
 }

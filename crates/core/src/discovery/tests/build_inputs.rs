@@ -4,11 +4,16 @@ use super::*;
 
 #[test]
 fn symbolic_links_are_followed_for_roots_and_build_inputs() {
-    let mut tree = TestRepo::new(&[("real/cr.yaml", CLUSTER), ("real/kustomization.yaml", "resources: [cr.yaml]")])
-        .with_link("overlay/base", "../real")
-        .with_link("overlay/cr2.yaml", "../real/cr.yaml");
+    let mut tree = TestRepo::new(&[
+        ("real/cr.yaml", CLUSTER),
+        ("real/kustomization.yaml", "resources: [cr.yaml]"),
+    ])
+    .with_link("overlay/base", "../real")
+    .with_link("overlay/cr2.yaml", "../real/cr.yaml");
     let kustomization = b"resources: [base]\npatches: [{path: cr2.yaml}]".to_vec();
-    tree.files.0.insert("overlay/kustomization.yaml".to_owned(), kustomization);
+    tree.files
+        .0
+        .insert("overlay/kustomization.yaml".to_owned(), kustomization);
 
     assert_eq!(root_paths(&tree.discover()), "overlay");
     assert_eq!(
@@ -20,29 +25,61 @@ fn symbolic_links_are_followed_for_roots_and_build_inputs() {
 #[test]
 fn paths_outside_the_repository_and_unusable_entries_are_refused() {
     for (entry, expected) in [
-        ("../../etc/passwd", "leaves the repository (in `a/kustomization.yaml`)"),
-        ("/etc/passwd", "is not a path inside the repository (in `a/kustomization.yaml`)"),
-        ("https://example.com/x.yaml", "remote base `https://example.com/x.yaml` in `a/kustomization.yaml`"),
-        ("github.com/org/repo//base?ref=v1", "leeward does not download bases"),
-        ("out.yaml", "symbolic link `a/out.yaml` leaves the repository"),
-        ("abs.yaml", "symbolic link `a/abs.yaml` leaves the repository"),
-        ("round.yaml", "symbolic link `a/round.yaml` points to itself"),
+        (
+            "../../etc/passwd",
+            "leaves the repository (in `a/kustomization.yaml`)",
+        ),
+        (
+            "/etc/passwd",
+            "is not a path inside the repository (in `a/kustomization.yaml`)",
+        ),
+        (
+            "https://example.com/x.yaml",
+            "remote base `https://example.com/x.yaml` in `a/kustomization.yaml`",
+        ),
+        (
+            "github.com/org/repo//base?ref=v1",
+            "leeward does not download bases",
+        ),
+        (
+            "out.yaml",
+            "symbolic link `a/out.yaml` leaves the repository",
+        ),
+        (
+            "abs.yaml",
+            "symbolic link `a/abs.yaml` leaves the repository",
+        ),
+        (
+            "round.yaml",
+            "symbolic link `a/round.yaml` points to itself",
+        ),
         ("module", "`a/module` is a submodule"),
-        ("folder", "folder `a/folder` has no kustomization (in `a/kustomization.yaml`)"),
+        (
+            "folder",
+            "folder `a/folder` has no kustomization (in `a/kustomization.yaml`)",
+        ),
     ] {
         // `E` is replaced by the entry.
-        for field in
-            ["resources: [E]", "transformers: [E]", "patches: [{path: E}]", "configMapGenerator: [{files: [k=E]}]"]
-        {
+        for field in [
+            "resources: [E]",
+            "transformers: [E]",
+            "patches: [{path: E}]",
+            "configMapGenerator: [{files: [k=E]}]",
+        ] {
             let accepts_folders = !field.contains('{');
             if accepts_folders || !["module", "folder"].contains(&entry) {
                 let text = field.replace('E', entry);
-                let mut tree = TestRepo::new(&[("a/kustomization.yaml", &text), ("a/folder/x.yaml", "x: 1")])
-                    .with_link("a/out.yaml", "../../x")
-                    .with_link("a/abs.yaml", "/etc/passwd")
-                    .with_link("a/round.yaml", "round.yaml");
+                let mut tree =
+                    TestRepo::new(&[("a/kustomization.yaml", &text), ("a/folder/x.yaml", "x: 1")])
+                        .with_link("a/out.yaml", "../../x")
+                        .with_link("a/abs.yaml", "/etc/passwd")
+                        .with_link("a/round.yaml", "round.yaml");
                 tree.links.insert("a/module".to_owned(), Entry::Submodule);
-                assert!(tree.build_inputs_error("a").contains(expected), "{text}: {}", tree.build_inputs_error("a"));
+                assert!(
+                    tree.build_inputs_error("a").contains(expected),
+                    "{text}: {}",
+                    tree.build_inputs_error("a")
+                );
             }
         }
     }
@@ -84,7 +121,10 @@ fn lists_exactly_the_files_that_a_build_reads() {
         ("a/schema.json", ""),
         ("a/v.yaml", ""),
         ("a/charts/x/Chart.yaml", ""),
-        ("a/c/kustomization.yaml", "kind: Component\npatches: [{path: deep.yaml}]"),
+        (
+            "a/c/kustomization.yaml",
+            "kind: Component\npatches: [{path: deep.yaml}]",
+        ),
         ("a/c/deep.yaml", ""),
         ("b/kustomization.yml", "resources: [../d/one.yaml]"),
         ("d/one.yaml", ""),
@@ -92,17 +132,31 @@ fn lists_exactly_the_files_that_a_build_reads() {
     ]);
     let inputs = tree.build_inputs("a");
     let all = tree.paths();
-    let unused: Vec<_> =
-        all.iter().map(|(path, _)| path).filter(|path| !inputs.split(' ').any(|input| input == *path)).collect();
+    let unused: Vec<_> = all
+        .iter()
+        .map(|(path, _)| path)
+        .filter(|path| !inputs.split(' ').any(|input| input == *path))
+        .collect();
     assert_eq!(unused, ["a/not-me.yaml", "d/two.yaml"]);
 }
 
 #[test]
 fn a_yaml_bomb_is_refused_before_any_program_sees_it() {
-    let level = |level: usize| format!("a{level}: &a{level} [{}]\n", vec![format!("*a{}", level - 1); 9].join(", "));
-    let bomb = format!("a0: &a0 [x, x, x]\n{}", (1..12).map(level).collect::<String>());
+    let level = |level: usize| {
+        format!(
+            "a{level}: &a{level} [{}]\n",
+            vec![format!("*a{}", level - 1); 9].join(", ")
+        )
+    };
+    let bomb = format!(
+        "a0: &a0 [x, x, x]\n{}",
+        (1..12).map(level).collect::<String>()
+    );
     let tree = TestRepo::new(&[("a/kustomization.yaml", &bomb)]);
     let started = std::time::Instant::now();
-    assert!(tree.build_inputs_error("a").contains("`a/kustomization.yaml`"));
+    assert!(
+        tree.build_inputs_error("a")
+            .contains("`a/kustomization.yaml`")
+    );
     assert!(started.elapsed().as_secs() < 2);
 }

@@ -21,14 +21,25 @@ fn flux_with_source(name: &str, reference: &str, folder: &str) -> String {
 /// A component with the cluster, and the overlay that uses it.
 const COMPONENT: [(&str, &str); 3] = [
     ("components/mysql/cr.yaml", CLUSTER),
-    ("components/mysql/kustomization.yaml", "kind: Component\nresources: [cr.yaml]"),
-    ("apps/wiki/kustomization.yaml", "components: [../../components/mysql]"),
+    (
+        "components/mysql/kustomization.yaml",
+        "kind: Component\nresources: [cr.yaml]",
+    ),
+    (
+        "apps/wiki/kustomization.yaml",
+        "components: [../../components/mysql]",
+    ),
 ];
 
 /// Runs discovery on `COMPONENT` plus the `owners` manifests.
 fn discover_with(owners: &[&str], remote: Option<&str>) -> RepoDiscovery {
-    let names: Vec<String> = (0..owners.len()).map(|index| format!("flux/{index}.yaml")).collect();
-    let owners = names.iter().zip(owners).map(|(name, text)| (name.as_str(), *text));
+    let names: Vec<String> = (0..owners.len())
+        .map(|index| format!("flux/{index}.yaml"))
+        .collect();
+    let owners = names
+        .iter()
+        .zip(owners)
+        .map(|(name, text)| (name.as_str(), *text));
     let mut tree = TestRepo::new(&COMPONENT.into_iter().chain(owners).collect::<Vec<_>>());
     if let Some(url) = remote {
         tree = tree.with_remote(url);
@@ -38,22 +49,40 @@ fn discover_with(owners: &[&str], remote: Option<&str>) -> RepoDiscovery {
 
 /// Asserts that `apps/wiki` is the only root, and returns the names of its owners.
 fn owner_names(discovery: &RepoDiscovery) -> Vec<&str> {
-    assert_eq!(root_paths(discovery), "apps/wiki", "{:?}", discovery.findings);
-    discovery.roots[0].owners().map(|owner| owner.object.rsplit(['/', ' ']).next().unwrap()).collect()
+    assert_eq!(
+        root_paths(discovery),
+        "apps/wiki",
+        "{:?}",
+        discovery.findings
+    );
+    discovery.roots[0]
+        .owners()
+        .map(|owner| owner.object.rsplit(['/', ' ']).next().unwrap())
+        .collect()
 }
 
 #[test]
 fn object_with_another_repository_as_source_is_not_an_owner() {
-    let crds = git_repository("crds", "flux-system", "https://github.com/example/gateway-api")
-        + &flux_with_source("crds", "{kind: GitRepository, name: crds}", "''");
+    let crds = git_repository(
+        "crds",
+        "flux-system",
+        "https://github.com/example/gateway-api",
+    ) + &flux_with_source("crds", "{kind: GitRepository, name: crds}", "''");
     let wiki = flux("wiki", "./apps/wiki", "");
     for remote in [Some(THIS_REPO), Some("/srv/gitops"), None] {
         let discovery = discover_with(&[&crds, &wiki], remote);
-        assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec![]), "{remote:?}");
+        assert_eq!(
+            (owner_names(&discovery), finding_ids(&discovery)),
+            (vec!["wiki"], vec![]),
+            "{remote:?}"
+        );
     }
     // With only the other repository's object, the root has no owner.
     let discovery = discover_with(&[&crds], Some(THIS_REPO));
-    assert_eq!((root_paths(&discovery).as_str(), finding_ids(&discovery)), ("apps/wiki", vec!["root-unowned"]));
+    assert_eq!(
+        (root_paths(&discovery).as_str(), finding_ids(&discovery)),
+        ("apps/wiki", vec!["root-unowned"])
+    );
 }
 
 #[test]
@@ -61,64 +90,157 @@ fn a_source_is_found_by_name_and_namespace_and_compared_with_the_remotes() {
     let wiki = |reference: &str| flux_with_source("wiki", reference, "./apps/wiki");
     let objects = git_repository("infra", "team", "ssh://git@GitHub.com/shop/gitops")
         + &git_repository("infra", "other", "https://github.com/example/charts");
-    for remote in [THIS_REPO, "git@github.com:shop/gitops.git", "https://user:token@github.com:443/shop/gitops/"] {
-        let discovery =
-            discover_with(&[&objects, &wiki("{kind: GitRepository, name: infra, namespace: team}")], Some(remote));
-        assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec![]), "{remote}");
+    for remote in [
+        THIS_REPO,
+        "git@github.com:shop/gitops.git",
+        "https://user:token@github.com:443/shop/gitops/",
+    ] {
+        let discovery = discover_with(
+            &[
+                &objects,
+                &wiki("{kind: GitRepository, name: infra, namespace: team}"),
+            ],
+            Some(remote),
+        );
+        assert_eq!(
+            (owner_names(&discovery), finding_ids(&discovery)),
+            (vec!["wiki"], vec![]),
+            "{remote}"
+        );
     }
-    let second = flux_with_source("second", "{kind: GitRepository, name: infra, namespace: other}", "./apps/wiki");
+    let second = flux_with_source(
+        "second",
+        "{kind: GitRepository, name: infra, namespace: other}",
+        "./apps/wiki",
+    );
     let first = wiki("{kind: GitRepository, name: infra, namespace: team}");
-    assert_eq!(owner_names(&discover_with(&[&objects, &first, &second], Some(THIS_REPO))), ["wiki"]);
+    assert_eq!(
+        owner_names(&discover_with(
+            &[&objects, &first, &second],
+            Some(THIS_REPO)
+        )),
+        ["wiki"]
+    );
 }
 
 #[test]
 fn uncertain_source_is_assumed_to_be_this_repository_with_a_note() {
-    let infra = |kind: &str| flux_with_source("wiki", &format!("{{kind: {kind}, name: infra}}"), "./apps/wiki");
+    let infra = |kind: &str| {
+        flux_with_source(
+            "wiki",
+            &format!("{{kind: {kind}, name: infra}}"),
+            "./apps/wiki",
+        )
+    };
     for (text, reason) in [
         (
             infra("GitRepository"),
             "assuming that `GitRepository flux-system/infra` is this repository: this repository does not",
         ),
-        (infra("OCIRepository"), "`OCIRepository flux-system/infra` is this repository"),
-        (argo("wiki", "{repoURL: 'https://git.example/${ORG}/gitops', path: apps/wiki}"), "does not say its address"),
-        (argo("wiki", "{repoURL: 'git@git.internal:shop/gitops', path: apps/wiki}"), "on another host"),
         (
-            argo("wiki", "{repoURL: 'https://u:pw@github.com/origin/gitops', path: apps/wiki}"),
+            infra("OCIRepository"),
+            "`OCIRepository flux-system/infra` is this repository",
+        ),
+        (
+            argo(
+                "wiki",
+                "{repoURL: 'https://git.example/${ORG}/gitops', path: apps/wiki}",
+            ),
+            "does not say its address",
+        ),
+        (
+            argo(
+                "wiki",
+                "{repoURL: 'git@git.internal:shop/gitops', path: apps/wiki}",
+            ),
+            "on another host",
+        ),
+        (
+            argo(
+                "wiki",
+                "{repoURL: 'https://u:pw@github.com/origin/gitops', path: apps/wiki}",
+            ),
             "`https://github.com/origin/",
         ),
     ] {
         let discovery = discover_with(&[&text], Some(THIS_REPO));
-        assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec!["source-assumed"]));
-        assert!(finding_message(&discovery, "source-assumed").contains(reason), "{:?}", discovery.findings);
+        assert_eq!(
+            (owner_names(&discovery), finding_ids(&discovery)),
+            (vec!["wiki"], vec!["source-assumed"])
+        );
+        assert!(
+            finding_message(&discovery, "source-assumed").contains(reason),
+            "{:?}",
+            discovery.findings
+        );
         // With one source and no remote there is no alternative, so no note is needed.
-        assert_eq!(finding_ids(&discover_with(&[&text], None)), Vec::<&str>::new());
+        assert_eq!(
+            finding_ids(&discover_with(&[&text], None)),
+            Vec::<&str>::new()
+        );
     }
 }
 
 #[test]
 fn uncertain_source_does_not_duplicate_a_deployment() {
     let unknown = flux_with_source("all", "{kind: GitRepository, name: other}", "./");
-    let component = flux_with_source("part", "{kind: GitRepository, name: other}", "./components/mysql");
+    let component = flux_with_source(
+        "part",
+        "{kind: GitRepository, name: other}",
+        "./components/mysql",
+    );
     let wiki = flux("wiki", "./apps/wiki", "");
-    assert_eq!(owner_names(&discover_with(&[&unknown, &component, &wiki], Some(THIS_REPO))), ["wiki"]);
+    assert_eq!(
+        owner_names(&discover_with(
+            &[&unknown, &component, &wiki],
+            Some(THIS_REPO)
+        )),
+        ["wiki"]
+    );
     let infra = flux_with_source("wiki", "{kind: GitRepository, name: infra}", "./apps/wiki");
-    assert_eq!(owner_names(&discover_with(&[&unknown, &component, &infra], None)), ["wiki"]);
+    assert_eq!(
+        owner_names(&discover_with(&[&unknown, &component, &infra], None)),
+        ["wiki"]
+    );
 }
 
 #[test]
 fn a_fork_or_a_mirror_keeps_its_roots() {
     let upstream = "ssh://git@github.com/origin/fleet";
-    let bootstrap = git_repository("flux-system", "flux-system", upstream) + &flux("wiki", "./apps/wiki", "");
+    let bootstrap =
+        git_repository("flux-system", "flux-system", upstream) + &flux("wiki", "./apps/wiki", "");
     let discovery = discover_with(&[&bootstrap], Some(THIS_REPO));
-    assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec![]));
-    let second = git_repository("infra", "flux-system", "https://github.com/origin/fleet.git")
-        + &flux_with_source("second", "{kind: GitRepository, name: infra}", "./apps/wiki");
-    assert_eq!(owner_names(&discover_with(&[&bootstrap, &second], Some(THIS_REPO))), ["wiki", "second"]);
+    assert_eq!(
+        (owner_names(&discovery), finding_ids(&discovery)),
+        (vec!["wiki"], vec![])
+    );
+    let second = git_repository(
+        "infra",
+        "flux-system",
+        "https://github.com/origin/fleet.git",
+    ) + &flux_with_source(
+        "second",
+        "{kind: GitRepository, name: infra}",
+        "./apps/wiki",
+    );
+    assert_eq!(
+        owner_names(&discover_with(&[&bootstrap, &second], Some(THIS_REPO))),
+        ["wiki", "second"]
+    );
 
-    let charts = argo("charts", "{repoURL: 'https://github.com/example/charts', path: .}");
-    let app = argo("wiki", "{repoURL: 'https://github.com/origin/fleet', path: apps/wiki}");
+    let charts = argo(
+        "charts",
+        "{repoURL: 'https://github.com/example/charts', path: .}",
+    );
+    let app = argo(
+        "wiki",
+        "{repoURL: 'https://github.com/origin/fleet', path: apps/wiki}",
+    );
     let discovery = discover_with(&[&charts, &app], Some(THIS_REPO));
-    assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec!["source-assumed"]));
+    assert_eq!(
+        (owner_names(&discovery), finding_ids(&discovery)),
+        (vec!["wiki"], vec!["source-assumed"])
+    );
 }
 
 #[test]
@@ -131,14 +253,18 @@ fn multi_source_application_is_matched_by_repo_url() {
     };
     let ours = sources("git@github.com:shop/gitops.git");
     let theirs = sources("git@github.com:shop/other.git").replace("name: wiki", "name: theirs");
-    assert_eq!(owner_names(&discover_with(&[&ours, &theirs], Some(THIS_REPO))), ["wiki"]);
+    assert_eq!(
+        owner_names(&discover_with(&[&ours, &theirs], Some(THIS_REPO))),
+        ["wiki"]
+    );
 }
 
 #[test]
 fn a_hydrator_deploys_its_dry_source_and_may_need_a_second_merge() {
     let app = |branches: &str| {
-        let hydrator =
-            format!("sourceHydrator: {{drySource: {{repoURL: '{THIS_REPO}', path: apps/wiki}}, {branches}}}");
+        let hydrator = format!(
+            "sourceHydrator: {{drySource: {{repoURL: '{THIS_REPO}', path: apps/wiki}}, {branches}}}"
+        );
         argo("wiki", "{}").replace("source: {}", &hydrator)
     };
     let suspended = |branches: &str| {
@@ -146,7 +272,10 @@ fn a_hydrator_deploys_its_dry_source_and_may_need_a_second_merge() {
         assert_eq!(owner_names(&discovery), ["wiki"]);
         discovery.roots[0].owner.clone().unwrap().suspended
     };
-    assert_eq!(suspended("syncSource: {targetBranch: live, path: wiki}"), None);
+    assert_eq!(
+        suspended("syncSource: {targetBranch: live, path: wiki}"),
+        None
+    );
     let reason = "spec.sourceHydrator: somebody has to merge `next` into `live`";
     let staged = "syncSource: {targetBranch: live, path: wiki}, hydrateTo: {targetBranch: next}";
     assert_eq!(suspended(staged).as_deref(), Some(reason));
@@ -155,17 +284,26 @@ fn a_hydrator_deploys_its_dry_source_and_may_need_a_second_merge() {
 #[test]
 fn a_project_that_asks_for_signed_commits_keeps_a_merge_from_being_applied() {
     let project = |name: &str, spec: &str| {
-        format!("apiVersion: argoproj.io/v1alpha1\nkind: AppProject\nmetadata: {{name: {name}}}\nspec: {spec}\n---\n")
+        format!(
+            "apiVersion: argoproj.io/v1alpha1\nkind: AppProject\nmetadata: {{name: {name}}}\nspec: {spec}\n---\n"
+        )
     };
     let suspended = |project: String| {
         let discovery = discover_with(&[&(project + &argo("wiki", "{path: apps/wiki}"))], None);
         discovery.roots[0].owner.clone().unwrap().suspended
     };
     let keys = "{signatureKeys: [{keyID: 4AEE18F83AFDEB23}]}";
-    let reason = "AppProject `default` takes only signed commits, the merge commit too (spec.signatureKeys)";
+    let reason =
+        "AppProject `default` takes only signed commits, the merge commit too (spec.signatureKeys)";
     assert_eq!(suspended(project("default", keys)).as_deref(), Some(reason));
     assert_eq!(suspended(project("other", keys)), None);
-    let policies = |mode: &str| format!("{{sourceIntegrity: {{git: {{policies: [{{gpg: {{mode: {mode}}}}}]}}}}}}");
-    assert!(suspended(project("default", &policies("strict"))).unwrap().ends_with("(spec.sourceIntegrity)"));
+    let policies = |mode: &str| {
+        format!("{{sourceIntegrity: {{git: {{policies: [{{gpg: {{mode: {mode}}}}}]}}}}}}")
+    };
+    assert!(
+        suspended(project("default", &policies("strict")))
+            .unwrap()
+            .ends_with("(spec.sourceIntegrity)")
+    );
     assert_eq!(suspended(project("default", &policies("none"))), None);
 }

@@ -9,10 +9,22 @@ fn broken_file_affects_only_the_roots_that_include_it() {
         ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
         ("junk/kustomization.yaml", "resources: [\n- {"),
         ("junk/cr.yaml", "kind: PerconaXtraDBCluster\n  bad: ["),
-        ("chart/templates/cr.yaml", "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n{{- with .x }}\n"),
-        ("flux/app.yaml", "apiVersion: kustomize.toolkit.fluxcd.io/v1\n x: ["),
-        ("crd.yaml", "kind: CustomResourceDefinition\nspec: {names: {kind: PerconaXtraDBCluster}}"),
-        ("backup.yaml", "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBClusterBackup\n"),
+        (
+            "chart/templates/cr.yaml",
+            "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n{{- with .x }}\n",
+        ),
+        (
+            "flux/app.yaml",
+            "apiVersion: kustomize.toolkit.fluxcd.io/v1\n x: [",
+        ),
+        (
+            "crd.yaml",
+            "kind: CustomResourceDefinition\nspec: {names: {kind: PerconaXtraDBCluster}}",
+        ),
+        (
+            "backup.yaml",
+            "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBClusterBackup\n",
+        ),
     ];
     let discovery = TestRepo::new(&files).discover();
     assert_eq!(
@@ -21,12 +33,16 @@ fn broken_file_affects_only_the_roots_that_include_it() {
     );
 
     files.push(("over/kustomization.yaml", "resources: [../junk2/cr.yaml]"));
-    files.push(("junk2/cr.yaml", "a: 1\n---\nkind: PerconaXtraDBCluster\nbad: ["));
+    files.push((
+        "junk2/cr.yaml",
+        "a: 1\n---\nkind: PerconaXtraDBCluster\nbad: [",
+    ));
     let discovery = TestRepo::new(&files).discover();
     assert_eq!(root_paths(&discovery), "pxc");
     let message = finding_message(&discovery, "kustomization-unreadable");
     assert!(
-        message.starts_with("`over` is left out") && message.contains("`junk2/cr.yaml` cannot be read"),
+        message.starts_with("`over` is left out")
+            && message.contains("`junk2/cr.yaml` cannot be read"),
         "{message}"
     );
     assert!(message.contains("line "), "{message}");
@@ -38,21 +54,38 @@ fn a_template_beside_the_overlays_is_left_out() {
         ("base/cr.yaml", CLUSTER),
         ("base/kustomization.yaml", "resources: [cr.yaml]"),
         ("prod/kustomization.yaml", "resources: [../base]"),
-        ("templates/new/kustomization.yaml", "namespace: {{ name }}\nresources:\n- ../../base"),
+        (
+            "templates/new/kustomization.yaml",
+            "namespace: {{ name }}\nresources:\n- ../../base",
+        ),
     ])
     .discover();
     assert_eq!(root_paths(&discovery), "prod");
-    assert!(finding_message(&discovery, "kustomization-unreadable").starts_with("`templates/new` is left out"));
+    assert!(
+        finding_message(&discovery, "kustomization-unreadable")
+            .starts_with("`templates/new` is left out")
+    );
 }
 
 #[test]
 fn base_of_a_broken_overlay_does_not_become_a_root() {
-    let base = [("base/cr.yaml", CLUSTER), ("base/kustomization.yaml", "resources: [cr.yaml]")];
+    let base = [
+        ("base/cr.yaml", CLUSTER),
+        ("base/kustomization.yaml", "resources: [cr.yaml]"),
+    ];
     let owner = flux("pxc", "./prod", "");
-    let invalid_yaml = vec![("prod/kustomization.yaml", "resources:\n- ../base\npatches: [\n")];
-    let two_files =
-        vec![("prod/Kustomization", "resources: [../base]"), ("prod/kustomization.yml", "resources: [../base]")];
-    for (mut files, reason) in [(invalid_yaml, "cannot be read"), (two_files, "more than one kustomization")] {
+    let invalid_yaml = vec![(
+        "prod/kustomization.yaml",
+        "resources:\n- ../base\npatches: [\n",
+    )];
+    let two_files = vec![
+        ("prod/Kustomization", "resources: [../base]"),
+        ("prod/kustomization.yml", "resources: [../base]"),
+    ];
+    for (mut files, reason) in [
+        (invalid_yaml, "cannot be read"),
+        (two_files, "more than one kustomization"),
+    ] {
         files.extend(base);
         for owners in [vec![], vec![("flux.yaml", owner.as_str())]] {
             let tree = TestRepo::new(&[files.clone(), owners].concat());
@@ -71,7 +104,13 @@ fn base_of_a_broken_overlay_does_not_become_a_root() {
 
             // The overlay still counts as deployed. Otherwise a preview would show it as deleted.
             let deployed = find_deployed_roots(&tree, &tree.paths(), &[]).unwrap();
-            assert_eq!(deployed.iter().map(|root| root.path.as_str()).collect::<Vec<_>>(), ["prod"]);
+            assert_eq!(
+                deployed
+                    .iter()
+                    .map(|root| root.path.as_str())
+                    .collect::<Vec<_>>(),
+                ["prod"]
+            );
         }
     }
 }
@@ -83,20 +122,31 @@ fn requesting_a_root_with_two_kustomization_files_is_refused() {
         ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
         ("pxc/Kustomization", "resources: [cr.yaml]"),
     ]);
-    assert_eq!(tree.discover().findings[0].hint_text().as_deref(), Some("git rm pxc/Kustomization"));
+    assert_eq!(
+        tree.discover().findings[0].hint_text().as_deref(),
+        Some("git rm pxc/Kustomization")
+    );
     let error = tree.root_at("pxc").unwrap_err();
     assert_eq!(kind_of(&error), FailureKind::Refused);
-    assert_eq!(hint_of(&error).unwrap().to_string(), "git rm pxc/Kustomization");
+    assert_eq!(
+        hint_of(&error).unwrap().to_string(),
+        "git rm pxc/Kustomization"
+    );
 }
 
 #[test]
 fn hint_to_remove_a_kustomization_quotes_the_path() {
-    let tree =
-        TestRepo::new(&[("my db/kustomization.yaml", "resources: []"), ("my db/Kustomization", "resources: []")]);
+    let tree = TestRepo::new(&[
+        ("my db/kustomization.yaml", "resources: []"),
+        ("my db/Kustomization", "resources: []"),
+    ]);
 
     let error = tree.root_at("my db").unwrap_err();
 
-    assert_eq!(hint_of(&error).unwrap().to_string(), "git rm 'my db/Kustomization'");
+    assert_eq!(
+        hint_of(&error).unwrap().to_string(),
+        "git rm 'my db/Kustomization'"
+    );
 }
 
 #[test]
@@ -131,24 +181,40 @@ fn kustomizations_that_include_each_other_are_left_out() {
 #[test]
 fn a_named_folder_without_a_kustomization_has_its_manifests() {
     let secret = ("prod/mysql/secret.yaml", "kind: Secret");
-    let mut files =
-        vec![("prod/mysql/cr.yaml", CLUSTER), ("dev/mysql/cr.yaml", CLUSTER), secret, ("docs/a.yaml", "a: 1")];
+    let mut files = vec![
+        ("prod/mysql/cr.yaml", CLUSTER),
+        ("dev/mysql/cr.yaml", CLUSTER),
+        secret,
+        ("docs/a.yaml", "a: 1"),
+    ];
     assert_eq!(
-        TestRepo::new(&files).root_at("prod/mysql").unwrap().manifests,
+        TestRepo::new(&files)
+            .root_at("prod/mysql")
+            .unwrap()
+            .manifests,
         [path("prod/mysql/cr.yaml"), path("prod/mysql/secret.yaml")]
     );
-    assert_eq!(kind_of(&TestRepo::new(&files).root_at("docs").unwrap_err()), FailureKind::Refused);
+    assert_eq!(
+        kind_of(&TestRepo::new(&files).root_at("docs").unwrap_err()),
+        FailureKind::Refused
+    );
 
     let owner = flux("pxc", "prod/mysql", "");
     files.push(("flux.yaml", &owner));
     let root = TestRepo::new(&files).root_at("prod/mysql").unwrap();
-    assert_eq!(root.manifests, [path("prod/mysql/cr.yaml"), path("prod/mysql/secret.yaml")]);
+    assert_eq!(
+        root.manifests,
+        [path("prod/mysql/cr.yaml"), path("prod/mysql/secret.yaml")]
+    );
     assert!(root.owner.is_some());
 }
 
 /// Encodes `text` as UTF-16, after the byte order `mark`, which may be empty.
 fn utf16(text: &str, mark: &str) -> Vec<u8> {
-    format!("{mark}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
+    format!("{mark}{text}")
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect()
 }
 
 #[test]
@@ -164,7 +230,10 @@ fn byte_order_marks_and_utf_16_do_not_change_the_result() {
     let expected = TestRepo::new(&files).discover();
     assert_eq!(root_paths(&expected), "prod");
     for (file, text) in files {
-        for bytes in [format!("\u{feff}{text}").into_bytes(), utf16(text, "\u{feff}")] {
+        for bytes in [
+            format!("\u{feff}{text}").into_bytes(),
+            utf16(text, "\u{feff}"),
+        ] {
             let mut tree = TestRepo::new(&files);
             tree.files.0.insert(file.to_owned(), bytes);
             assert_eq!(tree.discover(), expected, "{file}");
@@ -192,7 +261,10 @@ fn utf_16_without_a_byte_order_mark_is_reported() {
         );
     }
     let mut tree = TestRepo::new(&files);
-    tree.files.0.insert("flux.yaml".to_owned(), utf16(&flux("pxc", "./prod", ""), ""));
+    tree.files.0.insert(
+        "flux.yaml".to_owned(),
+        utf16(&flux("pxc", "./prod", ""), ""),
+    );
     let discovery = tree.discover();
     assert_eq!(
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),

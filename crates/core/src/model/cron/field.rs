@@ -18,7 +18,10 @@ impl CronField {
     /// starting at the lower bound.
     pub(super) fn parse(text: &str, bounds: RangeInclusive<u32>, names: &str) -> Option<Self> {
         let (min, max) = bounds.into_inner();
-        let mut field = Self { bits: 0, is_wildcard: false };
+        let mut field = Self {
+            bits: 0,
+            is_wildcard: false,
+        };
         for part in text.split(',').filter(|part| !part.is_empty()) {
             let range = parse_range(part, min, max, names)?;
             field.bits |= range.bits;
@@ -45,25 +48,37 @@ impl CronField {
 fn parse_range(text: &str, min: u32, max: u32, names: &str) -> Option<CronField> {
     // Like Go, `str::parse` accepts a leading plus sign.
     let number = |text: &str| {
-        let known = (min..).zip(names.split_whitespace()).find(|(_, name)| text.eq_ignore_ascii_case(name));
+        let known = (min..)
+            .zip(names.split_whitespace())
+            .find(|(_, name)| text.eq_ignore_ascii_case(name));
         known.map_or_else(|| text.parse().ok(), |(number, _)| Some(number))
     };
     let (range, step) = match text.split_once('/') {
         Some((range, step)) => (range, Some(step.parse::<u32>().ok()?)),
         None => (text, None),
     };
-    let (first, rest) = range.split_once('-').map_or((range, None), |(first, rest)| (first, Some(rest)));
+    let (first, rest) = range
+        .split_once('-')
+        .map_or((range, None), |(first, rest)| (first, Some(rest)));
     let is_star = matches!(first, "*" | "?");
     let (from, to) = match rest {
         // robfig/cron ignores the end of a range that starts with a star, and reads `N/STEP` as `N-MAX/STEP`.
         _ if is_star => (min, max),
         Some(rest) => (number(first)?, number(rest)?),
-        None => (number(first)?, if step.is_some() { max } else { number(first)? }),
+        None => (
+            number(first)?,
+            if step.is_some() { max } else { number(first)? },
+        ),
     };
     if from < min || to > max || from > to || step == Some(0) {
         return None;
     }
     let step_size = step.unwrap_or(1);
-    let bits = (from..=to).filter(|number| (number - from) % step_size == 0).fold(0, |bits, number| bits | 1 << number);
-    Some(CronField { bits, is_wildcard: is_star && step_size == 1 })
+    let bits = (from..=to)
+        .filter(|number| (number - from) % step_size == 0)
+        .fold(0, |bits, number| bits | 1 << number);
+    Some(CronField {
+        bits,
+        is_wildcard: is_star && step_size == 1,
+    })
 }

@@ -60,11 +60,18 @@ impl Cron {
         let (zone, fields) = split_zone_prefix(expression)?;
         let time_zone = zone.map_or(Some(TimeZone::UTC), find_time_zone)?;
         let fields = if fields.starts_with('@') {
-            PREDEFINED.iter().find(|(name, _)| *name == fields).map(|(_, expression)| *expression)?
+            PREDEFINED
+                .iter()
+                .find(|(name, _)| *name == fields)
+                .map(|(_, expression)| *expression)?
         } else {
             fields
         };
-        let [minute, hour, day, month, weekday] = fields.split_whitespace().collect::<Vec<_>>().try_into().ok()?;
+        let [minute, hour, day, month, weekday] = fields
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .try_into()
+            .ok()?;
         Some(Self {
             minute: CronField::parse(minute, 0..=59, "")?,
             hour: CronField::parse(hour, 0..=23, "")?,
@@ -84,33 +91,56 @@ impl Cron {
     /// Returns whether runs are due on a local date. If both day fields are restricted, matching one is enough.
     fn matches_date(&self, date: Date) -> bool {
         let day = self.day.contains(date.day());
-        let weekday = self.weekday.contains(date.weekday().to_sunday_zero_offset());
+        let weekday = self
+            .weekday
+            .contains(date.weekday().to_sunday_zero_offset());
         let has_wildcard = self.day.is_wildcard || self.weekday.is_wildcard;
-        self.month.contains(date.month()) && if has_wildcard { day && weekday } else { day || weekday }
+        self.month.contains(date.month())
+            && if has_wildcard {
+                day && weekday
+            } else {
+                day || weekday
+            }
     }
 
     /// Returns the due times after `after` in order, to the minute. The exact second is unknown, because it depends on
     /// when the operator registered the schedule.
     pub fn runs_after(&self, after: Timestamp) -> impl Iterator<Item = Timestamp> {
         let mut days_without_run = 0;
-        let days = after.to_zoned(TimeZone::UTC).date().series(1.day()).map_while(move |day| {
-            let runs = self.runs_on(day);
-            days_without_run = if runs.is_empty() { days_without_run + 1 } else { 0 };
-            (days_without_run < MAX_DAYS_WITHOUT_RUN).then_some(runs)
-        });
+        let days = after
+            .to_zoned(TimeZone::UTC)
+            .date()
+            .series(1.day())
+            .map_while(move |day| {
+                let runs = self.runs_on(day);
+                days_without_run = if runs.is_empty() {
+                    days_without_run + 1
+                } else {
+                    0
+                };
+                (days_without_run < MAX_DAYS_WITHOUT_RUN).then_some(runs)
+            });
         days.flatten().filter(move |run| *run > after)
     }
 
     /// Returns the runs on one UTC day, in order.
     fn runs_on(&self, day: Date) -> Vec<Timestamp> {
-        let local_dates =
-            [day.yesterday(), Ok(day), day.tomorrow()].into_iter().flatten().filter(|date| self.matches_date(*date));
+        let local_dates = [day.yesterday(), Ok(day), day.tomorrow()]
+            .into_iter()
+            .flatten()
+            .filter(|date| self.matches_date(*date));
         let times = local_dates.flat_map(|date| {
-            let minutes = move |hour| self.minute.numbers().map(move |minute| date.at(hour, minute, 0, 0));
+            let minutes = move |hour| {
+                self.minute
+                    .numbers()
+                    .map(move |minute| date.at(hour, minute, 0, 0))
+            };
             self.hour.numbers().flat_map(minutes)
         });
         let instants = times.flat_map(|time| to_timestamps(&self.time_zone, time));
-        let mut runs: Vec<_> = instants.filter(|run| run.to_zoned(TimeZone::UTC).date() == day).collect();
+        let mut runs: Vec<_> = instants
+            .filter(|run| run.to_zoned(TimeZone::UTC).date() == day)
+            .collect();
         runs.sort_unstable();
         runs
     }
@@ -118,13 +148,19 @@ impl Cron {
 
 /// Converts a local time as robfig/cron does: a time that daylight saving skips has no timestamp, and a repeated time
 /// has two.
-fn to_timestamps(time_zone: &TimeZone, local_time: DateTime) -> impl Iterator<Item = Timestamp> + use<> {
+fn to_timestamps(
+    time_zone: &TimeZone,
+    local_time: DateTime,
+) -> impl Iterator<Item = Timestamp> + use<> {
     let offsets = match time_zone.to_ambiguous_timestamp(local_time).offset() {
         AmbiguousOffset::Unambiguous { offset } => [Some(offset), None],
         AmbiguousOffset::Gap { .. } => [None, None],
         AmbiguousOffset::Fold { before, after } => [Some(before), Some(after)],
     };
-    offsets.into_iter().flatten().filter_map(move |offset| offset.to_timestamp(local_time).ok())
+    offsets
+        .into_iter()
+        .flatten()
+        .filter_map(move |offset| offset.to_timestamp(local_time).ok())
 }
 
 /// Looks up a time zone as Go does: names are case-sensitive, and an empty name is UTC. The bundled database gives the
@@ -167,9 +203,13 @@ pub fn find_hazard(expression: &str) -> Option<CronHazard> {
 
 /// Splits an expression into its optional time zone and its fields. Returns `None` if no space follows the zone.
 fn split_zone_prefix(expression: &str) -> Option<(Option<&str>, &str)> {
-    let zoned = expression.strip_prefix("CRON_TZ=").or_else(|| expression.strip_prefix("TZ="));
+    let zoned = expression
+        .strip_prefix("CRON_TZ=")
+        .or_else(|| expression.strip_prefix("TZ="));
     match zoned {
-        Some(rest) => rest.split_once(' ').map(|(zone, fields)| (Some(zone), fields.trim())),
+        Some(rest) => rest
+            .split_once(' ')
+            .map(|(zone, fields)| (Some(zone), fields.trim())),
         None => Some((None, expression)),
     }
 }

@@ -7,7 +7,10 @@ use super::*;
 
 fn first_runs(expression: &str, after: &str, count: usize) -> Vec<String> {
     let cron = Cron::parse(expression).unwrap();
-    cron.runs_after(after.parse().unwrap()).take(count).map(|run| run.to_string()).collect()
+    cron.runs_after(after.parse().unwrap())
+        .take(count)
+        .map(|run| run.to_string())
+        .collect()
 }
 
 #[test]
@@ -24,7 +27,10 @@ fn finds_the_minute_two_schedules_share() {
 #[test]
 fn invalid_expressions_and_different_zones_count_as_coinciding() {
     assert!(can_coincide("CRON_TZ=Europe/Berlin 0 3 * * *", "0 5 * * *"));
-    assert!(!can_coincide("CRON_TZ=Europe/Berlin 0 3 * * *", "CRON_TZ=Europe/Berlin 0 5 * * *"));
+    assert!(!can_coincide(
+        "CRON_TZ=Europe/Berlin 0 3 * * *",
+        "CRON_TZ=Europe/Berlin 0 5 * * *"
+    ));
     assert!(can_coincide("whenever", "0 5 * * *"));
 }
 
@@ -93,14 +99,33 @@ fn accepts_the_same_expressions_as_the_operator() {
 
 #[test]
 fn days_of_month_and_week_are_either_or_unless_one_is_a_star() {
-    let days = |expression: &str| first_runs(expression, "2026-11-01T00:00:00Z", 4).join(" ").replace("T00:00:00Z", "");
-    assert_eq!(days("0 0 13 * 5"), "2026-11-06 2026-11-13 2026-11-20 2026-11-27");
-    assert_eq!(days("0 0 13 * *"), "2026-11-13 2026-12-13 2027-01-13 2027-02-13");
-    assert_eq!(days("0 0 ? * 5"), "2026-11-06 2026-11-13 2026-11-20 2026-11-27");
+    let days = |expression: &str| {
+        first_runs(expression, "2026-11-01T00:00:00Z", 4)
+            .join(" ")
+            .replace("T00:00:00Z", "")
+    };
+    assert_eq!(
+        days("0 0 13 * 5"),
+        "2026-11-06 2026-11-13 2026-11-20 2026-11-27"
+    );
+    assert_eq!(
+        days("0 0 13 * *"),
+        "2026-11-13 2026-12-13 2027-01-13 2027-02-13"
+    );
+    assert_eq!(
+        days("0 0 ? * 5"),
+        "2026-11-06 2026-11-13 2026-11-20 2026-11-27"
+    );
     // A star with a step is not a wildcard, so matching either day field is enough.
-    assert_eq!(days("0 0 */10 * 5"), "2026-11-06 2026-11-11 2026-11-13 2026-11-20");
+    assert_eq!(
+        days("0 0 */10 * 5"),
+        "2026-11-06 2026-11-11 2026-11-13 2026-11-20"
+    );
     assert_eq!(first_runs("0 0 31 2 *", "2026-11-01T00:00:00Z", 1), [""; 0]);
-    assert_eq!(first_runs("0 0 29 2 *", "2026-11-01T00:00:00Z", 2), ["2028-02-29T00:00:00Z", "2032-02-29T00:00:00Z"]);
+    assert_eq!(
+        first_runs("0 0 29 2 *", "2026-11-01T00:00:00Z", 2),
+        ["2028-02-29T00:00:00Z", "2032-02-29T00:00:00Z"]
+    );
     assert_eq!(first_runs(", * * * *", "2026-11-01T00:00:00Z", 1), [""; 0]);
 }
 
@@ -109,7 +134,12 @@ fn daylight_saving_skips_or_repeats_a_run() {
     let nightly = "CRON_TZ=Europe/Berlin 30 2 * * *";
     let spring = ["2026-03-28T01:30:00Z", "2026-03-30T00:30:00Z"];
     assert_eq!(first_runs(nightly, "2026-03-28T00:00:00Z", 2), spring);
-    let autumn = ["2026-10-24T00:30:00Z", "2026-10-25T00:30:00Z", "2026-10-25T01:30:00Z", "2026-10-26T01:30:00Z"];
+    let autumn = [
+        "2026-10-24T00:30:00Z",
+        "2026-10-25T00:30:00Z",
+        "2026-10-25T01:30:00Z",
+        "2026-10-26T01:30:00Z",
+    ];
     assert_eq!(first_runs(nightly, "2026-10-23T12:00:00Z", 4), autumn);
 }
 
@@ -146,9 +176,11 @@ fn arbitrary_expression() -> impl Strategy<Value = String> {
         arbitrary_field(1, 12),
         arbitrary_field(0, 6),
     );
-    (proptest::sample::select(&ZONES[..]), fields).prop_map(|(zone, (minute, hour, day, month, weekday))| {
-        format!("{zone}{minute} {hour} {day} {month} {weekday}")
-    })
+    (proptest::sample::select(&ZONES[..]), fields).prop_map(
+        |(zone, (minute, hour, day, month, weekday))| {
+            format!("{zone}{minute} {hour} {day} {month} {weekday}")
+        },
+    )
 }
 
 /// Finds the runs in a period by testing each of its minutes.

@@ -27,8 +27,14 @@ impl Incident {
         // Check the format first, so that a newer file is not reported as having unknown fields.
         let header: FormatHeader = yaml::parse(text)?;
         if header.api_version != "leeward/v1" || header.kind != "Incident" {
-            let found = format!("`{}` `{}`", header.api_version.escape_debug(), header.kind.escape_debug());
-            return Err(refused(format!("{found} is not `leeward/v1` `Incident`: written by a newer leeward?")));
+            let found = format!(
+                "`{}` `{}`",
+                header.api_version.escape_debug(),
+                header.kind.escape_debug()
+            );
+            return Err(refused(format!(
+                "{found} is not `leeward/v1` `Incident`: written by a newer leeward?"
+            )));
         }
         let mut incident: Self = yaml::parse(text)?;
         // leeward 0.1 recorded AWS endpoints without normalizing them.
@@ -48,19 +54,27 @@ impl Incident {
     fn validate(&self) -> Result<(), Failure> {
         if self.opened_at.parse::<Timestamp>().is_err() {
             let text = self.opened_at.escape_debug();
-            return Err(refused(format!("`opened_at` `{text}` of the incident is not an RFC 3339 time")));
+            return Err(refused(format!(
+                "`opened_at` `{text}` of the incident is not an RFC 3339 time"
+            )));
         }
         if self.stage == Stage::Cleanup {
-            return Err(refused("an incident has no stage `cleanup`: its file goes then"));
+            return Err(refused(
+                "an incident has no stage `cleanup`: its file goes then",
+            ));
         }
         let fields = serde_json::to_value(self).map_err(|error| refused(error.to_string()))?;
         if let Some((field, text)) = find_control_character(&fields, "") {
             let text = text.escape_debug();
-            return Err(refused(format!("`{field}` `{text}` of the incident has a control character")));
+            return Err(refused(format!(
+                "`{field}` `{text}` of the incident has a control character"
+            )));
         }
         if RepoPath::parse(&self.cluster.root).is_err() {
-            let message =
-                format!("`cluster/root` `{}` of the incident is not a path inside the repository", self.cluster.root);
+            let message = format!(
+                "`cluster/root` `{}` of the incident is not a path inside the repository",
+                self.cluster.root
+            );
             return Err(refused(message));
         }
         if let Some(name) = &self.confirmed_backup {
@@ -73,10 +87,18 @@ impl Incident {
 /// Returns the field path and the value of the first string that has a control character.
 fn find_control_character<'a>(value: &'a Value, field: &str) -> Option<(String, &'a str)> {
     match value {
-        Value::String(text) => text.contains(char::is_control).then(|| (field.to_owned(), text.as_str())),
-        Value::Array(items) => items.iter().find_map(|item| find_control_character(item, field)),
+        Value::String(text) => text
+            .contains(char::is_control)
+            .then(|| (field.to_owned(), text.as_str())),
+        Value::Array(items) => items
+            .iter()
+            .find_map(|item| find_control_character(item, field)),
         Value::Object(fields) => fields.iter().find_map(|(name, value)| {
-            let path = if field.is_empty() { name.clone() } else { format!("{field}/{name}") };
+            let path = if field.is_empty() {
+                name.clone()
+            } else {
+                format!("{field}/{name}")
+            };
             find_control_character(value, &path)
         }),
         _ => None,
@@ -108,15 +130,44 @@ confirmed_backup: "manual-1"
         Incident::parse(VALID_FILE).unwrap();
         Incident::parse(&VALID_FILE.replace("clusters/prod", "")).unwrap();
         let refusals = [
-            ("2026-11-22T10:00:00Z", "yesterday", "`opened_at` `yesterday` of the incident is not an RFC 3339 time"),
-            ("disks gone", r"a\nb", r"`cause/reason` `a\nb` of the incident has a control character"),
-            (r#""minio-b"]"#, r#""b\e"]"#, r"`to/storages` `b\u{1b}` of the incident has a control character"),
-            ("daily-minio", r"\tdaily", r"`schedules/now` `\tdaily-a-1122` of the incident has a control character"),
-            ("clusters/prod", "../up", "`cluster/root` `../up` of the incident is not a path inside the repository"),
-            ("manual-1", "Manual 1", "`confirmed_backup` `Manual 1` is not a name Kubernetes accepts"),
+            (
+                "2026-11-22T10:00:00Z",
+                "yesterday",
+                "`opened_at` `yesterday` of the incident is not an RFC 3339 time",
+            ),
+            (
+                "disks gone",
+                r"a\nb",
+                r"`cause/reason` `a\nb` of the incident has a control character",
+            ),
+            (
+                r#""minio-b"]"#,
+                r#""b\e"]"#,
+                r"`to/storages` `b\u{1b}` of the incident has a control character",
+            ),
+            (
+                "daily-minio",
+                r"\tdaily",
+                r"`schedules/now` `\tdaily-a-1122` of the incident has a control character",
+            ),
+            (
+                "clusters/prod",
+                "../up",
+                "`cluster/root` `../up` of the incident is not a path inside the repository",
+            ),
+            (
+                "manual-1",
+                "Manual 1",
+                "`confirmed_backup` `Manual 1` is not a name Kubernetes accepts",
+            ),
         ];
         for (valid, invalid, message) in refusals {
-            assert_eq!(Incident::parse(&VALID_FILE.replace(valid, invalid)).unwrap_err().message, message);
+            assert_eq!(
+                Incident::parse(&VALID_FILE.replace(valid, invalid))
+                    .unwrap_err()
+                    .message,
+                message
+            );
         }
     }
 }

@@ -102,15 +102,23 @@ impl BackupObject {
     /// the finalizer of any operator version counts.
     pub fn data_finalizer(&self, rules: Option<&VersionRules>) -> Option<usize> {
         let honours_legacy = rules.is_none_or(|rules| rules.has(Quirk::HonoursLegacyFinalizer));
-        let deletes_data =
-            |name: &String| name == "percona.com/delete-backup" || (honours_legacy && name == "delete-s3-backup");
+        let deletes_data = |name: &String| {
+            name == "percona.com/delete-backup" || (honours_legacy && name == "delete-s3-backup")
+        };
         self.meta.finalizers.iter().position(deletes_data)
     }
 
     /// Returns the canonical endpoint from `status.s3`.
     pub fn endpoint(&self) -> Option<String> {
-        let url = self.s3["endpointUrl"].as_str().filter(|url| !url.is_empty())?;
-        Some(canonical_endpoint_in_region(url, self.s3["region"].as_str().filter(|region| !region.is_empty())))
+        let url = self.s3["endpointUrl"]
+            .as_str()
+            .filter(|url| !url.is_empty())?;
+        Some(canonical_endpoint_in_region(
+            url,
+            self.s3["region"]
+                .as_str()
+                .filter(|region| !region.is_empty()),
+        ))
     }
 
     pub fn from_value(object: &Value) -> Self {
@@ -122,7 +130,8 @@ impl BackupObject {
             cluster: string_or_empty(&spec["pxcCluster"]),
             storage: string_or_empty(&spec["storageName"]),
             schedule: schedule_name(labels),
-            has_legacy_labels: labels[SCHEDULE_LABEL].is_null() && !labels[LEGACY_SCHEDULE_LABEL].is_null(),
+            has_legacy_labels: labels[SCHEDULE_LABEL].is_null()
+                && !labels[LEGACY_SCHEDULE_LABEL].is_null(),
             tested_change: tested_change(labels),
             state: parse_state(status["state"].as_str().unwrap_or_default()),
             error: string_or_empty(&status["error"]),
@@ -139,8 +148,12 @@ impl BackupObject {
     /// cluster's Backup (docs/operator.md 9), so these times are dropped if the namespace has several clusters.
     pub fn from_namespace_list(objects: &[Value], cr_version: &str) -> Vec<Self> {
         let mut backups: Vec<Self> = objects.iter().map(Self::from_value).collect();
-        let has_several_clusters = backups.iter().any(|backup| backup.cluster != backups[0].cluster);
-        if has_several_clusters && Version::parse(cr_version).is_ok_and(|version| version.minor <= 19) {
+        let has_several_clusters = backups
+            .iter()
+            .any(|backup| backup.cluster != backups[0].cluster);
+        if has_several_clusters
+            && Version::parse(cr_version).is_ok_and(|version| version.minor <= 19)
+        {
             for backup in &mut backups {
                 backup.latest_restorable_time = None;
             }
@@ -151,7 +164,8 @@ impl BackupObject {
     /// Returns the name of the Backup's Job, truncated as the operator does.
     pub fn job_name(&self) -> String {
         let name: String = format!("xb-{}", self.meta.name).chars().take(63).collect();
-        name.trim_end_matches(|last: char| !last.is_ascii_alphanumeric()).to_owned()
+        name.trim_end_matches(|last: char| !last.is_ascii_alphanumeric())
+            .to_owned()
     }
 
     /// Returns the label selector for the Backup's pods (docs/operator.md 2).
@@ -165,15 +179,23 @@ impl BackupObject {
 }
 
 fn schedule_name(labels: &Value) -> Option<String> {
-    let ancestor = [SCHEDULE_LABEL, LEGACY_SCHEDULE_LABEL].iter().find_map(|label| labels[*label].as_str());
-    let name = ancestor.and_then(|ancestor| ancestor.get(CHECKSUM_PREFIX_LENGTH..)).filter(|name| !name.is_empty());
+    let ancestor = [SCHEDULE_LABEL, LEGACY_SCHEDULE_LABEL]
+        .iter()
+        .find_map(|label| labels[*label].as_str());
+    let name = ancestor
+        .and_then(|ancestor| ancestor.get(CHECKSUM_PREFIX_LENGTH..))
+        .filter(|name| !name.is_empty());
     let is_scheduled = labels[BACKUP_TYPE_LABEL] == "cron" || labels["type"] == "cron";
-    name.map(str::to_owned).or_else(|| is_scheduled.then(String::new))
+    name.map(str::to_owned)
+        .or_else(|| is_scheduled.then(String::new))
 }
 
 fn tested_change(labels: &Value) -> Option<TestedChange> {
     let label = |name: &str| labels[name].as_str().map(str::to_owned);
-    Some(TestedChange { incident: label(INCIDENT_LABEL)?, change: label(CHANGE_LABEL)? })
+    Some(TestedChange {
+        incident: label(INCIDENT_LABEL)?,
+        change: label(CHANGE_LABEL)?,
+    })
 }
 
 fn parse_state(state: &str) -> BackupState {
@@ -217,16 +239,26 @@ mod tests {
             (Some("daily"), BackupState::Succeeded, Some(false))
         );
         assert_eq!(backup.completed, "2026-11-22T03:07:00Z".parse().ok());
-        assert_eq!((backup.destination.as_str(), &backup.s3["bucket"]), ("s3://a/b", &json!("a")));
+        assert_eq!(
+            (backup.destination.as_str(), &backup.s3["bucket"]),
+            ("s3://a/b", &json!("a"))
+        );
         assert_eq!(backup.meta.finalizers, ["percona.com/delete-backup"]);
     }
 
     #[test]
     fn missing_fields_stay_empty() {
-        let backup =
-            BackupObject::from_value(&json!({"metadata": {"name": "mine"}, "spec": {}, "status": {"state": "Odd"}}));
-        assert_eq!((backup.schedule.as_deref(), backup.state, backup.pitr_ready), (None, BackupState::Other, None));
-        assert_eq!((backup.completed, backup.s3, backup.error), (None, Value::Null, String::new()));
+        let backup = BackupObject::from_value(
+            &json!({"metadata": {"name": "mine"}, "spec": {}, "status": {"state": "Odd"}}),
+        );
+        assert_eq!(
+            (backup.schedule.as_deref(), backup.state, backup.pitr_ready),
+            (None, BackupState::Other, None)
+        );
+        assert_eq!(
+            (backup.completed, backup.s3, backup.error),
+            (None, Value::Null, String::new())
+        );
         assert_eq!(BackupObject::from_value(&json!({})).state, BackupState::New);
     }
 
@@ -238,18 +270,26 @@ mod tests {
                 .iter()
                 .all(|backup| backup.latest_restorable_time.is_some())
         };
-        assert!(has_restorable_times(["a", "a"], "1.19.0") && has_restorable_times(["a", "b"], "1.20.0"));
+        assert!(
+            has_restorable_times(["a", "a"], "1.19.0")
+                && has_restorable_times(["a", "b"], "1.20.0")
+        );
         assert!(!has_restorable_times(["a", "b"], "1.19.0"));
     }
 
     #[test]
     fn job_name_and_pod_selector_match_the_operator_version() {
-        let backup_named = |name: &str| BackupObject::from_value(&json!({"metadata": {"name": name}}));
+        let backup_named =
+            |name: &str| BackupObject::from_value(&json!({"metadata": {"name": name}}));
         let long_name = format!("{}.b", "a".repeat(59));
-        assert_eq!(backup_named(&long_name).job_name(), format!("xb-{}", "a".repeat(59)));
+        assert_eq!(
+            backup_named(&long_name).job_name(),
+            format!("xb-{}", "a".repeat(59))
+        );
         let selector = |operator: &str, cr: &str| {
             let version = |text| Version::parse(text).ok();
-            backup_named("b1").pod_selector(&VersionRules::new(version(operator), version(cr)).unwrap())
+            backup_named("b1")
+                .pod_selector(&VersionRules::new(version(operator), version(cr)).unwrap())
         };
         assert_eq!(selector("1.20.0", "1.16.0"), "percona.com/backup-name=b1");
         assert_eq!(selector("1.20.0", "1.15.0"), "backup-name=b1");

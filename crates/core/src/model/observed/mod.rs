@@ -49,7 +49,10 @@ impl Meta {
 /// Returns the status condition of this type, or null.
 fn find_condition<'a>(status: &'a Value, kind: &str) -> &'a Value {
     let conditions = status["conditions"].as_array().into_iter().flatten();
-    conditions.into_iter().find(|condition| condition["type"] == kind).unwrap_or(&Value::Null)
+    conditions
+        .into_iter()
+        .find(|condition| condition["type"] == kind)
+        .unwrap_or(&Value::Null)
 }
 
 fn string_or_empty(value: &Value) -> String {
@@ -57,7 +60,13 @@ fn string_or_empty(value: &Value) -> String {
 }
 
 fn string_list(value: &Value) -> Vec<String> {
-    value.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
+    value
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str)
+        .map(str::to_owned)
+        .collect()
 }
 
 fn parse_time(value: &Value) -> Option<Timestamp> {
@@ -65,5 +74,8 @@ fn parse_time(value: &Value) -> Option<Timestamp> {
 }
 
 fn count_or_zero(value: &Value) -> u32 {
-    value.as_u64().and_then(|count| u32::try_from(count).ok()).unwrap_or_default()
+    value
+        .as_u64()
+        .and_then(|count| u32::try_from(count).ok())
+        .unwrap_or_default()
 }

@@ -83,7 +83,11 @@ impl JobState {
     /// (docs/operator.md 12.9).
     pub fn stop_command(job: &str, namespace: &str) -> Option<SuggestedCommand> {
         let patch = kubectl_command("patch", "job", job, Some(namespace))?;
-        Some(patch.flag("--type", "merge").flag("-p", r#"{"spec":{"activeDeadlineSeconds":1}}"#))
+        Some(
+            patch
+                .flag("--type", "merge")
+                .flag("-p", r#"{"spec":{"activeDeadlineSeconds":1}}"#),
+        )
     }
 
     pub fn is_finished(&self) -> bool {
@@ -97,7 +101,9 @@ impl JobState {
             meta: Meta::from_object(object),
             backup: owning_backup(object),
             failed: count_or_zero(&status["failed"]),
-            backoff_limit: object["spec"]["backoffLimit"].as_u64().and_then(|limit| u32::try_from(limit).ok()),
+            backoff_limit: object["spec"]["backoffLimit"]
+                .as_u64()
+                .and_then(|limit| u32::try_from(limit).ok()),
             failure: (failed["status"] == "True").then(|| string_or_empty(&failed["reason"])),
             is_complete: find_condition(status, "Complete")["status"] == "True",
         }
@@ -108,7 +114,8 @@ impl PodState {
     pub fn from_value(object: &Value) -> Self {
         let status = &object["status"];
         let scheduled = find_condition(status, "PodScheduled");
-        let statuses = ["initContainerStatuses", "containerStatuses"].map(|field| status[field].as_array());
+        let statuses =
+            ["initContainerStatuses", "containerStatuses"].map(|field| status[field].as_array());
         Self {
             meta: Meta::from_object(object),
             backup: owning_backup(object),
@@ -118,7 +125,12 @@ impl PodState {
             } else {
                 String::new()
             },
-            containers: statuses.into_iter().flatten().flatten().map(ContainerState::from_status).collect(),
+            containers: statuses
+                .into_iter()
+                .flatten()
+                .flatten()
+                .map(ContainerState::from_status)
+                .collect(),
         }
     }
 }
@@ -127,19 +139,30 @@ impl ContainerState {
     /// Reads an entry of `containerStatuses`.
     fn from_status(status: &Value) -> Self {
         let waiting = &status["state"]["waiting"];
-        let terminated = [&status["state"]["terminated"], &status["lastState"]["terminated"]];
-        let terminated = terminated.into_iter().find(|terminated| terminated.is_object());
+        let terminated = [
+            &status["state"]["terminated"],
+            &status["lastState"]["terminated"],
+        ];
+        let terminated = terminated
+            .into_iter()
+            .find(|terminated| terminated.is_object());
         Self {
             name: string_or_empty(&status["name"]),
             image: string_or_empty(&status["image"]),
             restarts: count_or_zero(&status["restartCount"]),
             is_running: status["state"]["running"].is_object(),
             started_at: parse_time(&status["state"]["running"]["startedAt"]),
-            waiting: waiting
-                .is_object()
-                .then(|| (string_or_empty(&waiting["reason"]), string_or_empty(&waiting["message"]))),
+            waiting: waiting.is_object().then(|| {
+                (
+                    string_or_empty(&waiting["reason"]),
+                    string_or_empty(&waiting["message"]),
+                )
+            }),
             terminated: terminated.map(|terminated| {
-                (terminated["exitCode"].as_i64().unwrap_or_default(), string_or_empty(&terminated["reason"]))
+                (
+                    terminated["exitCode"].as_i64().unwrap_or_default(),
+                    string_or_empty(&terminated["reason"]),
+                )
             }),
             terminated_at: terminated.and_then(|terminated| parse_time(&terminated["finishedAt"])),
         }
@@ -149,10 +172,18 @@ impl ContainerState {
 impl ObservedEvent {
     /// Reads an event of `v1` or `events.k8s.io/v1`.
     pub fn from_value(object: &Value) -> Self {
-        let involved_object =
-            if object["regarding"].is_object() { &object["regarding"] } else { &object["involvedObject"] };
+        let involved_object = if object["regarding"].is_object() {
+            &object["regarding"]
+        } else {
+            &object["involvedObject"]
+        };
         let series = &object["series"];
-        let counts = [&object["count"], &series["count"], &object["deprecatedCount"]].map(count_or_zero);
+        let counts = [
+            &object["count"],
+            &series["count"],
+            &object["deprecatedCount"],
+        ]
+        .map(count_or_zero);
         let times = [
             &object["lastTimestamp"],
             &series["lastObservedTime"],
@@ -160,7 +191,11 @@ impl ObservedEvent {
             &object["deprecatedLastTimestamp"],
             &object["metadata"]["creationTimestamp"],
         ];
-        let message = if object["message"].is_string() { &object["message"] } else { &object["note"] };
+        let message = if object["message"].is_string() {
+            &object["message"]
+        } else {
+            &object["note"]
+        };
         Self {
             kind: string_or_empty(&involved_object["kind"]),
             name: string_or_empty(&involved_object["name"]),
@@ -174,7 +209,10 @@ impl ObservedEvent {
 
 impl LeaseState {
     pub fn from_value(object: &Value) -> Self {
-        Self { meta: Meta::from_object(object), holder: string_or_empty(&object["spec"]["holderIdentity"]) }
+        Self {
+            meta: Meta::from_object(object),
+            holder: string_or_empty(&object["spec"]["holderIdentity"]),
+        }
     }
 
     pub fn is_held_by(&self, backup: &BackupObject) -> bool {
@@ -190,9 +228,13 @@ impl LeaseState {
 /// Returns the name of the Backup that a Job or pod belongs to, or an empty string.
 fn owning_backup(object: &Value) -> String {
     let labels = &object["metadata"]["labels"];
-    let backup_name =
-        [BACKUP_NAME_LABEL, LEGACY_BACKUP_NAME_LABEL].into_iter().find_map(|label| labels[label].as_str());
-    backup_name.or_else(|| labels[JOB_NAME_LABEL].as_str()?.strip_prefix("xb-")).unwrap_or_default().to_owned()
+    let backup_name = [BACKUP_NAME_LABEL, LEGACY_BACKUP_NAME_LABEL]
+        .into_iter()
+        .find_map(|label| labels[label].as_str());
+    backup_name
+        .or_else(|| labels[JOB_NAME_LABEL].as_str()?.strip_prefix("xb-"))
+        .unwrap_or_default()
+        .to_owned()
 }
 
 #[cfg(test)]
@@ -211,29 +253,47 @@ mod tests {
                     "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off"}},
                     "lastState": {"terminated": {"exitCode": 1, "reason": "Error", "finishedAt": "2026-11-22T03:00:00Z"}}}]}
         }));
-        assert_eq!((pod.backup.as_str(), pod.scheduling_error.as_str()), ("b1", "0/3 nodes are available"));
+        assert_eq!(
+            (pod.backup.as_str(), pod.scheduling_error.as_str()),
+            ("b1", "0/3 nodes are available")
+        );
         let container = &pod.containers[0];
-        assert_eq!(container.waiting, Some(("CrashLoopBackOff".to_owned(), "back-off".to_owned())));
-        assert_eq!((container.restarts, container.terminated.clone()), (2, Some((1, "Error".to_owned()))));
+        assert_eq!(
+            container.waiting,
+            Some(("CrashLoopBackOff".to_owned(), "back-off".to_owned()))
+        );
+        assert_eq!(
+            (container.restarts, container.terminated.clone()),
+            (2, Some((1, "Error".to_owned())))
+        );
         assert_eq!(container.terminated_at, "2026-11-22T03:00:00Z".parse().ok());
     }
 
     #[test]
     fn a_job_fails_only_by_its_condition() {
-        let running =
-            JobState::from_value(&json!({"spec": {"backoffLimit": 10}, "status": {"failed": 3, "active": 1}}));
-        assert_eq!((running.failed, running.failure, running.backoff_limit), (3, None, Some(10)));
-        let conditions = json!([{"type": "Failed", "status": "True", "reason": "BackoffLimitExceeded"}]);
+        let running = JobState::from_value(
+            &json!({"spec": {"backoffLimit": 10}, "status": {"failed": 3, "active": 1}}),
+        );
+        assert_eq!(
+            (running.failed, running.failure, running.backoff_limit),
+            (3, None, Some(10))
+        );
+        let conditions =
+            json!([{"type": "Failed", "status": "True", "reason": "BackoffLimitExceeded"}]);
         let failed = JobState::from_value(&json!({"status": {"conditions": conditions}}));
         assert_eq!(failed.failure.as_deref(), Some("BackoffLimitExceeded"));
     }
 
     #[test]
     fn both_event_apis_give_the_same_result() {
-        let old = ObservedEvent::from_value(&json!({"involvedObject": {"kind": "Pod", "name": "p"}, "type": "Warning",
-            "reason": "Failed", "message": "m", "count": 4, "lastTimestamp": "2026-11-22T03:00:00Z"}));
-        let new = ObservedEvent::from_value(&json!({"regarding": {"kind": "Pod", "name": "p"}, "type": "Warning",
-            "reason": "Failed", "note": "m", "series": {"count": 4, "lastObservedTime": "2026-11-22T03:00:00Z"}}));
+        let old = ObservedEvent::from_value(
+            &json!({"involvedObject": {"kind": "Pod", "name": "p"}, "type": "Warning",
+            "reason": "Failed", "message": "m", "count": 4, "lastTimestamp": "2026-11-22T03:00:00Z"}),
+        );
+        let new = ObservedEvent::from_value(
+            &json!({"regarding": {"kind": "Pod", "name": "p"}, "type": "Warning",
+            "reason": "Failed", "note": "m", "series": {"count": 4, "lastObservedTime": "2026-11-22T03:00:00Z"}}),
+        );
         assert_eq!(old, new);
     }
 }

@@ -39,7 +39,10 @@ impl ExpansionCounter {
         match event {
             Event::Scalar(value, _, anchor, _) => self.finish_node(*anchor, 1 + value.len()),
             Event::SequenceStart(anchor, _) | Event::MappingStart(anchor, _) => {
-                self.open.push(UnfinishedNode { anchor: *anchor, size: 1 });
+                self.open.push(UnfinishedNode {
+                    anchor: *anchor,
+                    size: 1,
+                });
             }
             Event::SequenceEnd | Event::MappingEnd => {
                 if let Some(UnfinishedNode { anchor, size }) = self.open.pop() {
@@ -57,8 +60,11 @@ impl ExpansionCounter {
         if self.expansion <= MAX_ALIAS_EXPANSION {
             return Ok(());
         }
-        Err(refused(format!("line {line}: aliases make it grow by more than {} MiB", MAX_ALIAS_EXPANSION >> 20))
-            .hint(format!("write out the alias in line {line}")))
+        Err(refused(format!(
+            "line {line}: aliases make it grow by more than {} MiB",
+            MAX_ALIAS_EXPANSION >> 20
+        ))
+        .hint(format!("write out the alias in line {line}")))
     }
 
     /// Adds the size of a complete node to its parent, and remembers it for later aliases.
@@ -83,12 +89,20 @@ pub(super) fn check(text: &str) -> Result<bool, Failure> {
     for event in Parser::new_from_str(text) {
         let (event, span) = match event {
             Ok(parsed) => parsed,
-            Err(error) if is_deep => return Err(refused(format!("line {}: {}", error.marker().line(), error.info()))),
+            Err(error) if is_deep => {
+                return Err(refused(format!(
+                    "line {}: {}",
+                    error.marker().line(),
+                    error.info()
+                )));
+            }
             Err(_) => return Ok(false),
         };
         if counter.open.len() > MAX_DEPTH {
             let line = span.start.line();
-            return Err(refused(format!("line {line}: more than {MAX_DEPTH} nested levels")));
+            return Err(refused(format!(
+                "line {line}: more than {MAX_DEPTH} nested levels"
+            )));
         }
         counter.record(&event, span.start.line())?;
     }
@@ -116,7 +130,11 @@ mod tests {
 
     /// Returns a document with a list of `length` items and `uses` aliases of it.
     fn aliased_list(length: usize, uses: usize) -> String {
-        format!("a: &a [{}]\nb: [{}]\n", vec!["x"; length].join(", "), vec!["*a"; uses].join(", "))
+        format!(
+            "a: &a [{}]\nb: [{}]\n",
+            vec!["x"; length].join(", "),
+            vec!["*a"; uses].join(", ")
+        )
     }
 
     #[test]
@@ -135,13 +153,27 @@ mod tests {
             let items = vec![format!("*a{}", i - 1); 9].join(", ");
             bomb.extend([format!("a{i}: &a{i} [{items}]\n")]);
         }
-        assert!(check(&bomb).unwrap_err().message.contains("aliases make it grow"));
-        assert!(check("a: &a [*a]\n").unwrap_err().message.contains("refers to itself"));
+        assert!(
+            check(&bomb)
+                .unwrap_err()
+                .message
+                .contains("aliases make it grow")
+        );
+        assert!(
+            check("a: &a [*a]\n")
+                .unwrap_err()
+                .message
+                .contains("refers to itself")
+        );
     }
 
     #[test]
     fn rejects_deep_nesting_outside_strings() {
-        for deep in ["[".repeat(100_000), "{a: ".repeat(100_000), format!("{}{}", "[".repeat(501), "]".repeat(501))] {
+        for deep in [
+            "[".repeat(100_000),
+            "{a: ".repeat(100_000),
+            format!("{}{}", "[".repeat(501), "]".repeat(501)),
+        ] {
             assert!(check(&deep).is_err(), "{}", &deep[..8]);
         }
         let text = format!("script: |\n  {}\n", "[".repeat(1_000));

@@ -47,9 +47,10 @@ pub(super) enum ClusterTarget<'a> {
 impl<'a> ClusterTarget<'a> {
     pub(super) fn new(subject: &'a PlanSubject, target: &'a Target) -> Result<Self, Finding> {
         match target {
-            Target::S3(target) => {
-                Ok(Self::S3(target, cluster_path(target, &subject.without_overlay.id, subject.has_name_clash)))
-            }
+            Target::S3(target) => Ok(Self::S3(
+                target,
+                cluster_path(target, &subject.without_overlay.id, subject.has_name_clash),
+            )),
             Target::Filesystem(target) => Ok(Self::Filesystem(target)),
             Target::Listed(name) => match subject.without_overlay.backup.storages.get(name) {
                 Some(storage) => Ok(Self::Listed(storage)),
@@ -61,7 +62,10 @@ impl<'a> ClusterTarget<'a> {
     /// Returns the canonical endpoint, or `None` for a new buffer.
     pub(super) fn endpoint(&self) -> Option<String> {
         match self {
-            Self::S3(target, _) => Some(canonical_endpoint_in_region(target.endpoint.url(), target.region.as_deref())),
+            Self::S3(target, _) => Some(canonical_endpoint_in_region(
+                target.endpoint.url(),
+                target.region.as_deref(),
+            )),
             Self::Filesystem(_) => None,
             Self::Listed(storage) => Some(storage.endpoint()),
         }
@@ -81,16 +85,24 @@ impl<'a> ClusterTarget<'a> {
     }
 
     /// Returns a separate storage for the schedule `dedicated_to`, or else the storage that all schedules share.
-    pub(super) fn schedule_storage(&self, dedicated_to: Option<&str>, failed: &Storage) -> Result<Storage, Finding> {
+    pub(super) fn schedule_storage(
+        &self,
+        dedicated_to: Option<&str>,
+        failed: &Storage,
+    ) -> Result<Storage, Finding> {
         if let Some(schedule) = dedicated_to {
             return self.subfolder_storage(&schedule_folder(schedule), failed);
         }
 
         match self {
-            Self::S3(target, path) => {
-                check_storage_name(Storage { name: target.name.clone(), value: s3_value(target, path, failed) })
-            }
-            Self::Filesystem(target) => Ok(Storage { name: target.name.clone(), value: volume_value(target, failed) }),
+            Self::S3(target, path) => check_storage_name(Storage {
+                name: target.name.clone(),
+                value: s3_value(target, path, failed),
+            }),
+            Self::Filesystem(target) => Ok(Storage {
+                name: target.name.clone(),
+                value: volume_value(target, failed),
+            }),
             Self::Listed(storage) => Ok((*storage).clone()),
         }
     }
@@ -103,7 +115,10 @@ impl<'a> ClusterTarget<'a> {
         match self {
             Self::S3(target, path) => {
                 let value = s3_value(target, &format!("{path}/{subfolder}"), failed);
-                check_storage_name(Storage { name: entry_name(&target.name, subfolder), value })
+                check_storage_name(Storage {
+                    name: entry_name(&target.name, subfolder),
+                    value,
+                })
             }
             Self::Listed(storage) if storage.kind() == "s3" => check_storage_name(Storage {
                 name: entry_name(&storage.name, subfolder),
@@ -121,23 +136,42 @@ impl<'a> ClusterTarget<'a> {
 fn entry_name(target: &str, subfolder: &str) -> String {
     const DNS_LABEL_MAX: usize = 63;
 
-    let name = format!("{target}-{}", shorten_name(subfolder, DNS_LABEL_MAX.saturating_sub(target.len() + 1)));
-    if name.len() <= DNS_LABEL_MAX { name } else { format!("{target}-{subfolder}") }
+    let name = format!(
+        "{target}-{}",
+        shorten_name(subfolder, DNS_LABEL_MAX.saturating_sub(target.len() + 1))
+    );
+    if name.len() <= DNS_LABEL_MAX {
+        name
+    } else {
+        format!("{target}-{subfolder}")
+    }
 }
 
 /// Refuses a target that the base revision does not define. The hint points to a local definition or a similar name.
 fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
     if let Some(config) = &subject.local_config_path {
-        let message =
-            format!("target `{name}` is in your leeward.yaml, but not in the base: it is not committed or not pushed");
+        let message = format!(
+            "target `{name}` is in your leeward.yaml, but not in the base: it is not committed or not pushed"
+        );
         return Finding::refuse("target-missing", message).hint(Hint::flag("--config", config));
     }
-    let message = format!("there is no target `{name}` in leeward.yaml, and no storage of that name in the cluster");
+    let message = format!(
+        "there is no target `{name}` in leeward.yaml, and no storage of that name in the cluster"
+    );
     let storages = &subject.without_overlay.backup.storages;
     let failed = storages.get(&subject.storage).map(Storage::endpoint);
-    let other_storages =
-        storages.iter().filter(|(_, storage)| Some(storage.endpoint()) != failed).map(|(name, _)| name);
-    let hint = match closest_name(name, subject.target_names.iter().chain(other_storages).map(String::as_str)) {
+    let other_storages = storages
+        .iter()
+        .filter(|(_, storage)| Some(storage.endpoint()) != failed)
+        .map(|(name, _)| name);
+    let hint = match closest_name(
+        name,
+        subject
+            .target_names
+            .iter()
+            .chain(other_storages)
+            .map(String::as_str),
+    ) {
         Some(similar) => Arguments::new().flag("--to", similar),
         None => Arguments::new()
             .flag("--endpoint", placeholder("URL"))
@@ -149,19 +183,36 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
 
 /// Returns `bucket/prefix/` followed by the [`cluster_folder`].
 fn cluster_path(target: &S3Target, cluster: &ClusterId, has_name_clash: bool) -> String {
-    join_path(&[&target.bucket, &target.prefix, &cluster_folder(cluster, has_name_clash)])
+    join_path(&[
+        &target.bucket,
+        &target.prefix,
+        &cluster_folder(cluster, has_name_clash),
+    ])
 }
 
 /// Returns `root/[namespace/]name`, which is unique in the repository. The namespace is only added if the root has
 /// several clusters with this name.
 pub(super) fn cluster_folder(cluster: &ClusterId, has_name_clash: bool) -> String {
-    let namespace = if has_name_clash { cluster.namespace.as_deref().unwrap_or_default() } else { "" };
-    join_path(&[&sanitize_path(cluster.root.as_str()), namespace, &cluster.name])
+    let namespace = if has_name_clash {
+        cluster.namespace.as_deref().unwrap_or_default()
+    } else {
+        ""
+    };
+    join_path(&[
+        &sanitize_path(cluster.root.as_str()),
+        namespace,
+        &cluster.name,
+    ])
 }
 
 /// Joins the non-empty parts with slashes.
 fn join_path(parts: &[&str]) -> String {
-    parts.iter().filter(|part| !part.is_empty()).copied().collect::<Vec<_>>().join("/")
+    parts
+        .iter()
+        .filter(|part| !part.is_empty())
+        .copied()
+        .collect::<Vec<_>>()
+        .join("/")
 }
 
 /// Replaces characters that could break the operator's scripts. A checksum keeps different paths distinct.
@@ -170,7 +221,10 @@ fn sanitize_path(path: &str) -> String {
     if path.chars().all(is_safe) {
         return path.to_owned();
     }
-    let replaced: String = path.chars().map(|c| if is_safe(c) { c } else { '-' }).collect();
+    let replaced: String = path
+        .chars()
+        .map(|c| if is_safe(c) { c } else { '-' })
+        .collect();
     format!("{replaced}-{:08x}", crc32fast::hash(path.as_bytes()))
 }
 
@@ -183,7 +237,11 @@ fn schedule_folder(name: &str) -> String {
         .collect::<String>()
         .trim_matches('-')
         .to_owned();
-    if label == BINLOG_FOLDER { format!("{BINLOG_FOLDER}-backups") } else { label }
+    if label == BINLOG_FOLDER {
+        format!("{BINLOG_FOLDER}-backups")
+    } else {
+        label
+    }
 }
 
 /// Refuses an entry whose name the operator cannot put into labels (docs/operator.md 12.31).
@@ -191,8 +249,11 @@ fn check_storage_name(storage: Storage) -> Result<Storage, Finding> {
     if is_dns_label(&storage.name) {
         return Ok(storage);
     }
-    Err(Finding::refuse("storage-name", format!("storage name `{}` is not a DNS label", storage.name))
-        .hint("give the target a shorter name"))
+    Err(Finding::refuse(
+        "storage-name",
+        format!("storage name `{}` is not a DNS label", storage.name),
+    )
+    .hint("give the target a shorter name"))
 }
 
 fn s3_value(target: &S3Target, path: &str, failed: &Storage) -> Value {
@@ -208,7 +269,10 @@ fn volume_value(target: &FilesystemTarget, failed: &Storage) -> Value {
         claim.insert("storageClassName".to_owned(), json!(class));
     }
     claim.insert("accessModes".to_owned(), json!(target.access_modes));
-    claim.insert("resources".to_owned(), json!({"requests": {"storage": target.size.to_string()}}));
+    claim.insert(
+        "resources".to_owned(),
+        json!({"requests": {"storage": target.size.to_string()}}),
+    );
     let mut value = json!({"type": "filesystem", "volume": {"persistentVolumeClaim": claim}});
     copy_pod_fields(failed, &mut value);
     value
@@ -220,7 +284,10 @@ fn subfolder_value(storage: &Storage, subfolder: &str) -> Value {
     let (bucket, prefix) = storage.bucket_and_prefix();
     if let Some(s3) = value.get_mut("s3").and_then(Value::as_object_mut) {
         s3.remove("prefix");
-        s3.insert("bucket".to_owned(), json!(join_path(&[&bucket, &prefix, subfolder])));
+        s3.insert(
+            "bucket".to_owned(),
+            json!(join_path(&[&bucket, &prefix, subfolder])),
+        );
         // A bucket in the path of the URL would win over this one.
         if let (Some(url), _) = storage.url_and_bucket() {
             s3.insert("endpointUrl".to_owned(), json!(url));

@@ -18,14 +18,26 @@ pub fn target_from_patch(
 ) -> Option<TargetEntry> {
     let storage = incident.to.storages.first().unwrap_or(&incident.to.binlogs);
     let pointer = format!("/spec/backup/storages/{storage}");
-    let value = patch.as_array()?.iter().find(|operation| operation["path"] == pointer.as_str())?.get("value")?;
-    let text = |path: &str| value.pointer(path).and_then(Value::as_str).map(str::to_owned);
+    let value = patch
+        .as_array()?
+        .iter()
+        .find(|operation| operation["path"] == pointer.as_str())?
+        .get("value")?;
+    let text = |path: &str| {
+        value
+            .pointer(path)
+            .and_then(Value::as_str)
+            .map(str::to_owned)
+    };
     if value["type"] == "filesystem" {
         let claim = value.pointer("/volume/persistentVolumeClaim")?;
         let modes = claim["accessModes"].as_array().into_iter().flatten();
         return Some(TargetEntry {
             r#type: TargetType::Filesystem,
-            size: claim.pointer("/resources/requests/storage").and_then(Value::as_str).map(str::to_owned),
+            size: claim
+                .pointer("/resources/requests/storage")
+                .and_then(Value::as_str)
+                .map(str::to_owned),
             storage_class: claim["storageClassName"].as_str().map(str::to_owned),
             access_modes: Some(modes.filter_map(Value::as_str).map(str::to_owned).collect()),
             ..TargetEntry::default()
@@ -33,9 +45,14 @@ pub fn target_from_patch(
     }
     let storage_path = text("/s3/bucket")?;
     // The storage for a single schedule or for binlogs is in a subfolder of the cluster's folder.
-    let cluster_path =
-        if *storage == incident.to.target { storage_path.as_str() } else { storage_path.rsplit_once('/')?.0 };
-    let target_path = cluster_path.strip_suffix(&cluster_folder(cluster, has_name_clash))?.strip_suffix('/')?;
+    let cluster_path = if *storage == incident.to.target {
+        storage_path.as_str()
+    } else {
+        storage_path.rsplit_once('/')?.0
+    };
+    let target_path = cluster_path
+        .strip_suffix(&cluster_folder(cluster, has_name_clash))?
+        .strip_suffix('/')?;
     let (bucket, prefix) = target_path.split_once('/').unwrap_or((target_path, ""));
     Some(TargetEntry {
         endpoint: text("/s3/endpointUrl"),
@@ -43,7 +60,9 @@ pub fn target_from_patch(
         prefix: Some(prefix.to_owned()),
         region: text("/s3/region"),
         credentials_secret: text("/s3/credentialsSecret"),
-        ca: text("/s3/caBundle/name").zip(text("/s3/caBundle/key")).map(|(secret, key)| CaEntry { secret, key }),
+        ca: text("/s3/caBundle/name")
+            .zip(text("/s3/caBundle/key"))
+            .map(|(secret, key)| CaEntry { secret, key }),
         verify_tls: value["verifyTLS"].as_bool(),
         ..TargetEntry::default()
     })

@@ -13,18 +13,30 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let mut findings = Vec::new();
     if cluster.is_paused {
         findings.push(
-            Finding::warn("cluster-paused", "the cluster is paused (`spec.pause`), so no backup runs")
-                .hint("pause: false"),
+            Finding::warn(
+                "cluster-paused",
+                "the cluster is paused (`spec.pause`), so no backup runs",
+            )
+            .hint("pause: false"),
         );
     }
     let rules = context.subject.rules;
-    if !cluster.backup.allows_parallel() && rules.crd_has_field("allowParallel") && context.request.action.is_outage() {
+    if !cluster.backup.allows_parallel()
+        && rules.crd_has_field("allowParallel")
+        && context.request.action.is_outage()
+    {
         // Some operator versions also wait for failed Jobs until they are deleted.
         let counts_failed = rules.has(Quirk::CountsFailedJobs);
-        let blocking_state = if counts_failed { "unfinished or failed" } else { "unfinished" };
-        let message =
-            format!("an {blocking_state} Backup on `{failed}` blocks all later ones (`allowParallel: false`)");
-        findings.push(Finding::warn("backup-lease", message).hint(lease_hint(cluster, counts_failed)));
+        let blocking_state = if counts_failed {
+            "unfinished or failed"
+        } else {
+            "unfinished"
+        };
+        let message = format!(
+            "an {blocking_state} Backup on `{failed}` blocks all later ones (`allowParallel: false`)"
+        );
+        findings
+            .push(Finding::warn("backup-lease", message).hint(lease_hint(cluster, counts_failed)));
     }
     if context.request.action == Action::Rotate && context.request.stage == Stage::Protect {
         findings.extend(check_rotated_secrets(context));
@@ -47,7 +59,11 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 /// (docs/operator.md 12.7, 12.9).
 fn lease_hint(cluster: &Cluster, counts_failed: bool) -> String {
     let namespace = quoted(cluster.id.namespace.as_deref().unwrap_or("NAMESPACE"));
-    let delete = if counts_failed { format!("; kubectl -n {namespace} delete job xb-BACKUP") } else { String::new() };
+    let delete = if counts_failed {
+        format!("; kubectl -n {namespace} delete job xb-BACKUP")
+    } else {
+        String::new()
+    };
     format!(
         "kubectl -n {namespace} get pxc-backup; kubectl -n {namespace} patch job xb-BACKUP --type merge -p '{{\"spec\":{{\"activeDeadlineSeconds\":1}}}}'{delete}"
     )
@@ -61,7 +77,12 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
         storage.credentials_secret().map(str::to_owned)
     };
     let original = secret_name(&subject.without_overlay).unwrap_or_default();
-    let Some(new) = context.request.new_secret.as_deref().filter(|name| *name != original) else {
+    let Some(new) = context
+        .request
+        .new_secret
+        .as_deref()
+        .filter(|name| *name != original)
+    else {
         let message = format!(
             "put the new keys into Secret `{original}` before you merge this, and keep the old keys valid until then"
         );
@@ -69,14 +90,17 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
     };
 
     // Existing Backups can refer to the original Secret, or to one that this incident set earlier.
-    let mut old_secrets: Vec<String> =
-        [&subject.current, &subject.without_overlay].into_iter().filter_map(secret_name).collect();
+    let mut old_secrets: Vec<String> = [&subject.current, &subject.without_overlay]
+        .into_iter()
+        .filter_map(secret_name)
+        .collect();
     old_secrets.dedup();
 
     let mut findings = Vec::new();
     for old in old_secrets.iter().filter(|old| *old != new) {
-        let message =
-            format!("keep Secret `{old}` with working keys as long as any Backup uses it (new backups use `{new}`)");
+        let message = format!(
+            "keep Secret `{old}` with working keys as long as any Backup uses it (new backups use `{new}`)"
+        );
         findings.push(Finding::warn("old-secret", message));
     }
     findings

@@ -8,7 +8,9 @@ use crate::plan::hints::protect_command;
 use crate::suggestion::SuggestedCommand;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
-    let Some(merged) = &context.subject.incident_in_base else { return Vec::new() };
+    let Some(merged) = &context.subject.incident_in_base else {
+        return Vec::new();
+    };
     let mut findings = check_failed_storages(context, merged);
     if context.request.stage == Stage::Resume {
         findings.extend(check_moved_schedules(context, merged));
@@ -22,14 +24,18 @@ fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Findi
     let mut findings = Vec::new();
     for name in &merged.from.storages {
         let message = match cluster.backup.storages.get(name).map(Storage::endpoint) {
-            None => format!("the failed storage `{name}` is no longer in Git, but Backups may still use it"),
+            None => format!(
+                "the failed storage `{name}` is no longer in Git, but Backups may still use it"
+            ),
             Some(endpoint) if endpoint != merged.from.endpoint => format!(
                 "storage `{name}` failed on `{}` and is now on `{endpoint}`: its backups are still on the old one",
                 merged.from.endpoint
             ),
             Some(_) => continue,
         };
-        let show_history = SuggestedCommand::git("log").switch("--").operand(&cluster.id.root);
+        let show_history = SuggestedCommand::git("log")
+            .switch("--")
+            .operand(&cluster.id.root);
         findings.push(Finding::warn("storage-changed", message).hint(show_history));
     }
     findings
@@ -39,11 +45,15 @@ fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Findi
 fn check_moved_schedules(context: &GuardContext, merged: &Incident) -> Vec<Finding> {
     let current = &context.subject.current.backup;
     let changed = merged.schedules.iter().filter(|moved| {
-        let storage = current.schedule(&moved.new_name).map(|schedule| &schedule.storage);
+        let storage = current
+            .schedule(&moved.new_name)
+            .map(|schedule| &schedule.storage);
         storage.is_none_or(|storage| merged.has_moved() && !merged.to.storages.contains(storage))
     });
     let finding = |name: &str| {
-        let message = format!("schedule `{name}` of stage protect is no longer in Git, or writes to another storage");
+        let message = format!(
+            "schedule `{name}` of stage protect is no longer in Git, or writes to another storage"
+        );
         Finding::refuse("schedule-changed", message).hint(protect_command(merged))
     };
     changed.map(|moved| finding(&moved.new_name)).collect()

@@ -5,19 +5,30 @@ use crate::model::finding::{Finding, Level};
 
 /// Adds a refusal for each used storage without a bucket, container or volume claim, unless the plan is already refused.
 pub(in crate::plan) fn require_locations(backup: &BackupSpec, findings: &mut Vec<Finding>) {
-    if findings.iter().any(|finding| finding.level == Level::Refuse) {
+    if findings
+        .iter()
+        .any(|finding| finding.level == Level::Refuse)
+    {
         return;
     }
 
-    for storage in backup.storages.values().filter(|storage| backup.uses(&storage.name) && !storage.has_location()) {
+    for storage in backup
+        .storages
+        .values()
+        .filter(|storage| backup.uses(&storage.name) && !storage.has_location())
+    {
         let (missing, field) = match storage.kind() {
             "s3" => ("bucket below `s3`", "s3.bucket"),
             "azure" => ("container below `azure`", "azure.container"),
             "filesystem" => ("volume claim", "volume.persistentVolumeClaim"),
             _ => ("known `type`, and therefore no bucket", "type"),
         };
-        let message = format!("storage `{}` has no {missing}, and backups would still go there", storage.name);
-        let refusal = Finding::refuse("bucket-empty", message).hint(format!("storages.{}.{field}", storage.name));
+        let message = format!(
+            "storage `{}` has no {missing}, and backups would still go there",
+            storage.name
+        );
+        let refusal = Finding::refuse("bucket-empty", message)
+            .hint(format!("storages.{}.{field}", storage.name));
 
         // The refusal replaces a guard's warning about the same field.
         findings.retain(|finding| finding.id != refusal.id || finding.hint != refusal.hint);

@@ -42,7 +42,12 @@ impl GuardContext<'_> {
 
     /// Returns whether the plan adds this storage.
     fn is_new(&self, storage: &str) -> bool {
-        !self.subject.without_overlay.backup.storages.contains_key(storage)
+        !self
+            .subject
+            .without_overlay
+            .backup
+            .storages
+            .contains_key(storage)
     }
 }
 

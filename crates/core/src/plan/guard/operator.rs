@@ -77,7 +77,9 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 fn fill_template(context: &GuardContext, template: &str) -> String {
     let rules = context.subject.rules;
     let subject = context.subject;
-    let overlong = find_overlong_storage(context).map(|storage| storage.name.as_str()).unwrap_or_default();
+    let overlong = find_overlong_storage(context)
+        .map(|storage| storage.name.as_str())
+        .unwrap_or_default();
     template
         .replace("{operator}", &rules.operator.to_string())
         .replace("{cr}", &rules.cr.to_string())
@@ -102,14 +104,16 @@ fn confuses_cluster_names(context: &GuardContext) -> Option<Level> {
 
 /// From 1.16 on, retention looks for labels that the Backups of an older `crVersion` do not have.
 fn prunes_nothing(context: &GuardContext) -> Option<Level> {
-    let moves_schedules = context.request.stage == Stage::Protect && !context.desired.incident.schedules.is_empty();
-    (moves_schedules && !context.subject.rules.prunes() && fills_buffer(context).is_none()).then_some(Level::Warn)
+    let moves_schedules =
+        context.request.stage == Stage::Protect && !context.desired.incident.schedules.is_empty();
+    (moves_schedules && !context.subject.rules.prunes() && fills_buffer(context).is_none())
+        .then_some(Level::Warn)
 }
 
 /// Without retention or a quota, a buffer keeps creating volumes until their backing storage is full.
 fn fills_buffer(context: &GuardContext) -> Option<Level> {
-    let has_no_quota =
-        context.request.action == Action::Buffer && target_quota(context.subject.target.as_ref()).is_none();
+    let has_no_quota = context.request.action == Action::Buffer
+        && target_quota(context.subject.target.as_ref()).is_none();
     (has_no_quota && !context.subject.rules.prunes()).then_some(Level::Refuse)
 }
 
@@ -119,13 +123,19 @@ fn lacks_init_script(context: &GuardContext) -> Option<Level> {
     let cluster = &context.subject.without_overlay;
     let image = cluster.init_image.as_deref().and_then(operator_release);
     let is_broken = rules.operator.minor >= 18 && image.unwrap_or(rules.cr).minor <= 14;
-    let level = if context.request.stage == Stage::Resume { Level::Refuse } else { Level::Warn };
+    let level = if context.request.stage == Stage::Resume {
+        Level::Refuse
+    } else {
+        Level::Warn
+    };
     (is_broken && context.desired.incident.pitr.was_enabled).then_some(level)
 }
 
 /// Backup images from 1.15 on lack programs that clusters up to crVersion 1.14 need.
 fn lacks_programs(context: &GuardContext) -> Option<Level> {
-    let image = context.desired.backup.value["image"].as_str().and_then(operator_release)?;
+    let image = context.desired.backup.value["image"]
+        .as_str()
+        .and_then(operator_release)?;
     (context.subject.rules.cr.minor <= 14 && image.minor >= 15).then_some(Level::Warn)
 }
 
@@ -135,7 +145,11 @@ fn ignores_verify_tls(context: &GuardContext) -> Option<Level> {
     let incident = &context.desired.incident;
     let storage = context.desired.backup.storages.get(&incident.to.binlogs)?;
     let is_ignored = rules.operator.min(rules.cr).minor <= 12 && !storage.verifies_tls();
-    let level = if context.request.stage == Stage::Resume { Level::Refuse } else { Level::Warn };
+    let level = if context.request.stage == Stage::Resume {
+        Level::Refuse
+    } else {
+        Level::Warn
+    };
     is_ignored.then_some(level)
 }
 
@@ -151,7 +165,11 @@ fn find_overlong_storage<'a>(context: &'a GuardContext) -> Option<&'a Storage> {
     const MAX_NAME_LENGTH: usize = 63;
     // The part of a backup's name that comes from neither the cluster nor the storage.
     const FIXED_LENGTH: usize = 27;
-    const BROKEN_VERSION: Version = Version { major: 1, minor: 16, patch: 0 };
+    const BROKEN_VERSION: Version = Version {
+        major: 1,
+        minor: 16,
+        patch: 0,
+    };
 
     if context.subject.rules.operator != BROKEN_VERSION {
         return None;
@@ -159,8 +177,16 @@ fn find_overlong_storage<'a>(context: &'a GuardContext) -> Option<&'a Storage> {
 
     let cluster_length = backup_name_prefix(&context.subject.without_overlay.id.name).len();
     context.target_storages().find(|storage| {
-        let has_schedule = context.desired.backup.schedules_on(&storage.name).next().is_some();
-        let length = FIXED_LENGTH + cluster_length + backup_name_prefix(&storage.name).len() + storage.name.len();
+        let has_schedule = context
+            .desired
+            .backup
+            .schedules_on(&storage.name)
+            .next()
+            .is_some();
+        let length = FIXED_LENGTH
+            + cluster_length
+            + backup_name_prefix(&storage.name).len()
+            + storage.name.len();
         has_schedule && length > MAX_NAME_LENGTH
     })
 }
@@ -168,31 +194,44 @@ fn find_overlong_storage<'a>(context: &'a GuardContext) -> Option<&'a Storage> {
 /// Returns the operator release in an image tag such as `1.15.0-pxc8.0-backup`. Tags such as `8.0.35` have none.
 fn operator_release(image: &str) -> Option<Version> {
     let (_, tag) = image.rsplit_once(':')?;
-    Version::parse(tag).ok().filter(|version| version.major == 1)
+    Version::parse(tag)
+        .ok()
+        .filter(|version| version.major == 1)
 }
 
 /// Reports an operator version or `crVersion` that was assumed, or that is newer than leeward knows.
 fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
     let rules = context.subject.rules;
     if rules.is_newer_than_known() {
-        let message = format!("operator {} is newer than leeward knows: the rules of 1.20 were used", rules.operator);
+        let message = format!(
+            "operator {} is newer than leeward knows: the rules of 1.20 were used",
+            rules.operator
+        );
         return Some(Finding::warn("version-newer", message));
     }
     match (rules.operator_from, rules.cr_from) {
         (VersionSource::Assumed, _) => {
-            let message = format!("the operator's version is not known: the rules of {} were used", rules.operator);
+            let message = format!(
+                "the operator's version is not known: the rules of {} were used",
+                rules.operator
+            );
             Some(
                 Finding::warn("version-assumed", message)
                     .hint(Hint::flag("--operator-version", placeholder("VERSION"))),
             )
         }
         (VersionSource::Inferred, _) => {
-            let field = if context.subject.without_overlay.cr_version.is_some() { "crVersion" } else { "apiVersion" };
+            let field = if context.subject.without_overlay.cr_version.is_some() {
+                "crVersion"
+            } else {
+                "apiVersion"
+            };
             let message = format!("assuming operator {}, because of `{field}`", rules.operator);
             let (level, risk) = match rules.cr.minor {
-                ..=14 => {
-                    (Level::Warn, ": a newer one may delete no old backups and not start the binlog collector again")
-                }
+                ..=14 => (
+                    Level::Warn,
+                    ": a newer one may delete no old backups and not start the binlog collector again",
+                ),
                 15 => (Level::Warn, ": a newer one may delete no old backups"),
                 _ => (Level::Note, ""),
             };
@@ -200,7 +239,10 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
             Some(finding.hint(Hint::flag("--operator-version", rules.operator)))
         }
         (_, VersionSource::Inferred) => {
-            let message = format!("`crVersion` is not set: assuming {}, the operator's version", rules.cr);
+            let message = format!(
+                "`crVersion` is not set: assuming {}, the operator's version",
+                rules.cr
+            );
             Some(Finding::note("version-assumed", message))
         }
         _ => None,

@@ -47,9 +47,14 @@ fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
 /// Refuses binlogs on volumes: the cluster's reconcile fails and no backup runs (docs/operator.md 0).
 fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
-    let storage = backup.active_pitr_storage().and_then(|name| backup.storages.get(name))?;
+    let storage = backup
+        .active_pitr_storage()
+        .and_then(|name| backup.storages.get(name))?;
     (storage.kind() == "filesystem").then(|| {
-        let message = format!("point-in-time recovery would use `{}`, a filesystem: then no backup runs", storage.name);
+        let message = format!(
+            "point-in-time recovery would use `{}`, a filesystem: then no backup runs",
+            storage.name
+        );
         Finding::refuse("pitr-filesystem", message).hint("pitr.enabled: false")
     })
 }
@@ -65,16 +70,28 @@ fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
     let message = format!(
         "schedule `{schedule}` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail"
     );
-    let (level, hint) =
-        if is_preexisting { (Level::Warn, "storageName: STORAGE") } else { (Level::Refuse, "choose a target on S3") };
+    let (level, hint) = if is_preexisting {
+        (Level::Warn, "storageName: STORAGE")
+    } else {
+        (Level::Refuse, "choose a target on S3")
+    };
     Some(Finding::new("filesystem-beside-pitr", level, message).hint(hint))
 }
 
 /// Returns the name of a schedule that writes to volumes, if PITR is on.
 fn schedule_on_volumes(backup: &BackupSpec) -> Option<&str> {
     backup.active_pitr_storage()?;
-    let is_volume = |name: &str| backup.storages.get(name).is_some_and(|storage| storage.kind() == "filesystem");
-    backup.schedules.iter().find(|schedule| is_volume(&schedule.storage)).map(|schedule| schedule.name.as_str())
+    let is_volume = |name: &str| {
+        backup
+            .storages
+            .get(name)
+            .is_some_and(|storage| storage.kind() == "filesystem")
+    };
+    backup
+        .schedules
+        .iter()
+        .find(|schedule| is_volume(&schedule.storage))
+        .map(|schedule| schedule.name.as_str())
 }
 
 fn check_protect(context: &GuardContext) -> Vec<Finding> {
@@ -83,7 +100,10 @@ fn check_protect(context: &GuardContext) -> Vec<Finding> {
     let mut findings: Vec<Finding> = if is_paused {
         vec![gap_finding(context)]
     } else {
-        check_resources(context, Level::Warn).into_iter().chain(check_unmoved_binlogs(context)).collect()
+        check_resources(context, Level::Warn)
+            .into_iter()
+            .chain(check_unmoved_binlogs(context))
+            .collect()
     };
     findings.extend(check_location_is_empty(context, Level::Note));
     findings.extend(check_credentials(context, Level::Warn));
@@ -102,8 +122,9 @@ fn gap_finding(context: &GuardContext) -> Finding {
         return Finding::note("pitr-gap", message);
     }
     let Some(days) = cluster.binlog_expiry.days_if_below_default() else {
-        let message =
-            format!("{message}: binlogs that the nodes purge before then are lost (`binlog_expire_logs_seconds`)");
+        let message = format!(
+            "{message}: binlogs that the nodes purge before then are lost (`binlog_expire_logs_seconds`)"
+        );
         return Finding::note("pitr-gap", message);
     };
     let expiry = match days {
@@ -118,7 +139,9 @@ fn gap_finding(context: &GuardContext) -> Finding {
     };
     Finding::warn(
         "pitr-gap",
-        format!("{message}: the nodes purge binlogs after {expiry}. Keep them longer, on each node"),
+        format!(
+            "{message}: the nodes purge binlogs after {expiry}. Keep them longer, on each node"
+        ),
     )
     .hint(statement)
 }
@@ -156,8 +179,9 @@ fn check_binlog_only_target(context: &GuardContext) -> Option<Finding> {
     }
 
     let name = &incident.to.binlogs;
-    let message =
-        format!("no schedule writes to the storage of `{name}`, so only an on-demand Backup proves that it works");
+    let message = format!(
+        "no schedule writes to the storage of `{name}`, so only an on-demand Backup proves that it works"
+    );
     Some(Finding::warn("binlogs-unproven", message).hint(format!("storageName: {name}")))
 }
 
@@ -174,7 +198,9 @@ fn check_location_is_empty(context: &GuardContext, level: Level) -> Option<Findi
         "`{location}` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty"
     );
     let cluster = &context.subject.without_overlay.id;
-    let hint = format!("leeward.yaml: {{version: 1, clusters: {{\"{cluster}\": {{binlogsEmpty: true}}}}}}");
+    let hint = format!(
+        "leeward.yaml: {{version: 1, clusters: {{\"{cluster}\": {{binlogsEmpty: true}}}}}}"
+    );
     Some(Finding::new("binlogs-not-declared-empty", level, message).hint(hint))
 }
 
@@ -195,12 +221,25 @@ fn check_resume(context: &GuardContext) -> Vec<Finding> {
 /// Requires a successful Backup on the target, because PITR on a broken bucket stops every backup (docs/operator.md 9).
 fn check_backup_proof(context: &GuardContext) -> Finding {
     let to = &context.desired.incident.to;
-    let to = if to.storages.is_empty() { std::slice::from_ref(&to.binlogs) } else { &to.storages };
+    let to = if to.storages.is_empty() {
+        std::slice::from_ref(&to.binlogs)
+    } else {
+        &to.storages
+    };
     let incident = &context.desired.incident;
     let test_backup = test_backup_command(&incident.id, &incident.cluster);
     match (&context.subject.proof, &incident.confirmed_backup) {
-        (BackupProof::Refuted { message }, _) => Finding::refuse("unconfirmed", message.as_str()).hint(test_backup),
-        (BackupProof::Verdict { backup, storage, at }, _) => Finding::note(
+        (BackupProof::Refuted { message }, _) => {
+            Finding::refuse("unconfirmed", message.as_str()).hint(test_backup)
+        }
+        (
+            BackupProof::Verdict {
+                backup,
+                storage,
+                at,
+            },
+            _,
+        ) => Finding::note(
             "backup-verified",
             format!("Backup `{backup}` succeeded on `{storage}`, according to the verdict of {at}"),
         ),
@@ -216,7 +255,10 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
             Finding::note("backup-not-checked", message)
         }
         (BackupProof::Unchecked, None) => {
-            let message = format!("no successful full backup is known on `{}`", to.join("`, `"));
+            let message = format!(
+                "no successful full backup is known on `{}`",
+                to.join("`, `")
+            );
             Finding::refuse("unconfirmed", message).hint(test_backup)
         }
     }
@@ -226,8 +268,7 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
 fn note_assumed_binlogs(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
     let is_moved = incident.action == Action::Move && incident.moves_binlogs();
-    let message =
-        "assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones";
+    let message = "assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones";
     is_moved.then(|| Finding::note("binlogs-assumed", message))
 }
 
@@ -242,16 +283,41 @@ fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
     let binlogs = backup.storages.get(backup.active_pitr_storage()?)?;
     let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
     let comparisons = [
-        ("endpoint", "s3.endpointUrl", proven.endpoint() == binlogs.endpoint()),
-        ("bucket", "s3.bucket", is_rotation || proven.bucket() == binlogs.bucket()),
-        ("Secret", "s3.credentialsSecret", proven.credentials_secret() == binlogs.credentials_secret()),
-        ("verifyTLS", "verifyTLS", is_rotation || proven.verifies_tls() == binlogs.verifies_tls()),
-        ("caBundle", "s3.caBundle", is_rotation || ca(proven) == ca(binlogs)),
+        (
+            "endpoint",
+            "s3.endpointUrl",
+            proven.endpoint() == binlogs.endpoint(),
+        ),
+        (
+            "bucket",
+            "s3.bucket",
+            is_rotation || proven.bucket() == binlogs.bucket(),
+        ),
+        (
+            "Secret",
+            "s3.credentialsSecret",
+            proven.credentials_secret() == binlogs.credentials_secret(),
+        ),
+        (
+            "verifyTLS",
+            "verifyTLS",
+            is_rotation || proven.verifies_tls() == binlogs.verifies_tls(),
+        ),
+        (
+            "caBundle",
+            "s3.caBundle",
+            is_rotation || ca(proven) == ca(binlogs),
+        ),
     ];
     let (setting, field, _) = comparisons.into_iter().find(|(_, _, is_same)| !is_same)?;
-    let message =
-        format!("{setting} of `{}` differs from that of `{}`, where a backup succeeded", binlogs.name, proven.name);
-    Some(Finding::refuse("binlogs-unlike-backups", message).hint(format!("storages.{}.{field}", binlogs.name)))
+    let message = format!(
+        "{setting} of `{}` differs from that of `{}`, where a backup succeeded",
+        binlogs.name, proven.name
+    );
+    Some(
+        Finding::refuse("binlogs-unlike-backups", message)
+            .hint(format!("storages.{}.{field}", binlogs.name)),
+    )
 }
 
 /// Warns if new keys were proven in another bucket than that of the binlogs, where they may lack permissions.
@@ -263,11 +329,19 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
     }
     let binlogs = backup.storages.get(&incident.to.binlogs)?;
 
-    let is_same_bucket =
-        |name: &String| backup.storages.get(name).is_some_and(|storage| storage.bucket() == binlogs.bucket());
+    let is_same_bucket = |name: &String| {
+        backup
+            .storages
+            .get(name)
+            .is_some_and(|storage| storage.bucket() == binlogs.bucket())
+    };
     let is_proven = match &context.subject.proof {
-        BackupProof::Verdict { storage, .. } | BackupProof::Seen { storage, .. } => is_same_bucket(storage),
-        BackupProof::Unchecked | BackupProof::Refuted { .. } => incident.to.storages.iter().all(is_same_bucket),
+        BackupProof::Verdict { storage, .. } | BackupProof::Seen { storage, .. } => {
+            is_same_bucket(storage)
+        }
+        BackupProof::Unchecked | BackupProof::Refuted { .. } => {
+            incident.to.storages.iter().all(is_same_bucket)
+        }
     };
     if is_proven {
         return None;
@@ -289,24 +363,43 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
 /// Reports a binlog storage without a Secret. Unlike backups, the collector cannot use the node's role (docs/operator.md 8).
 fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
     let name = &context.desired.incident.to.binlogs;
-    let storage = context.desired.backup.storages.get(name).filter(|storage| storage.credentials_secret().is_none())?;
-    let message =
-        format!("storage `{}` has no Secret, and the binlog collector cannot get its keys from a role", storage.name);
-    Some(Finding::new("pitr-without-secret", level, message).hint("choose a target with `credentialsSecret`"))
+    let storage = context
+        .desired
+        .backup
+        .storages
+        .get(name)
+        .filter(|storage| storage.credentials_secret().is_none())?;
+    let message = format!(
+        "storage `{}` has no Secret, and the binlog collector cannot get its keys from a role",
+        storage.name
+    );
+    Some(
+        Finding::new("pitr-without-secret", level, message)
+            .hint("choose a target with `credentialsSecret`"),
+    )
 }
 
 /// Warns about a timeout that the first upload of all binlogs may not fit in (docs/operator.md 12.11).
 fn check_timeout(context: &GuardContext) -> Option<Finding> {
     context.desired.backup.active_pitr_storage()?;
 
-    let number = |field: &str| context.desired.backup.pitr.value.get(field).and_then(Value::as_f64);
+    let number = |field: &str| {
+        context
+            .desired
+            .backup
+            .pitr
+            .value
+            .get(field)
+            .and_then(Value::as_f64)
+    };
     if context.subject.rules.has(Quirk::UploadIntervalIsTimeout) {
         let seconds = number("timeBetweenUploads").unwrap_or(DEFAULT_UPLOAD_INTERVAL);
         let message = format!(
             "`pitr.timeBetweenUploads` is {seconds}: if the collector needs longer to read all binlogs of the node, it starts over"
         );
         let hint = format!("timeBetweenUploads: {RECOMMENDED_UPLOAD_INTERVAL}");
-        return (seconds < RECOMMENDED_UPLOAD_INTERVAL).then(|| Finding::warn("pitr-timeout", message).hint(hint));
+        return (seconds < RECOMMENDED_UPLOAD_INTERVAL)
+            .then(|| Finding::warn("pitr-timeout", message).hint(hint));
     }
     // The oldest collectors do not read `timeoutSeconds`.
     if context.subject.rules.has(Quirk::CollectorSkipsStorageCheck) {
@@ -317,13 +410,16 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
     let message = format!(
         "`pitr.timeoutSeconds` is {seconds}: the first upload sends all binlogs of the node, and starts over if it takes longer"
     );
-    (seconds < DEFAULT_TIMEOUT_SECONDS)
-        .then(|| Finding::warn("pitr-timeout", message).hint(format!("timeoutSeconds: {DEFAULT_TIMEOUT_SECONDS}")))
+    (seconds < DEFAULT_TIMEOUT_SECONDS).then(|| {
+        Finding::warn("pitr-timeout", message)
+            .hint(format!("timeoutSeconds: {DEFAULT_TIMEOUT_SECONDS}"))
+    })
 }
 
 /// Reports collector resources that make the operator panic (docs/operator.md 1).
 fn check_resources(context: &GuardContext, level: Level) -> Option<Finding> {
     let message = "`pitr.resources` sets no memory, which crashes the operator";
-    let finding = || Finding::new("pitr-resources", level, message).hint("resources.requests.memory");
+    let finding =
+        || Finding::new("pitr-resources", level, message).hint("resources.requests.memory");
     context.desired.backup.pitr.lacks_memory().then(finding)
 }

@@ -20,29 +20,59 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 /// Reports each newly referenced Secret that the build does not produce in the cluster's namespace.
 fn check_secrets(context: &GuardContext) -> Vec<Finding> {
     let subject = context.subject;
-    let mut names: Vec<String> = context.desired.changes.iter().flat_map(referenced_secrets).collect();
+    let mut names: Vec<String> = context
+        .desired
+        .changes
+        .iter()
+        .flat_map(referenced_secrets)
+        .collect();
     if let Some(Target::Listed(_)) = subject.target {
-        names.extend(context.target_storages().filter_map(|storage| storage.credentials_secret().map(str::to_owned)));
+        names.extend(
+            context
+                .target_storages()
+                .filter_map(|storage| storage.credentials_secret().map(str::to_owned)),
+        );
     }
     names.sort();
     names.dedup();
-    let missing = names.into_iter().filter(|name| !subject.secrets.contains(name));
-    missing.map(|name| missing_secret_finding(context, &name)).collect()
+    let missing = names
+        .into_iter()
+        .filter(|name| !subject.secrets.contains(name));
+    missing
+        .map(|name| missing_secret_finding(context, &name))
+        .collect()
 }
 
 fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
-    if let Some((_, built)) = context.subject.renamed_secrets.iter().find(|(before, _)| before == name) {
-        let message = format!("the build renames Secret `{name}` to `{built}`, so the cluster would not find it");
-        return Finding::refuse("secret-renamed", message).hint(format!("credentialsSecret: {built}"));
+    if let Some((_, built)) = context
+        .subject
+        .renamed_secrets
+        .iter()
+        .find(|(before, _)| before == name)
+    {
+        let message = format!(
+            "the build renames Secret `{name}` to `{built}`, so the cluster would not find it"
+        );
+        return Finding::refuse("secret-renamed", message)
+            .hint(format!("credentialsSecret: {built}"));
     }
-    if let Some((_, other_namespace)) = context.subject.foreign_secrets.iter().find(|(built, _)| built == name) {
-        let message =
-            format!("the build puts Secret `{name}` into namespace `{other_namespace}`, not into the cluster's");
-        return Finding::warn("secret-elsewhere", message).hint(format!("namespace: {}", display_namespace(context)));
+    if let Some((_, other_namespace)) = context
+        .subject
+        .foreign_secrets
+        .iter()
+        .find(|(built, _)| built == name)
+    {
+        let message = format!(
+            "the build puts Secret `{name}` into namespace `{other_namespace}`, not into the cluster's"
+        );
+        return Finding::warn("secret-elsewhere", message)
+            .hint(format!("namespace: {}", display_namespace(context)));
     }
     if matches!(context.subject.target, Some(Target::Listed(_))) {
-        let message = format!("Secret `{name}` of this storage is neither in Git nor in leeward.yaml");
-        return Finding::warn("secret-unknown", message).hint("add this storage as a target to leeward.yaml");
+        let message =
+            format!("Secret `{name}` of this storage is neither in Git nor in leeward.yaml");
+        return Finding::warn("secret-unknown", message)
+            .hint("add this storage as a target to leeward.yaml");
     }
     Finding::note(
         "secret-declared",
@@ -51,18 +81,33 @@ fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
 }
 
 fn display_namespace<'a>(context: &'a GuardContext) -> &'a str {
-    context.subject.without_overlay.id.namespace.as_deref().unwrap_or("NAMESPACE")
+    context
+        .subject
+        .without_overlay
+        .id
+        .namespace
+        .as_deref()
+        .unwrap_or("NAMESPACE")
 }
 
 fn referenced_secrets(change: &BackupChange) -> Vec<String> {
     let text = |value: &Value| value.as_str().map(str::to_owned);
     match change {
         BackupChange::AddStorage { value, .. } => {
-            let pointers = ["/s3/credentialsSecret", "/s3/caBundle/name", "/azure/credentialsSecret"];
-            pointers.iter().filter_map(|pointer| value.pointer(pointer).and_then(text)).collect()
+            let pointers = [
+                "/s3/credentialsSecret",
+                "/s3/caBundle/name",
+                "/azure/credentialsSecret",
+            ];
+            pointers
+                .iter()
+                .filter_map(|pointer| value.pointer(pointer).and_then(text))
+                .collect()
         }
         BackupChange::SetStorageField { field, now, .. }
-            if field.last().is_some_and(|field| field == "credentialsSecret") =>
+            if field
+                .last()
+                .is_some_and(|field| field == "credentialsSecret") =>
         {
             text(now).into_iter().collect()
         }
@@ -75,49 +120,90 @@ fn check_transforms(context: &GuardContext) -> Vec<Finding> {
     let owners = &context.subject.owners;
     owners
         .iter()
-        .flat_map(|owner| owner.transforms.iter().map(move |transform| transform_finding(owner, transform)))
+        .flat_map(|owner| {
+            owner
+                .transforms
+                .iter()
+                .map(move |transform| transform_finding(owner, transform))
+        })
         .collect()
 }
 
 fn transform_finding(owner: &Owner, transform: &Transform) -> Finding {
-    let step = format!("`{}` of {} `{}` in `{}`", transform.field, owner.controller, owner.object, owner.file);
+    let step = format!(
+        "`{}` of {} `{}` in `{}`",
+        transform.field, owner.controller, owner.object, owner.file
+    );
     let id = "controller-transform";
     match transform.effect {
-        TransformEffect::BackupBlock => {
-            Finding::refuse(id, format!("{step} changes the backup settings after the build"))
-                .hint("move the patch into the repository")
+        TransformEffect::BackupBlock => Finding::refuse(
+            id,
+            format!("{step} changes the backup settings after the build"),
+        )
+        .hint("move the patch into the repository"),
+        TransformEffect::Names => {
+            Finding::refuse(id, format!("{step} renames objects after the build"))
+                .hint("move the prefix or suffix into the kustomization")
         }
-        TransformEffect::Names => Finding::refuse(id, format!("{step} renames objects after the build"))
-            .hint("move the prefix or suffix into the kustomization"),
-        TransformEffect::Other => {
-            Finding::warn(id, format!("{step} changes objects after the build: leeward checked only the build"))
-        }
+        TransformEffect::Other => Finding::warn(
+            id,
+            format!("{step} changes objects after the build: leeward checked only the build"),
+        ),
     }
 }
 
 /// Warns if the controller will not apply the merged change automatically.
 fn check_suspended(context: &GuardContext) -> Option<Finding> {
-    let (owner, reason) = context.subject.owners.iter().find_map(|owner| Some((owner, owner.suspended.as_ref()?)))?;
-    let message = format!("{} `{}` will not apply a merged change by itself: {reason}", owner.controller, owner.object);
+    let (owner, reason) = context
+        .subject
+        .owners
+        .iter()
+        .find_map(|owner| Some((owner, owner.suspended.as_ref()?)))?;
+    let message = format!(
+        "{} `{}` will not apply a merged change by itself: {reason}",
+        owner.controller, owner.object
+    );
     Some(Finding::warn("controller-suspended", message))
 }
 
 /// Refuses a new value with a `${`, if Flux would substitute it (docs/gitops.md 2.1).
 fn check_variables(context: &GuardContext) -> Option<Finding> {
-    let owner = context.subject.owners.iter().find(|owner| owner.substitutes.is_some())?;
-    let text = context.desired.changes.iter().flat_map(written_values).find_map(|value| find_variable(&value))?;
-    let message = format!("a new value contains `{text}`, which {} `{}` replaces", owner.controller, owner.object);
-    Some(Finding::refuse("substitution", message).hint("kustomize.toolkit.fluxcd.io/substitute: disabled"))
+    let owner = context
+        .subject
+        .owners
+        .iter()
+        .find(|owner| owner.substitutes.is_some())?;
+    let text = context
+        .desired
+        .changes
+        .iter()
+        .flat_map(written_values)
+        .find_map(|value| find_variable(&value))?;
+    let message = format!(
+        "a new value contains `{text}`, which {} `{}` replaces",
+        owner.controller, owner.object
+    );
+    Some(
+        Finding::refuse("substitution", message)
+            .hint("kustomize.toolkit.fluxcd.io/substitute: disabled"),
+    )
 }
 
 /// Returns the values that a change writes, without those that its patch only tests.
 fn written_values(change: &BackupChange) -> Vec<Value> {
     match change {
         BackupChange::RemoveStorage { .. } => Vec::new(),
-        BackupChange::AddStorage { name, value, .. } => vec![Value::from(name.as_str()), value.clone()],
-        BackupChange::SetStorageField { now, .. } | BackupChange::SetPitr { now, .. } => vec![now.clone()],
+        BackupChange::AddStorage { name, value, .. } => {
+            vec![Value::from(name.as_str()), value.clone()]
+        }
+        BackupChange::SetStorageField { now, .. } | BackupChange::SetPitr { now, .. } => {
+            vec![now.clone()]
+        }
         BackupChange::MoveSchedule { now, .. } => {
-            vec![Value::from(now.name.as_str()), Value::from(now.storage.as_str())]
+            vec![
+                Value::from(now.name.as_str()),
+                Value::from(now.storage.as_str()),
+            ]
         }
     }
 }

@@ -19,7 +19,9 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     if context.request.stage == Stage::Protect {
         findings.extend(warn_pruning_stops(context));
         findings.extend(note_lifecycle_rules(context));
-        findings.extend(moved_schedules(context).flat_map(|schedule| explain_retention(context, schedule)));
+        findings.extend(
+            moved_schedules(context).flat_map(|schedule| explain_retention(context, schedule)),
+        );
     } else if context.request.action == Action::Move {
         findings.extend(warn_pruning_continues(context));
     }
@@ -44,7 +46,11 @@ fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Sc
 fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
     let before = colliding_pairs(&context.subject.without_overlay.backup);
     let after = colliding_pairs(&context.desired.backup);
-    let level = if after.len() > before.len() { Level::Refuse } else { Level::Warn };
+    let level = if after.len() > before.len() {
+        Level::Refuse
+    } else {
+        Level::Warn
+    };
     let finding = |(first, second): &(&Schedule, &Schedule)| {
         let message = format!(
             "schedules `{}` and `{}` run at the same time, and their storage names share the prefix `{}`: both backups get the same name, and one is lost",
@@ -59,16 +65,20 @@ fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
 
 fn colliding_pairs(backup: &BackupSpec) -> Vec<(&Schedule, &Schedule)> {
     let schedules = &backup.schedules;
-    let pairs = schedules
-        .iter()
-        .enumerate()
-        .flat_map(|(index, first)| schedules[index + 1..].iter().map(move |second| (first, second)));
-    pairs.filter(|(first, second)| backup_names_collide(first, second)).collect()
+    let pairs = schedules.iter().enumerate().flat_map(|(index, first)| {
+        schedules[index + 1..]
+            .iter()
+            .map(move |second| (first, second))
+    });
+    pairs
+        .filter(|(first, second)| backup_names_collide(first, second))
+        .collect()
 }
 
 /// Returns whether two schedules produce the same backup names, given that their clusters have the same name prefix.
 pub(super) fn backup_names_collide(first: &Schedule, second: &Schedule) -> bool {
-    first.cron == second.cron && backup_name_prefix(&first.storage) == backup_name_prefix(&second.storage)
+    first.cron == second.cron
+        && backup_name_prefix(&first.storage) == backup_name_prefix(&second.storage)
 }
 
 /// Returns the part of a cluster's or a storage's name that goes into a backup's name.
@@ -83,16 +93,23 @@ fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Finding> {
         CronHazard::Every => {
             "`@every` crashes the operator's reconcile: later schedules do not run and nothing is pruned, although the cluster shows ready"
         }
-        CronHazard::ShortChecksum => "its checksum is too short, which crashes the operator at the next run",
+        CronHazard::ShortChecksum => {
+            "its checksum is too short, which crashes the operator at the next run"
+        }
         CronHazard::Unreadable => "the operator cannot parse it as five fields",
     };
-    let message = format!("cron `{}` of schedule `{}`: {reason}", schedule.cron, schedule.name);
+    let message = format!(
+        "cron `{}` of schedule `{}`: {reason}",
+        schedule.cron, schedule.name
+    );
     Some(Finding::warn("cron-hazard", message).hint("change a minute of the cron in the base"))
 }
 
 /// Warns that retention no longer applies to the existing backups of renamed schedules.
 fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
-    let names: Vec<&str> = moved_schedules(context).map(|schedule| schedule.name.as_str()).collect();
+    let names: Vec<&str> = moved_schedules(context)
+        .map(|schedule| schedule.name.as_str())
+        .collect();
     let storages = context.desired.affected.storages.join("`, `");
     let caveat = if context.subject.rules.has(Quirk::OrphansDataOnDelete) {
         ", but not while the storage is down: their data would stay"
@@ -109,9 +126,14 @@ fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
 /// Warns that a planned move prunes backups on the old storage, since the schedules keep their names.
 fn warn_pruning_continues(context: &GuardContext) -> Option<Finding> {
     let prunes = |schedule: &&Schedule| schedule.retention().1;
-    let names: Vec<&str> = moved_schedules(context).filter(prunes).map(|schedule| schedule.name.as_str()).collect();
-    let mut storages: Vec<&str> =
-        moved_schedules(context).filter(prunes).map(|schedule| schedule.storage.as_str()).collect();
+    let names: Vec<&str> = moved_schedules(context)
+        .filter(prunes)
+        .map(|schedule| schedule.name.as_str())
+        .collect();
+    let mut storages: Vec<&str> = moved_schedules(context)
+        .filter(prunes)
+        .map(|schedule| schedule.storage.as_str())
+        .collect();
     storages.sort_unstable();
     storages.dedup();
     let message = format!(
@@ -126,8 +148,10 @@ fn warn_pruning_continues(context: &GuardContext) -> Option<Finding> {
 fn note_lifecycle_rules(context: &GuardContext) -> Option<Finding> {
     let storages = &context.subject.without_overlay.backup.storages;
     let is_bucket = |schedule: &&Schedule| storages[&schedule.storage].kind() != "filesystem";
-    let mut names: Vec<&str> =
-        moved_schedules(context).filter(is_bucket).map(|schedule| schedule.storage.as_str()).collect();
+    let mut names: Vec<&str> = moved_schedules(context)
+        .filter(is_bucket)
+        .map(|schedule| schedule.storage.as_str())
+        .collect();
     names.dedup();
     let message = format!(
         "not checked: lifecycle rules on the bucket of `{}` would go on deleting old backups while no new ones arrive",
@@ -141,20 +165,29 @@ fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding
     let rules = context.subject.rules;
     let retention = schedule.value.get("retention");
     let keep = schedule.value.get("keep");
-    let deletes = retention.and_then(|retention| retention.get("deleteFromStorage")).and_then(Value::as_bool);
+    let deletes = retention
+        .and_then(|retention| retention.get("deleteFromStorage"))
+        .and_then(Value::as_bool);
     let name = &schedule.name;
     let notes = [
         (
             keep.is_some() && retention.is_none() && rules.crd_has_field("retention"),
-            format!("`keep` of schedule `{name}` becomes `retention`, which also deletes old backups from the storage"),
+            format!(
+                "`keep` of schedule `{name}` becomes `retention`, which also deletes old backups from the storage"
+            ),
         ),
         (
             keep.is_some() && retention.is_some(),
-            format!("schedule `{name}` has both `keep` and `retention`: the operator uses `retention`"),
+            format!(
+                "schedule `{name}` has both `keep` and `retention`: the operator uses `retention`"
+            ),
         ),
         (
             retention.is_some() && !rules.crd_has_field("retention"),
-            format!("`retention` of schedule `{name}` has no effect: operator {} only knows `keep`", rules.operator),
+            format!(
+                "`retention` of schedule `{name}` has no effect: operator {} only knows `keep`",
+                rules.operator
+            ),
         ),
         (
             deletes == Some(false) && rules.honours("deleteFromStorage"),
@@ -163,7 +196,9 @@ fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding
             ),
         ),
         (
-            deletes == Some(false) && rules.crd_has_field("retention") && !rules.honours("deleteFromStorage"),
+            deletes == Some(false)
+                && rules.crd_has_field("retention")
+                && !rules.honours("deleteFromStorage"),
             format!(
                 "`deleteFromStorage: false` of schedule `{name}` has no effect with crVersion {}: pruning deletes the data",
                 rules.cr

@@ -28,26 +28,42 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
         cluster: &plan.cluster,
         desired: &plan.desired,
     });
-    let rest = others.iter().map(|cluster| ComparedCluster { plan_index: None, cluster, desired: &cluster.backup });
+    let rest = others.iter().map(|cluster| ComparedCluster {
+        plan_index: None,
+        cluster,
+        desired: &cluster.backup,
+    });
 
     // Group by namespace and name prefix. Planned clusters come first in each group.
     let mut groups: BTreeMap<(Option<&str>, String), Vec<ComparedCluster>> = BTreeMap::new();
     for compared in planned.chain(rest) {
         let id = &compared.cluster.id;
-        groups.entry((id.namespace.as_deref(), backup_name_prefix(&id.name))).or_default().push(compared);
+        groups
+            .entry((id.namespace.as_deref(), backup_name_prefix(&id.name)))
+            .or_default()
+            .push(compared);
     }
     let mut findings = Vec::new();
     for group in groups.values() {
         for (index, first) in group.iter().enumerate() {
-            let Some(plan_index) = first.plan_index else { break };
+            let Some(plan_index) = first.plan_index else {
+                break;
+            };
             // Clusters with the same namespace and name must be on different API servers, so they cannot collide.
-            for second in group[index + 1..].iter().filter(|second| first.cluster.id.name != second.cluster.id.name) {
+            for second in group[index + 1..]
+                .iter()
+                .filter(|second| first.cluster.id.name != second.cluster.id.name)
+            {
                 let collisions = colliding_schedules(first.desired, second.desired);
-                let is_new =
-                    collisions.len() > colliding_schedules(&first.cluster.backup, &second.cluster.backup).len();
+                let is_new = collisions.len()
+                    > colliding_schedules(&first.cluster.backup, &second.cluster.backup).len();
                 for (first_schedule, second_schedule) in collisions {
-                    let finding = collision_finding(first, first_schedule, second, second_schedule, is_new);
-                    findings.push(PlanFinding { plan_index, finding });
+                    let finding =
+                        collision_finding(first, first_schedule, second, second_schedule, is_new);
+                    findings.push(PlanFinding {
+                        plan_index,
+                        finding,
+                    });
                 }
             }
         }
@@ -55,9 +71,17 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
     findings
 }
 
-fn colliding_schedules<'a>(first: &'a BackupSpec, second: &'a BackupSpec) -> Vec<(&'a Schedule, &'a Schedule)> {
-    let pairs = first.schedules.iter().flat_map(|left| second.schedules.iter().map(move |right| (left, right)));
-    pairs.filter(|(left, right)| backup_names_collide(left, right)).collect()
+fn colliding_schedules<'a>(
+    first: &'a BackupSpec,
+    second: &'a BackupSpec,
+) -> Vec<(&'a Schedule, &'a Schedule)> {
+    let pairs = first
+        .schedules
+        .iter()
+        .flat_map(|left| second.schedules.iter().map(move |right| (left, right)));
+    pairs
+        .filter(|(left, right)| backup_names_collide(left, right))
+        .collect()
 }
 
 /// Refuses a new collision within one root. Different roots may be on different API servers, so they get a warning.
@@ -78,6 +102,10 @@ fn collision_finding(
         backup_name_prefix(&first.cluster.id.name),
         backup_name_prefix(&first_schedule.storage),
     );
-    let level = if is_new && is_same_root { Level::Refuse } else { Level::Warn };
+    let level = if is_new && is_same_root {
+        Level::Refuse
+    } else {
+        Level::Warn
+    };
     Finding::new("backup-name-shared", level, message).hint("give the target another name")
 }

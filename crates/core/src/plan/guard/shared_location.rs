@@ -63,15 +63,21 @@ struct ClashFinding {
 
 /// Reports the conflicts that involve at least one planned cluster.
 pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFinding> {
-    let before =
-        writers_by_location(plans, others, |plan| (&plan.cluster.backup, plan.cluster.backup.active_pitr_storage()));
+    let before = writers_by_location(plans, others, |plan| {
+        (
+            &plan.cluster.backup,
+            plan.cluster.backup.active_pitr_storage(),
+        )
+    });
     let after = writers_by_location(plans, others, |plan| (&plan.desired, planned_binlogs(plan)));
 
     let mut findings = Vec::new();
     for (location, clusters) in &after {
         let mut users = Vec::new();
         for (&cluster, writers) in clusters {
-            let previous = before.get(location).and_then(|clusters| clusters.get(&cluster));
+            let previous = before
+                .get(location)
+                .and_then(|clusters| clusters.get(&cluster));
             users.push(LocationUser {
                 cluster,
                 before: previous.map(Vec::as_slice).unwrap_or_default(),
@@ -84,20 +90,29 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
     findings.sort_by_key(|clash| clash.writers);
     findings
         .into_iter()
-        .map(|clash| PlanFinding { plan_index: clash.writers[0].cluster, finding: clash.finding })
+        .map(|clash| PlanFinding {
+            plan_index: clash.writers[0].cluster,
+            finding: clash.finding,
+        })
         .collect()
 }
 
 /// Compares each planned cluster in `users` with itself and with the clusters after it.
 fn check_location(location: &str, users: &[LocationUser], plan_count: usize) -> Vec<ClashFinding> {
-    let with_new_writers: Vec<usize> =
-        (0..users.len()).filter(|&index| users[index].after.len() > users[index].before.len()).collect();
+    let with_new_writers: Vec<usize> = (0..users.len())
+        .filter(|&index| users[index].after.len() > users[index].before.len())
+        .collect();
 
     let mut findings = Vec::new();
-    for (index, user) in users.iter().enumerate().take_while(|(_, user)| user.cluster < plan_count) {
+    for (index, user) in users
+        .iter()
+        .enumerate()
+        .take_while(|(_, user)| user.cluster < plan_count)
+    {
         // Beyond the next few clusters, still compare with some that have new writers, so that no refusal is missed.
         let window_end = users.len().min(index + 1 + MAX_COMPARED);
-        let beyond_window = &with_new_writers[with_new_writers.partition_point(|&other| other < window_end)..];
+        let beyond_window =
+            &with_new_writers[with_new_writers.partition_point(|&other| other < window_end)..];
         let extra = &beyond_window[..beyond_window.len().min(MAX_COMPARED)];
         for other in (index..window_end).chain(extra.iter().copied()) {
             findings.extend(compare_users(location, user, &users[other]));
@@ -106,8 +121,14 @@ fn check_location(location: &str, users: &[LocationUser], plan_count: usize) -> 
         let skipped = users.len() - window_end - extra.len();
         if skipped > 0 {
             let message = format!("{skipped} more clusters write to the same place `{location}`");
-            let sorts_last = WriterId { cluster: user.cluster, position: usize::MAX };
-            findings.push(ClashFinding { writers: [sorts_last; 2], finding: Finding::warn("place-shared", message) });
+            let sorts_last = WriterId {
+                cluster: user.cluster,
+                position: usize::MAX,
+            };
+            findings.push(ClashFinding {
+                writers: [sorts_last; 2],
+                finding: Finding::warn("place-shared", message),
+            });
         }
     }
     findings
@@ -136,12 +157,19 @@ fn compare_users(location: &str, first: &LocationUser, second: &LocationUser) ->
 }
 
 /// Returns each conflicting pair once. The two lists can be the same.
-fn find_clashes<'a>(left: &'a [LocationWriter<'a>], right: &'a [LocationWriter<'a>]) -> Vec<Clash<'a>> {
+fn find_clashes<'a>(
+    left: &'a [LocationWriter<'a>],
+    right: &'a [LocationWriter<'a>],
+) -> Vec<Clash<'a>> {
     let mut clashes = Vec::new();
     for first in left {
         for second in right.iter().filter(|second| first.id < second.id) {
             if let Some(kind) = clash_kind(first, second) {
-                clashes.push(Clash { first, second, kind });
+                clashes.push(Clash {
+                    first,
+                    second,
+                    kind,
+                });
             }
         }
     }
@@ -161,7 +189,11 @@ fn clash_kind(first: &LocationWriter, second: &LocationWriter) -> Option<ClashKi
 }
 
 fn describe_clash(clash: &Clash, location: &str, level: Level) -> Finding {
-    let Clash { first, second, kind } = clash;
+    let Clash {
+        first,
+        second,
+        kind,
+    } = clash;
     let relation = match kind {
         _ if first.id.cluster != second.id.cluster => "of two clusters",
         ClashKind::Mix => "backups and binlogs",
@@ -181,7 +213,11 @@ fn writers_by_location<'a>(
     others: &'a [Cluster],
     select: impl Fn(&'a ClusterPlan) -> (&'a BackupSpec, Option<&'a str>),
 ) -> BTreeMap<String, WritersByCluster<'a>> {
-    let clusters: Vec<&Cluster> = plans.iter().map(|plan| &plan.cluster).chain(others).collect();
+    let clusters: Vec<&Cluster> = plans
+        .iter()
+        .map(|plan| &plan.cluster)
+        .chain(others)
+        .collect();
     let mut name_counts: BTreeMap<String, usize> = BTreeMap::new();
     for cluster in &clusters {
         *name_counts.entry(cluster.id.namespaced_name()).or_default() += 1;
@@ -194,20 +230,46 @@ fn writers_by_location<'a>(
             None => (&cluster.backup, cluster.backup.active_pitr_storage()),
         };
         let short_name = cluster.id.namespaced_name();
-        let name = if name_counts[&short_name] > 1 { cluster.id.to_string() } else { short_name };
+        let name = if name_counts[&short_name] > 1 {
+            cluster.id.to_string()
+        } else {
+            short_name
+        };
 
         let mut add_writer = |position, storage: &str, description, cron| {
             if let Some(location) = backup.storages.get(storage).and_then(Storage::location) {
-                let writer = LocationWriter { id: WriterId { cluster: index, position }, description, cron };
-                locations.entry(location).or_default().entry(index).or_default().push(writer);
+                let writer = LocationWriter {
+                    id: WriterId {
+                        cluster: index,
+                        position,
+                    },
+                    description,
+                    cron,
+                };
+                locations
+                    .entry(location)
+                    .or_default()
+                    .entry(index)
+                    .or_default()
+                    .push(writer);
             }
         };
         for (position, schedule) in backup.schedules.iter().enumerate() {
             let description = format!("schedule `{}` of {name}", schedule.name);
-            add_writer(position, &schedule.storage, description, Some(schedule.cron.as_str()));
+            add_writer(
+                position,
+                &schedule.storage,
+                description,
+                Some(schedule.cron.as_str()),
+            );
         }
         if let Some(storage) = binlog_storage {
-            add_writer(backup.schedules.len(), storage, format!("binlogs of {name}"), None);
+            add_writer(
+                backup.schedules.len(),
+                storage,
+                format!("binlogs of {name}"),
+                None,
+            );
         }
     }
     locations
@@ -215,6 +277,10 @@ fn writers_by_location<'a>(
 
 /// Returns the storage that binlogs will go to, even if point-in-time recovery is still paused at this stage.
 fn planned_binlogs(plan: &ClusterPlan) -> Option<&str> {
-    let planned = plan.incident.as_ref().map(|incident| incident.to.binlogs.as_str()).filter(|name| !name.is_empty());
+    let planned = plan
+        .incident
+        .as_ref()
+        .map(|incident| incident.to.binlogs.as_str())
+        .filter(|name| !name.is_empty());
     planned.or_else(|| plan.desired.active_pitr_storage())
 }

@@ -27,15 +27,29 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
             && let Some(quota) = target_quota(Some(target))
             && let Some(bytes) = peak_bytes(plan)
         {
-            let empty = BufferUsage { bytes: 0, plan_indices: Vec::new(), quota };
-            let usage = buffers.entry((target.name(), quota.bytes())).or_insert(empty);
+            let empty = BufferUsage {
+                bytes: 0,
+                plan_indices: Vec::new(),
+                quota,
+            };
+            let usage = buffers
+                .entry((target.name(), quota.bytes()))
+                .or_insert(empty);
             usage.bytes = usage.bytes.saturating_add(bytes);
             usage.plan_indices.push(index);
         }
     }
 
     let mut findings = Vec::new();
-    for ((target, _), BufferUsage { bytes, plan_indices, quota }) in buffers {
+    for (
+        (target, _),
+        BufferUsage {
+            bytes,
+            plan_indices,
+            quota,
+        },
+    ) in buffers
+    {
         // The `volume` guard covers a single cluster.
         let count = plan_indices.len();
         if count == 1 || bytes <= quota.bytes() {
@@ -43,11 +57,16 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
         }
 
         let gib = bytes.div_ceil(1 << 30);
-        let message =
-            format!("`{target}` needs up to {gib} GiB for {count} clusters: that exceeds the quota of {quota}");
-        let finding = Finding::refuse("buffer-capacity", message).hint(Hint::flag("--retention", 1));
+        let message = format!(
+            "`{target}` needs up to {gib} GiB for {count} clusters: that exceeds the quota of {quota}"
+        );
+        let finding =
+            Finding::refuse("buffer-capacity", message).hint(Hint::flag("--retention", 1));
         for plan_index in plan_indices {
-            findings.push(PlanFinding { plan_index, finding: finding.clone() });
+            findings.push(PlanFinding {
+                plan_index,
+                finding: finding.clone(),
+            });
         }
     }
     findings
@@ -55,6 +74,13 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
 
 /// Returns the most space that one cluster's volumes can take.
 fn peak_bytes(plan: &ClusterPlan) -> Option<u128> {
-    let storage = plan.desired.storages.get(plan.incident.as_ref()?.to.storages.first()?)?;
-    Some(volume_size(storage)?.bytes().saturating_mul(max_volumes(&plan.desired, storage)?))
+    let storage = plan
+        .desired
+        .storages
+        .get(plan.incident.as_ref()?.to.storages.first()?)?;
+    Some(
+        volume_size(storage)?
+            .bytes()
+            .saturating_mul(max_volumes(&plan.desired, storage)?),
+    )
 }

@@ -30,7 +30,8 @@ pub fn check_instances(
     instances: &[ClusterInstance],
 ) -> Option<Finding> {
     let incident = plan.incident.as_ref()?;
-    let is_failback = stage == Stage::Failback || merged.is_some_and(|merged| merged.stage == Stage::Failback);
+    let is_failback =
+        stage == Stage::Failback || merged.is_some_and(|merged| merged.stage == Stage::Failback);
     if incident.action == Action::Rotate || is_failback {
         return None;
     }
@@ -44,9 +45,14 @@ pub fn check_instances(
     let location = storage.location()?;
 
     // Repairing or cleaning up a merged overlay shares nothing new. A broken overlay is missing from the instances.
-    let current = instances.first()?.backup.storages.get(&storage.name).and_then(Storage::location);
-    let is_merged =
-        merged.is_some_and(|merged| merged.to == incident.to) && current.is_none_or(|current| current == location);
+    let current = instances
+        .first()?
+        .backup
+        .storages
+        .get(&storage.name)
+        .and_then(Storage::location);
+    let is_merged = merged.is_some_and(|merged| merged.to == incident.to)
+        && current.is_none_or(|current| current == location);
     let level = match stage {
         Stage::Protect if is_merged => Level::Warn,
         Stage::Protect | Stage::Resume => Level::Refuse,
@@ -77,14 +83,28 @@ pub fn check_instances(
 
 /// Lists the owners and sites of instances.
 pub fn describe_instances(instances: &[ClusterInstance]) -> String {
-    instances.iter().map(|instance| instance.description.as_str()).collect::<Vec<_>>().join(" and ")
+    instances
+        .iter()
+        .map(|instance| instance.description.as_str())
+        .collect::<Vec<_>>()
+        .join(" and ")
 }
 
 /// Returns whether two instances resolve a storage to one location. A storage that leeward writes has no variables.
 fn is_shared(storage: &Storage, is_added: bool, instances: &[ClusterInstance]) -> bool {
     let mut locations = BTreeSet::new();
     instances.iter().any(|instance| {
-        let resolved = if is_added { storage } else { instance.backup.storages.get(&storage.name).unwrap_or(storage) };
-        resolved.location().is_some_and(|location| instance.is_template || !locations.insert(location))
+        let resolved = if is_added {
+            storage
+        } else {
+            instance
+                .backup
+                .storages
+                .get(&storage.name)
+                .unwrap_or(storage)
+        };
+        resolved
+            .location()
+            .is_some_and(|location| instance.is_template || !locations.insert(location))
     })
 }

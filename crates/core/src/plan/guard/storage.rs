@@ -18,9 +18,18 @@ use crate::suggestion::{Hint, placeholder};
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let backup = &context.desired.backup;
-    let used = backup.storages.values().filter(|storage| backup.uses(&storage.name) || is_target(context, storage));
-    let mut findings: Vec<Finding> = used.flat_map(|storage| check_storage(context, storage)).collect();
-    findings.extend(context.target_storages().flat_map(|storage| check_ignored_fields(context, storage)));
+    let used = backup
+        .storages
+        .values()
+        .filter(|storage| backup.uses(&storage.name) || is_target(context, storage));
+    let mut findings: Vec<Finding> = used
+        .flat_map(|storage| check_storage(context, storage))
+        .collect();
+    findings.extend(
+        context
+            .target_storages()
+            .flat_map(|storage| check_ignored_fields(context, storage)),
+    );
 
     // The new storages all come from one target, so each refusal is reported only once.
     let mut refused_ids = BTreeSet::new();
@@ -36,20 +45,33 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 
 /// Returns whether this incident sends backups or binlogs to the storage.
 fn is_target(context: &GuardContext, storage: &Storage) -> bool {
-    context.target_storages().any(|target| target.name == storage.name)
+    context
+        .target_storages()
+        .any(|target| target.name == storage.name)
 }
 
 /// Checks one storage. A problem is a refusal if the incident depends on the storage, and otherwise a warning.
 fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
-    let level = if is_target(context, storage) { Level::Refuse } else { Level::Warn };
+    let level = if is_target(context, storage) {
+        Level::Refuse
+    } else {
+        Level::Warn
+    };
     let name = &storage.name;
     let (url, bucket) = storage.url_and_bucket();
     let mut findings = Vec::new();
-    let mut add = |id, message: String, hint: String| findings.push(Finding::new(id, level, message).hint(hint));
+    let mut add = |id, message: String, hint: String| {
+        findings.push(Finding::new(id, level, message).hint(hint))
+    };
     if storage.kind() == "s3" && bucket.is_none_or(|bucket| bucket.starts_with('/')) {
-        let message =
-            format!("storage `{name}` has no bucket: the operator writes the backup into the pod and reports success");
-        add("bucket-empty", message, format!("storages.{name}.s3.bucket"));
+        let message = format!(
+            "storage `{name}` has no bucket: the operator writes the backup into the pod and reports success"
+        );
+        add(
+            "bucket-empty",
+            message,
+            format!("storages.{name}.s3.bucket"),
+        );
     }
     let is_resolved = |url: &&str| !url.contains("${");
     if let Some(Err(error)) = url.filter(is_resolved).map(Endpoint::parse) {
@@ -60,20 +82,34 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
             format!("storages.{name}.s3.endpointUrl"),
         );
     }
-    if storage.string_field("prefix").is_some_and(|prefix| prefix.starts_with('/')) {
+    if storage
+        .string_field("prefix")
+        .is_some_and(|prefix| prefix.starts_with('/'))
+    {
         let message = format!(
             "the prefix of storage `{name}` starts with a slash: the backup is not written where the operator records it"
         );
-        add("prefix-slash", message, format!("storages.{name}.s3.prefix"));
+        add(
+            "prefix-slash",
+            message,
+            format!("storages.{name}.s3.prefix"),
+        );
     }
     if !is_dns_label(name) {
-        let message = format!("storage name `{name}` is not a DNS label, which the names and labels of backups need");
+        let message = format!(
+            "storage name `{name}` is not a DNS label, which the names and labels of backups need"
+        );
         add("storage-name", message, "rename the entry".to_owned());
     }
-    if storage.kind() == "s3" && !storage.verifies_tls() && url.is_some_and(|url| url.starts_with("https")) {
-        let message =
-            format!("storage `{name}` does not verify certificates: others on the network can read and change backups");
-        findings.push(Finding::warn("tls-unverified", message).hint("ca: {secret: NAME, key: ca.crt}"));
+    if storage.kind() == "s3"
+        && !storage.verifies_tls()
+        && url.is_some_and(|url| url.starts_with("https"))
+    {
+        let message = format!(
+            "storage `{name}` does not verify certificates: others on the network can read and change backups"
+        );
+        findings
+            .push(Finding::warn("tls-unverified", message).hint("ca: {secret: NAME, key: ca.crt}"));
     }
     findings
 }
@@ -89,25 +125,46 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
         fields.push("verifyTLS");
     }
     if let Some(settings) = storage.value.get(storage.kind()).and_then(Value::as_object) {
-        fields.extend(settings.iter().filter(|(_, value)| !value.is_null()).map(|(field, _)| field.as_str()));
+        fields.extend(
+            settings
+                .iter()
+                .filter(|(_, value)| !value.is_null())
+                .map(|(field, _)| field.as_str()),
+        );
     }
     let finding = |field: &str| {
-        let (component, version) =
-            if rules.crd_has_field(field) { ("crVersion", rules.cr) } else { ("operator", rules.operator) };
-        let message =
-            format!("`{field}` of storage `{}` has no effect: {component} {version} ignores it", storage.name);
+        let (component, version) = if rules.crd_has_field(field) {
+            ("crVersion", rules.cr)
+        } else {
+            ("operator", rules.operator)
+        };
+        let message = format!(
+            "`{field}` of storage `{}` has no effect: {component} {version} ignores it",
+            storage.name
+        );
         match field {
             "caBundle" if rules.crd_has_field("verifyTLS") => {
-                let component = if rules.crd_has_field(field) { "crVersion" } else { "the operator" };
-                Finding::refuse("ca-dropped", message).hint(format!("verifyTLS: false until {component} is 1.19"))
+                let component = if rules.crd_has_field(field) {
+                    "crVersion"
+                } else {
+                    "the operator"
+                };
+                Finding::refuse("ca-dropped", message)
+                    .hint(format!("verifyTLS: false until {component} is 1.19"))
             }
-            "caBundle" => Finding::refuse("ca-dropped", message).hint("choose a target with a public certificate"),
-            "verifyTLS" => Finding::refuse("field-dropped", message).hint("choose a target with a public certificate"),
+            "caBundle" => Finding::refuse("ca-dropped", message)
+                .hint("choose a target with a public certificate"),
+            "verifyTLS" => Finding::refuse("field-dropped", message)
+                .hint("choose a target with a public certificate"),
             "prefix" => Finding::refuse("prefix-dropped", message).hint("bucket: BUCKET/PREFIX"),
             _ => Finding::refuse("field-dropped", message).hint(format!("leave out {field}")),
         }
     };
-    fields.into_iter().filter(|field| !rules.honours(field)).map(finding).collect()
+    fields
+        .into_iter()
+        .filter(|field| !rules.honours(field))
+        .map(finding)
+        .collect()
 }
 
 /// Warns about a target without a region, because the default may be wrong for its server (docs/operator.md 1).
@@ -123,9 +180,12 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
             "target `{}` has no region, so `{DEFAULT_REGION}` is written: only some servers take any",
             target.name
         );
-        return Some(Finding::warn("region-missing", message).hint(format!("region: {DEFAULT_REGION}")));
+        return Some(
+            Finding::warn("region-missing", message).hint(format!("region: {DEFAULT_REGION}")),
+        );
     }
-    let lacks_region = |storage: &&Storage| storage.kind() == "s3" && storage.string_field("region").is_none();
+    let lacks_region =
+        |storage: &&Storage| storage.kind() == "s3" && storage.string_field("region").is_none();
     let storage = context.target_storages().find(lacks_region)?;
     let message = format!(
         "storage `{}` has no region: backups sign for `us-west-2`, which a server in another region refuses",
@@ -136,19 +196,31 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
 
 /// Notes that `containerOptions` were copied, because they may be specific to the old storage.
 fn check_copied_options(context: &GuardContext) -> Option<Finding> {
-    let copied = |storage: &&Storage| context.is_new(&storage.name) && storage.value.get("containerOptions").is_some();
+    let copied = |storage: &&Storage| {
+        context.is_new(&storage.name) && storage.value.get("containerOptions").is_some()
+    };
     let storage = context.target_storages().find(copied)?;
-    let message = format!("`containerOptions` of `{}` are copied from the failed storage", storage.name);
+    let message = format!(
+        "`containerOptions` of `{}` are copied from the failed storage",
+        storage.name
+    );
     Some(Finding::note("container-options-copied", message))
 }
 
 /// Warns about secrets in the copied pod settings. They are already in Git, and would be committed a second time.
 fn check_copied_secrets(context: &GuardContext) -> Option<Finding> {
-    let has_secret = |storage: &&Storage| context.is_new(&storage.name) && !secret_values(&storage.value).is_empty();
+    let has_secret = |storage: &&Storage| {
+        context.is_new(&storage.name) && !secret_values(&storage.value).is_empty()
+    };
     let storage = context.target_storages().find(has_secret)?;
-    let message =
-        format!("`containerOptions` of `{}` may contain a secret, which would be copied as it is", storage.name);
-    Some(Finding::warn("secret-in-git", message).hint("valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}"))
+    let message = format!(
+        "`containerOptions` of `{}` may contain a secret, which would be copied as it is",
+        storage.name
+    );
+    Some(
+        Finding::warn("secret-in-git", message)
+            .hint("valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}"),
+    )
 }
 
 /// Refuses a target that failed in another open incident, unless a backup has succeeded there since.
@@ -157,9 +229,16 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
     if context.request.action == Action::Rotate {
         return None;
     }
-    let find_failure =
-        |storage: &Storage| context.subject.failed_storages.iter().find(|failed| failed.matches(storage));
-    let Some((storage, failed)) = context.target_storages().find_map(|storage| Some((storage, find_failure(storage)?)))
+    let find_failure = |storage: &Storage| {
+        context
+            .subject
+            .failed_storages
+            .iter()
+            .find(|failed| failed.matches(storage))
+    };
+    let Some((storage, failed)) = context
+        .target_storages()
+        .find_map(|storage| Some((storage, find_failure(storage)?)))
     else {
         return check_failed_endpoint(context);
     };
@@ -167,9 +246,11 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
     let incident = &failed.incident;
     Some(match &failed.recovery {
         StorageRecovery::Unproven => {
-            let message =
-                format!("`{location}` failed in incident `{incident}`, and no successful backup there is known since");
-            Finding::refuse("target-failed-before", message).hint(Hint::flag("--confirmed-backup", placeholder("NAME")))
+            let message = format!(
+                "`{location}` failed in incident `{incident}`, and no successful backup there is known since"
+            );
+            Finding::refuse("target-failed-before", message)
+                .hint(Hint::flag("--confirmed-backup", placeholder("NAME")))
         }
         StorageRecovery::Claimed(backup) => {
             let message = format!(
@@ -188,9 +269,16 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
 
 /// Warns if a different bucket on the target's endpoint failed in another open incident.
 fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
-    let find_failure =
-        |storage: &Storage| context.subject.failed_storages.iter().find(|failed| failed.endpoint == storage.endpoint());
-    let (storage, failed) = context.target_storages().find_map(|storage| Some((storage, find_failure(storage)?)))?;
+    let find_failure = |storage: &Storage| {
+        context
+            .subject
+            .failed_storages
+            .iter()
+            .find(|failed| failed.endpoint == storage.endpoint())
+    };
+    let (storage, failed) = context
+        .target_storages()
+        .find_map(|storage| Some((storage, find_failure(storage)?)))?;
     let message = format!(
         "`{}` is on `{}`, where another bucket failed in incident `{}`: this one may not work either",
         storage.name, failed.endpoint, failed.incident
@@ -201,13 +289,22 @@ fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
 /// Refuses a reference to a storage that does not exist, which makes the operator reject the whole cluster object.
 fn check_storage_references(context: &GuardContext) -> Vec<Finding> {
     let backup = &context.desired.backup;
-    let schedules =
-        backup.schedules.iter().map(|schedule| (format!("schedule `{}`", schedule.name), &*schedule.storage));
-    let writers = schedules.chain(backup.active_pitr_storage().map(|name| ("point-in-time recovery".to_owned(), name)));
+    let schedules = backup
+        .schedules
+        .iter()
+        .map(|schedule| (format!("schedule `{}`", schedule.name), &*schedule.storage));
+    let writers = schedules.chain(
+        backup
+            .active_pitr_storage()
+            .map(|name| ("point-in-time recovery".to_owned(), name)),
+    );
     let missing = writers.filter(|(_, name)| !backup.storages.contains_key(*name));
     let finding = |(writer, name): (String, &str)| {
-        Finding::refuse("storage-dangling", format!("{writer} uses storage `{name}`, which the cluster does not have"))
-            .hint(format!("storages.{name}"))
+        Finding::refuse(
+            "storage-dangling",
+            format!("{writer} uses storage `{name}`, which the cluster does not have"),
+        )
+        .hint(format!("storages.{name}"))
     };
     missing.map(finding).collect()
 }

@@ -10,8 +10,15 @@ use crate::model::target::Target;
 use crate::suggestion::Hint;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
-    let filesystems = context.desired.backup.storages.values().filter(|storage| storage.kind() == "filesystem");
-    let mut findings: Vec<Finding> = filesystems.filter_map(|storage| check_claim(context, storage)).collect();
+    let filesystems = context
+        .desired
+        .backup
+        .storages
+        .values()
+        .filter(|storage| storage.kind() == "filesystem");
+    let mut findings: Vec<Finding> = filesystems
+        .filter_map(|storage| check_claim(context, storage))
+        .collect();
     findings.extend(check_capacity(context));
     findings
 }
@@ -26,16 +33,31 @@ fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
         }
         Some(claim)
             if claim["accessModes"][0].is_null()
-                && context.desired.backup.schedules_on(&storage.name).next().is_none() =>
+                && context
+                    .desired
+                    .backup
+                    .schedules_on(&storage.name)
+                    .next()
+                    .is_none() =>
         {
             "has a claim without `accessModes`: the operator sets them only for storages of schedules"
         }
         Some(_) => return None,
     };
-    let level =
-        if context.target_storages().any(|target| target.name == storage.name) { Level::Refuse } else { Level::Warn };
+    let level = if context
+        .target_storages()
+        .any(|target| target.name == storage.name)
+    {
+        Level::Refuse
+    } else {
+        Level::Warn
+    };
     let name = &storage.name;
-    let finding = Finding::new("volume-unusable", level, format!("storage `{name}` {problem}"));
+    let finding = Finding::new(
+        "volume-unusable",
+        level,
+        format!("storage `{name}` {problem}"),
+    );
     Some(finding.hint(format!("storages.{name}.volume.persistentVolumeClaim")))
 }
 
@@ -46,11 +68,15 @@ fn check_capacity(context: &GuardContext) -> Option<Finding> {
         return None;
     }
 
-    let storage = context.target_storages().find(|storage| storage.kind() == "filesystem")?;
+    let storage = context
+        .target_storages()
+        .find(|storage| storage.kind() == "filesystem")?;
     let size = volume_size(storage)?;
     let Some(volumes) = max_volumes(&context.desired.backup, storage) else {
-        let message =
-            format!("a schedule on `{}` never deletes a backup, and each one takes a volume of {size}", storage.name);
+        let message = format!(
+            "a schedule on `{}` never deletes a backup, and each one takes a volume of {size}",
+            storage.name
+        );
         return Some(Finding::warn("buffer-unbounded", message).hint(Hint::flag("--retention", 2)));
     };
     let total = size.total_gib(volumes);
@@ -60,8 +86,11 @@ fn check_capacity(context: &GuardContext) -> Option<Finding> {
     );
     match target_quota(context.subject.target.as_ref()) {
         Some(quota) if size.bytes().saturating_mul(volumes) > quota.bytes() => Some(
-            Finding::refuse("buffer-capacity", format!("{message}: that exceeds the quota of {quota}"))
-                .hint(Hint::flag("--retention", 1)),
+            Finding::refuse(
+                "buffer-capacity",
+                format!("{message}: that exceeds the quota of {quota}"),
+            )
+            .hint(Hint::flag("--retention", 1)),
         ),
         Some(_) => None,
         None => Some(Finding::note("buffer-capacity", message)),
@@ -76,17 +105,29 @@ pub(super) fn target_quota(target: Option<&Target>) -> Option<&Quantity> {
 }
 
 pub(super) fn volume_size(storage: &Storage) -> Option<Quantity> {
-    let size = storage.value.pointer("/volume/persistentVolumeClaim/resources/requests/storage")?.as_str()?;
+    let size = storage
+        .value
+        .pointer("/volume/persistentVolumeClaim/resources/requests/storage")?
+        .as_str()?;
     Quantity::parse(size).ok()
 }
 
 /// Returns the peak number of volumes of a storage, or `None` if a schedule keeps every backup.
 pub(super) fn max_volumes(backup: &BackupSpec, storage: &Storage) -> Option<u128> {
-    backup.schedules_on(&storage.name).map(max_schedule_volumes).sum()
+    backup
+        .schedules_on(&storage.name)
+        .map(max_schedule_volumes)
+        .sum()
 }
 
 /// Returns the number of backups that a schedule keeps, plus one for the backup in progress.
 fn max_schedule_volumes(schedule: &Schedule) -> Option<u128> {
-    let count = schedule.value.pointer("/retention/count").or_else(|| schedule.value.get("keep"));
-    count.and_then(Value::as_u64).filter(|count| *count > 0).map(|count| u128::from(count) + 1)
+    let count = schedule
+        .value
+        .pointer("/retention/count")
+        .or_else(|| schedule.value.get("keep"));
+    count
+        .and_then(Value::as_u64)
+        .filter(|count| *count > 0)
+        .map(|count| u128::from(count) + 1)
 }

@@ -17,7 +17,10 @@ use crate::plan::hints::leave_buffer_command;
 use crate::plan::request::{PlanSubject, StageRequest, StorageScope};
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 
-pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
+pub(super) fn desired_state(
+    request: &StageRequest,
+    subject: &PlanSubject,
+) -> Result<DesiredState, Finding> {
     let current = &subject.current.backup;
     if let Some(merged) = &subject.incident_in_base {
         refuse_unfinished(merged, subject)?;
@@ -25,68 +28,132 @@ pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Re
 
     // The vacated storages are only removed together, because a Backup on one can need the binlogs on another.
     let vacated = find_vacated_storages(request, subject)?;
-    let unused: Vec<String> = vacated.iter().filter(|name| !current.uses(name)).cloned().collect();
-    let is_needed = |counts: &BTreeMap<String, usize>| vacated.iter().any(|name| counts.contains_key(name));
+    let unused: Vec<String> = vacated
+        .iter()
+        .filter(|name| !current.uses(name))
+        .cloned()
+        .collect();
+    let is_needed =
+        |counts: &BTreeMap<String, usize>| vacated.iter().any(|name| counts.contains_key(name));
     let removed = match &subject.backup_counts {
         Some(counts) if !is_needed(counts) => unused.as_slice(),
         _ => &[],
     };
 
     // After a failback, or without an incident, removing storages is all that this stage does.
-    let must_remove_all = subject.incident_in_base.as_ref().is_none_or(|merged| merged.stage == Stage::Failback);
+    let must_remove_all = subject
+        .incident_in_base
+        .as_ref()
+        .is_none_or(|merged| merged.stage == Stage::Failback);
     if must_remove_all && removed.len() < unused.len() {
-        return Err(Finding { level: Level::Refuse, ..kept_storages_finding(subject, &unused, &vacated) });
+        return Err(Finding {
+            level: Level::Refuse,
+            ..kept_storages_finding(subject, &unused, &vacated)
+        });
     }
     let mut block = current.value.clone();
     if let Some(storages) = block["storages"].as_object_mut() {
         storages.retain(|name, _| !removed.contains(name));
     }
 
-    let endpoint = current.storages.get(&subject.storage).map(Storage::endpoint).unwrap_or_default();
-    let affected = AffectedSet { storages: unused.clone(), endpoint };
-    let draft = || BackupDraft { block: block.clone(), to: IncidentTarget::default(), moved: Vec::new() };
-    let mut incident =
-        subject.incident_in_base.clone().unwrap_or_else(|| new_incident(request, subject, &affected, draft()));
+    let endpoint = current
+        .storages
+        .get(&subject.storage)
+        .map(Storage::endpoint)
+        .unwrap_or_default();
+    let affected = AffectedSet {
+        storages: unused.clone(),
+        endpoint,
+    };
+    let draft = || BackupDraft {
+        block: block.clone(),
+        to: IncidentTarget::default(),
+        moved: Vec::new(),
+    };
+    let mut incident = subject
+        .incident_in_base
+        .clone()
+        .unwrap_or_else(|| new_incident(request, subject, &affected, draft()));
     for earlier in &subject.underlying_incidents {
         refuse_unfinished(earlier, subject)?;
         // The earlier incident ends too, so this one takes over its changes.
         incident.schedules.extend(earlier.schedules.iter().cloned());
-        incident.to.storages.extend(earlier.to.storages.iter().chain([&earlier.to.binlogs]).cloned());
+        incident.to.storages.extend(
+            earlier
+                .to
+                .storages
+                .iter()
+                .chain([&earlier.to.binlogs])
+                .cloned(),
+        );
     }
     let mut changes = diff_specs(&subject.without_overlay.backup, current, &incident)?;
-    changes.retain(|change| !matches!(change, BackupChange::AddStorage { name, .. } if removed.contains(name)));
-    changes.extend(removed.iter().map(|name| BackupChange::RemoveStorage { name: name.clone() }));
-    Ok(DesiredState { affected, backup: parse_spec(&block)?, incident, changes })
+    changes.retain(
+        |change| !matches!(change, BackupChange::AddStorage { name, .. } if removed.contains(name)),
+    );
+    changes.extend(
+        removed
+            .iter()
+            .map(|name| BackupChange::RemoveStorage { name: name.clone() }),
+    );
+    Ok(DesiredState {
+        affected,
+        backup: parse_spec(&block)?,
+        incident,
+        changes,
+    })
 }
 
 /// Changes a cleanup plan so that it removes no storage. `current` is the backup spec with the overlay.
 pub fn keep_storages(plan: &mut ClusterPlan, current: &BackupSpec) {
-    plan.changes.retain(|change| !matches!(change, BackupChange::RemoveStorage { .. }));
+    plan.changes
+        .retain(|change| !matches!(change, BackupChange::RemoveStorage { .. }));
 
     // A storage that an earlier incident added exists only in that incident's overlay, which is deleted too.
     for Storage { name, value } in current.storages.values().cloned() {
-        if !plan.desired.storages.contains_key(&name) && !plan.cluster.backup.storages.contains_key(&name) {
-            plan.changes.push(BackupChange::AddStorage { name, value, role: StorageRole::Backups });
+        if !plan.desired.storages.contains_key(&name)
+            && !plan.cluster.backup.storages.contains_key(&name)
+        {
+            plan.changes.push(BackupChange::AddStorage {
+                name,
+                value,
+                role: StorageRole::Backups,
+            });
         }
     }
 
     plan.desired.clone_from(current);
     plan.effect.clear();
-    plan.findings.retain(|finding| finding.id != "secret-unused");
+    plan.findings
+        .retain(|finding| finding.id != "secret-unused");
 }
 
 /// Refuses to make a temporary state permanent. This checks the current spec, which a later incident may have changed.
 fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Finding> {
     let without_overlay = &subject.without_overlay.backup;
     let current = &subject.current.backup;
-    let is_in_use = |storages: &[String]| storages.iter().any(|name| current.schedules_on(name).next().is_some());
+    let is_in_use = |storages: &[String]| {
+        storages
+            .iter()
+            .any(|name| current.schedules_on(name).next().is_some())
+    };
     let is_pitr_off = merged.pitr.was_enabled && !current.pitr.enabled;
-    let state = IncidentState::new(merged, current.pitr.enabled || !without_overlay.pitr.enabled);
+    let state = IncidentState::new(
+        merged,
+        current.pitr.enabled || !without_overlay.pitr.enabled,
+    );
 
-    let is_requested = subject.incident_in_base.as_ref().is_some_and(|requested| requested.id == merged.id);
+    let is_requested = subject
+        .incident_in_base
+        .as_ref()
+        .is_some_and(|requested| requested.id == merged.id);
     let other_incident = if is_requested { None } else { Some(&merged.id) };
     let stage_hint = |stage: Stage| {
-        Hint::Flags(Arguments::new().optional_flag("--incident", other_incident).flag("--stage", stage.as_str()))
+        Hint::Flags(
+            Arguments::new()
+                .optional_flag("--incident", other_incident)
+                .flag("--stage", stage.as_str()),
+        )
     };
     let (message, hint) = match merged.action {
         _ if merged.stage == Stage::Failback && state.is_pitr_paused => (
@@ -94,15 +161,18 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
             stage_hint(Stage::Failback),
         ),
         _ if merged.stage == Stage::Failback => return Ok(()),
-        Action::Buffer if merged.has_moved() && is_in_use(&merged.to.storages) => {
-            ("backups still go to volumes: move them to S3 first", leave_buffer_command(merged).into())
-        }
-        Action::Move if !merged.has_moved() && is_in_use(&merged.from.storages) => {
-            ("the backups have not moved yet: stage resume comes first", stage_hint(Stage::Resume))
-        }
-        Action::Failover | Action::Rotate if has_resume_stage(merged) && is_pitr_off => {
-            ("point-in-time recovery is still off: stage resume comes first", stage_hint(Stage::Resume))
-        }
+        Action::Buffer if merged.has_moved() && is_in_use(&merged.to.storages) => (
+            "backups still go to volumes: move them to S3 first",
+            leave_buffer_command(merged).into(),
+        ),
+        Action::Move if !merged.has_moved() && is_in_use(&merged.from.storages) => (
+            "the backups have not moved yet: stage resume comes first",
+            stage_hint(Stage::Resume),
+        ),
+        Action::Failover | Action::Rotate if has_resume_stage(merged) && is_pitr_off => (
+            "point-in-time recovery is still off: stage resume comes first",
+            stage_hint(Stage::Resume),
+        ),
         _ => return Ok(()),
     };
     Err(Finding::refuse("cleanup-early", message).hint(hint))
@@ -110,40 +180,73 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
 
 /// Returns the storages that backups moved away from: the original ones or, after a failback, those of the target.
 /// Without an incident, these are the storages that the user selected.
-fn find_vacated_storages(request: &StageRequest, subject: &PlanSubject) -> Result<Vec<String>, Finding> {
+fn find_vacated_storages(
+    request: &StageRequest,
+    subject: &PlanSubject,
+) -> Result<Vec<String>, Finding> {
     let current = &subject.current.backup;
     let is_vacated = |name: &String| match &subject.incident_in_base {
-        Some(merged) if merged.stage == Stage::Failback => !subject.without_overlay.backup.storages.contains_key(name),
-        Some(merged) => subject.underlying_incidents.iter().chain([merged]).any(|incident| {
-            incident.action != Action::Rotate
-                && (incident.from.storages.contains(name) || incident.pitr.original_storage == *name)
-        }),
+        Some(merged) if merged.stage == Stage::Failback => {
+            !subject.without_overlay.backup.storages.contains_key(name)
+        }
+        Some(merged) => subject
+            .underlying_incidents
+            .iter()
+            .chain([merged])
+            .any(|incident| {
+                incident.action != Action::Rotate
+                    && (incident.from.storages.contains(name)
+                        || incident.pitr.original_storage == *name)
+            }),
         None if request.scope == StorageScope::OnlyStorage => *name == subject.storage,
         None => {
-            current.storages.get(&subject.storage).map(Storage::endpoint) == Some(current.storages[name].endpoint())
+            current
+                .storages
+                .get(&subject.storage)
+                .map(Storage::endpoint)
+                == Some(current.storages[name].endpoint())
         }
     };
-    let vacated: Vec<String> = current.storages.keys().filter(|name| is_vacated(name)).cloned().collect();
+    let vacated: Vec<String> = current
+        .storages
+        .keys()
+        .filter(|name| is_vacated(name))
+        .cloned()
+        .collect();
     if subject.incident_in_base.is_some() {
         return Ok(vacated);
     }
 
     if let Some(used) = vacated.iter().find(|name| current.uses(name)) {
         let status = SuggestedCommand::leeward(Subcommand::Status);
-        return Err(Finding::refuse("storage-used", format!("backups still go to `{used}`")).hint(status));
+        return Err(
+            Finding::refuse("storage-used", format!("backups still go to `{used}`")).hint(status),
+        );
     }
     if vacated.is_empty() {
-        return Err(Finding::refuse("storage-missing", format!("the cluster has no storage `{}`", subject.storage)));
+        return Err(Finding::refuse(
+            "storage-missing",
+            format!("the cluster has no storage `{}`", subject.storage),
+        ));
     }
     Ok(vacated)
 }
 
 /// Reports storages that have to stay, Secrets that become unused, and other incidents that end with this one.
-pub(in crate::plan) fn check(request: &StageRequest, subject: &PlanSubject, desired: &DesiredState) -> Vec<Finding> {
+pub(in crate::plan) fn check(
+    request: &StageRequest,
+    subject: &PlanSubject,
+    desired: &DesiredState,
+) -> Vec<Finding> {
     let before = &subject.current.backup.storages;
     let after = &desired.backup.storages;
-    let remaining: Vec<String> =
-        desired.affected.storages.iter().filter(|name| after.contains_key(*name)).cloned().collect();
+    let remaining: Vec<String> = desired
+        .affected
+        .storages
+        .iter()
+        .filter(|name| after.contains_key(*name))
+        .cloned()
+        .collect();
 
     let mut findings = Vec::new();
     if !remaining.is_empty() {
@@ -151,34 +254,54 @@ pub(in crate::plan) fn check(request: &StageRequest, subject: &PlanSubject, desi
         findings.push(kept_storages_finding(subject, &remaining, &vacated));
     }
 
-    let secrets_before: BTreeSet<&str> = before.values().filter_map(Storage::credentials_secret).collect();
-    let secrets_after: BTreeSet<&str> = after.values().filter_map(Storage::credentials_secret).collect();
+    let secrets_before: BTreeSet<&str> = before
+        .values()
+        .filter_map(Storage::credentials_secret)
+        .collect();
+    let secrets_after: BTreeSet<&str> = after
+        .values()
+        .filter_map(Storage::credentials_secret)
+        .collect();
     for secret in secrets_before.difference(&secrets_after) {
-        let message =
-            format!("no storage of this cluster uses Secret `{secret}` now: delete it if nothing else needs it");
+        let message = format!(
+            "no storage of this cluster uses Secret `{secret}` now: delete it if nothing else needs it"
+        );
         findings.push(Finding::note("secret-unused", message));
     }
     for earlier in &subject.underlying_incidents {
-        let message = format!("this incident builds on earlier ones, so `{}` ends too", earlier.id);
+        let message = format!(
+            "this incident builds on earlier ones, so `{}` ends too",
+            earlier.id
+        );
         findings.push(Finding::warn("incident-ends-too", message));
     }
     findings
 }
 
 /// Explains why `storages` stay in the manifests: a `vacated` storage has, or may have, Backups.
-fn kept_storages_finding(subject: &PlanSubject, storages: &[String], vacated: &[String]) -> Finding {
+fn kept_storages_finding(
+    subject: &PlanSubject,
+    storages: &[String],
+    vacated: &[String],
+) -> Finding {
     let names = storages.join("`, `");
     let Some(counts) = &subject.backup_counts else {
         let message = format!("storages stay, because their Backups were not read: `{names}`");
         let (message, hint) = match &subject.backups_unknown {
-            Some(reason) => (format!("{message}; {}", reason.message), reason.hint.clone()),
+            Some(reason) => (
+                format!("{message}; {}", reason.message),
+                reason.hint.clone(),
+            ),
             None => (message, Some(Hint::flag("--context", placeholder("NAME")))),
         };
         return Finding::warn("backups-not-read", message).optional_hint(hint);
     };
     let count: usize = vacated.iter().filter_map(|name| counts.get(name)).sum();
     let message = format!("storages stay while Backups need them, {count} now: `{names}`");
-    let storage = vacated.iter().find(|name| counts.contains_key(*name)).unwrap_or(&storages[0]);
+    let storage = vacated
+        .iter()
+        .find(|name| counts.contains_key(*name))
+        .unwrap_or(&storages[0]);
     let list_backups = SuggestedCommand::leeward(Subcommand::Backups)
         .flag("--cluster", &subject.current.id)
         .flag("--storage", storage);

@@ -18,10 +18,17 @@ use crate::plan::request::{BackupProof, PlanSubject, StageRequest};
 use crate::plan::retention::check_pruning_resumes;
 use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand};
 
-pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
+pub(super) fn desired_state(
+    request: &StageRequest,
+    subject: &PlanSubject,
+) -> Result<DesiredState, Finding> {
     let Some(merged) = &subject.incident_in_base else {
-        let message = format!("incident `{}` is not merged, so no backups have left", request.incident);
-        return Err(Finding::refuse("stage-order", message).hint(SuggestedCommand::leeward(Subcommand::Status)));
+        let message = format!(
+            "incident `{}` is not merged, so no backups have left",
+            request.incident
+        );
+        return Err(Finding::refuse("stage-order", message)
+            .hint(SuggestedCommand::leeward(Subcommand::Status)));
     };
     if !merged.action.is_outage() {
         refuse_superseded(merged, &subject.history)?;
@@ -39,13 +46,29 @@ pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Re
     let confirmed_backup = if restores_old_secret(merged) {
         None
     } else {
-        subject.proof.backup().map(str::to_owned).or(request.confirmed_backup.clone())
+        subject
+            .proof
+            .backup()
+            .map(str::to_owned)
+            .or(request.confirmed_backup.clone())
     };
-    let incident = Incident { stage: Stage::Failback, confirmed_backup, ..merged.clone() };
+    let incident = Incident {
+        stage: Stage::Failback,
+        confirmed_backup,
+        ..merged.clone()
+    };
     let backup = parse_spec(&block)?;
     let changes = diff_specs(without_overlay, &backup, &incident)?;
-    let affected = AffectedSet { storages: merged.original_storages(), endpoint: merged.from.endpoint.clone() };
-    Ok(DesiredState { affected, backup, incident, changes })
+    let affected = AffectedSet {
+        storages: merged.original_storages(),
+        endpoint: merged.from.endpoint.clone(),
+    };
+    Ok(DesiredState {
+        affected,
+        backup,
+        incident,
+        changes,
+    })
 }
 
 /// Returns whether PITR has to stay off until another backup succeeds on the original storage.
@@ -58,14 +81,20 @@ fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
     }
 
     let is_paused = !subject.current.backup.pitr.enabled;
-    let had_volumes = subject.history.iter().chain([merged]).any(|incident| incident.action == Action::Buffer);
+    let had_volumes = subject
+        .history
+        .iter()
+        .chain([merged])
+        .any(|incident| incident.action == Action::Buffer);
     let has_untested_keys = restores_old_secret(merged) && merged.moves_binlogs();
     has_untested_keys || (is_paused && had_volumes)
 }
 
 /// Returns whether this failback switches the storages back to their old Secret, which cannot be tested before the merge.
 fn restores_old_secret(merged: &Incident) -> bool {
-    merged.action == Action::Rotate && !merged.to.target.is_empty() && merged.stage != Stage::Failback
+    merged.action == Action::Rotate
+        && !merged.to.target.is_empty()
+        && merged.stage != Stage::Failback
 }
 
 /// Checks that the original storage and its keys work, and warns about backups that will be deleted.
@@ -77,7 +106,10 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
                 "put the old keys into Secret `{}` before you merge this: the binlog collector then reads it again",
                 old_secret(subject)
             );
-            vec![check_backup_proof(subject, &desired.incident), Finding::warn("secret-content", message)]
+            vec![
+                check_backup_proof(subject, &desired.incident),
+                Finding::warn("secret-content", message),
+            ]
         }
         // The first stage of a move only added a storage.
         Some(merged) if merged.action == Action::Move && !merged.has_moved() => Vec::new(),
@@ -86,12 +118,18 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
             let message = format!(
                 "the schedules keep their names: each new backup deletes the oldest one, first those on `{target_storages}`"
             );
-            vec![check_backup_proof(subject, &desired.incident), Finding::warn("retention-continues", message)]
+            vec![
+                check_backup_proof(subject, &desired.incident),
+                Finding::warn("retention-continues", message),
+            ]
         }
         _ => vec![check_backup_proof(subject, &desired.incident)],
     };
     findings.extend(
-        subject.terminating_backups.iter().map(|name| pending_deletion_warning(name, subject, &desired.incident)),
+        subject
+            .terminating_backups
+            .iter()
+            .map(|name| pending_deletion_warning(name, subject, &desired.incident)),
     );
     findings.extend(check_pruning_resumes(subject, desired));
     findings
@@ -100,12 +138,16 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
 /// Warns about a Backup whose deletion was blocked by the outage, and can now finish.
 fn pending_deletion_warning(name: &str, subject: &PlanSubject, incident: &Incident) -> Finding {
     let storages = incident.destination_storages().join("`, `");
-    let message =
-        format!("Backup `{name}` is being deleted, and `{storages}` works again: its data goes now unless you keep it");
+    let message = format!(
+        "Backup `{name}` is being deleted, and `{storages}` works again: its data goes now unless you keep it"
+    );
     let keep_data = SuggestedCommand::kubectl("patch")
         .operand("pxc-backup")
         .operand(name)
-        .flag("-n", ArgumentValue::known_or(subject.current.id.namespace.as_ref(), "NAMESPACE"))
+        .flag(
+            "-n",
+            ArgumentValue::known_or(subject.current.id.namespace.as_ref(), "NAMESPACE"),
+        )
         .flag("--type", "merge")
         .flag("-p", r#"{"metadata":{"finalizers":null}}"#);
     Finding::warn("backup-ending", message).hint(keep_data)
@@ -113,17 +155,30 @@ fn pending_deletion_warning(name: &str, subject: &PlanSubject, incident: &Incide
 
 /// Returns the Secret that the storage had before the incident.
 fn old_secret(subject: &PlanSubject) -> &str {
-    let storage = subject.without_overlay.backup.storages.get(&subject.storage);
-    storage.and_then(Storage::credentials_secret).unwrap_or_default()
+    let storage = subject
+        .without_overlay
+        .backup
+        .storages
+        .get(&subject.storage);
+    storage
+        .and_then(Storage::credentials_secret)
+        .unwrap_or_default()
 }
 
 /// Warns that both the old and the new Secret need working keys.
 fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Finding> {
     let new = &merged.to.target;
     let old = old_secret(subject);
-    let content = format!("Secret `{old}` needs working keys before you merge this: no backup can prove them earlier");
-    let kept = format!("keep Secret `{new}` with working keys as long as any Backup uses it (new backups use `{old}`)");
-    vec![Finding::warn("secret-content", content), Finding::warn("old-secret", kept)]
+    let content = format!(
+        "Secret `{old}` needs working keys before you merge this: no backup can prove them earlier"
+    );
+    let kept = format!(
+        "keep Secret `{new}` with working keys as long as any Backup uses it (new backups use `{old}`)"
+    );
+    vec![
+        Finding::warn("secret-content", content),
+        Finding::warn("old-secret", kept),
+    ]
 }
 
 /// Reports the backup that shows that the original storage works, or refuses if there is none.
@@ -131,14 +186,31 @@ fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
     let original_storages = incident.destination_storages().join("`, `");
 
     // Once a failback is merged, the original storage is the default for test backups.
-    let is_first_failback = subject.incident_in_base.as_ref().is_some_and(|merged| merged.stage != Stage::Failback);
-    let storage = if is_first_failback { incident.destination_storages().into_iter().next() } else { None };
-    let latest = subject.history.iter().chain([incident]).max_by_key(|other| &other.opened_at).unwrap_or(incident);
-    let test_backup = test_backup_command(&latest.id, &incident.cluster).optional_flag("--storage", storage);
+    let is_first_failback = subject
+        .incident_in_base
+        .as_ref()
+        .is_some_and(|merged| merged.stage != Stage::Failback);
+    let storage = if is_first_failback {
+        incident.destination_storages().into_iter().next()
+    } else {
+        None
+    };
+    let latest = subject
+        .history
+        .iter()
+        .chain([incident])
+        .max_by_key(|other| &other.opened_at)
+        .unwrap_or(incident);
+    let test_backup =
+        test_backup_command(&latest.id, &incident.cluster).optional_flag("--storage", storage);
     match (&subject.proof, &incident.confirmed_backup) {
-        (BackupProof::Refuted { message }, _) => Finding::refuse("unconfirmed", message.as_str()).hint(test_backup),
+        (BackupProof::Refuted { message }, _) => {
+            Finding::refuse("unconfirmed", message.as_str()).hint(test_backup)
+        }
         (BackupProof::Unchecked, None) => {
-            let message = format!("no successful full backup is known on `{original_storages}` since the incident");
+            let message = format!(
+                "no successful full backup is known on `{original_storages}` since the incident"
+            );
             Finding::refuse("unconfirmed", message).hint(test_backup)
         }
         (BackupProof::Unchecked, Some(name)) => {
@@ -147,8 +219,15 @@ fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
             );
             Finding::note("backup-not-checked", message)
         }
-        (BackupProof::Verdict { backup, storage, .. } | BackupProof::Seen { backup, storage }, _) => {
-            Finding::note("backup-verified", format!("Backup `{backup}` succeeded on `{storage}`"))
-        }
+        (
+            BackupProof::Verdict {
+                backup, storage, ..
+            }
+            | BackupProof::Seen { backup, storage },
+            _,
+        ) => Finding::note(
+            "backup-verified",
+            format!("Backup `{backup}` succeeded on `{storage}`"),
+        ),
     }
 }

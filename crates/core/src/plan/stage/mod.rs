@@ -13,7 +13,10 @@ use crate::model::incident::Stage;
 use crate::suggestion::Hint;
 
 /// Returns the state after the requested stage, or the refusal that prevents planning it.
-pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
+pub(super) fn desired_state(
+    request: &StageRequest,
+    subject: &PlanSubject,
+) -> Result<DesiredState, Finding> {
     refuse_passed_stage(request, subject)?;
 
     match request.stage {
@@ -27,8 +30,11 @@ pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Re
 /// Refuses to go back to an earlier stage, except to repair the overlay. For example, `protect` after `resume` would
 /// turn point-in-time recovery off again.
 fn refuse_passed_stage(request: &StageRequest, subject: &PlanSubject) -> Result<(), Finding> {
-    let Some(merged) = &subject.incident_in_base else { return Ok(()) };
-    if request.stage.has_reached(merged.stage) || needs_protect_again(merged, &subject.current.backup, &subject.history)
+    let Some(merged) = &subject.incident_in_base else {
+        return Ok(());
+    };
+    if request.stage.has_reached(merged.stage)
+        || needs_protect_again(merged, &subject.current.backup, &subject.history)
     {
         return Ok(());
     }

@@ -7,7 +7,8 @@ use serde_json::json;
 use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
 use crate::model::incident::{
-    Action, AffectedStorages, EXPIRY_ANNOTATION, Incident, IncidentCluster, IncidentTarget, PitrBefore, Stage,
+    Action, AffectedStorages, EXPIRY_ANNOTATION, Incident, IncidentCluster, IncidentTarget,
+    PitrBefore, Stage,
 };
 use crate::plan::affected::{AffectedSet, find_affected};
 use crate::plan::binlogs::BinlogDestination;
@@ -19,10 +20,17 @@ use crate::plan::request::{PlanSubject, StageRequest};
 use crate::plan::rotate::rotate_keys;
 use crate::suggestion::{ArgumentValue, Hint};
 
-pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
+pub(super) fn desired_state(
+    request: &StageRequest,
+    subject: &PlanSubject,
+) -> Result<DesiredState, Finding> {
     let without_overlay = &subject.without_overlay.backup;
     let affected = find_affected(request, subject)?;
-    let draft = BackupDraft { block: without_overlay.value.clone(), to: IncidentTarget::default(), moved: Vec::new() };
+    let draft = BackupDraft {
+        block: without_overlay.value.clone(),
+        to: IncidentTarget::default(),
+        moved: Vec::new(),
+    };
     let draft = match request.action {
         Action::Rotate => rotate_keys(request, subject, &affected, draft)?,
         Action::Failover | Action::Buffer => move_to_target(request, subject, &affected, draft)?,
@@ -44,25 +52,41 @@ pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Re
 
     let changes = diff_specs(without_overlay, &backup, &incident)?;
     if changes.is_empty() {
-        let message =
-            "nothing in Git has to change: backups read the Secret when they start, and no binlog collector runs";
-        return Err(Finding::refuse("nothing-to-change", message).hint("put the new keys into the Secret"));
+        let message = "nothing in Git has to change: backups read the Secret when they start, and no binlog collector runs";
+        return Err(
+            Finding::refuse("nothing-to-change", message).hint("put the new keys into the Secret")
+        );
     }
-    Ok(DesiredState { affected, backup, incident, changes })
+    Ok(DesiredState {
+        affected,
+        backup,
+        incident,
+        changes,
+    })
 }
 
 /// Annotates each target storage with the expiry date of its key, so that `leeward status` can warn in time.
 ///
 /// If the request has no date, one that this incident set earlier is kept. The date of the old key becomes `never`.
-fn annotate_key_expiry(request: &StageRequest, subject: &PlanSubject, mut draft: BackupDraft) -> BackupDraft {
+fn annotate_key_expiry(
+    request: &StageRequest,
+    subject: &PlanSubject,
+    mut draft: BackupDraft,
+) -> BackupDraft {
     if request.action == Action::Buffer {
         return draft;
     }
 
     for name in draft.to.storages.iter().chain([&draft.to.binlogs]) {
-        let Some(entry) = draft.block["storages"].get_mut(name) else { continue };
-        let merged_storage = subject.incident_in_base.as_ref().and(subject.current.backup.storages.get(name));
-        let merged_date = merged_storage.and_then(|storage| storage.value["annotations"][EXPIRY_ANNOTATION].as_str());
+        let Some(entry) = draft.block["storages"].get_mut(name) else {
+            continue;
+        };
+        let merged_storage = subject
+            .incident_in_base
+            .as_ref()
+            .and(subject.current.backup.storages.get(name));
+        let merged_date = merged_storage
+            .and_then(|storage| storage.value["annotations"][EXPIRY_ANNOTATION].as_str());
         let has_old_date = entry["annotations"].get(EXPIRY_ANNOTATION).is_some();
         let date = match (request.key_expires, merged_date) {
             (Some(date), _) => date.to_string(),
@@ -86,7 +110,9 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
         let drops_new_secret = draft.to.target.is_empty() && !merged.to.target.is_empty();
         drops_new_secret || merged.to.storages != draft.to.storages
     };
-    let Some(merged) = subject.incident_in_base.as_ref().filter(differs) else { return Ok(()) };
+    let Some(merged) = subject.incident_in_base.as_ref().filter(differs) else {
+        return Ok(());
+    };
     let message = format!(
         "incident `{}` has already moved the backups to `{}`: another move needs a new incident",
         merged.id, merged.to.target
@@ -97,16 +123,31 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
 
 /// Refuses a second in-place rotation in a merged incident. The annotation that restarts the binlog collector holds the
 /// incident id, so it would not change.
-fn refuse_repeated_rotation(subject: &PlanSubject, backup: &BackupSpec, incident: &Incident) -> Result<(), Finding> {
-    let Some(merged) = &subject.incident_in_base else { return Ok(()) };
-    let is_in_place = incident.action == Action::Rotate && incident.to.target.is_empty() && merged.to.target.is_empty();
+fn refuse_repeated_rotation(
+    subject: &PlanSubject,
+    backup: &BackupSpec,
+    incident: &Incident,
+) -> Result<(), Finding> {
+    let Some(merged) = &subject.incident_in_base else {
+        return Ok(());
+    };
+    let is_in_place = incident.action == Action::Rotate
+        && incident.to.target.is_empty()
+        && merged.to.target.is_empty();
     if !is_in_place || !diff_specs(&subject.current.backup, backup, incident)?.is_empty() {
         return Ok(());
     }
-    let taken = subject.history.iter().map(|incident| incident.id.as_str()).collect();
-    let message =
-        format!("incident `{}` has already rotated the keys: another rotation needs a new incident", merged.id);
-    Err(Finding::refuse("rotation-done", message).hint(Hint::flag("--incident", next_id(&merged.id, &taken))))
+    let taken = subject
+        .history
+        .iter()
+        .map(|incident| incident.id.as_str())
+        .collect();
+    let message = format!(
+        "incident `{}` has already rotated the keys: another rotation needs a new incident",
+        merged.id
+    );
+    Err(Finding::refuse("rotation-done", message)
+        .hint(Hint::flag("--incident", next_id(&merged.id, &taken))))
 }
 
 /// Returns the content of `incident.yaml` at stage `protect`.
@@ -135,7 +176,10 @@ pub(super) fn new_incident(
             name: cluster.id.name.clone(),
             cr_version: cluster.cr_version.clone().unwrap_or_default(),
         },
-        from: AffectedStorages { storages: affected.storages.clone(), endpoint: affected.endpoint.clone() },
+        from: AffectedStorages {
+            storages: affected.storages.clone(),
+            endpoint: affected.endpoint.clone(),
+        },
         to: draft.to,
         schedules: draft.moved,
         pitr: PitrBefore {

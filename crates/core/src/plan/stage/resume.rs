@@ -19,10 +19,17 @@ use crate::plan::request::{PlanSubject, StageRequest};
 use crate::plan::retention;
 use crate::suggestion::Hint;
 
-pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
+pub(super) fn desired_state(
+    request: &StageRequest,
+    subject: &PlanSubject,
+) -> Result<DesiredState, Finding> {
     let Some(merged) = &subject.incident_in_base else {
-        let message = format!("stage protect of incident `{}` is not merged yet", request.incident);
-        return Err(Finding::refuse("stage-order", message).hint(Hint::flag("--stage", Stage::Protect.as_str())));
+        let message = format!(
+            "stage protect of incident `{}` is not merged yet",
+            request.incident
+        );
+        return Err(Finding::refuse("stage-order", message)
+            .hint(Hint::flag("--stage", Stage::Protect.as_str())));
     };
     if merged.pitr.was_enabled && merged.action == Action::Buffer {
         let message = "volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again";
@@ -50,7 +57,11 @@ pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Re
     let backup = parse_spec(&block)?;
 
     // Trust `confirmed_backup` only if stage resume wrote it.
-    let recorded_backup = if merged.stage == Stage::Resume { merged.confirmed_backup.clone() } else { None };
+    let recorded_backup = if merged.stage == Stage::Resume {
+        merged.confirmed_backup.clone()
+    } else {
+        None
+    };
     let incident = Incident {
         stage: Stage::Resume,
         confirmed_backup: subject
@@ -62,9 +73,17 @@ pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Re
         schedules: remaining_schedules(merged, subject),
         ..merged.clone()
     };
-    let affected = AffectedSet { storages: merged.from.storages.clone(), endpoint: merged.from.endpoint.clone() };
+    let affected = AffectedSet {
+        storages: merged.from.storages.clone(),
+        endpoint: merged.from.endpoint.clone(),
+    };
     let changes = diff_specs(&subject.without_overlay.backup, &backup, &incident)?;
-    Ok(DesiredState { affected, backup, incident, changes })
+    Ok(DesiredState {
+        affected,
+        backup,
+        incident,
+        changes,
+    })
 }
 
 /// Returns the moved schedules of an outage without those that were deleted from the manifests since.
@@ -73,30 +92,53 @@ fn remaining_schedules(merged: &Incident, subject: &PlanSubject) -> Vec<MovedSch
     let mut remaining = merged.schedules.clone();
     remaining.retain(|moved| {
         current.schedule(&moved.new_name).is_some()
-            || subject.without_overlay.backup.schedule(&moved.original_name).is_some()
+            || subject
+                .without_overlay
+                .backup
+                .schedule(&moved.original_name)
+                .is_some()
     });
 
     // Keep the full list if another incident may have renamed a schedule, and in a planned move, which matches
     // schedules to storages by position.
-    let is_certain = merged.action.is_outage() && subject.history.is_empty() && !remaining.is_empty();
-    if is_certain { remaining } else { merged.schedules.clone() }
+    let is_certain =
+        merged.action.is_outage() && subject.history.is_empty() && !remaining.is_empty();
+    if is_certain {
+        remaining
+    } else {
+        merged.schedules.clone()
+    }
 }
 
 /// Refuses to resume again while a moved schedule is back on the failed storage: this stage would leave it there.
-fn refuse_returned_schedule(merged: &Incident, current: &BackupSpec, history: &[Incident]) -> Result<(), Finding> {
+fn refuse_returned_schedule(
+    merged: &Incident,
+    current: &BackupSpec,
+    history: &[Incident],
+) -> Result<(), Finding> {
     if merged.stage != Stage::Resume {
         return Ok(());
     }
-    let Some(schedule) = find_returned_schedule(merged, current, history) else { return Ok(()) };
+    let Some(schedule) = find_returned_schedule(merged, current, history) else {
+        return Ok(());
+    };
 
-    let message = format!("schedule `{}` writes to `{}` again", schedule.name, schedule.storage);
+    let message = format!(
+        "schedule `{}` writes to `{}` again",
+        schedule.name, schedule.storage
+    );
     Err(Finding::refuse("schedule-changed", message).hint(protect_command(merged)))
 }
 
 /// Refuses to continue an incident if a later one has moved its backups again.
 pub(super) fn refuse_superseded(merged: &Incident, history: &[Incident]) -> Result<(), Finding> {
-    let Some(later) = history.iter().find(|later| later.supersedes(merged)) else { return Ok(()) };
-    let message = format!("the later incident `{}` has already moved the backups", later.id);
+    let Some(later) = history.iter().find(|later| later.supersedes(merged)) else {
+        return Ok(());
+    };
+    let message = format!(
+        "the later incident `{}` has already moved the backups",
+        later.id
+    );
     Err(Finding::refuse("incident-moved", message).hint(Hint::flag("--incident", &later.id)))
 }
 
@@ -108,17 +150,26 @@ fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(),
         let is_new = merged.to.storages.contains(&schedule.storage);
         let message = match find_recorded(&schedule.name) {
             None if is_old && !merged.has_moved() => {
-                format!("schedule `{}` is new and would stay on `{}`", schedule.name, schedule.storage)
+                format!(
+                    "schedule `{}` is new and would stay on `{}`",
+                    schedule.name, schedule.storage
+                )
             }
             Some(_) if !is_old && !is_new => {
-                format!("schedule `{}` now writes to `{}`", schedule.name, schedule.storage)
+                format!(
+                    "schedule `{}` now writes to `{}`",
+                    schedule.name, schedule.storage
+                )
             }
             _ => continue,
         };
         return Err(Finding::refuse("schedule-changed", message).hint(protect_command(merged)));
     }
     let binlogs = current.pitr.storage.as_deref().unwrap_or_default();
-    if merged.moves_binlogs() && binlogs != merged.pitr.original_storage && binlogs != merged.to.binlogs {
+    if merged.moves_binlogs()
+        && binlogs != merged.pitr.original_storage
+        && binlogs != merged.to.binlogs
+    {
         let message = format!("point-in-time recovery now uses storage `{binlogs}`");
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
@@ -129,9 +180,16 @@ fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(),
 fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) {
     // There is either one storage per schedule, in the same order, or a single shared one.
     let storage_at = |index: usize| merged.to.storages.get(index).or(merged.to.storages.first());
-    let schedules = block.get_mut("schedule").and_then(Value::as_array_mut).into_iter().flatten();
+    let schedules = block
+        .get_mut("schedule")
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten();
     for schedule in schedules {
-        let position = merged.schedules.iter().position(|moved| schedule["name"] == moved.new_name.as_str());
+        let position = merged
+            .schedules
+            .iter()
+            .position(|moved| schedule["name"] == moved.new_name.as_str());
         if let Some(storage) = position.and_then(storage_at)
             && let Some(schedule) = schedule.as_object_mut()
         {
@@ -148,20 +206,33 @@ fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) 
 fn refuse_missing_storage(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
     let names = merged.to.storages.iter().chain([&merged.to.binlogs]);
     let is_missing = |name: &&String| !name.is_empty() && !current.storages.contains_key(*name);
-    let Some(name) = names.into_iter().find(is_missing) else { return Ok(()) };
+    let Some(name) = names.into_iter().find(is_missing) else {
+        return Ok(());
+    };
     let message = format!("storage `{name}`, which stage protect added, is no longer in Git");
     Err(Finding::refuse("storage-gone", message).hint(protect_command(merged)))
 }
 
 /// Refuses if a later incident has moved the binlogs. That incident has to be resumed instead.
-fn refuse_taken_over(merged: &Incident, current: &BackupSpec, history: &[Incident]) -> Result<(), Finding> {
+fn refuse_taken_over(
+    merged: &Incident,
+    current: &BackupSpec,
+    history: &[Incident],
+) -> Result<(), Finding> {
     let opened_at = |incident: &Incident| incident.opened_at.parse::<Timestamp>().ok();
     let has_binlogs = |incident: &&Incident| {
-        !incident.to.binlogs.is_empty() && current.pitr.storage.as_ref() == Some(&incident.to.binlogs)
+        !incident.to.binlogs.is_empty()
+            && current.pitr.storage.as_ref() == Some(&incident.to.binlogs)
     };
-    let later = history.iter().filter(has_binlogs).find(|incident| opened_at(incident) > opened_at(merged));
+    let later = history
+        .iter()
+        .filter(has_binlogs)
+        .find(|incident| opened_at(incident) > opened_at(merged));
     let Some(later) = later else { return Ok(()) };
-    let message = format!("the later incident `{}` moved point-in-time recovery to `{}`", later.id, later.to.binlogs);
+    let message = format!(
+        "the later incident `{}` moved point-in-time recovery to `{}`",
+        later.id, later.to.binlogs
+    );
     Err(Finding::refuse("pitr-elsewhere", message).hint(Hint::flag("--incident", &later.id)))
 }
 
@@ -175,10 +246,15 @@ fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Resul
         );
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
-    let endpoint = current.storages.get(pitr_storage).map(Storage::endpoint).unwrap_or_default();
+    let endpoint = current
+        .storages
+        .get(pitr_storage)
+        .map(Storage::endpoint)
+        .unwrap_or_default();
     if merged.action != Action::Rotate && endpoint == merged.from.endpoint {
-        let message =
-            format!("point-in-time recovery would go to `{pitr_storage}` on `{endpoint}`, the failed endpoint");
+        let message = format!(
+            "point-in-time recovery would go to `{pitr_storage}` on `{endpoint}`, the failed endpoint"
+        );
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
     Ok(())

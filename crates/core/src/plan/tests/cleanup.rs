@@ -8,20 +8,30 @@ use crate::plan::BackupChange;
 
 /// Returns stage cleanup of a failover that was resumed.
 fn cleanup() -> PlanCase {
-    PlanCase::resume().merged().with_request(|request| request.stage = Stage::Cleanup)
+    PlanCase::resume()
+        .merged()
+        .with_request(|request| request.stage = Stage::Cleanup)
 }
 
 /// Sets the number of live Backups on each storage.
 fn with_backup_counts(case: PlanCase, counts: &[(&str, usize)]) -> PlanCase {
-    let counts: BTreeMap<String, usize> = counts.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect();
+    let counts: BTreeMap<String, usize> = counts
+        .iter()
+        .map(|(name, count)| ((*name).to_owned(), *count))
+        .collect();
     case.with_subject(move |subject| subject.backup_counts = Some(counts.clone()))
 }
 
 #[test]
 fn refuses_to_clean_up_an_unfinished_incident() {
     let assert_refused = |case: PlanCase, message: &str, hint: &str| {
-        let case = case.merged().with_request(|request| request.stage = Stage::Cleanup);
-        case.assert_findings("cleanup-early", &format!("refuse: {message}\n  hint: {hint}"));
+        let case = case
+            .merged()
+            .with_request(|request| request.stage = Stage::Cleanup);
+        case.assert_findings(
+            "cleanup-early",
+            &format!("refuse: {message}\n  hint: {hint}"),
+        );
     };
     assert_refused(
         PlanCase::failover(),
@@ -29,22 +39,40 @@ fn refuses_to_clean_up_an_unfinished_incident() {
         "--stage resume",
     );
     let to_s3 = "leeward propose --cluster prod:pxc-a/cluster1 --storage nas --to TARGET";
-    assert_refused(PlanCase::buffer(), "backups still go to volumes: move them to S3 first", to_s3);
+    assert_refused(
+        PlanCase::buffer(),
+        "backups still go to volumes: move them to S3 first",
+        to_s3,
+    );
     let moving = PlanCase::failover().with_request(|request| request.action = Action::Move);
-    assert_refused(moving, "the backups have not moved yet: stage resume comes first", "--stage resume");
+    assert_refused(
+        moving,
+        "the backups have not moved yet: stage resume comes first",
+        "--stage resume",
+    );
 }
 
 #[test]
 fn cleanup_also_ends_an_underlying_incident() {
     // Adds a key rotation on top of the merged incident, and cleans up the rotation.
     let with_rotation_on_top = |case: PlanCase| {
-        case.merged().with_request(|request| request.stage = Stage::Cleanup).with_subject(|subject| {
-            let merged = subject.incident_in_base.take().unwrap();
-            let pitr = PitrBefore { was_enabled: false, ..merged.pitr.clone() };
-            let rotation = Incident { id: "keys".to_owned(), action: Action::Rotate, pitr, ..merged.clone() };
-            subject.incident_in_base = Some(rotation);
-            subject.underlying_incidents = vec![merged];
-        })
+        case.merged()
+            .with_request(|request| request.stage = Stage::Cleanup)
+            .with_subject(|subject| {
+                let merged = subject.incident_in_base.take().unwrap();
+                let pitr = PitrBefore {
+                    was_enabled: false,
+                    ..merged.pitr.clone()
+                };
+                let rotation = Incident {
+                    id: "keys".to_owned(),
+                    action: Action::Rotate,
+                    pitr,
+                    ..merged.clone()
+                };
+                subject.incident_in_base = Some(rotation);
+                subject.underlying_incidents = vec![merged];
+            })
     };
     let id = PlanCase::failover().plan().incident.unwrap().id;
     let message = "point-in-time recovery is still off: stage resume comes first";
@@ -59,10 +87,9 @@ fn removes_a_storage_only_if_it_has_no_backups() {
     let is_removed = |case: &PlanCase| {
         let plan = case.plan();
         assert!(!plan.is_refused(), "{:#?}", plan.findings);
-        let is_removed = plan
-            .changes
-            .iter()
-            .any(|change| matches!(change, BackupChange::RemoveStorage { name } if name == "minio-a"));
+        let is_removed = plan.changes.iter().any(
+            |change| matches!(change, BackupChange::RemoveStorage { name } if name == "minio-a"),
+        );
         assert_eq!(is_removed, !plan.desired.storages.contains_key("minio-a"));
         is_removed
     };
@@ -89,9 +116,17 @@ fn removes_a_storage_only_if_it_has_no_backups() {
 fn cleanup_without_an_incident_refuses_a_used_or_missing_storage() {
     let cleanup_of = |storage: &'static str, counts: &[(&str, usize)]| {
         let case = PlanCase::failover().with_request(|request| request.stage = Stage::Cleanup);
-        with_backup_counts(case.with_subject(move |subject| subject.storage = storage.to_owned()), counts)
+        with_backup_counts(
+            case.with_subject(move |subject| subject.storage = storage.to_owned()),
+            counts,
+        )
     };
-    cleanup_of("minio-a", &[])
-        .assert_findings("storage-used", "refuse: backups still go to `minio-a`\n  hint: leeward status");
-    cleanup_of("other", &[]).assert_findings("storage-missing", "refuse: the cluster has no storage `other`");
+    cleanup_of("minio-a", &[]).assert_findings(
+        "storage-used",
+        "refuse: backups still go to `minio-a`\n  hint: leeward status",
+    );
+    cleanup_of("other", &[]).assert_findings(
+        "storage-missing",
+        "refuse: the cluster has no storage `other`",
+    );
 }

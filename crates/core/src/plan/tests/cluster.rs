@@ -9,17 +9,23 @@ fn lists_the_checks_that_need_cluster_access() {
         "note: not checked without access to the cluster: unfinished Backups on `minio-a`, restores, and whether the cluster is paused",
     );
     let gate = "Backups to volumes fail if the operator's feature gate `XtrabackupSidecar` is on";
-    let mentions_gate =
-        |version: &str| PlanCase::buffer().with_operator(version).findings("not-checked").ends_with(gate);
+    let mentions_gate = |version: &str| {
+        PlanCase::buffer()
+            .with_operator(version)
+            .findings("not-checked")
+            .ends_with(gate)
+    };
     assert!(mentions_gate("1.19.0") && !mentions_gate("1.18.0"));
 }
 
 #[test]
 fn warns_about_a_paused_cluster() {
-    PlanCase::failover().with_subject(|subject| subject.without_overlay.is_paused = true).assert_findings(
-        "cluster-paused",
-        "warn: the cluster is paused (`spec.pause`), so no backup runs\n  hint: pause: false",
-    );
+    PlanCase::failover()
+        .with_subject(|subject| subject.without_overlay.is_paused = true)
+        .assert_findings(
+            "cluster-paused",
+            "warn: the cluster is paused (`spec.pause`), so no backup runs\n  hint: pause: false",
+        );
 }
 
 #[test]
@@ -28,7 +34,9 @@ fn warns_that_an_unfinished_backup_blocks_later_ones() {
         "backup-lease",
         "warn: an unfinished Backup on `minio-a` blocks all later ones (`allowParallel: false`)\n  hint: kubectl -n pxc-a get pxc-backup; kubectl -n pxc-a patch job xb-BACKUP --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'",
     );
-    PlanCase::rotate(None).patch_manifest("allowParallel: false").assert_findings("backup-lease", "");
+    PlanCase::rotate(None)
+        .patch_manifest("allowParallel: false")
+        .assert_findings("backup-lease", "");
     PlanCase::failover().patch_manifest("allowParallel: false").with_operator("1.14.0").assert_findings(
         "backup-lease",
         "warn: an unfinished or failed Backup on `minio-a` blocks all later ones (`allowParallel: false`)\n  hint: kubectl -n pxc-a get pxc-backup; kubectl -n pxc-a patch job xb-BACKUP --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'; kubectl -n pxc-a delete job xb-BACKUP",
@@ -64,5 +72,8 @@ fn a_repeated_rotation_warns_about_both_previous_secrets() {
     };
     let merged = PlanCase::rotate(Some("a-keys-2")).merged();
     let again = merged.with_request(|request| request.new_secret = Some("a-keys-3".to_owned()));
-    again.assert_findings("old-secret", &format!("{}\n{}", keep_warning("a-keys-2"), keep_warning("a-keys")));
+    again.assert_findings(
+        "old-secret",
+        &format!("{}\n{}", keep_warning("a-keys-2"), keep_warning("a-keys")),
+    );
 }

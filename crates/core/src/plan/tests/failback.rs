@@ -6,8 +6,13 @@ use crate::plan::BackupProof;
 
 /// Merges the case and requests a failback, with a successful Backup on the original storage.
 fn failback(case: PlanCase) -> PlanCase {
-    let seen = BackupProof::Seen { backup: "home-1".to_owned(), storage: "minio-a".to_owned() };
-    case.merged().with_request(|request| request.stage = Stage::Failback).with_subject(|subject| subject.proof = seen)
+    let seen = BackupProof::Seen {
+        backup: "home-1".to_owned(),
+        storage: "minio-a".to_owned(),
+    };
+    case.merged()
+        .with_request(|request| request.stage = Stage::Failback)
+        .with_subject(|subject| subject.proof = seen)
 }
 
 /// The parts of the planned spec that are the same as before the incident.
@@ -17,14 +22,23 @@ struct Restored {
     pitr: bool,
 }
 
-const EVERYTHING: Restored = Restored { schedules: true, pitr: true };
-const ONLY_SCHEDULES: Restored = Restored { schedules: true, pitr: false };
+const EVERYTHING: Restored = Restored {
+    schedules: true,
+    pitr: true,
+};
+const ONLY_SCHEDULES: Restored = Restored {
+    schedules: true,
+    pitr: false,
+};
 
 fn restored(case: &PlanCase) -> Restored {
     let plan = case.plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
     let original = &case.subject.without_overlay.backup;
-    Restored { schedules: original.schedules == plan.desired.schedules, pitr: original.pitr == plan.desired.pitr }
+    Restored {
+        schedules: original.schedules == plan.desired.schedules,
+        pitr: original.pitr == plan.desired.pitr,
+    }
 }
 
 #[test]
@@ -32,8 +46,14 @@ fn schedules_and_binlogs_return_together() {
     for case in [PlanCase::resume(), PlanCase::failover()] {
         let failed_back = failback(case);
         assert_eq!(restored(&failed_back), EVERYTHING);
-        assert!(failed_back.plan().desired.storages.contains_key("minio-b"), "its backups still need it");
-        failed_back.assert_findings("backup-verified", "note: Backup `home-1` succeeded on `minio-a`");
+        assert!(
+            failed_back.plan().desired.storages.contains_key("minio-b"),
+            "its backups still need it"
+        );
+        failed_back.assert_findings(
+            "backup-verified",
+            "note: Backup `home-1` succeeded on `minio-a`",
+        );
     }
 }
 
@@ -59,8 +79,8 @@ fn refuses_without_a_backup_on_the_original_storage() {
 fn warns_about_pending_backup_deletions() {
     let message = "Backup `old-1` is being deleted, and `minio-a` works again: its data goes now unless you keep it";
     let keep = r#"kubectl patch pxc-backup old-1 -n pxc-a --type merge -p '{"metadata":{"finalizers":null}}'"#;
-    let ending =
-        failback(PlanCase::resume()).with_subject(|subject| subject.terminating_backups = vec!["old-1".to_owned()]);
+    let ending = failback(PlanCase::resume())
+        .with_subject(|subject| subject.terminating_backups = vec!["old-1".to_owned()]);
     ending.assert_findings("backup-ending", &format!("warn: {message}\n  hint: {keep}"));
 }
 
@@ -69,17 +89,30 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
     let rotated = PlanCase::rotate(Some("a-keys-2"));
     let first = failback(rotated.clone());
     assert_eq!(restored(&first), ONLY_SCHEDULES);
-    assert_eq!(first.plan().incident.unwrap().confirmed_backup, None, "that backup had the new keys");
-    assert_eq!(first.plan().desired.storages, first.subject.without_overlay.backup.storages);
+    assert_eq!(
+        first.plan().incident.unwrap().confirmed_backup,
+        None,
+        "that backup had the new keys"
+    );
+    assert_eq!(
+        first.plan().desired.storages,
+        first.subject.without_overlay.backup.storages
+    );
     assert_eq!(first.plan().state.unwrap().step_and_total().1, 2);
     let message = "Secret `a-keys` needs working keys before you merge this: no backup can prove them earlier";
     first.assert_findings("secret-content", &format!("warn: {message}"));
     let message = "keep Secret `a-keys-2` with working keys as long as any Backup uses it (new backups use `a-keys`)";
     first.assert_findings("old-secret", &format!("warn: {message}"));
 
-    let second = first.merged().with_request(|request| request.stage = Stage::Failback);
+    let second = first
+        .merged()
+        .with_request(|request| request.stage = Stage::Failback);
     let second = second.with_subject(|subject| subject.proof = BackupProof::Unchecked);
-    assert!(second.findings("unconfirmed").starts_with("refuse: no successful full backup is known on `minio-a`"));
+    assert!(
+        second
+            .findings("unconfirmed")
+            .starts_with("refuse: no successful full backup is known on `minio-a`")
+    );
     assert_eq!(restored(&failback(second)), EVERYTHING);
 
     let without_pitr = failback(rotated.patch_manifest("pitr: {enabled: false}"));
@@ -90,9 +123,11 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
 #[test]
 fn undoing_an_in_place_rotation_needs_a_backup_and_removes_the_annotation() {
     let rotation = failback(PlanCase::rotate(None));
-    assert_eq!(rotation.plan().desired, rotation.subject.without_overlay.backup);
-    let message =
-        "put the old keys into Secret `a-keys` before you merge this: the binlog collector then reads it again";
+    assert_eq!(
+        rotation.plan().desired,
+        rotation.subject.without_overlay.backup
+    );
+    let message = "put the old keys into Secret `a-keys` before you merge this: the binlog collector then reads it again";
     rotation.assert_findings("secret-content", &format!("warn: {message}"));
     rotation.with_subject(|subject| subject.proof = BackupProof::Unchecked).assert_findings(
         "unconfirmed",
@@ -102,10 +137,15 @@ fn undoing_an_in_place_rotation_needs_a_backup_and_removes_the_annotation() {
 
 #[test]
 fn refuses_to_undo_a_rotation_that_a_later_incident_builds_on() {
-    let later =
-        PlanCase::failover().with_request(|request| request.opened_at = "2026-11-23T10:00:00Z".to_owned()).merged();
-    let later = Incident { id: "later".to_owned(), ..later.subject.incident_in_base.unwrap() };
-    let rotation = failback(PlanCase::rotate(Some("a-keys-2"))).with_subject(|subject| subject.history.push(later));
+    let later = PlanCase::failover()
+        .with_request(|request| request.opened_at = "2026-11-23T10:00:00Z".to_owned())
+        .merged();
+    let later = Incident {
+        id: "later".to_owned(),
+        ..later.subject.incident_in_base.unwrap()
+    };
+    let rotation = failback(PlanCase::rotate(Some("a-keys-2")))
+        .with_subject(|subject| subject.history.push(later));
     rotation.assert_findings(
         "incident-moved",
         "refuse: the later incident `later` has already moved the backups\n  hint: --incident later",
@@ -115,13 +155,17 @@ fn refuses_to_undo_a_rotation_that_a_later_incident_builds_on() {
 #[test]
 fn a_planned_move_is_taken_back_from_either_stage() {
     let first = PlanCase::failover().with_request(|request| request.action = Action::Move);
-    let early = failback(first.clone()).with_subject(|subject| subject.proof = BackupProof::Unchecked);
+    let early =
+        failback(first.clone()).with_subject(|subject| subject.proof = BackupProof::Unchecked);
     assert_eq!(restored(&early), EVERYTHING);
     assert_eq!(early.plan().effect, Vec::new());
     let moved = first.merged().confirm_resume();
     let failed_back = failback(moved);
     assert_eq!(restored(&failed_back), EVERYTHING);
-    failed_back.assert_findings("backup-verified", "note: Backup `home-1` succeeded on `minio-a`");
+    failed_back.assert_findings(
+        "backup-verified",
+        "note: Backup `home-1` succeeded on `minio-a`",
+    );
     let message = "the schedules keep their names: each new backup deletes the oldest one, first those on `minio-b`";
     failed_back.assert_findings("retention-continues", &format!("warn: {message}"));
 }
@@ -129,14 +173,22 @@ fn a_planned_move_is_taken_back_from_either_stage() {
 #[test]
 fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
     let clean_up = |case: PlanCase, counts: &[(&str, usize)]| {
-        let counts = counts.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect();
-        let case = failback(case).merged().with_request(|request| request.stage = Stage::Cleanup);
+        let counts = counts
+            .iter()
+            .map(|(name, count)| ((*name).to_owned(), *count))
+            .collect();
+        let case = failback(case)
+            .merged()
+            .with_request(|request| request.stage = Stage::Cleanup);
         case.with_subject(|subject| subject.backup_counts = Some(counts))
     };
     let needed = clean_up(PlanCase::resume(), &[("minio-b", 2)]);
     needed.assert_findings("backups-held", "refuse: storages stay while Backups need them, 2 now: `minio-b`, `minio-b-binlogs`\n  hint: leeward backups --cluster prod:pxc-a/cluster1 --storage minio-b");
     let hint = clean_up(PlanCase::resume(), &[("minio-b-binlogs", 1)]).findings("backups-held");
-    assert!(hint.ends_with(" --storage minio-b-binlogs"), "the hint names a storage that has backups: {hint}");
+    assert!(
+        hint.ends_with(" --storage minio-b-binlogs"),
+        "the hint names a storage that has backups: {hint}"
+    );
     let done = clean_up(PlanCase::resume(), &[("minio-a", 2)]);
     assert_eq!(done.plan().desired, done.subject.without_overlay.backup);
     let expected = "refuse: point-in-time recovery is still off: stage failback turns it on after a backup at home\n  hint: --stage failback";

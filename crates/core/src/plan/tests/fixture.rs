@@ -39,8 +39,7 @@ spec:
     pitr: {enabled: true, storageName: minio-a, timeoutSeconds: 3600}
 ";
 /// The default S3 target.
-const MINIO_B: &str =
-    "{type: s3, endpoint: 'https://b:9000', bucket: dr, region: us-east-1, credentialsSecret: b-keys}";
+const MINIO_B: &str = "{type: s3, endpoint: 'https://b:9000', bucket: dr, region: us-east-1, credentialsSecret: b-keys}";
 /// The default buffer target.
 const NAS: &str = "{type: filesystem, size: 10Gi, accessModes: [ReadWriteMany], quota: 1Ti}";
 
@@ -129,13 +128,20 @@ impl PlanCase {
             new_secret: None,
             key_expires: None,
         };
-        Self { request, subject, more_subjects: Vec::new(), others: Vec::new() }
+        Self {
+            request,
+            subject,
+            more_subjects: Vec::new(),
+            others: Vec::new(),
+        }
     }
 
     /// Simulates merging the currently requested stage.
     pub(super) fn merged(mut self) -> Self {
         let plan = self.plan();
-        let incident = plan.incident.unwrap_or_else(|| panic!("stage protect is refused: {:?}", plan.findings));
+        let incident = plan
+            .incident
+            .unwrap_or_else(|| panic!("stage protect is refused: {:?}", plan.findings));
         self.subject.current.backup = plan.desired;
         self.subject.incident_in_base = Some(incident);
         self
@@ -192,15 +198,27 @@ impl PlanCase {
 
     /// Returns the plan of the first cluster.
     pub(super) fn plan(&self) -> ClusterPlan {
-        let subjects: Vec<PlanSubject> = std::iter::once(&self.subject).chain(&self.more_subjects).cloned().collect();
-        plan(&self.request, subjects, &self.others).clusters.remove(0)
+        let subjects: Vec<PlanSubject> = std::iter::once(&self.subject)
+            .chain(&self.more_subjects)
+            .cloned()
+            .collect();
+        plan(&self.request, subjects, &self.others)
+            .clusters
+            .remove(0)
     }
 
     /// Formats the findings with this id as `LEVEL: MESSAGE`, each followed by its hint.
     pub(super) fn findings(&self, id: &str) -> String {
-        let findings = self.plan().findings.into_iter().filter(|finding| finding.id == id);
+        let findings = self
+            .plan()
+            .findings
+            .into_iter()
+            .filter(|finding| finding.id == id);
         let lines = findings.map(|finding| {
-            let hint = finding.hint.map(|hint| format!("\n  hint: {hint}")).unwrap_or_default();
+            let hint = finding
+                .hint
+                .map(|hint| format!("\n  hint: {hint}"))
+                .unwrap_or_default();
             format!("{}: {}{hint}", finding.level.as_str(), finding.message)
         });
         lines.collect::<Vec<_>>().join("\n")
@@ -215,11 +233,16 @@ impl PlanCase {
 
 fn parse_cluster(text: &str) -> Cluster {
     let object = Object::new(yaml::parse_documents(text).unwrap().remove(0));
-    Cluster::from_object(&RepoPath::parse("prod").unwrap(), &object, None).unwrap().unwrap()
+    Cluster::from_object(&RepoPath::parse("prod").unwrap(), &object, None)
+        .unwrap()
+        .unwrap()
 }
 
 fn parse_target(name: &str, entry: &str) -> Target {
-    yaml::parse::<TargetEntry>(entry).unwrap().to_target(name, TargetSyntax::Fields).unwrap()
+    yaml::parse::<TargetEntry>(entry)
+        .unwrap()
+        .to_target(name, TargetSyntax::Fields)
+        .unwrap()
 }
 
 /// Returns the rules for an operator and a `crVersion` that both have this version.

@@ -4,8 +4,15 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The source text that precedes a finding id.
-const ID_PREFIXES: &[&str] =
-    &["Finding::new(", "Finding::refuse(", "Finding::warn(", "Finding::note(", "id: ", "add(", "let id = "];
+const ID_PREFIXES: &[&str] = &[
+    "Finding::new(",
+    "Finding::refuse(",
+    "Finding::warn(",
+    "Finding::note(",
+    "id: ",
+    "add(",
+    "let id = ",
+];
 
 /// The contents of the module's files.
 struct PlanSources {
@@ -14,7 +21,10 @@ struct PlanSources {
 }
 
 fn read_sources() -> PlanSources {
-    let mut folders = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src/plan"))];
+    let mut folders = vec![PathBuf::from(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/src/plan"
+    ))];
     let mut product = Vec::new();
     let mut tests = Vec::new();
     while let Some(folder) = folders.pop() {
@@ -33,7 +43,10 @@ fn read_sources() -> PlanSources {
 
 fn read_without_unit_tests(path: &Path) -> String {
     let text = std::fs::read_to_string(path).unwrap();
-    text.split("#[cfg(test)]\nmod tests {").next().unwrap().to_owned()
+    text.split("#[cfg(test)]\nmod tests {")
+        .next()
+        .unwrap()
+        .to_owned()
 }
 
 /// Returns the content of the string literal at the start of `text`.
@@ -42,26 +55,39 @@ fn leading_literal(text: &str) -> Option<&str> {
 }
 
 fn finding_ids(source: &str) -> impl Iterator<Item = &str> {
-    let matches = ID_PREFIXES.iter().flat_map(|prefix| source.match_indices(prefix));
+    let matches = ID_PREFIXES
+        .iter()
+        .flat_map(|prefix| source.match_indices(prefix));
     matches.filter_map(|(start, prefix)| leading_literal(&source[start + prefix.len()..]))
 }
 
 #[test]
 fn every_id_has_a_test() {
     let PlanSources { product, tests } = read_sources();
-    let ids: BTreeSet<&str> = product.iter().flat_map(|source| finding_ids(source)).collect();
+    let ids: BTreeSet<&str> = product
+        .iter()
+        .flat_map(|source| finding_ids(source))
+        .collect();
     assert!(ids.len() > 50, "the sources are read wrongly: {ids:?}");
 
     let is_tested = |id: &&&str| tests.iter().any(|test| test.contains(&format!("\"{id}\"")));
     let untested: Vec<_> = ids.iter().filter(|id| !is_tested(id)).collect();
-    assert!(untested.is_empty(), "no test in core/src/plan/tests triggers {untested:?}");
+    assert!(
+        untested.is_empty(),
+        "no test in core/src/plan/tests triggers {untested:?}"
+    );
 }
 
 #[test]
 fn every_finding_has_an_id_that_the_scan_can_see() {
     for source in read_sources().product {
         for (start, _) in source.match_indices("Finding::") {
-            let Some((_, rest)) = source[start..].split_once('(').filter(|(name, _)| name.len() < 20) else { continue };
+            let Some((_, rest)) = source[start..]
+                .split_once('(')
+                .filter(|(name, _)| name.len() < 20)
+            else {
+                continue;
+            };
             let is_scannable = leading_literal(rest).is_some() || rest.starts_with("id,");
             assert!(is_scannable, "{}", &rest[..60.min(rest.len())]);
         }

@@ -21,7 +21,8 @@ fn suggests_raising_a_short_binlog_expiry() {
     let assert_gap = |is_mysql_57: bool, days: Option<u64>, expected: &str| {
         let case = PlanCase::buffer().with_subject(|subject| {
             subject.without_overlay.is_mysql_57 = is_mysql_57;
-            subject.without_overlay.binlog_expiry = BinlogExpiry::from_user(days.unwrap_or(0) * 86_400);
+            subject.without_overlay.binlog_expiry =
+                BinlogExpiry::from_user(days.unwrap_or(0) * 86_400);
         });
         case.assert_findings("pitr-gap", expected);
     };
@@ -29,13 +30,22 @@ fn suggests_raising_a_short_binlog_expiry() {
     let keep = "Keep them longer, on each node\n  hint: SET";
     assert_gap(false, None, &format!("note: {gap}"));
     let week = format!("warn: {gap}: the nodes purge binlogs after 7 days. {keep}");
-    assert_gap(false, Some(7), &format!("{week} PERSIST binlog_expire_logs_seconds = 2592000"));
-    assert_gap(true, Some(7), &format!("{week} GLOBAL expire_logs_days = 30"));
+    assert_gap(
+        false,
+        Some(7),
+        &format!("{week} PERSIST binlog_expire_logs_seconds = 2592000"),
+    );
+    assert_gap(
+        true,
+        Some(7),
+        &format!("{week} GLOBAL expire_logs_days = 30"),
+    );
 }
 
 #[test]
 fn warns_about_a_binlog_storage_without_a_secret() {
-    let case = PlanCase::listed().patch_manifest("storages: {archive: {s3: {credentialsSecret: null}}}");
+    let case =
+        PlanCase::listed().patch_manifest("storages: {archive: {s3: {credentialsSecret: null}}}");
     case.assert_findings(
         "pitr-without-secret",
         "warn: storage `archive-binlogs` has no Secret, and the binlog collector cannot get its keys from a role\n  hint: choose a target with `credentialsSecret`",
@@ -62,8 +72,14 @@ fn reports_a_filesystem_schedule_while_pitr_is_on() {
         "filesystem-beside-pitr",
         "warn: schedule `local` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail\n  hint: storageName: STORAGE",
     );
-    PlanCase::resume().patch_manifest(&base).with_operator("1.18.0").assert_findings("filesystem-beside-pitr", "");
-    let archived = format!("{{pitr: {{storageName: archive}}, {}", base.strip_prefix('{').unwrap());
+    PlanCase::resume()
+        .patch_manifest(&base)
+        .with_operator("1.18.0")
+        .assert_findings("filesystem-beside-pitr", "");
+    let archived = format!(
+        "{{pitr: {{storageName: archive}}, {}",
+        base.strip_prefix('{').unwrap()
+    );
     PlanCase::failover().patch_manifest(&archived).assert_findings(
         "filesystem-beside-pitr",
         "warn: schedule `local` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail\n  hint: storageName: STORAGE",
@@ -81,8 +97,9 @@ fn reports_a_filesystem_schedule_while_pitr_is_on() {
 fn refuses_binlogs_on_a_filesystem_that_the_base_has_already() {
     let nas = "{type: filesystem, volume: {persistentVolumeClaim: {accessModes: [ReadWriteMany], \
         resources: {requests: {storage: 1Gi}}}}}";
-    let case =
-        PlanCase::failover().patch_manifest(&format!("{{storages: {{nas: {nas}}}, pitr: {{storageName: nas}}}}"));
+    let case = PlanCase::failover().patch_manifest(&format!(
+        "{{storages: {{nas: {nas}}}, pitr: {{storageName: nas}}}}"
+    ));
     case.assert_findings(
         "pitr-filesystem",
         "refuse: point-in-time recovery would use `nas`, a filesystem: then no backup runs\n  hint: pitr.enabled: false",
@@ -91,7 +108,8 @@ fn refuses_binlogs_on_a_filesystem_that_the_base_has_already() {
 
 #[test]
 fn asks_whether_the_binlog_location_is_empty() {
-    let undeclared = |case: PlanCase| case.with_subject(|subject| subject.is_binlog_location_empty = false);
+    let undeclared =
+        |case: PlanCase| case.with_subject(|subject| subject.is_binlog_location_empty = false);
     undeclared(PlanCase::failover()).assert_findings(
         "binlogs-not-declared-empty",
         "note: `b:9000/dr/prod/cluster1/binlogs` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty\n  hint: leeward.yaml: {version: 1, clusters: {\"prod:pxc-a/cluster1\": {binlogsEmpty: true}}}",
@@ -150,7 +168,9 @@ fn warns_about_a_short_timeout() {
         "pitr-timeout",
         "warn: `pitr.timeoutSeconds` is 60: the first upload sends all binlogs of the node, and starts over if it takes longer\n  hint: timeoutSeconds: 3600",
     );
-    PlanCase::resume().patch_manifest("pitr: {timeoutSeconds: null}").assert_findings("pitr-timeout", "");
+    PlanCase::resume()
+        .patch_manifest("pitr: {timeoutSeconds: null}")
+        .assert_findings("pitr-timeout", "");
     PlanCase::resume().with_operator("1.16.0").assert_findings(
         "pitr-timeout",
         "warn: `pitr.timeBetweenUploads` is 60: if the collector needs longer to read all binlogs of the node, it starts over\n  hint: timeBetweenUploads: 300",
@@ -159,19 +179,29 @@ fn warns_about_a_short_timeout() {
         .patch_manifest("pitr: {timeBetweenUploads: 300}")
         .with_operator("1.14.0")
         .assert_findings("pitr-timeout", "");
-    PlanCase::resume().with_operator("1.13.0").assert_findings("pitr-timeout", "");
+    PlanCase::resume()
+        .with_operator("1.13.0")
+        .assert_findings("pitr-timeout", "");
 }
 
 #[test]
 fn refuses_resources_that_panic_the_operator() {
     let cpu = "pitr: {resources: {requests: {cpu: 100m}}}";
     let message = "`pitr.resources` sets no memory, which crashes the operator\n  hint: resources.requests.memory";
-    PlanCase::resume().patch_manifest(cpu).assert_findings("pitr-resources", &format!("refuse: {message}"));
-    PlanCase::rotate(None).patch_manifest(cpu).assert_findings("pitr-resources", &format!("warn: {message}"));
+    PlanCase::resume()
+        .patch_manifest(cpu)
+        .assert_findings("pitr-resources", &format!("refuse: {message}"));
+    PlanCase::rotate(None)
+        .patch_manifest(cpu)
+        .assert_findings("pitr-resources", &format!("warn: {message}"));
     let disk = "pitr: {resources: {requests: {ephemeral-storage: 1Gi}}}";
-    PlanCase::resume().patch_manifest(disk).assert_findings("pitr-resources", &format!("refuse: {message}"));
+    PlanCase::resume()
+        .patch_manifest(disk)
+        .assert_findings("pitr-resources", &format!("refuse: {message}"));
     let memory_limit = "pitr: {resources: {requests: {cpu: 100m}, limits: {memory: 1Gi}}}";
-    PlanCase::resume().patch_manifest(memory_limit).assert_findings("pitr-resources", "");
+    PlanCase::resume()
+        .patch_manifest(memory_limit)
+        .assert_findings("pitr-resources", "");
 }
 
 #[test]
@@ -185,8 +215,12 @@ fn warns_if_binlogs_stay_on_another_storage() {
 
 #[test]
 fn warns_if_no_schedule_tests_the_new_binlog_storage() {
-    let unaffected_schedule = "schedule: [{name: monthly, schedule: 30 5 1 * *, storageName: archive}]";
-    let case = PlanCase::failover().patch_manifest(unaffected_schedule).merged().confirm_resume();
+    let unaffected_schedule =
+        "schedule: [{name: monthly, schedule: 30 5 1 * *, storageName: archive}]";
+    let case = PlanCase::failover()
+        .patch_manifest(unaffected_schedule)
+        .merged()
+        .confirm_resume();
     case.assert_findings(
         "binlogs-unproven",
         "warn: no schedule writes to the storage of `minio-b-binlogs`, so only an on-demand Backup proves that it works\n  hint: storageName: minio-b-binlogs",

@@ -29,7 +29,9 @@ fn reports_a_secret_that_is_not_in_git() {
         "note: assuming that Secret `b-keys` exists: no access to the cluster to check it",
     );
     let produced = |subject: &mut PlanSubject| subject.secrets.extend(["b-keys".to_owned()]);
-    PlanCase::failover().with_subject(produced).assert_findings("secret-declared", "");
+    PlanCase::failover()
+        .with_subject(produced)
+        .assert_findings("secret-declared", "");
     PlanCase::listed().assert_findings(
         "secret-unknown",
         "warn: Secret `archive-keys` of this storage is neither in Git nor in leeward.yaml\n  hint: add this storage as a target to leeward.yaml",
@@ -72,8 +74,12 @@ fn reports_controller_changes_after_the_build() {
             "warn: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in `flux/pxc.yaml` changes objects after the build: leeward checked only the build",
         ),
     ] {
-        let transform = Transform { field: "spec.patches[0]".to_owned(), effect };
-        deployed_by_flux(|owner| owner.transforms.push(transform)).assert_findings("controller-transform", expected);
+        let transform = Transform {
+            field: "spec.patches[0]".to_owned(),
+            effect,
+        };
+        deployed_by_flux(|owner| owner.transforms.push(transform))
+            .assert_findings("controller-transform", expected);
     }
 }
 
@@ -94,11 +100,15 @@ fn refuses_a_flux_variable_only_in_newly_written_values() {
         "refuse: a new value contains `${ZONE}`, which Flux `Kustomization flux-system/pxc` replaces\n  hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
     );
     let kept = "schedule: [{name: daily, schedule: '${CRON}', storageName: minio-a}]";
-    deployed_by_flux(substitutes).patch_manifest(kept).assert_findings("substitution", "");
+    deployed_by_flux(substitutes)
+        .patch_manifest(kept)
+        .assert_findings("substitution", "");
     let name = "schedule: [{name: '${NAME}', schedule: 0 0 * * *, storageName: minio-a}]";
     deployed_by_flux(substitutes).patch_manifest(name).assert_findings(
         "substitution",
         "refuse: a new value contains `${NAME}`, which Flux `Kustomization flux-system/pxc` replaces\n  hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
     );
-    PlanCase::failover().patch_manifest(copied).assert_findings("substitution", "");
+    PlanCase::failover()
+        .patch_manifest(copied)
+        .assert_findings("substitution", "");
 }

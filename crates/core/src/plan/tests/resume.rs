@@ -11,12 +11,17 @@ const PROTECT_COMMAND: &str = "leeward propose --incident inc1 --cluster prod:px
 fn refuses_binlogs_on_an_untested_storage() {
     let case = PlanCase::resume().patch_overlay("pitr: {storageName: archive}");
     let message = "point-in-time recovery uses storage `archive` in Git, but incident `inc1` proved `minio-b-binlogs`";
-    case.assert_findings("pitr-elsewhere", &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"));
+    case.assert_findings(
+        "pitr-elsewhere",
+        &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"),
+    );
     let failed = "storages: {minio-b-binlogs: {s3: {endpointUrl: 'https://a:9000'}}}";
-    let message = "point-in-time recovery would go to `minio-b-binlogs` on `a:9000`, the failed endpoint";
-    PlanCase::resume()
-        .patch_overlay(failed)
-        .assert_findings("pitr-elsewhere", &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"));
+    let message =
+        "point-in-time recovery would go to `minio-b-binlogs` on `a:9000`, the failed endpoint";
+    PlanCase::resume().patch_overlay(failed).assert_findings(
+        "pitr-elsewhere",
+        &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"),
+    );
 }
 
 #[test]
@@ -52,14 +57,21 @@ fn trusts_a_recorded_backup_only_if_stage_resume_wrote_it() {
         "unconfirmed",
         "refuse: no successful full backup is known on `minio-b`\n  hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup",
     );
-    let merged = PlanCase::resume().merged().with_request(|request| request.confirmed_backup = None);
+    let merged = PlanCase::resume()
+        .merged()
+        .with_request(|request| request.confirmed_backup = None);
     merged.assert_findings("unconfirmed", "");
-    assert_eq!(merged.plan().incident.unwrap().confirmed_backup.as_deref(), Some("manual-1"));
+    assert_eq!(
+        merged.plan().incident.unwrap().confirmed_backup.as_deref(),
+        Some("manual-1")
+    );
 }
 
 #[test]
 fn checked_evidence_overrides_the_backup_that_the_user_names() {
-    let with_proof = |proof: BackupProof| PlanCase::resume().with_subject(|subject| subject.proof = proof.clone());
+    let with_proof = |proof: BackupProof| {
+        PlanCase::resume().with_subject(|subject| subject.proof = proof.clone())
+    };
     let verdict = with_proof(BackupProof::Verdict {
         backup: "b1".to_owned(),
         storage: "minio-b-daily".to_owned(),
@@ -67,11 +79,21 @@ fn checked_evidence_overrides_the_backup_that_the_user_names() {
     });
     let expected = "note: Backup `b1` succeeded on `minio-b-daily`, according to the verdict of 2026-11-22T11:00:00Z";
     verdict.assert_findings("backup-verified", expected);
-    assert_eq!(verdict.plan().incident.unwrap().confirmed_backup.as_deref(), Some("b1"));
-    let seen = with_proof(BackupProof::Seen { backup: "b2".to_owned(), storage: "minio-b".to_owned() });
-    seen.assert_findings("backup-verified", "note: Backup `b2` succeeded on `minio-b`, according to the cluster");
-    let refuted =
-        with_proof(BackupProof::Refuted { message: "Backup `manual-1` proves nothing: it is Failed".to_owned() });
+    assert_eq!(
+        verdict.plan().incident.unwrap().confirmed_backup.as_deref(),
+        Some("b1")
+    );
+    let seen = with_proof(BackupProof::Seen {
+        backup: "b2".to_owned(),
+        storage: "minio-b".to_owned(),
+    });
+    seen.assert_findings(
+        "backup-verified",
+        "note: Backup `b2` succeeded on `minio-b`, according to the cluster",
+    );
+    let refuted = with_proof(BackupProof::Refuted {
+        message: "Backup `manual-1` proves nothing: it is Failed".to_owned(),
+    });
     refuted.assert_findings(
         "unconfirmed",
         "refuse: Backup `manual-1` proves nothing: it is Failed\n  \
@@ -81,7 +103,9 @@ fn checked_evidence_overrides_the_backup_that_the_user_names() {
 
 #[test]
 fn refuses_to_resume_a_buffer() {
-    let case = PlanCase::buffer().merged().with_request(|request| request.stage = Stage::Resume);
+    let case = PlanCase::buffer()
+        .merged()
+        .with_request(|request| request.stage = Stage::Resume);
     case.assert_findings(
         "buffer-resume",
         "refuse: volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again\n  hint: leeward propose --cluster prod:pxc-a/cluster1 --storage nas --to TARGET",
@@ -90,7 +114,10 @@ fn refuses_to_resume_a_buffer() {
 
 #[test]
 fn a_planned_move_reports_its_binlog_assumption_and_continued_pruning() {
-    let moved = PlanCase::failover().with_request(|request| request.action = Action::Move).merged().confirm_resume();
+    let moved = PlanCase::failover()
+        .with_request(|request| request.action = Action::Move)
+        .merged()
+        .confirm_resume();
     let plan = moved.plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
     assert_eq!(plan.desired.active_pitr_storage(), Some("minio-b-binlogs"));
@@ -99,25 +126,35 @@ fn a_planned_move_reports_its_binlog_assumption_and_continued_pruning() {
         "note: assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones",
     );
     let deletes = moved.findings("retention-continues");
-    assert!(deletes.starts_with("warn: each new backup of `daily") && deletes.contains("`minio-a`"), "{deletes}");
+    assert!(
+        deletes.starts_with("warn: each new backup of `daily") && deletes.contains("`minio-a`"),
+        "{deletes}"
+    );
     moved.assert_findings("retention-frozen", "");
 }
 
 #[test]
 fn refuses_a_planned_move_whose_writers_have_changed() {
     let resume_after_edit = |patch: &str| {
-        let case =
-            PlanCase::failover().with_request(|request| request.action = Action::Move).merged().patch_overlay(patch);
+        let case = PlanCase::failover()
+            .with_request(|request| request.action = Action::Move)
+            .merged()
+            .patch_overlay(patch);
         case.confirm_resume()
     };
     let hint = "\n  hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1";
     let moved = "refuse: point-in-time recovery now uses storage `archive`";
-    resume_after_edit("pitr: {storageName: archive}").assert_findings("pitr-elsewhere", &format!("{moved}{hint}"));
+    resume_after_edit("pitr: {storageName: archive}")
+        .assert_findings("pitr-elsewhere", &format!("{moved}{hint}"));
     let new = "schedule: [{name: hourly, schedule: '5 * * * *', storageName: minio-a}]";
     let message = "refuse: schedule `hourly` is new and would stay on `minio-a`";
     resume_after_edit(new).assert_findings("schedule-changed", &format!("{message}{hint}"));
     let off = resume_after_edit("pitr: {enabled: false}").plan();
-    assert!(!off.is_refused() && !off.desired.pitr.enabled, "{:#?}", off.findings);
+    assert!(
+        !off.is_refused() && !off.desired.pitr.enabled,
+        "{:#?}",
+        off.findings
+    );
 }
 
 #[test]
@@ -128,5 +165,9 @@ fn a_planned_move_without_binlogs_has_a_second_stage_too() {
         .merged();
     let case = case.confirm_resume();
     let plan = case.plan();
-    assert!(!plan.is_refused() && plan.desired.schedules[0].storage.starts_with("minio-b"), "{:#?}", plan.findings);
+    assert!(
+        !plan.is_refused() && plan.desired.schedules[0].storage.starts_with("minio-b"),
+        "{:#?}",
+        plan.findings
+    );
 }

@@ -6,8 +6,9 @@ use crate::model::name::IncidentId;
 
 /// Returns a failover whose only schedule has these additional YAML fields.
 fn with_retention(text: &str) -> PlanCase {
-    PlanCase::failover()
-        .patch_manifest(&format!("schedule: [{{name: daily, schedule: 0 0 * * *, storageName: minio-a, {text}}}]"))
+    PlanCase::failover().patch_manifest(&format!(
+        "schedule: [{{name: daily, schedule: 0 0 * * *, storageName: minio-a, {text}}}]"
+    ))
 }
 
 #[test]
@@ -34,7 +35,11 @@ fn refuses_a_name_that_another_incident_used() {
         original_storage: "minio-a".to_owned(),
         original_retention: serde_json::Value::Null,
     };
-    let before = Incident { id: "inc0".to_owned(), schedules: vec![moved], ..incident };
+    let before = Incident {
+        id: "inc0".to_owned(),
+        schedules: vec![moved],
+        ..incident
+    };
     PlanCase::failover().with_subject(|subject| subject.history.push(before)).assert_findings(
         "schedule-name-taken",
         "refuse: schedule name `daily-inc1` is taken: the operator prunes by name, and would delete backups on both storages\n  hint: --incident ID",
@@ -46,19 +51,25 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
     for (fields, version, expected) in [
         ("keep: 7", "1.20.0", (Some(7), true)),
         ("keep: 7", "1.17.0", (Some(7), true)),
-        ("retention: {type: count, count: 7, deleteFromStorage: false}", "1.20.0", (Some(7), false)),
+        (
+            "retention: {type: count, count: 7, deleteFromStorage: false}",
+            "1.20.0",
+            (Some(7), false),
+        ),
         ("type: full", "1.20.0", (None, false)),
     ] {
         // Merges `case`, and returns a new failover away from its buffer `storage`.
         let fail_over_from = |case: PlanCase, storage: &str| {
             let plan = case.plan();
-            PlanCase::failover().with_operator(version).with_subject(|subject| {
-                storage.clone_into(&mut subject.storage);
-                subject.history = case.subject.history;
-                subject.history.extend(plan.incident);
-                subject.without_overlay.backup = plan.desired.clone();
-                subject.current.backup = plan.desired;
-            })
+            PlanCase::failover()
+                .with_operator(version)
+                .with_subject(|subject| {
+                    storage.clone_into(&mut subject.storage);
+                    subject.history = case.subject.history;
+                    subject.history.extend(plan.incident);
+                    subject.without_overlay.backup = plan.desired.clone();
+                    subject.current.backup = plan.desired;
+                })
         };
         let to_buffer = |case: PlanCase, id: &str| {
             case.with_request(|request| {
@@ -67,16 +78,34 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
             })
         };
         let volumes = "{type: filesystem, size: 1Gi}";
-        let first = to_buffer(with_retention(fields).with_operator(version).with_target("nas", volumes), "inc8");
+        let first = to_buffer(
+            with_retention(fields)
+                .with_operator(version)
+                .with_target("nas", volumes),
+            "inc8",
+        );
         let next = fail_over_from(first, "nas");
-        let second = fail_over_from(to_buffer(next.clone().with_target("san", volumes), "inc9"), "san");
-        let moved = next.clone().with_request(|request| request.action = Action::Move).merged();
+        let second = fail_over_from(
+            to_buffer(next.clone().with_target("san", volumes), "inc9"),
+            "san",
+        );
+        let moved = next
+            .clone()
+            .with_request(|request| request.action = Action::Move)
+            .merged();
         let moved = moved.with_request(|request| request.stage = Stage::Resume);
         for case in [&next, &second, &moved] {
-            assert_eq!(case.plan().desired.schedules[0].retention(), expected, "{fields}");
+            assert_eq!(
+                case.plan().desired.schedules[0].retention(),
+                expected,
+                "{fields}"
+            );
         }
         let overridden = next.with_request(|request| request.retention = Some(3));
-        assert_eq!(overridden.plan().desired.schedules[0].retention().0, Some(3));
+        assert_eq!(
+            overridden.plan().desired.schedules[0].retention().0,
+            Some(3)
+        );
     }
 }
 
@@ -84,8 +113,11 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
 fn reports_colliding_backup_names() {
     let base = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: copy, schedule: \
         0 0 * * *, storageName: a-very-long-storage-2}]";
-    let storages = "storages: {a-very-long-storage-2: {type: s3, s3: {bucket: x, endpointUrl: 'https://d'}}}";
-    let case = PlanCase::failover().patch_manifest(base).patch_manifest(storages);
+    let storages =
+        "storages: {a-very-long-storage-2: {type: s3, s3: {bucket: x, endpointUrl: 'https://d'}}}";
+    let case = PlanCase::failover()
+        .patch_manifest(base)
+        .patch_manifest(storages);
     let long = "{type: s3, endpoint: 'https://b:9000', bucket: dr, credentialsSecret: b-keys}";
     case.with_target("a-very-long-storage-1", long).assert_findings(
         "backup-name-shared",
@@ -116,11 +148,16 @@ fn warns_about_crons_that_break_the_operator() {
         ),
     ] {
         PlanCase::failover()
-            .patch_manifest(&format!("schedule: [{{name: daily, schedule: {cron}, storageName: minio-a}}]"))
+            .patch_manifest(&format!(
+                "schedule: [{{name: daily, schedule: {cron}, storageName: minio-a}}]"
+            ))
             .assert_findings("cron-hazard", text);
     }
     let every = "schedule: [{name: daily, schedule: '@every 1h', storageName: minio-a}]";
-    PlanCase::failover().patch_manifest(every).with_operator("1.11.0").assert_findings("cron-hazard", "");
+    PlanCase::failover()
+        .patch_manifest(every)
+        .with_operator("1.11.0")
+        .assert_findings("cron-hazard", "");
 }
 
 #[test]
@@ -129,8 +166,12 @@ fn warns_that_old_backups_are_no_longer_pruned() {
         "retention-frozen",
         "warn: existing backups of `daily` on `minio-a` are kept and no longer pruned: delete them by hand once you no longer need them",
     );
-    let old = PlanCase::failover().with_operator("1.11.0").findings("retention-frozen");
-    assert!(old.ends_with("once you no longer need them, but not while the storage is down: their data would stay"));
+    let old = PlanCase::failover()
+        .with_operator("1.11.0")
+        .findings("retention-frozen");
+    assert!(old.ends_with(
+        "once you no longer need them, but not while the storage is down: their data would stay"
+    ));
 }
 
 #[test]
@@ -192,14 +233,19 @@ fn shortened_names_fit_and_stay_distinct() {
         "schedule: [{{name: {stem}1, schedule: 0 0 * * *, storageName: minio-a}}, \
         {{name: {stem}2, schedule: 0 0 * * 0, storageName: minio-a}}]"
     );
-    let case = PlanCase::failover()
-        .with_request(|request| request.incident = IncidentId::parse("a-quite-long-incident-id").unwrap());
+    let case = PlanCase::failover().with_request(|request| {
+        request.incident = IncidentId::parse("a-quite-long-incident-id").unwrap()
+    });
 
     let plan = case.patch_manifest(&base).plan();
 
     assert!(!plan.is_refused(), "{:?}", plan.findings);
     let schedules = &plan.desired.schedules;
-    assert!(schedules.iter().all(|schedule| schedule.name.len() <= 57 && schedule.storage.len() <= 63));
+    assert!(
+        schedules
+            .iter()
+            .all(|schedule| schedule.name.len() <= 57 && schedule.storage.len() <= 63)
+    );
     assert_ne!(schedules[0].name, schedules[1].name);
     assert_ne!(schedules[0].storage, schedules[1].storage);
 }

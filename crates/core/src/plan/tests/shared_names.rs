@@ -28,22 +28,29 @@ fn collision_text(level: &str, schedules: [&str; 2], root: &str, storage: &str) 
 
 #[test]
 fn refuses_a_new_backup_name_collision() {
-    with_similar_cluster(ALREADY_ON_TARGET)
-        .assert_findings("backup-name-shared", &collision_text("refuse", ["daily-inc1", "nightly"], "prod", "minio-b"));
+    with_similar_cluster(ALREADY_ON_TARGET).assert_findings(
+        "backup-name-shared",
+        &collision_text("refuse", ["daily-inc1", "nightly"], "prod", "minio-b"),
+    );
 }
 
 #[test]
 fn warns_about_an_existing_backup_name_collision() {
     let monthly = "{schedule: [{name: monthly, schedule: 30 5 1 * *, storageName: archive}], pitr: {enabled: false}}";
-    with_similar_cluster(monthly)
-        .assert_findings("backup-name-shared", &collision_text("warn", ["monthly", "monthly"], "prod", "archive"));
+    with_similar_cluster(monthly).assert_findings(
+        "backup-name-shared",
+        &collision_text("warn", ["monthly", "monthly"], "prod", "archive"),
+    );
 }
 
 #[test]
 fn a_collision_is_a_warning_across_roots_and_impossible_across_namespaces() {
     let mut case = with_similar_cluster(ALREADY_ON_TARGET);
     case.others[0].id.root = RepoPath::parse("dr").unwrap();
-    case.assert_findings("backup-name-shared", &collision_text("warn", ["daily-inc1", "nightly"], "dr", "minio-b"));
+    case.assert_findings(
+        "backup-name-shared",
+        &collision_text("warn", ["daily-inc1", "nightly"], "dr", "minio-b"),
+    );
     let mut case = with_similar_cluster(ALREADY_ON_TARGET);
     case.others[0].id.namespace = Some("pxc-b".to_owned());
     case.assert_findings("backup-name-shared", "");
@@ -53,12 +60,23 @@ fn a_collision_is_a_warning_across_roots_and_impossible_across_namespaces() {
 fn adds_the_namespace_to_the_location_if_cluster_names_clash() {
     let bucket = |case: &PlanCase| {
         let desired = case.plan().desired;
-        let storage = |name: &str| desired.storages[name].string_field("bucket").unwrap().to_owned();
+        let storage = |name: &str| {
+            desired.storages[name]
+                .string_field("bucket")
+                .unwrap()
+                .to_owned()
+        };
         [storage("minio-b"), storage("minio-b-binlogs")]
     };
-    assert_eq!(bucket(&PlanCase::failover()), ["dr/prod/cluster1", "dr/prod/cluster1/binlogs"]);
+    assert_eq!(
+        bucket(&PlanCase::failover()),
+        ["dr/prod/cluster1", "dr/prod/cluster1/binlogs"]
+    );
     let shared = PlanCase::failover().with_subject(|subject| subject.has_name_clash = true);
-    assert_eq!(bucket(&shared), ["dr/prod/pxc-a/cluster1", "dr/prod/pxc-a/cluster1/binlogs"]);
+    assert_eq!(
+        bucket(&shared),
+        ["dr/prod/pxc-a/cluster1", "dr/prod/pxc-a/cluster1/binlogs"]
+    );
 }
 
 #[test]

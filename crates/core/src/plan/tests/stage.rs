@@ -12,7 +12,16 @@ fn accepts_the_default_failover() {
     let plan = PlanCase::failover().plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
     let ids: Vec<&str> = plan.findings.iter().map(|finding| finding.id).collect();
-    assert_eq!(ids, ["retention-frozen", "bucket-lifecycle", "pitr-gap", "secret-declared", "not-checked"]);
+    assert_eq!(
+        ids,
+        [
+            "retention-frozen",
+            "bucket-lifecycle",
+            "pitr-gap",
+            "secret-declared",
+            "not-checked"
+        ]
+    );
 }
 
 #[test]
@@ -22,7 +31,8 @@ fn refuses_a_storage_that_is_not_there_or_not_in_use() {
         "storage-missing",
         "refuse: the cluster has no storage `minio-x`, only `archive`, `minio-a`\n  hint: --storage minio-a",
     );
-    let idle = PlanCase::failover().patch_manifest("storages: {idle: {type: s3, s3: {bucket: idle}}}");
+    let idle =
+        PlanCase::failover().patch_manifest("storages: {idle: {type: s3, s3: {bucket: idle}}}");
     idle.with_subject(|subject| subject.storage = "idle".to_owned()).assert_findings(
         "storage-unused",
         "refuse: no schedule and no point-in-time recovery uses `idle`, only `archive`, `minio-a`\n  hint: --storage NAME",
@@ -32,9 +42,12 @@ fn refuses_a_storage_that_is_not_there_or_not_in_use() {
 #[test]
 fn refuses_to_leave_binlogs_on_the_failed_endpoint() {
     let entry = "{type: s3, s3: {bucket: binlogs, endpointUrl: 'https://a:9000', credentialsSecret: a-keys}}";
-    let base = format!("{{storages: {{minio-a-binlogs: {entry}}}, pitr: {{storageName: minio-a-binlogs}}}}");
-    let case =
-        PlanCase::failover().patch_manifest(&base).with_request(|request| request.scope = StorageScope::OnlyStorage);
+    let base = format!(
+        "{{storages: {{minio-a-binlogs: {entry}}}, pitr: {{storageName: minio-a-binlogs}}}}"
+    );
+    let case = PlanCase::failover()
+        .patch_manifest(&base)
+        .with_request(|request| request.scope = StorageScope::OnlyStorage);
     case.assert_findings(
         "pitr-left-behind",
         "refuse: point-in-time recovery would stay on `minio-a-binlogs`, on the failed endpoint, and stop every backup\n  hint: leave out --only-storage",
@@ -45,7 +58,10 @@ fn refuses_to_leave_binlogs_on_the_failed_endpoint() {
 fn refuses_without_a_target() {
     PlanCase::failover()
         .with_subject(|subject| subject.target = None)
-        .assert_findings("target-missing", "refuse: the target is missing\n  hint: --to TARGET");
+        .assert_findings(
+            "target-missing",
+            "refuse: the target is missing\n  hint: --to TARGET",
+        );
     let case = PlanCase::listed().patch_manifest("storages: {archive: null}");
     case.patch_manifest("schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]").assert_findings(
         "target-missing",
@@ -55,8 +71,9 @@ fn refuses_without_a_target() {
 
 #[test]
 fn refuses_to_overwrite_a_storage_with_other_settings() {
-    let case = PlanCase::failover()
-        .patch_manifest("storages: {minio-b: {type: s3, s3: {bucket: mine, endpointUrl: 'https://b:9000'}}}");
+    let case = PlanCase::failover().patch_manifest(
+        "storages: {minio-b: {type: s3, s3: {bucket: mine, endpointUrl: 'https://b:9000'}}}",
+    );
     case.assert_findings(
         "storage-taken",
         "refuse: the cluster already has a storage `minio-b` with other settings\n  hint: rename the target in leeward.yaml",
@@ -65,15 +82,20 @@ fn refuses_to_overwrite_a_storage_with_other_settings() {
 
 #[test]
 fn refuses_binlogs_on_a_listed_filesystem() {
-    let case = PlanCase::listed().patch_manifest("storages: {archive: {type: filesystem, s3: null}}");
-    case.assert_findings("pitr-filesystem", "refuse: the target cannot hold binlogs: point-in-time recovery needs S3");
+    let case =
+        PlanCase::listed().patch_manifest("storages: {archive: {type: filesystem, s3: null}}");
+    case.assert_findings(
+        "pitr-filesystem",
+        "refuse: the target cannot hold binlogs: point-in-time recovery needs S3",
+    );
 }
 
 #[test]
 fn refuses_a_storage_name_that_is_not_a_dns_label() {
     let case = PlanCase::listed()
         .patch_manifest("storages: {archive: null, Archive_1: {type: s3, s3: {bucket: x, endpointUrl: 'https://c'}}}");
-    let case = case.patch_manifest("schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]");
+    let case =
+        case.patch_manifest("schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]");
     case.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("Archive_1".to_owned())))
         .assert_findings(
             "storage-name",
@@ -83,10 +105,12 @@ fn refuses_a_storage_name_that_is_not_a_dns_label() {
 
 #[test]
 fn refuses_to_rotate_a_storage_without_a_secret() {
-    PlanCase::rotate(None).patch_manifest("storages: {minio-a: {s3: {credentialsSecret: null}}}").assert_findings(
-        "secret-absent",
-        "refuse: storage `minio-a` has no Secret: its keys come from the node's role",
-    );
+    PlanCase::rotate(None)
+        .patch_manifest("storages: {minio-a: {s3: {credentialsSecret: null}}}")
+        .assert_findings(
+            "secret-absent",
+            "refuse: storage `minio-a` has no Secret: its keys come from the node's role",
+        );
 }
 
 #[test]
@@ -99,30 +123,39 @@ fn refuses_a_rotation_that_changes_nothing_in_git() {
 
 #[test]
 fn refuses_resume_before_protect_and_where_there_is_nothing_to_resume() {
-    PlanCase::failover().with_request(|request| request.stage = Stage::Resume).assert_findings(
-        "stage-order",
-        "refuse: stage protect of incident `inc1` is not merged yet\n  hint: --stage protect",
-    );
-    let case = PlanCase::failover().patch_manifest("pitr: {enabled: false}").merged();
-    case.with_request(|request| request.stage = Stage::Resume).assert_findings(
-        "stage-unknown",
-        "refuse: nothing to resume: this incident did not turn point-in-time recovery off",
-    );
+    PlanCase::failover()
+        .with_request(|request| request.stage = Stage::Resume)
+        .assert_findings(
+            "stage-order",
+            "refuse: stage protect of incident `inc1` is not merged yet\n  hint: --stage protect",
+        );
+    let case = PlanCase::failover()
+        .patch_manifest("pitr: {enabled: false}")
+        .merged();
+    case.with_request(|request| request.stage = Stage::Resume)
+        .assert_findings(
+            "stage-unknown",
+            "refuse: nothing to resume: this incident did not turn point-in-time recovery off",
+        );
 }
 
 #[test]
 fn refuses_resume_after_manual_edits_to_the_overlay() {
-    PlanCase::resume().patch_overlay("storages: {minio-b-binlogs: null}").assert_findings(
-        "storage-gone",
-        "refuse: storage `minio-b-binlogs`, which stage protect added, is no longer in Git\n  \
+    PlanCase::resume()
+        .patch_overlay("storages: {minio-b-binlogs: null}")
+        .assert_findings(
+            "storage-gone",
+            "refuse: storage `minio-b-binlogs`, which stage protect added, is no longer in Git\n  \
          hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
-    );
-    PlanCase::resume().patch_overlay("pitr: {timeBetweenUploads: 5}").assert_findings(
-        "overlay-changed",
-        "refuse: `timeBetweenUploads` of pitr differs between the cluster with and without the \
+        );
+    PlanCase::resume()
+        .patch_overlay("pitr: {timeBetweenUploads: 5}")
+        .assert_findings(
+            "overlay-changed",
+            "refuse: `timeBetweenUploads` of pitr differs between the cluster with and without the \
         overlay of this incident\n  \
         hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
-    );
+        );
     PlanCase::resume().patch_overlay("storages: {archive: null}").assert_findings(
         "overlay-changed",
         "refuse: storage `archive` is gone between the cluster with and without the overlay of this \
@@ -157,14 +190,22 @@ fn warns_if_the_failed_storage_was_changed_or_removed() {
 fn refuses_an_invalid_backup_spec() {
     let mut case = PlanCase::failover();
     case.subject.without_overlay.backup.value["schedule"] = serde_json::json!("none");
-    case.assert_findings("backup-block", "refuse: `schedule` of the backup block is not a list");
+    case.assert_findings(
+        "backup-block",
+        "refuse: `schedule` of the backup block is not a list",
+    );
 }
 
 #[test]
 fn refuses_to_take_a_merged_rotation_back_to_the_old_name() {
-    let again = PlanCase::rotate(Some("a-keys-2")).merged().with_request(|request| request.new_secret = None);
+    let again = PlanCase::rotate(Some("a-keys-2"))
+        .merged()
+        .with_request(|request| request.new_secret = None);
     let findings = again.findings("incident-moved");
-    assert!(findings.starts_with("refuse: incident `inc1` has already moved the backups to `a-keys-2`"), "{findings}");
+    assert!(
+        findings.starts_with("refuse: incident `inc1` has already moved the backups to `a-keys-2`"),
+        "{findings}"
+    );
 }
 
 #[test]
@@ -178,16 +219,22 @@ fn refuses_to_move_a_merged_incident_elsewhere() {
 
 #[test]
 fn refuses_a_stage_before_the_merged_one() {
-    let case = PlanCase::resume().merged().with_request(|request| request.stage = Stage::Protect);
-    case.assert_findings("stage-passed", "refuse: incident `inc1` is already at stage resume\n  hint: --stage resume");
+    let case = PlanCase::resume()
+        .merged()
+        .with_request(|request| request.stage = Stage::Protect);
+    case.assert_findings(
+        "stage-passed",
+        "refuse: incident `inc1` is already at stage resume\n  hint: --stage resume",
+    );
     assert!(case.plan().changes.is_empty());
     assert!(!PlanCase::resume().merged().plan().is_refused());
 }
 
 #[test]
 fn quotes_names_from_the_repository_in_hints() {
-    let case = PlanCase::failover()
-        .patch_manifest("storages: {'minio-a; b': {type: s3, s3: {bucket: x}}, archive: null, minio-a: null}");
+    let case = PlanCase::failover().patch_manifest(
+        "storages: {'minio-a; b': {type: s3, s3: {bucket: x}}, archive: null, minio-a: null}",
+    );
     let hint = case.findings("storage-missing");
     assert!(hint.ends_with("hint: --storage 'minio-a; b'"), "{hint}");
 }
@@ -199,7 +246,9 @@ fn refuses_to_rotate_the_same_content_twice_in_one_incident() {
         "rotation-done",
         "refuse: incident `inc1` has already rotated the keys: another rotation needs a new incident\n  hint: --incident inc1-2",
     );
-    let next = case.with_request(|request| request.incident = crate::model::name::IncidentId::parse("inc1-2").unwrap());
+    let next = case.with_request(|request| {
+        request.incident = crate::model::name::IncidentId::parse("inc1-2").unwrap()
+    });
     let next = next.with_subject(|subject| {
         subject.without_overlay = subject.current.clone();
         subject.history.extend(subject.incident_in_base.take());
@@ -214,24 +263,37 @@ fn records_and_preserves_the_key_expiry_date() {
     let expiry = |case: &PlanCase| {
         let plan = case.plan();
         let storages = &plan.desired.storages;
-        storages["minio-a"].value["annotations"]["leeward/key-expires"].as_str().map(str::to_owned)
+        storages["minio-a"].value["annotations"]["leeward/key-expires"]
+            .as_str()
+            .map(str::to_owned)
     };
     let expiring = PlanCase::rotate(Some("a-keys-2"))
         .with_request(|request| request.key_expires = Some("2027-03-01".parse().unwrap()));
     assert_eq!(expiry(&expiring).as_deref(), Some("2027-03-01"));
     assert_eq!(
-        expiry(&expiring.merged().with_request(|request| request.key_expires = None)).as_deref(),
+        expiry(
+            &expiring
+                .merged()
+                .with_request(|request| request.key_expires = None)
+        )
+        .as_deref(),
         Some("2027-03-01")
     );
     let old = "storages: {minio-a: {annotations: {leeward/key-expires: '2026-12-01'}}}";
-    assert_eq!(expiry(&PlanCase::rotate(Some("a-keys-2")).patch_manifest(old)).as_deref(), Some("never"));
+    assert_eq!(
+        expiry(&PlanCase::rotate(Some("a-keys-2")).patch_manifest(old)).as_deref(),
+        Some("never")
+    );
     assert_eq!(expiry(&PlanCase::rotate(Some("a-keys-2"))), None);
 }
 
 #[test]
 fn warns_about_a_schedule_added_on_the_failed_storage() {
     let case = PlanCase::resume().merged().with_subject(|subject| {
-        for backup in [&mut subject.without_overlay.backup, &mut subject.current.backup] {
+        for backup in [
+            &mut subject.without_overlay.backup,
+            &mut subject.current.backup,
+        ] {
             let mut spec = backup.value.clone();
             let added = json!({"name": "added", "schedule": "7 7 * * 0", "storageName": "minio-a"});
             spec["schedule"].as_array_mut().unwrap().push(added);

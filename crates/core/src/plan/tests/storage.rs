@@ -74,19 +74,25 @@ fn refuses_fields_that_the_operator_drops() {
         "ca-dropped",
         "refuse: `caBundle` of storage `minio-b` has no effect: operator 1.18.0 ignores it\n  hint: verifyTLS: false until the operator is 1.19",
     );
-    PlanCase::failover().with_target("minio-b", ca).with_operator("1.19.0").assert_findings("ca-dropped", "");
-    let older_cr_version = |subject: &mut crate::plan::PlanSubject| subject.rules.cr = rules("1.18.0").cr;
+    PlanCase::failover()
+        .with_target("minio-b", ca)
+        .with_operator("1.19.0")
+        .assert_findings("ca-dropped", "");
+    let older_cr_version =
+        |subject: &mut crate::plan::PlanSubject| subject.rules.cr = rules("1.18.0").cr;
     PlanCase::failover().with_target("minio-b", ca).with_subject(older_cr_version).assert_findings(
         "ca-dropped",
         "refuse: `caBundle` of storage `minio-b` has no effect: crVersion 1.18.0 ignores it\n  hint: verifyTLS: false until crVersion is 1.19",
     );
-    let untrusted = "{type: s3, endpoint: 'https://b', bucket: dr, credentialsSecret: k, verifyTLS: false}";
+    let untrusted =
+        "{type: s3, endpoint: 'https://b', bucket: dr, credentialsSecret: k, verifyTLS: false}";
     PlanCase::failover().with_target("minio-b", untrusted).with_operator("1.10.0").assert_findings(
         "field-dropped",
         "refuse: `verifyTLS` of storage `minio-b` has no effect: operator 1.10.0 ignores it\n  hint: choose a target with a public certificate",
     );
-    let case = PlanCase::listed()
-        .patch_manifest("{storages: {archive: {s3: {prefix: c1, forcePathStyle: true}}}, pitr: {enabled: false}}");
+    let case = PlanCase::listed().patch_manifest(
+        "{storages: {archive: {s3: {prefix: c1, forcePathStyle: true}}}, pitr: {enabled: false}}",
+    );
     case.clone().with_operator("1.19.1").assert_findings(
         "prefix-dropped",
         "refuse: `prefix` of storage `archive` has no effect: operator 1.19.1 ignores it\n  hint: bucket: BUCKET/PREFIX",
@@ -99,14 +105,26 @@ fn refuses_fields_that_the_operator_drops() {
 
 #[test]
 fn writes_no_field_that_the_operator_does_not_know() {
-    let options =
-        "storages: {minio-a: {nodeSelector: {a: b}, containerOptions: {env: []}, topologySpreadConstraints: [{}]}}";
+    let options = "storages: {minio-a: {nodeSelector: {a: b}, containerOptions: {env: []}, topologySpreadConstraints: [{}]}}";
     let written = |version: &str| {
-        let storages = PlanCase::failover().patch_manifest(options).with_operator(version).plan().desired.storages;
-        let fields = storages["minio-b"].value.as_object().unwrap().keys().cloned();
+        let storages = PlanCase::failover()
+            .patch_manifest(options)
+            .with_operator(version)
+            .plan()
+            .desired
+            .storages;
+        let fields = storages["minio-b"]
+            .value
+            .as_object()
+            .unwrap()
+            .keys()
+            .cloned();
         fields.collect::<Vec<_>>().join(" ")
     };
-    assert_eq!(written("1.14.0"), "containerOptions nodeSelector s3 topologySpreadConstraints type verifyTLS");
+    assert_eq!(
+        written("1.14.0"),
+        "containerOptions nodeSelector s3 topologySpreadConstraints type verifyTLS"
+    );
     assert_eq!(written("1.13.0"), "nodeSelector s3 type verifyTLS");
     assert_eq!(written("1.10.0"), "nodeSelector s3 type");
 }
@@ -125,22 +143,28 @@ fn warns_about_a_target_without_a_region() {
 fn reports_copied_container_options_and_secrets_in_them() {
     let options = "storages: {minio-a: {containerOptions: {env: [{name: TOKEN, value: sesame}, {name: A, \
         value: b}]}}}";
-    PlanCase::failover().patch_manifest(options).assert_findings(
-        "container-options-copied",
-        "note: `containerOptions` of `minio-b` are copied from the failed storage",
-    );
+    PlanCase::failover()
+        .patch_manifest(options)
+        .assert_findings(
+            "container-options-copied",
+            "note: `containerOptions` of `minio-b` are copied from the failed storage",
+        );
     PlanCase::failover().patch_manifest(options).assert_findings(
         "secret-in-git",
         "warn: `containerOptions` of `minio-b` may contain a secret, which would be copied as it is\n  hint: valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}",
     );
-    let harmless = "storages: {minio-a: {containerOptions: {env: [{name: VERIFY_TLS, value: 'false'}]}}}";
-    PlanCase::failover().patch_manifest(harmless).assert_findings("secret-in-git", "");
+    let harmless =
+        "storages: {minio-a: {containerOptions: {env: [{name: VERIFY_TLS, value: 'false'}]}}}";
+    PlanCase::failover()
+        .patch_manifest(harmless)
+        .assert_findings("secret-in-git", "");
 }
 
 #[test]
 fn refuses_a_reference_to_a_missing_storage() {
     let lost = "{name: lost, schedule: 1 1 * * *, storageName: gone}";
-    let base = format!("schedule: [{{name: daily, schedule: 0 0 * * *, storageName: minio-a}}, {lost}]");
+    let base =
+        format!("schedule: [{{name: daily, schedule: 0 0 * * *, storageName: minio-a}}, {lost}]");
     PlanCase::failover().patch_manifest(&base).assert_findings(
         "storage-dangling",
         "refuse: schedule `lost` uses storage `gone`, which the cluster does not have\n  hint: storages.gone",
@@ -156,8 +180,10 @@ fn refuses_a_reference_to_a_missing_storage() {
 fn refuses_a_location_that_another_cluster_writes_to() {
     let other = "storages: {mine: {type: s3, s3: {bucket: dr/prod/cluster1, endpointUrl: 'https://b:9000'}}}";
     let schedule = "schedule: [{name: nightly, schedule: 7 7 * * *, storageName: mine}]";
-    let case = PlanCase::failover()
-        .with_other_cluster("cluster2", &format!("{{{other}, {schedule}, pitr: {{enabled: false}}}}"));
+    let case = PlanCase::failover().with_other_cluster(
+        "cluster2",
+        &format!("{{{other}, {schedule}, pitr: {{enabled: false}}}}"),
+    );
     case.assert_findings(
         "place-shared",
         "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `nightly` of pxc-a/cluster2, of two clusters, write to the same place `b:9000/dr/prod/cluster1` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
@@ -197,8 +223,9 @@ fn refuses_a_listed_storage_that_two_planned_clusters_would_share() {
 fn coinciding_schedules_get_separate_locations_on_a_listed_storage() {
     let coinciding = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: monthly, \
         schedule: 0 0 1 * *, storageName: archive}]";
-    let case =
-        PlanCase::listed().patch_manifest(coinciding).with_request(|request| request.scope = StorageScope::Endpoint);
+    let case = PlanCase::listed()
+        .patch_manifest(coinciding)
+        .with_request(|request| request.scope = StorageScope::Endpoint);
     case.assert_findings("place-shared", "");
     assert_eq!(case.plan().desired.schedules[0].storage, "archive-daily");
 }
@@ -206,7 +233,12 @@ fn coinciding_schedules_get_separate_locations_on_a_listed_storage() {
 /// Returns a storage on the default target's endpoint that failed in another incident.
 fn failed_target(bucket: Option<&str>, returned: StorageRecovery) -> PriorStorageFailure {
     let bucket = bucket.map(str::to_owned);
-    PriorStorageFailure { endpoint: "b:9000".to_owned(), bucket, incident: "b-1120".to_owned(), recovery: returned }
+    PriorStorageFailure {
+        endpoint: "b:9000".to_owned(),
+        bucket,
+        incident: "b-1120".to_owned(),
+        recovery: returned,
+    }
 }
 
 #[test]
@@ -216,7 +248,8 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
     };
     let refusal = "refuse: `b:9000/dr/prod/cluster1` failed in incident `b-1120`, and no successful backup there is known since\n  hint: --confirmed-backup NAME";
     for bucket in [Some("dr"), None] {
-        with_failure(failed_target(bucket, StorageRecovery::Unproven)).assert_findings("target-failed-before", refusal);
+        with_failure(failed_target(bucket, StorageRecovery::Unproven))
+            .assert_findings("target-failed-before", refusal);
     }
     let other_bucket = with_failure(failed_target(Some("other"), StorageRecovery::Unproven));
     other_bucket.assert_findings("target-failed-before", "");
@@ -224,8 +257,10 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
         "target-endpoint-failed-before",
         "warn: `minio-b` is on `b:9000`, where another bucket failed in incident `b-1120`: this one may not work either",
     );
-    let same_endpoint =
-        PriorStorageFailure { endpoint: "a:9000".to_owned(), ..failed_target(None, StorageRecovery::Unproven) };
+    let same_endpoint = PriorStorageFailure {
+        endpoint: "a:9000".to_owned(),
+        ..failed_target(None, StorageRecovery::Unproven)
+    };
     PlanCase::rotate(Some("new"))
         .with_subject(|subject| subject.failed_storages = vec![same_endpoint])
         .assert_findings("target-failed-before", "");

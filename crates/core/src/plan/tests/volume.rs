@@ -4,10 +4,16 @@ use super::fixture::PlanCase;
 
 /// Returns a failover of a cluster that also has the filesystem storage `local`. `volume` is appended to its YAML.
 fn with_local_storage(volume: &str, is_scheduled: bool) -> PlanCase {
-    let case = PlanCase::failover().patch_manifest(&format!("storages: {{local: {{type: filesystem{volume}}}}}"));
+    let case = PlanCase::failover().patch_manifest(&format!(
+        "storages: {{local: {{type: filesystem{volume}}}}}"
+    ));
     let schedule = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: local, \
         schedule: 1 1 * * *, storageName: local}]";
-    if is_scheduled { case.patch_manifest(schedule) } else { case }
+    if is_scheduled {
+        case.patch_manifest(schedule)
+    } else {
+        case
+    }
 }
 
 #[test]
@@ -24,7 +30,11 @@ fn warns_about_volumes_that_the_operator_cannot_make() {
         "volume-unusable",
         "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.local.volume.persistentVolumeClaim",
     );
-    with_local_storage(", volume: {persistentVolumeClaim: {accessModes: [ReadWriteOnce]}}", true).assert_findings(
+    with_local_storage(
+        ", volume: {persistentVolumeClaim: {accessModes: [ReadWriteOnce]}}",
+        true,
+    )
+    .assert_findings(
         "volume-unusable",
         "warn: storage `local` has a claim without `resources.requests.storage`\n  \
         hint: storages.local.volume.persistentVolumeClaim",
@@ -43,8 +53,9 @@ fn only_an_unscheduled_storage_needs_access_modes() {
 
 #[test]
 fn refuses_a_listed_volume_that_the_operator_cannot_make() {
-    let case = PlanCase::buffer()
-        .patch_manifest("storages: {archive: {type: filesystem, s3: null, volume: {hostPath: {path: /b}}}}");
+    let case = PlanCase::buffer().patch_manifest(
+        "storages: {archive: {type: filesystem, s3: null, volume: {hostPath: {path: /b}}}}",
+    );
     case.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("archive".to_owned()))).assert_findings(
         "volume-unusable",
         "refuse: storage `archive` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.archive.volume.persistentVolumeClaim",
@@ -67,7 +78,8 @@ fn reports_the_capacity_that_a_buffer_needs() {
 
 #[test]
 fn refuses_clusters_that_fit_alone_and_not_together() {
-    let mut case = PlanCase::buffer().with_target("nas", "{type: filesystem, size: 10Gi, quota: 50Gi}");
+    let mut case =
+        PlanCase::buffer().with_target("nas", "{type: filesystem, size: 10Gi, quota: 50Gi}");
     case.assert_findings("buffer-capacity", "");
     let mut second = case.subject.clone();
     second.without_overlay = case.copy_cluster("cluster2", "{}");

@@ -36,8 +36,9 @@ pub(crate) struct BuiltinTables {
     container: Value,
 }
 
-pub(crate) static TABLES: LazyLock<BuiltinTables> =
-    LazyLock::new(|| serde_yaml::from_str(include_str!("builtin.yaml")).expect("the tables are YAML"));
+pub(crate) static TABLES: LazyLock<BuiltinTables> = LazyLock::new(|| {
+    serde_yaml::from_str(include_str!("builtin.yaml")).expect("the tables are YAML")
+});
 
 /// Applies the defaults of the schema, and then those that are only in the API server's code.
 pub(crate) fn apply_defaults(id: &ObjectId, schema: &KindSchema, value: &mut Value) {
@@ -49,11 +50,16 @@ pub(crate) fn apply_defaults(id: &ObjectId, schema: &KindSchema, value: &mut Val
             insert_missing(value.pointer_mut("/spec/strategy"), &rolling);
         }
         ("", "Service") if value["spec"]["type"] != "ExternalName" => {
-            insert_missing(value.get_mut("spec"), &json!({"internalTrafficPolicy": "Cluster"}));
+            insert_missing(
+                value.get_mut("spec"),
+                &json!({"internalTrafficPolicy": "Cluster"}),
+            );
         }
         _ => {}
     }
-    if let Some(pod) = pod_template_pointer(id).and_then(|pointer| value.pointer_mut(&format!("{pointer}/spec"))) {
+    if let Some(pod) =
+        pod_template_pointer(id).and_then(|pointer| value.pointer_mut(&format!("{pointer}/spec")))
+    {
         insert_missing(Some(&mut *pod), &TABLES.pod);
         insert_into_containers(pod, &TABLES.container);
     }
@@ -62,7 +68,9 @@ pub(crate) fn apply_defaults(id: &ObjectId, schema: &KindSchema, value: &mut Val
 /// Adds the empty structs that appear when a Go program decodes an object and encodes it again.
 pub(crate) fn add_empty_structs(id: &ObjectId, value: &mut Value) {
     insert_from_table(&TABLES.empty_structs, id, value);
-    let Some(pointer) = pod_template_pointer(id) else { return };
+    let Some(pointer) = pod_template_pointer(id) else {
+        return;
+    };
     insert_missing(value.pointer_mut(pointer), &json!({"metadata": {}}));
     if let Some(pod) = value.pointer_mut(&format!("{pointer}/spec")) {
         insert_into_containers(pod, &json!({"resources": {}}));
@@ -87,14 +95,20 @@ fn insert_from_table(table: &DefaultsTable, id: &ObjectId, value: &mut Value) {
 
 fn insert_into_containers(pod: &mut Value, fields: &Value) {
     for list in ["containers", "initContainers"] {
-        let containers = pod.get_mut(list).and_then(Value::as_array_mut).into_iter().flatten();
+        let containers = pod
+            .get_mut(list)
+            .and_then(Value::as_array_mut)
+            .into_iter()
+            .flatten();
         containers.for_each(|container| insert_missing(Some(container), fields));
     }
 }
 
 /// Recursively inserts the `fields` that are missing or null. Does nothing unless `target` is a map.
 fn insert_missing(target: Option<&mut Value>, fields: &Value) {
-    let (Some(Value::Object(map)), Value::Object(fields)) = (target, fields) else { return };
+    let (Some(Value::Object(map)), Value::Object(fields)) = (target, fields) else {
+        return;
+    };
     for (name, default) in fields {
         let field = map.entry(name).or_insert(Value::Null);
         if field.is_null() {
@@ -110,21 +124,28 @@ mod tests {
     use crate::model::object::Object;
 
     fn with_defaults(mut value: Value) -> Value {
-        apply_defaults(&Object::new(value.clone()).id, &KindSchema::unknown(), &mut value);
+        apply_defaults(
+            &Object::new(value.clone()).id,
+            &KindSchema::unknown(),
+            &mut value,
+        );
         value
     }
 
     #[test]
     fn deployment_gets_server_defaults() {
         let object = |spec: Value| json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "x"}, "spec": spec});
-        let limits = json!({"replicas": 1, "revisionHistoryLimit": 10, "progressDeadlineSeconds": 600});
+        let limits =
+            json!({"replicas": 1, "revisionHistoryLimit": 10, "progressDeadlineSeconds": 600});
         let mut rolling = limits.clone();
-        rolling["strategy"] =
-            json!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}});
+        rolling["strategy"] = json!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}});
         assert_eq!(with_defaults(object(json!({}))), object(rolling));
         let mut recreated = limits;
         recreated["strategy"] = json!({"type": "Recreate"});
-        assert_eq!(with_defaults(object(json!({"strategy": {"type": "Recreate"}}))), object(recreated));
+        assert_eq!(
+            with_defaults(object(json!({"strategy": {"type": "Recreate"}}))),
+            object(recreated)
+        );
     }
 
     #[test]
@@ -136,16 +157,19 @@ mod tests {
         let pods = json!({"type": "Pods", "value": 4, "periodSeconds": 15});
         let all = json!({"type": "Percent", "value": 100, "periodSeconds": 15});
         let up = json!({"policies": [pods, all], "selectPolicy": "Max", "stabilizationWindowSeconds": 0});
-        let down = json!({"policies": [all], "selectPolicy": "Max", "stabilizationWindowSeconds": 60});
+        let down =
+            json!({"policies": [all], "selectPolicy": "Max", "stabilizationWindowSeconds": 60});
         let given = object(json!({"scaleDown": {"stabilizationWindowSeconds": 60}}));
-        assert_eq!(with_defaults(given), object(json!({"scaleDown": down, "scaleUp": up})));
+        assert_eq!(
+            with_defaults(given),
+            object(json!({"scaleDown": down, "scaleUp": up}))
+        );
         assert_eq!(with_defaults(object(Value::Null)), object(Value::Null));
     }
 
     #[test]
     fn a_custom_resource_of_the_same_name_gets_nothing() {
-        let object =
-            json!({"apiVersion": "example.test/v1", "kind": "Deployment", "metadata": {"name": "x"}, "spec": {}});
+        let object = json!({"apiVersion": "example.test/v1", "kind": "Deployment", "metadata": {"name": "x"}, "spec": {}});
         assert_eq!(with_defaults(object.clone()), object);
     }
 
@@ -154,7 +178,11 @@ mod tests {
         let mut job = json!({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "x"},
             "spec": {"jobTemplate": {"spec": {"template": {"spec": {"containers": [{"name": "a"}]}}}}}});
         add_empty_structs(&Object::new(job.clone()).id, &mut job);
-        let template = json!({"metadata": {}, "spec": {"containers": [{"name": "a", "resources": {}}]}});
-        assert_eq!(job["spec"]["jobTemplate"], json!({"metadata": {}, "spec": {"template": template}}));
+        let template =
+            json!({"metadata": {}, "spec": {"containers": [{"name": "a", "resources": {}}]}});
+        assert_eq!(
+            job["spec"]["jobTemplate"],
+            json!({"metadata": {}, "spec": {"template": template}})
+        );
     }
 }

@@ -14,7 +14,12 @@ use crate::preview::schema::{ListMerge, SchemaNode};
 /// Returns the object after applying `sent`.
 ///
 /// `last` is the last applied manifest, or null if unknown. `node` is the schema, given for built-in kinds only.
-pub(crate) fn three_way_merge(last: &Value, sent: &Value, live: &Value, node: Option<&SchemaNode>) -> Value {
+pub(crate) fn three_way_merge(
+    last: &Value,
+    sent: &Value,
+    live: &Value,
+    node: Option<&SchemaNode>,
+) -> Value {
     match (sent, live, node) {
         (Value::Object(sent), Value::Object(live), _) => {
             let mut merged = live.clone();
@@ -25,12 +30,17 @@ pub(crate) fn three_way_merge(last: &Value, sent: &Value, live: &Value, node: Op
             for (key, value) in sent.iter().filter(|(_, value)| !value.is_null()) {
                 let last = last.get(key).unwrap_or(&Value::Null);
                 let child = node.map(|node| node.field(key));
-                let new = live.get(key).map_or_else(|| value.clone(), |live| three_way_merge(last, value, live, child));
+                let new = live.get(key).map_or_else(
+                    || value.clone(),
+                    |live| three_way_merge(last, value, live, child),
+                );
                 merged.insert(key.clone(), new);
             }
             Value::Object(merged)
         }
-        (Value::Array(sent), Value::Array(live), Some(node)) if node.client_merge != ListMerge::Atomic => {
+        (Value::Array(sent), Value::Array(live), Some(node))
+            if node.client_merge != ListMerge::Atomic =>
+        {
             Value::Array(merge_items(last, sent, live, node))
         }
         _ => sent.clone(),
@@ -47,16 +57,29 @@ fn merge_items(last: &Value, sent: &[Value], live: &[Value], node: &SchemaNode) 
         let key = item_key(item, merge);
         in_last.contains_key(&key) && !in_sent.contains_key(&key)
     };
-    let remaining: Vec<Value> = live.iter().filter(|item| !is_dropped(item)).cloned().collect();
+    let remaining: Vec<Value> = live
+        .iter()
+        .filter(|item| !is_dropped(item))
+        .cloned()
+        .collect();
     merge_lists(&remaining, sent, merge, |live, sent| {
-        let last = in_last.get(&item_key(sent, merge)).copied().unwrap_or(&Value::Null);
+        let last = in_last
+            .get(&item_key(sent, merge))
+            .copied()
+            .unwrap_or(&Value::Null);
         three_way_merge(last, sent, live, Some(node.element()))
     })
 }
 
 /// Indexes list items by merge key. Among duplicates, the first wins.
-fn index_by_key<'a>(list: &'a [Value], merge: &ListMerge) -> BTreeMap<Option<PathElement>, &'a Value> {
-    list.iter().rev().map(|item| (item_key(item, merge), item)).collect()
+fn index_by_key<'a>(
+    list: &'a [Value],
+    merge: &ListMerge,
+) -> BTreeMap<Option<PathElement>, &'a Value> {
+    list.iter()
+        .rev()
+        .map(|item| (item_key(item, merge), item))
+        .collect()
 }
 
 #[cfg(test)]
@@ -71,14 +94,20 @@ mod tests {
         let live = json!({"s": {"a": 1, "b": 2, "c": 9}, "t": [1]});
         let merge_with = |last| three_way_merge(last, &sent, &live, None);
         assert_eq!(merge_with(&last), json!({"s": {"b": 3, "c": 9}, "t": [1]}));
-        assert_eq!(merge_with(&Value::Null), json!({"s": {"a": 1, "b": 3, "c": 9}, "t": [1]}));
+        assert_eq!(
+            merge_with(&Value::Null),
+            json!({"s": {"a": 1, "b": 3, "c": 9}, "t": [1]})
+        );
     }
 
     #[test]
     fn a_list_is_replaced_and_a_null_removes() {
         let sent = json!({"l": [1], "n": null});
         let live = json!({"l": [1, 2], "n": 5});
-        assert_eq!(three_way_merge(&Value::Null, &sent, &live, None), json!({"l": [1]}));
+        assert_eq!(
+            three_way_merge(&Value::Null, &sent, &live, None),
+            json!({"l": [1]})
+        );
     }
 
     #[test]

@@ -28,14 +28,22 @@ pub(crate) fn verify_update(
     prediction: &mut Prediction,
     preview: &mut ObjectPreview,
 ) {
-    let Some(response) = find_response(input.id, live, preview) else { return };
+    let Some(response) = find_response(input.id, live, preview) else {
+        return;
+    };
     // The dry run sent the whole manifest, so it is not comparable if the controller skips a part.
     if prediction.skip_reason.is_some() {
         return;
     }
-    let Some(expected) = &prediction.dry_run else { return };
+    let Some(expected) = &prediction.dry_run else {
+        return;
+    };
     preview.basis = Basis::ServerVerified;
-    let differing = differences(&normalized(expected), &normalized(response), &input.schema.root);
+    let differing = differences(
+        &normalized(expected),
+        &normalized(response),
+        &input.schema.root,
+    );
     correct_prediction(differing, &mut prediction.value, preview);
 }
 
@@ -47,15 +55,26 @@ pub(crate) fn verify_creation(
     live: &LiveData,
     preview: &mut ObjectPreview,
 ) {
-    let Some(response) = find_response(id, live, preview) else { return };
+    let Some(response) = find_response(id, live, preview) else {
+        return;
+    };
     preview.basis = Basis::ServerVerified;
     let differing = differences(&normalized(value), &normalized(response), &schema.root);
     correct_prediction(differing, value, preview);
 }
 
 /// Returns the response to the object's dry run. If the dry run failed, records the error in `preview`.
-fn find_response<'a>(id: &ObjectId, live: &'a LiveData, preview: &mut ObjectPreview) -> Option<&'a Value> {
-    let by_key = || live.dry_runs.iter().find(|(other, _)| is_same(other, id)).map(|(_, response)| response);
+fn find_response<'a>(
+    id: &ObjectId,
+    live: &'a LiveData,
+    preview: &mut ObjectPreview,
+) -> Option<&'a Value> {
+    let by_key = || {
+        live.dry_runs
+            .iter()
+            .find(|(other, _)| is_same(other, id))
+            .map(|(_, response)| response)
+    };
     match live.dry_runs.get(id).or_else(by_key)? {
         Ok(response) => Some(response),
         Err(error) => {
@@ -71,19 +90,33 @@ fn find_response<'a>(id: &ObjectId, live: &'a LiveData, preview: &mut ObjectPrev
 /// and so succeed where the dry run fails.
 pub(crate) fn is_representative(input: &ApplyInput<'_>, prediction: &Prediction) -> bool {
     let matches_prediction = |expected: &Value| {
-        differences(&normalized(expected), &normalized(&prediction.value), &input.schema.root).is_empty()
+        differences(
+            &normalized(expected),
+            &normalized(&prediction.value),
+            &input.schema.root,
+        )
+        .is_empty()
     };
-    input.controller.method != ApplyMethod::ArgoCd || prediction.dry_run.as_ref().is_some_and(matches_prediction)
+    input.controller.method != ApplyMethod::ArgoCd
+        || prediction.dry_run.as_ref().is_some_and(matches_prediction)
 }
 
 /// Returns the message of a rejected dry run, if the real apply will be rejected too.
-pub(crate) fn rejection_message(id: &ObjectId, preview: &ObjectPreview, context: &RootContext<'_>) -> Option<String> {
-    let error = preview.trouble.as_ref().filter(|error| error.reason == ErrorReason::Rejected)?;
+pub(crate) fn rejection_message(
+    id: &ObjectId,
+    preview: &ObjectPreview,
+    context: &RootContext<'_>,
+) -> Option<String> {
+    let error = preview
+        .trouble
+        .as_ref()
+        .filter(|error| error.reason == ErrorReason::Rejected)?;
     // Both phrases are the API server's. It has no status reason for either case.
     let is_dry_run_only = error.message.contains("does not support dry run");
-    let is_server_side_only =
-        context.controller.method == ApplyMethod::ArgoCd && error.message.contains("not declared in schema");
-    let affects_apply = !is_dry_run_only && !is_server_side_only && !context.creates_prerequisite(id);
+    let is_server_side_only = context.controller.method == ApplyMethod::ArgoCd
+        && error.message.contains("not declared in schema");
+    let affects_apply =
+        !is_dry_run_only && !is_server_side_only && !context.creates_prerequisite(id);
     affects_apply.then(|| error.message.clone())
 }
 
@@ -92,13 +125,18 @@ fn correct_prediction(differing: Vec<FieldChange>, value: &mut Value, preview: &
     if differing.is_empty() {
         return;
     }
-    let mut paths: Vec<String> =
-        differing.iter().take(MAX_LISTED_PATHS).map(|change| format!("`{}`", change.path)).collect();
+    let mut paths: Vec<String> = differing
+        .iter()
+        .take(MAX_LISTED_PATHS)
+        .map(|change| format!("`{}`", change.path))
+        .collect();
     if differing.len() > MAX_LISTED_PATHS {
         paths.push(format!("{} more", differing.len() - MAX_LISTED_PATHS));
     }
     let message = format!("{RESPONSE_DIFFERS}{}{RESPONSE_WINS}", paths.join(", "));
-    preview.findings.push(Finding::warn("prediction-differs", message));
+    preview
+        .findings
+        .push(Finding::warn("prediction-differs", message));
     for change in differing {
         let path = FieldPath::parse(&change.pointer);
         match change.after {
@@ -126,16 +164,26 @@ mod tests {
         after: &[&Value],
         why: &str,
     ) -> (ObjectAction, usize, Vec<&'static str>) {
-        let mut live =
-            live_state(&before.map(|before| applied(before, method)).into_iter().collect::<Vec<_>>(), owner(method));
+        let mut live = live_state(
+            &before
+                .map(|before| applied(before, method))
+                .into_iter()
+                .collect::<Vec<_>>(),
+            owner(method),
+        );
         let id = Object::new(after[0].clone()).id;
         if before.is_none() {
-            live.objects.insert(id.clone(), ReadResult::Absent(Absence::Object));
+            live.objects
+                .insert(id.clone(), ReadResult::Absent(Absence::Object));
         }
         for other in &after[1..] {
-            live.objects.insert(Object::new((*other).clone()).id, ReadResult::Absent(Absence::Object));
+            live.objects.insert(
+                Object::new((*other).clone()).id,
+                ReadResult::Absent(Absence::Object),
+            );
         }
-        live.dry_runs.insert(id, Err(RequestError::new(ErrorReason::Rejected, why)));
+        live.dry_runs
+            .insert(id, Err(RequestError::new(ErrorReason::Rejected, why)));
         let preview = run_preview(
             &changed_root(&before.into_iter().collect::<Vec<_>>(), after),
             &live,
@@ -143,7 +191,11 @@ mod tests {
             &default_options(),
         );
         let object = &preview.objects[0];
-        (object.action, object.effective.len(), object.findings.iter().map(|finding| finding.id).collect())
+        (
+            object.action,
+            object.effective.len(),
+            object.findings.iter().map(|finding| finding.id).collect(),
+        )
     }
 
     #[test]
@@ -151,10 +203,18 @@ mod tests {
         let before = cluster(3, &json!({}));
         let after = cluster(5, &json!({}));
         let why = "a webhook rejects the object: size";
-        let changed = (ObjectAction::Unchanged, 0, vec!["dry-run-refused", "intended-vanishes"]);
+        let changed = (
+            ObjectAction::Unchanged,
+            0,
+            vec!["dry-run-refused", "intended-vanishes"],
+        );
         let created = (ObjectAction::Unchanged, 0, vec!["dry-run-refused"]);
         for method in METHODS {
-            assert_eq!(refused(method, Some(&before), &[&after], why), changed, "{method:?}");
+            assert_eq!(
+                refused(method, Some(&before), &[&after], why),
+                changed,
+                "{method:?}"
+            );
             assert_eq!(refused(method, None, &[&after], why), created, "{method:?}");
         }
     }
@@ -168,19 +228,34 @@ mod tests {
         let before = service(3306);
         let after = service(3307);
         let why = "`Service` is invalid: spec.ports[1].name: Duplicate value";
-        assert_eq!(refused(ApplyMethod::ArgoCd, Some(&before), &[&after], why).0, ObjectAction::Change);
-        assert_eq!(refused(ApplyMethod::Flux, Some(&before), &[&after], why).0, ObjectAction::Unchanged);
+        assert_eq!(
+            refused(ApplyMethod::ArgoCd, Some(&before), &[&after], why).0,
+            ObjectAction::Change
+        );
+        assert_eq!(
+            refused(ApplyMethod::Flux, Some(&before), &[&after], why).0,
+            ObjectAction::Unchanged
+        );
     }
 
     #[test]
     fn ignores_rejections_that_only_affect_the_dry_run() {
-        let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "pxc"}});
+        let namespace =
+            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "pxc"}});
         let after = cluster(5, &json!({}));
         let why = "namespace `pxc` does not exist";
         for method in METHODS {
-            assert_eq!(refused(method, None, &[&after, &namespace], why).0, ObjectAction::Create, "{method:?}");
+            assert_eq!(
+                refused(method, None, &[&after, &namespace], why).0,
+                ObjectAction::Create,
+                "{method:?}"
+            );
             let unsupported = "a webhook rejects the object: webhook does not support dry run";
-            assert_eq!(refused(method, None, &[&after], unsupported).0, ObjectAction::Create, "{method:?}");
+            assert_eq!(
+                refused(method, None, &[&after], unsupported).0,
+                ObjectAction::Create,
+                "{method:?}"
+            );
         }
     }
 }

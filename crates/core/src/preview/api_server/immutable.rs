@@ -13,15 +13,29 @@ use crate::preview::diff::normalize::normalized;
 use crate::preview::schema::KindSchema;
 
 /// Returns the paths of the changes that the API server refuses.
-pub(crate) fn changed_fields(id: &ObjectId, live: &Value, predicted: &Value, schema: &KindSchema) -> Vec<String> {
+pub(crate) fn changed_fields(
+    id: &ObjectId,
+    live: &Value,
+    predicted: &Value,
+    schema: &KindSchema,
+) -> Vec<String> {
     let changes = differences(&normalized(live), &normalized(predicted), &schema.root);
-    changes.into_iter().filter(|change| is_refused(id, live, change)).map(|change| change.path).collect()
+    changes
+        .into_iter()
+        .filter(|change| is_refused(id, live, change))
+        .map(|change| change.path)
+        .collect()
 }
 
 fn is_refused(id: &ObjectId, live: &Value, change: &FieldChange) -> bool {
     let kind = builtin::table_key(id);
-    let is_listed_in =
-        |lists: &FieldLists| lists.get(&kind).into_iter().flatten().any(|outer| is_within(&change.pointer, outer));
+    let is_listed_in = |lists: &FieldLists| {
+        lists
+            .get(&kind)
+            .into_iter()
+            .flatten()
+            .any(|outer| is_within(&change.pointer, outer))
+    };
     (kind == "/PersistentVolumeClaim" && is_claim_change_refused(live, change))
         || (is_listed_in(&TABLES.immutable) && !is_listed_in(&TABLES.mutable))
         || (is_listed_in(&TABLES.frozen) && live.get("immutable") == Some(&Value::Bool(true)))
@@ -36,19 +50,24 @@ fn is_claim_change_refused(live: &Value, change: &FieldChange) -> bool {
     let annotation = "/metadata/annotations/volume.beta.kubernetes.io~1storage-class";
     let sets_first_class = change.pointer == "/spec/storageClassName"
         && change.before.is_none()
-        && live.pointer(annotation).is_none_or(|class| Some(class) == change.after.as_ref());
+        && live
+            .pointer(annotation)
+            .is_none_or(|class| Some(class) == change.after.as_ref());
     if sets_first_class {
         return false;
     }
     let may_change = is_size || is_within(&change.pointer, "/spec/volumeAttributesClassName");
-    is_within(&change.pointer, "/spec") && (!may_change || !is_bound || (is_size && shrinks(change)))
+    is_within(&change.pointer, "/spec")
+        && (!may_change || !is_bound || (is_size && shrinks(change)))
 }
 
 /// Returns whether a size gets smaller.
 fn shrinks(change: &FieldChange) -> bool {
     let bytes = |value: &Option<Value>| {
         let text = value.as_ref()?.as_str()?;
-        crate::model::quantity::Quantity::parse(text).ok().map(|quantity| quantity.bytes())
+        crate::model::quantity::Quantity::parse(text)
+            .ok()
+            .map(|quantity| quantity.bytes())
     };
     matches!((bytes(&change.before), bytes(&change.after)), (Some(before), Some(after)) if after < before)
 }
@@ -68,14 +87,30 @@ mod tests {
     fn a_bound_claim_may_grow_and_nothing_else() {
         let live = claim("1Gi", "fast", "Bound");
         let id = Object::new(live.clone()).id;
-        let refused_fields = |live: &Value, new: &Value| changed_fields(&id, live, new, &KindSchema::unknown());
-        assert_eq!(refused_fields(&live, &claim("2Gi", "fast", "Bound")), [""; 0]);
-        assert_eq!(refused_fields(&live, &claim("500Mi", "fast", "Bound")), ["spec.resources.requests.storage"]);
-        assert_eq!(refused_fields(&live, &claim("1Gi", "slow", "Bound")), ["spec.storageClassName"]);
+        let refused_fields =
+            |live: &Value, new: &Value| changed_fields(&id, live, new, &KindSchema::unknown());
+        assert_eq!(
+            refused_fields(&live, &claim("2Gi", "fast", "Bound")),
+            [""; 0]
+        );
+        assert_eq!(
+            refused_fields(&live, &claim("500Mi", "fast", "Bound")),
+            ["spec.resources.requests.storage"]
+        );
+        assert_eq!(
+            refused_fields(&live, &claim("1Gi", "slow", "Bound")),
+            ["spec.storageClassName"]
+        );
         let mut without_class = live.clone();
-        without_class["spec"].as_object_mut().unwrap().remove("storageClassName");
+        without_class["spec"]
+            .as_object_mut()
+            .unwrap()
+            .remove("storageClassName");
         assert_eq!(refused_fields(&without_class, &live), [""; 0]);
         let pending = claim("1Gi", "fast", "Pending");
-        assert_eq!(refused_fields(&pending, &claim("2Gi", "fast", "Pending")), ["spec.resources.requests.storage"]);
+        assert_eq!(
+            refused_fields(&pending, &claim("2Gi", "fast", "Pending")),
+            ["spec.resources.requests.storage"]
+        );
     }
 }

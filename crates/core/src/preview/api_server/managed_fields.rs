@@ -59,17 +59,24 @@ impl FieldSet {
 
     /// Returns the set of all paths in `value`.
     pub(crate) fn from_value(value: &Value, node: &SchemaNode) -> Self {
-        let mut set = Self { is_member: true, children: BTreeMap::new() };
+        let mut set = Self {
+            is_member: true,
+            children: BTreeMap::new(),
+        };
         match value {
             Value::Object(fields) if node.is_granular() => {
                 for (key, child) in fields {
-                    set.children.insert(PathElement::Field(key.clone()), Self::from_value(child, node.field(key)));
+                    set.children.insert(
+                        PathElement::Field(key.clone()),
+                        Self::from_value(child, node.field(key)),
+                    );
                 }
             }
             Value::Array(items) => {
                 for item in items {
                     if let Some(step) = item_key(item, &node.server_merge) {
-                        set.children.insert(step, Self::from_value(item, node.element()));
+                        set.children
+                            .insert(step, Self::from_value(item, node.element()));
                     }
                 }
             }
@@ -88,12 +95,16 @@ impl FieldSet {
 
     /// Returns whether a direct child is in the set. A field that the schema declares also counts if a descendant is.
     pub(crate) fn has(&self, step: &PathElement, is_declared: bool) -> bool {
-        self.children.get(step).is_some_and(|child| child.is_member || (is_declared && !child.children.is_empty()))
+        self.children
+            .get(step)
+            .is_some_and(|child| child.is_member || (is_declared && !child.children.is_empty()))
     }
 
     /// Returns whether the set has the path, a descendant of it, or an ancestor that is owned as a whole.
     pub(crate) fn touches(&self, steps: &[String]) -> bool {
-        let Some((first, rest)) = steps.split_first() else { return self.is_member || !self.children.is_empty() };
+        let Some((first, rest)) = steps.split_first() else {
+            return self.is_member || !self.children.is_empty();
+        };
         match self.children.get(&PathElement::Field(first.clone())) {
             Some(child) => (child.is_member && child.children.is_empty()) || child.touches(rest),
             None => false,
@@ -104,20 +115,30 @@ impl FieldSet {
     pub(crate) fn contains(&self, steps: &[String]) -> bool {
         match steps.split_first() {
             None => self.is_member,
-            Some((first, rest)) => {
-                self.children.get(&PathElement::Field(first.clone())).is_some_and(|set| set.contains(rest))
-            }
+            Some((first, rest)) => self
+                .children
+                .get(&PathElement::Field(first.clone()))
+                .is_some_and(|set| set.contains(rest)),
         }
     }
 
     /// Returns the paths of all leaves, prefixed with `path`.
     pub(crate) fn leaves(&self, path: &FieldPath) -> Vec<FieldPath> {
         let child_leaves = |(step, child): (&PathElement, &Self)| {
-            let PathElement::Field(key) = step else { return Vec::new() };
+            let PathElement::Field(key) = step else {
+                return Vec::new();
+            };
             let path = path.child(key);
             // List items have no stable JSON pointer, so a partly owned list counts as one leaf.
-            let is_map = child.children.keys().all(|step| matches!(step, PathElement::Field(_)));
-            let inner = if is_map { child.leaves(&path) } else { Vec::new() };
+            let is_map = child
+                .children
+                .keys()
+                .all(|step| matches!(step, PathElement::Field(_)));
+            let inner = if is_map {
+                child.leaves(&path)
+            } else {
+                Vec::new()
+            };
             if inner.is_empty() { vec![path] } else { inner }
         };
         self.children.iter().flat_map(child_leaves).collect()
@@ -133,7 +154,9 @@ fn parse_element(key: &str) -> Option<PathElement> {
             let keys: BTreeMap<String, Value> = serde_json::from_str(text).ok()?;
             Some(PathElement::Key(canonical_json(&keys)))
         }
-        "v" => Some(PathElement::Value(serde_json::from_str::<Value>(text).ok()?.to_string())),
+        "v" => Some(PathElement::Value(
+            serde_json::from_str::<Value>(text).ok()?.to_string(),
+        )),
         "i" => Some(PathElement::Index(text.to_owned())),
         _ => None,
     }
@@ -141,7 +164,10 @@ fn parse_element(key: &str) -> Option<PathElement> {
 
 /// Returns the keys of an item as JSON with sorted keys.
 fn canonical_json(keys: &BTreeMap<String, Value>) -> String {
-    let fields: Vec<String> = keys.iter().map(|(key, value)| format!("{key:?}:{value}")).collect();
+    let fields: Vec<String> = keys
+        .iter()
+        .map(|(key, value)| format!("{key:?}:{value}"))
+        .collect();
     format!("{{{}}}", fields.join(","))
 }
 
@@ -177,7 +203,10 @@ fn parse_manager(entry: &Value) -> FieldManager {
         is_apply: text("operation") == Some("Apply"),
         subresource: text("subresource").unwrap_or_default().to_owned(),
         time: text("time").map(str::to_owned),
-        fields: entry.get("fieldsV1").map(FieldSet::parse).unwrap_or_default(),
+        fields: entry
+            .get("fieldsV1")
+            .map(FieldSet::parse)
+            .unwrap_or_default(),
     }
 }
 
@@ -193,16 +222,31 @@ mod tests {
                 "f:set": {"v:\"y\"": {}}},
         }));
         let steps = |text: &str| text.split('.').map(str::to_owned).collect::<Vec<_>>();
-        assert!(set.contains(&steps("spec.a")) && set.contains(&steps("spec.a.b")) && !set.contains(&steps("spec")));
-        assert!(set.touches(&steps("spec")) && set.touches(&steps("spec.a.b")) && !set.touches(&steps("spec.a.c")));
-        let list = &set.children[&PathElement::Field("spec".into())].children[&PathElement::Field("list".into())];
+        assert!(
+            set.contains(&steps("spec.a"))
+                && set.contains(&steps("spec.a.b"))
+                && !set.contains(&steps("spec"))
+        );
+        assert!(
+            set.touches(&steps("spec"))
+                && set.touches(&steps("spec.a.b"))
+                && !set.touches(&steps("spec.a.c"))
+        );
+        let list = &set.children[&PathElement::Field("spec".into())].children
+            [&PathElement::Field("list".into())];
         let merge = ListMerge::Map(vec!["name".into(), "a".into()]);
-        assert!(list.has(&item_key(&json!({"a": 1, "name": "x", "c": 2}), &merge).unwrap(), false));
+        assert!(list.has(
+            &item_key(&json!({"a": 1, "name": "x", "c": 2}), &merge).unwrap(),
+            false
+        ));
     }
 
     #[test]
     fn missing_or_empty_managed_fields_are_unknown() {
         assert_eq!(field_managers(&json!({"metadata": {"name": "x"}})), None);
-        assert_eq!(field_managers(&json!({"metadata": {"managedFields": []}})), None);
+        assert_eq!(
+            field_managers(&json!({"metadata": {"managedFields": []}})),
+            None
+        );
     }
 }

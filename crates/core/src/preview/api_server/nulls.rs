@@ -11,15 +11,28 @@ use crate::preview::schema::{SchemaNode, ValueType};
 /// Returns the paths of the nulls that the API server refuses.
 pub(crate) fn refused_fields(value: &Value, node: &SchemaNode) -> Vec<String> {
     let mut paths = Vec::new();
-    for (key, child) in value.as_object().into_iter().flatten().filter(|(key, _)| *key != "metadata") {
-        collect_nulls(child, node.field(key), &FieldPath::default().child(key), &mut paths);
+    for (key, child) in value
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(key, _)| *key != "metadata")
+    {
+        collect_nulls(
+            child,
+            node.field(key),
+            &FieldPath::default().child(key),
+            &mut paths,
+        );
     }
     paths
 }
 
 fn collect_nulls(value: &Value, node: &SchemaNode, path: &FieldPath, paths: &mut Vec<String>) {
     match value {
-        Value::Null if node.shape.value_type == ValueType::Any || node.nullable || node.default.is_some() => {}
+        Value::Null
+            if node.shape.value_type == ValueType::Any
+                || node.nullable
+                || node.default.is_some() => {}
         Value::Null => paths.push(path.dotted()),
         Value::Object(fields) => {
             for (key, child) in fields {

@@ -34,7 +34,11 @@ impl ApplyRefusal {
         dry_run: Option<String>,
     ) -> Option<Self> {
         let reasons = [
-            (UNDECLARED_ID, undeclared, "is not declared in the schema of its kind"),
+            (
+                UNDECLARED_ID,
+                undeclared,
+                "is not declared in the schema of its kind",
+            ),
             (IMMUTABLE_ID, immutable, "cannot be changed"),
             (NULL_ID, nulls, "becomes null, which the API server rejects"),
         ];
@@ -50,13 +54,20 @@ impl ApplyRefusal {
         let why = dry_run?;
         // Both phrases come from the API server's validation errors.
         let is_invalid = why.contains("immutable") || why.contains("is invalid");
-        Some(Self { id: DRY_RUN_ID, why, is_invalid })
+        Some(Self {
+            id: DRY_RUN_ID,
+            why,
+            is_invalid,
+        })
     }
 }
 
 /// Returns whether the apply of an object is refused.
 pub(crate) fn is_refused(preview: &ObjectPreview) -> bool {
-    preview.findings.iter().any(|finding| REFUSAL_IDS.contains(&finding.id))
+    preview
+        .findings
+        .iter()
+        .any(|finding| REFUSAL_IDS.contains(&finding.id))
 }
 
 /// Reports a refused update in `preview`, and returns the prediction adjusted for it.
@@ -66,21 +77,37 @@ pub(crate) fn adjust_update(
     refusal: Option<ApplyRefusal>,
     preview: &mut ObjectPreview,
 ) -> Prediction {
-    let Some(ApplyRefusal { id, why, is_invalid }) = refusal else { return prediction };
+    let Some(ApplyRefusal {
+        id,
+        why,
+        is_invalid,
+    }) = refusal
+    else {
+        return prediction;
+    };
     if is_forced(input) && is_invalid {
         let message = format!("{why}: the object is deleted and recreated (force)");
         preview.findings.push(Finding::warn(RECREATES_ID, message));
-        preview.findings.extend(data_loss_warning(input.id).filter(|_| !input.id.is_secret()));
+        preview
+            .findings
+            .extend(data_loss_warning(input.id).filter(|_| !input.id.is_secret()));
         let mut value = input.sent.clone();
         builtin::apply_defaults(input.id, input.schema, &mut value);
-        return Prediction { value, ..prediction };
+        return Prediction {
+            value,
+            ..prediction
+        };
     }
     if id == DRY_RUN_ID {
         preview.basis = Basis::ServerVerified;
     }
     let message = format!("{why}: the apply fails, and nothing in this object changes");
     let finding = Finding::warn(id, message);
-    preview.findings.push(if id == NULL_ID { finding.hint("leave the empty field out of Git") } else { finding });
+    preview.findings.push(if id == NULL_ID {
+        finding.hint("leave the empty field out of Git")
+    } else {
+        finding
+    });
     Prediction {
         value: input.live.clone(),
         skip_reason: Some(format!("the API server rejects the apply: {why}")),
@@ -90,7 +117,9 @@ pub(crate) fn adjust_update(
 
 /// Reports a refused creation in `preview`, and discards its effective changes.
 pub(crate) fn adjust_creation(refusal: Option<ApplyRefusal>, preview: &mut ObjectPreview) {
-    let Some(ApplyRefusal { id, why, .. }) = refusal else { return };
+    let Some(ApplyRefusal { id, why, .. }) = refusal else {
+        return;
+    };
     let message = format!("{why}: the apply fails, and the object is not created");
     preview.findings.push(Finding::warn(id, message));
     preview.effective.clear();
@@ -109,8 +138,8 @@ pub(crate) fn quote_paths(paths: &[String]) -> String {
 fn is_forced(input: &ApplyInput<'_>) -> bool {
     match input.controller.method {
         ApplyMethod::Flux => {
-            let by_annotation =
-                flux::has_policy(input.sent, "force", "enabled") || flux::has_policy(input.live, "force", "enabled");
+            let by_annotation = flux::has_policy(input.sent, "force", "enabled")
+                || flux::has_policy(input.live, "force", "enabled");
             input.controller.flux.force || by_annotation
         }
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => argocd::is_forced(input),
@@ -124,7 +153,15 @@ mod tests {
     fn undeclared_field_named_immutable_is_no_reason_to_recreate() {
         let fields = ["spec.immutable".to_owned()];
 
-        assert!(!ApplyRefusal::first_reason(&fields, &[], &[], None).unwrap().is_invalid);
-        assert!(ApplyRefusal::first_reason(&[], &fields, &[], None).unwrap().is_invalid);
+        assert!(
+            !ApplyRefusal::first_reason(&fields, &[], &[], None)
+                .unwrap()
+                .is_invalid
+        );
+        assert!(
+            ApplyRefusal::first_reason(&[], &fields, &[], None)
+                .unwrap()
+                .is_invalid
+        );
     }
 }

@@ -21,10 +21,17 @@ pub(crate) struct FieldOwnership {
 
 impl FieldOwnership {
     /// Splits the managed fields between the controller and all other managers.
-    pub(crate) fn from_managers(managers: &[FieldManager], is_controller: impl Fn(&FieldManager) -> bool) -> Self {
+    pub(crate) fn from_managers(
+        managers: &[FieldManager],
+        is_controller: impl Fn(&FieldManager) -> bool,
+    ) -> Self {
         let mut ownership = Self::default();
         for manager in managers {
-            let side = if is_controller(manager) { &mut ownership.controller } else { &mut ownership.others };
+            let side = if is_controller(manager) {
+                &mut ownership.controller
+            } else {
+                &mut ownership.others
+            };
             side.add(&manager.fields);
         }
         ownership
@@ -32,7 +39,12 @@ impl FieldOwnership {
 }
 
 /// Returns the object after a server-side apply that forces conflicts.
-pub(crate) fn apply(live: &Value, sent: &Value, ownership: &FieldOwnership, node: &SchemaNode) -> Value {
+pub(crate) fn apply(
+    live: &Value,
+    sent: &Value,
+    ownership: &FieldOwnership,
+    node: &SchemaNode,
+) -> Value {
     let merged = merge_values(live, sent, node);
     let mut kept = ownership.others.clone();
     kept.add(&FieldSet::from_value(sent, node));
@@ -45,14 +57,18 @@ fn merge_values(live: &Value, sent: &Value, node: &SchemaNode) -> Value {
         (Value::Object(live), Value::Object(sent)) if node.is_granular() => {
             let mut merged = live.clone();
             for (key, value) in sent {
-                let child =
-                    live.get(key).map_or_else(|| value.clone(), |old| merge_values(old, value, node.field(key)));
+                let child = live.get(key).map_or_else(
+                    || value.clone(),
+                    |old| merge_values(old, value, node.field(key)),
+                );
                 merged.insert(key.clone(), child);
             }
             Value::Object(merged)
         }
         (Value::Array(live), Value::Array(sent)) => {
-            Value::Array(merge_lists(live, sent, &node.server_merge, |old, new| merge_values(old, new, node.element())))
+            Value::Array(merge_lists(live, sent, &node.server_merge, |old, new| {
+                merge_values(old, new, node.element())
+            }))
         }
         _ => sent.clone(),
     }
@@ -65,16 +81,26 @@ pub(crate) fn merge_lists(
     merge: &ListMerge,
     merge_item: impl Fn(&Value, &Value) -> Value,
 ) -> Vec<Value> {
-    let keys_of =
-        |items: &[Value]| items.iter().map(|item| item_key(item, merge)).collect::<Option<Vec<PathElement>>>();
-    let (Some(live_keys), Some(sent_keys)) = (keys_of(live), keys_of(sent)) else { return sent.to_vec() };
+    let keys_of = |items: &[Value]| {
+        items
+            .iter()
+            .map(|item| item_key(item, merge))
+            .collect::<Option<Vec<PathElement>>>()
+    };
+    let (Some(live_keys), Some(sent_keys)) = (keys_of(live), keys_of(sent)) else {
+        return sent.to_vec();
+    };
     let in_live = first_indexes(&live_keys);
     let in_sent = first_indexes(&sent_keys);
     let mut merged = Vec::new();
     let mut cursor = 0;
     for (index, key) in sent_keys.iter().enumerate() {
         // Copy live-only items, and skip those already merged, up to the next item that is still to be merged.
-        while cursor < live_keys.len() && in_sent.get(&live_keys[cursor]).is_none_or(|position| *position < index) {
+        while cursor < live_keys.len()
+            && in_sent
+                .get(&live_keys[cursor])
+                .is_none_or(|position| *position < index)
+        {
             if !in_sent.contains_key(&live_keys[cursor]) {
                 merged.push(live[cursor].clone());
             }
@@ -99,7 +125,12 @@ pub(crate) fn merge_lists(
 
 /// Maps each list key to the index of its first occurrence.
 fn first_indexes(steps: &[PathElement]) -> BTreeMap<&PathElement, usize> {
-    steps.iter().enumerate().rev().map(|(position, step)| (step, position)).collect()
+    steps
+        .iter()
+        .enumerate()
+        .rev()
+        .map(|(position, step)| (step, position))
+        .collect()
 }
 
 /// Removes the fields that the controller `owned`, unless they are `kept`: sent again, or owned by another manager.
@@ -109,30 +140,53 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
         if owned.has(step, is_declared) && !kept.has(step, is_declared) {
             return None;
         }
-        Some(match owned.children.get(step).filter(|owned| !owned.children.is_empty()) {
-            Some(owned) => remove_released(child, owned, kept.children.get(step).unwrap_or(&empty), node),
-            None => child.clone(),
-        })
+        Some(
+            match owned
+                .children
+                .get(step)
+                .filter(|owned| !owned.children.is_empty())
+            {
+                Some(owned) => remove_released(
+                    child,
+                    owned,
+                    kept.children.get(step).unwrap_or(&empty),
+                    node,
+                ),
+                None => child.clone(),
+            },
+        )
     };
     let remaining = match value {
         Value::Object(fields) if node.is_granular() => {
             let remaining = fields.iter().filter_map(|(key, child)| {
-                let child = keep(child, &PathElement::Field(key.clone()), node.declares(key), node.field(key))?;
+                let child = keep(
+                    child,
+                    &PathElement::Field(key.clone()),
+                    node.declares(key),
+                    node.field(key),
+                )?;
                 Some((key.clone(), child))
             });
             Value::Object(remaining.collect())
         }
         Value::Array(items) => {
-            let remaining = items.iter().filter_map(|item| match item_key(item, &node.server_merge) {
-                Some(step) => keep(item, &step, false, node.element()),
-                None => Some(item.clone()),
-            });
+            let remaining =
+                items
+                    .iter()
+                    .filter_map(|item| match item_key(item, &node.server_merge) {
+                        Some(step) => keep(item, &step, false, node.element()),
+                        None => Some(item.clone()),
+                    });
             Value::Array(remaining.collect())
         }
         _ => return value.clone(),
     };
     // A map that loses its last key is null to the API server, and so is a list that loses its last item.
-    if is_empty(&remaining) && !is_empty(value) { Value::Null } else { remaining }
+    if is_empty(&remaining) && !is_empty(value) {
+        Value::Null
+    } else {
+        remaining
+    }
 }
 
 #[cfg(test)]
@@ -143,7 +197,10 @@ mod tests {
 
     /// `owned` and `others` are the `fieldsV1` of the controller and of the other managers.
     fn apply_with_owners(live: &Value, sent: &Value, owned: &Value, others: &Value) -> Value {
-        let ownership = FieldOwnership { controller: FieldSet::parse(owned), others: FieldSet::parse(others) };
+        let ownership = FieldOwnership {
+            controller: FieldSet::parse(owned),
+            others: FieldSet::parse(others),
+        };
         apply(live, sent, &ownership, &KindSchema::unknown().root)
     }
 
@@ -161,9 +218,19 @@ mod tests {
     fn keeps_fields_of_other_managers_unless_only_the_controller_owns_their_parent() {
         let live = json!({"a": {"x": {"k": 1, "o": 2}, "y": 2}});
         let owned = json!({"f:a": {"f:x": {".": {}, "f:k": {}}, "f:y": {}}});
-        let kept = apply_with_owners(&live, &json!({"a": {}}), &owned, &json!({"f:a": {"f:x": {".": {}, "f:o": {}}}}));
+        let kept = apply_with_owners(
+            &live,
+            &json!({"a": {}}),
+            &owned,
+            &json!({"f:a": {"f:x": {".": {}, "f:o": {}}}}),
+        );
         assert_eq!(kept, json!({"a": {"x": {"o": 2}}}));
-        let gone = apply_with_owners(&live, &json!({"a": {}}), &owned, &json!({"f:a": {"f:x": {"f:o": {}}}}));
+        let gone = apply_with_owners(
+            &live,
+            &json!({"a": {}}),
+            &owned,
+            &json!({"f:a": {"f:x": {"f:o": {}}}}),
+        );
         assert_eq!(gone, json!({"a": null}));
     }
 
@@ -173,6 +240,9 @@ mod tests {
         let sent = [json!("b"), json!("c")];
         let merged = merge_lists(&live, &sent, &ListMerge::Set, |_, new| new.clone());
         assert_eq!(merged, [json!("a"), json!("x"), json!("b"), json!("c")]);
-        assert_eq!(merge_lists(&live, &sent, &ListMerge::Atomic, |_, new| new.clone()), sent);
+        assert_eq!(
+            merge_lists(&live, &sent, &ListMerge::Atomic, |_, new| new.clone()),
+            sent
+        );
     }
 }

@@ -16,8 +16,14 @@ use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview};
 
 /// Returns the undeclared fields. A field that the live object has counts as declared.
 fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &KindSchema) -> Vec<String> {
-    let in_live = live.map(|live| schema.undeclared_fields(live)).unwrap_or_default();
-    schema.undeclared_fields(sent).into_iter().filter(|path| !in_live.contains(path)).collect()
+    let in_live = live
+        .map(|live| schema.undeclared_fields(live))
+        .unwrap_or_default();
+    schema
+        .undeclared_fields(sent)
+        .into_iter()
+        .filter(|path| !in_live.contains(path))
+        .collect()
 }
 
 /// Returns whether an undeclared field is certain to make the apply fail.

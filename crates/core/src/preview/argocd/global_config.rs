@@ -13,7 +13,13 @@ use crate::model::object::ObjectId;
 
 /// Returns the ID of `argocd-cm`. The namespace defaults to `argocd`.
 pub(crate) fn config_map_id(namespace: Option<&str>) -> ObjectId {
-    ObjectId::namespaced("", "v1", "ConfigMap", namespace.unwrap_or("argocd"), "argocd-cm")
+    ObjectId::namespaced(
+        "",
+        "v1",
+        "ConfigMap",
+        namespace.unwrap_or("argocd"),
+        "argocd-cm",
+    )
 }
 
 /// Infers the tracking method from live objects, and returns findings about the settings that remain unknown.
@@ -22,7 +28,9 @@ pub(crate) fn infer_global_settings<'a>(
     error: &RequestError,
     mut live: impl Iterator<Item = &'a Value>,
 ) -> Vec<Finding> {
-    let Some(application) = &argo.identity else { return Vec::new() };
+    let Some(application) = &argo.identity else {
+        return Vec::new();
+    };
     let tracking = live.find_map(|value| Tracking::infer(value, &application.name));
     let mut findings = vec![unknown_ignore_rules_finding(argo, error)];
     match tracking {
@@ -35,13 +43,20 @@ pub(crate) fn infer_global_settings<'a>(
 fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &RequestError) -> Finding {
     let is_failure = error.reason.is_failure();
     let is_respected = argo.respects_ignored();
-    let consequence =
-        if is_respected { "the sync leaves those fields alone" } else { "the sync resets those fields all the same" };
+    let consequence = if is_respected {
+        "the sync leaves those fields alone"
+    } else {
+        "the sync resets those fields all the same"
+    };
     let message = format!(
         "`argocd-cm` was not read ({}), so the differences that it ignores for all Applications are not known; {consequence}",
         error.message
     );
-    let finding = if is_failure && is_respected { Finding::warn } else { Finding::note };
+    let finding = if is_failure && is_respected {
+        Finding::warn
+    } else {
+        Finding::note
+    };
     finding("ignored-not-read", message).optional_hint(error.hint.as_ref())
 }
 

@@ -42,7 +42,11 @@ pub(crate) fn hook_skip_reason(hook: &str) -> String {
 /// Returns whether the object's annotation sets a sync option, in Git or in the cluster.
 fn has_object_option(input: &ApplyInput<'_>, option: &str) -> bool {
     let options = |object| annotation(object, SYNC_OPTIONS).unwrap_or_default();
-    [input.sent, input.live].into_iter().any(|object| options(object).split(',').any(|value| value.trim() == option))
+    [input.sent, input.live].into_iter().any(|object| {
+        options(object)
+            .split(',')
+            .any(|value| value.trim() == option)
+    })
 }
 
 /// Returns whether the sync replaces an object instead of applying it.
@@ -66,7 +70,10 @@ pub(crate) fn is_forced(input: &ApplyInput<'_>) -> bool {
 /// Returns the apply method for one object. Its sync options override the `method` of the Application.
 pub(crate) fn apply_method_for(sent: &Value, method: ApplyMethod) -> ApplyMethod {
     let options = annotation(sent, SYNC_OPTIONS).unwrap_or_default();
-    let value = options.split(',').map(str::trim).find_map(|option| option.strip_prefix("ServerSideApply="));
+    let value = options
+        .split(',')
+        .map(str::trim)
+        .find_map(|option| option.strip_prefix("ServerSideApply="));
     match (method, value) {
         (ApplyMethod::Flux, _) => ApplyMethod::Flux,
         (_, Some("true")) => ApplyMethod::ArgoCdSsa,
@@ -80,7 +87,11 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     if let Some(hook) = hook_type(input.sent) {
         return Prediction::skipped(input.live, hook_skip_reason(hook));
     }
-    let FilteredManifest { sent, skip_reason, findings } = apply_ignore_rules(input);
+    let FilteredManifest {
+        sent,
+        skip_reason,
+        findings,
+    } = apply_ignore_rules(input);
     let mut prediction = if is_replaced(input) {
         predict_replacement(input, &sent)
     } else if apply_method_for(input.sent, input.controller.method) == ApplyMethod::ArgoCdSsa {
@@ -96,12 +107,18 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
 fn predict_client_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     let value = client_apply(input, sent);
     let managers = field_managers(input.live).unwrap_or_default();
-    let dry_run_ownership =
-        FieldOwnership::from_managers(&managers, |manager| manager.is_apply && manager.name == MANAGER);
-    let mut prediction =
-        Prediction::with_defaults(input, value, simulate_server_side_apply(input, sent, &dry_run_ownership));
+    let dry_run_ownership = FieldOwnership::from_managers(&managers, |manager| {
+        manager.is_apply && manager.name == MANAGER
+    });
+    let mut prediction = Prediction::with_defaults(
+        input,
+        value,
+        simulate_server_side_apply(input, sent, &dry_run_ownership),
+    );
     if last_applied(input.live).is_none() {
-        let why = format!("the live object has no `{LAST_APPLIED}`: a client-side apply removes no field");
+        let why = format!(
+            "the live object has no `{LAST_APPLIED}`: a client-side apply removes no field"
+        );
         prediction.skip_reason = Some(why);
     }
     prediction
@@ -111,14 +128,26 @@ fn predict_server_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     let Some(managers) = field_managers(input.live) else {
         return predict_without_managers(input, sent);
     };
-    let dry_run_ownership =
-        FieldOwnership::from_managers(&managers, |manager| manager.is_apply && manager.name == MANAGER);
-    let is_migration_off = input.controller.argo.has_option("ClientSideApplyMigration=false");
+    let dry_run_ownership = FieldOwnership::from_managers(&managers, |manager| {
+        manager.is_apply && manager.name == MANAGER
+    });
+    let is_migration_off = input
+        .controller
+        .argo
+        .has_option("ClientSideApplyMigration=false");
     let is_controller = |manager: &FieldManager| {
         (manager.is_apply && manager.name == MANAGER) || is_migrated(manager, !is_migration_off)
     };
-    let value = simulate_server_side_apply(input, sent, &FieldOwnership::from_managers(&managers, is_controller));
-    Prediction::with_defaults(input, value, simulate_server_side_apply(input, sent, &dry_run_ownership))
+    let value = simulate_server_side_apply(
+        input,
+        sent,
+        &FieldOwnership::from_managers(&managers, is_controller),
+    );
+    Prediction::with_defaults(
+        input,
+        value,
+        simulate_server_side_apply(input, sent, &dry_run_ownership),
+    )
 }
 
 /// Returns whether a server-side apply takes over the fields of `manager`.
@@ -126,30 +155,48 @@ fn predict_server_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
 /// It takes over from the manager of the last client-side apply, and from kubectl unless migration is off.
 fn is_migrated(manager: &FieldManager, is_kubectl_migrated: bool) -> bool {
     let path = ["metadata", "annotations", LAST_APPLIED].map(str::to_owned);
-    let is_client_side_manager = manager.fields.contains(&path) || (is_kubectl_migrated && manager.name == KUBECTL);
+    let is_client_side_manager =
+        manager.fields.contains(&path) || (is_kubectl_migrated && manager.name == KUBECTL);
     !manager.is_apply && manager.subresource.is_empty() && is_client_side_manager
 }
 
 fn client_apply(input: &ApplyInput<'_>, sent: &Value) -> Value {
     let last = last_applied(input.live).unwrap_or(Value::Null);
-    three_way_merge(&last, sent, input.live, Some(&input.schema.root).filter(|_| is_built_in(input.id)))
+    three_way_merge(
+        &last,
+        sent,
+        input.live,
+        Some(&input.schema.root).filter(|_| is_built_in(input.id)),
+    )
 }
 
 /// Predicts `Replace=true`: only the manifest and the fields that the server generates remain.
 fn predict_replacement(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     let mut value = sent.clone();
-    for pointer in ["/status", "/metadata/uid", "/metadata/resourceVersion", "/metadata/creationTimestamp"] {
+    for pointer in [
+        "/status",
+        "/metadata/uid",
+        "/metadata/resourceVersion",
+        "/metadata/creationTimestamp",
+    ] {
         let path = FieldPath::parse(pointer);
         if let Some(generated) = path.get(input.live) {
             path.set(&mut value, generated.clone());
         }
     }
-    let mut prediction = Prediction { dry_run: None, ..Prediction::with_defaults(input, value.clone(), value) };
+    let mut prediction = Prediction {
+        dry_run: None,
+        ..Prediction::with_defaults(input, value.clone(), value)
+    };
     let message = "`Replace=true`: the whole object is replaced, and changes by others are lost";
-    prediction.findings.push(Finding::warn("replaces-object", message));
+    prediction
+        .findings
+        .push(Finding::warn("replaces-object", message));
     if is_forced(input) {
         let message = "`Force=true` with `Replace=true`: the object is deleted and recreated";
-        prediction.findings.push(Finding::warn("recreates-object", message));
+        prediction
+            .findings
+            .push(Finding::warn("recreates-object", message));
     }
     prediction
 }
@@ -169,16 +216,31 @@ mod tests {
         let before = cluster(3, &json!({}));
         let after = cluster(4, &json!({}));
         let mut owner = application(&["RespectIgnoreDifferences=true"]);
-        owner["spec"]["ignoreDifferences"] = json!([{"group": "*", "kind": "*", "jsonPointers": ["/spec/pxc/size"]}]);
+        owner["spec"]["ignoreDifferences"] =
+            json!([{"group": "*", "kind": "*", "jsonPointers": ["/spec/pxc/size"]}]);
         let mut object = applied(&before, ApplyMethod::ArgoCd);
-        object["metadata"]["annotations"].as_object_mut().unwrap().remove(super::LAST_APPLIED);
+        object["metadata"]["annotations"]
+            .as_object_mut()
+            .unwrap()
+            .remove(super::LAST_APPLIED);
         let live = live_state(&[object], owner.clone());
         let root_change = changed_root(&[&before], &[&after]);
-        let preview =
-            preview(&root_change, &find_controller(&[owner], &live, &root_change, None), &live, &default_options());
-        let messages: Vec<String> = preview.objects[0].findings.iter().map(|finding| finding.message.clone()).collect();
+        let preview = preview(
+            &root_change,
+            &find_controller(&[owner], &live, &root_change, None),
+            &live,
+            &default_options(),
+        );
+        let messages: Vec<String> = preview.objects[0]
+            .findings
+            .iter()
+            .map(|finding| finding.message.clone())
+            .collect();
         let why = "`spec.ignoreDifferences[0]` leaves `spec.pxc.size` alone";
-        assert!(messages.iter().any(|message| message.contains(why)), "{messages:?}");
+        assert!(
+            messages.iter().any(|message| message.contains(why)),
+            "{messages:?}"
+        );
     }
 
     #[test]
@@ -186,20 +248,36 @@ mod tests {
         let deployment = |replicas: &Value, paused: bool| {
             let labels = json!({"app": "front"});
             let pod = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "a", "image": "b:1"}]}});
-            let spec =
-                json!({"replicas": replicas, "paused": paused, "selector": {"matchLabels": labels}, "template": pod});
+            let spec = json!({"replicas": replicas, "paused": paused, "selector": {"matchLabels": labels}, "template": pod});
             let mut deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "front", "namespace": "pxc"}, "spec": spec});
-            deployment["spec"].as_object_mut().unwrap().retain(|_, value| !value.is_null());
+            deployment["spec"]
+                .as_object_mut()
+                .unwrap()
+                .retain(|_, value| !value.is_null());
             deployment
         };
         let action = |method: ApplyMethod, paused: bool| {
             let before = deployment(&json!(2), false);
             let after = deployment(&Value::Null, paused);
-            let sync_options: &[&str] = if method == ApplyMethod::ArgoCd { &[] } else { &["ServerSideApply=true"] };
+            let sync_options: &[&str] = if method == ApplyMethod::ArgoCd {
+                &[]
+            } else {
+                &["ServerSideApply=true"]
+            };
             let live = live_state(&[applied(&before, method)], application(sync_options));
-            run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options()).objects[0].action
+            run_preview(
+                &changed_root(&[&before], &[&after]),
+                &live,
+                method,
+                &default_options(),
+            )
+            .objects[0]
+                .action
         };
-        assert_eq!(action(ApplyMethod::ArgoCdSsa, false), ObjectAction::CannotTell);
+        assert_eq!(
+            action(ApplyMethod::ArgoCdSsa, false),
+            ObjectAction::CannotTell
+        );
         assert_eq!(action(ApplyMethod::ArgoCdSsa, true), ObjectAction::Change);
         assert_eq!(action(ApplyMethod::ArgoCd, false), ObjectAction::Change);
     }
@@ -217,15 +295,33 @@ mod tests {
             after["metadata"]["annotations"] = json!({super::SYNC_OPTIONS: object_options});
             let live = live_state(&[applied(&before, ApplyMethod::ArgoCd)], owner.clone());
             let root_change = changed_root(&[&before], &[&after]);
-            let preview =
-                preview(&root_change, &find_controller(&[owner], &live, &root_change, None), &live, &default_options());
-            let ids: Vec<&str> = preview.objects[0].findings.iter().map(|finding| finding.id).collect();
-            assert_ne!(ids.contains(&"recreates-object"), ids.contains(&"immutable-field"), "{ids:?}");
+            let preview = preview(
+                &root_change,
+                &find_controller(&[owner], &live, &root_change, None),
+                &live,
+                &default_options(),
+            );
+            let ids: Vec<&str> = preview.objects[0]
+                .findings
+                .iter()
+                .map(|finding| finding.id)
+                .collect();
+            assert_ne!(
+                ids.contains(&"recreates-object"),
+                ids.contains(&"immutable-field"),
+                "{ids:?}"
+            );
             ids.contains(&"recreates-object")
         };
         assert!(is_recreated(&[], "Force=true"));
-        assert!(is_recreated(&["ServerSideApply=true"], "Force=true, ServerSideApply=false"));
-        assert!(is_recreated(&["ServerSideApply=true"], "Force=true, Replace=true"));
+        assert!(is_recreated(
+            &["ServerSideApply=true"],
+            "Force=true, ServerSideApply=false"
+        ));
+        assert!(is_recreated(
+            &["ServerSideApply=true"],
+            "Force=true, Replace=true"
+        ));
         assert!(!is_recreated(&["ServerSideApply=true"], "Force=true"));
         assert!(!is_recreated(&["Force=true"], "Prune=false"));
     }

@@ -15,17 +15,42 @@ use crate::preview::controller::settings::string_list;
 
 /// Returns warnings about the project's restrictions, or a finding that the project was not read.
 pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Finding> {
-    let Some(owner) = controller.owner.as_ref().filter(|_| !controller.method.is_flux()) else { return Vec::new() };
+    let Some(owner) = controller
+        .owner
+        .as_ref()
+        .filter(|_| !controller.method.is_flux())
+    else {
+        return Vec::new();
+    };
     let id = controller.argo.project_id();
-    let unread = |why: &str| format!("whether a sync window blocks the sync is not known: `{id}` was not read ({why})");
+    let unread = |why: &str| {
+        format!("whether a sync window blocks the sync is not known: `{id}` was not read ({why})")
+    };
     let project = match find_live_object(live, &id) {
         Ok(Some(project)) => project,
-        Ok(None) => return vec![Finding::note("windows-not-read", unread("it does not exist"))],
-        Err(error) => return vec![read_error_finding("windows-not-read", unread(&error.message), &error)],
+        Ok(None) => {
+            return vec![Finding::note(
+                "windows-not-read",
+                unread("it does not exist"),
+            )];
+        }
+        Err(error) => {
+            return vec![read_error_finding(
+                "windows-not-read",
+                unread(&error.message),
+                &error,
+            )];
+        }
     };
-    let windows = project.pointer("/spec/syncWindows").and_then(Value::as_array).into_iter().flatten();
-    let descriptions: Vec<String> =
-        windows.filter(|window| window_applies(window, &controller.argo)).map(describe_window).collect();
+    let windows = project
+        .pointer("/spec/syncWindows")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
+    let descriptions: Vec<String> = windows
+        .filter(|window| window_applies(window, &controller.argo))
+        .map(describe_window)
+        .collect();
     let message = format!(
         "sync windows of `{id}` apply to `{owner}`: {}; merging changes nothing while they block its sync",
         descriptions.join(", ")
@@ -43,14 +68,25 @@ fn window_applies(window: &Value, settings: &ArgoSettings) -> bool {
     let names: Vec<&str> = settings.name().into_iter().collect();
     let namespaces: Vec<&str> = settings.namespace.iter().map(String::as_str).collect();
     let clusters: Vec<&str> = settings.clusters.iter().map(String::as_str).collect();
-    let lists = [("applications", names), ("namespaces", namespaces), ("clusters", clusters)];
+    let lists = [
+        ("applications", names),
+        ("namespaces", namespaces),
+        ("clusters", clusters),
+    ];
     let mut matches = lists.iter().filter_map(|(list, values)| {
         let patterns = string_list(window.get(list));
-        (!patterns.is_empty())
-            .then(|| values.iter().any(|text| patterns.iter().any(|pattern| may_match_glob(text, pattern))))
+        (!patterns.is_empty()).then(|| {
+            values
+                .iter()
+                .any(|text| patterns.iter().any(|pattern| may_match_glob(text, pattern)))
+        })
     });
     let needs_all = window.get("andOperator") == Some(&Value::Bool(true));
-    if needs_all { matches.all(|is_match| is_match) } else { matches.any(|is_match| is_match) }
+    if needs_all {
+        matches.all(|is_match| is_match)
+    } else {
+        matches.any(|is_match| is_match)
+    }
 }
 
 /// Matches a glob. A glob with unsupported syntax counts as a match.
@@ -60,9 +96,21 @@ fn may_match_glob(text: &str, pattern: &str) -> bool {
 
 fn describe_window(window: &Value) -> String {
     let text = |name: &str| window.get(name).and_then(Value::as_str).unwrap_or_default();
-    let effect = if text("kind") == "allow" { "allowed" } else { "denied" };
-    let zone = if text("timeZone").is_empty() { "UTC" } else { text("timeZone") };
-    format!("{effect} for `{}` from `{}` ({zone})", text("duration"), text("schedule"))
+    let effect = if text("kind") == "allow" {
+        "allowed"
+    } else {
+        "denied"
+    };
+    let zone = if text("timeZone").is_empty() {
+        "UTC"
+    } else {
+        text("timeZone")
+    };
+    format!(
+        "{effect} for `{}` from `{}` ({zone})",
+        text("duration"),
+        text("schedule")
+    )
 }
 
 #[cfg(test)]
@@ -73,7 +121,9 @@ mod tests {
     use crate::model::live::ReadResult;
     use crate::model::object::Object;
     use crate::preview::controller::find_controller;
-    use crate::preview::fixtures::{application, applied, changed_root, cluster, default_options, live_state};
+    use crate::preview::fixtures::{
+        application, applied, changed_root, cluster, default_options, live_state,
+    };
     use crate::preview::{ApplyMethod, preview};
 
     /// Returns the ID and message of each finding, given the project's `spec`. `None` leaves the project unread.
@@ -85,20 +135,28 @@ mod tests {
         if let Some(spec) = spec {
             let project = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "AppProject",
                 "metadata": {"name": "default", "namespace": "argocd"}, "spec": spec});
-            live.objects.insert(Object::new(project.clone()).id, ReadResult::Found(project));
+            live.objects
+                .insert(Object::new(project.clone()).id, ReadResult::Found(project));
         }
         let root_change = changed_root(&[&before], &[&after]);
         let controller = find_controller(&[owner], &live, &root_change, None);
         let findings = preview(&root_change, &controller, &live, &default_options()).findings;
         let is_relevant = |finding: &&Finding| finding.id != "ignored-not-read";
-        findings.iter().filter(is_relevant).map(|finding| (finding.id, finding.message.clone())).collect()
+        findings
+            .iter()
+            .filter(is_relevant)
+            .map(|finding| (finding.id, finding.message.clone()))
+            .collect()
     }
 
     #[test]
     fn lists_only_windows_that_select_the_application() {
         let window = |kind: &str, lists: Value| {
             let mut window = json!({"kind": kind, "schedule": "0 22 * * *", "duration": "1h"});
-            window.as_object_mut().unwrap().extend(lists.as_object().unwrap().clone());
+            window
+                .as_object_mut()
+                .unwrap()
+                .extend(lists.as_object().unwrap().clone());
             window
         };
         let descriptions = findings_for_project(Some(json!({"syncWindows": [
@@ -117,7 +175,10 @@ mod tests {
         let policy = |mode: &str| json!({"sourceIntegrity": {"git": {"policies": [{"gpg": {"mode": mode}}]}}});
         let keys = json!({"signatureKeys": [{"keyID": "4AEE18F83AFDEB23"}]});
         for (spec, count) in [(policy("head"), 1), (policy("none"), 0), (keys, 1)] {
-            let ids: Vec<&str> = findings_for_project(Some(spec)).into_iter().map(|(id, _)| id).collect();
+            let ids: Vec<&str> = findings_for_project(Some(spec))
+                .into_iter()
+                .map(|(id, _)| id)
+                .collect();
             assert_eq!(ids, vec!["signature-required"; count]);
         }
     }
@@ -125,6 +186,9 @@ mod tests {
     #[test]
     fn reports_an_unread_project() {
         let message = "whether a sync window blocks the sync is not known: `AppProject argocd/default` was not read (not requested)";
-        assert_eq!(findings_for_project(None), [("windows-not-read", message.to_owned())]);
+        assert_eq!(
+            findings_for_project(None),
+            [("windows-not-read", message.to_owned())]
+        );
     }
 }

@@ -9,7 +9,9 @@ use crate::discovery::argo::{hydrator_branches, sources};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::preview::controller::git_source::{FollowedSource, Revision};
-use crate::preview::controller::ignore_rules::{IgnoreRule, application_ignore_rules, global_ignore_rules};
+use crate::preview::controller::ignore_rules::{
+    IgnoreRule, application_ignore_rules, global_ignore_rules,
+};
 use crate::preview::controller::selector::TargetSelector;
 use crate::preview::controller::settings::{OwnerName, UnmodelledSetting, string_list};
 use crate::preview::diff::field_path::is_empty;
@@ -20,8 +22,13 @@ pub(crate) const ARGO_GROUP: &str = "argoproj.io";
 /// The annotation that sets sync options for one object.
 pub(crate) const SYNC_OPTIONS: &str = "argocd.argoproj.io/sync-options";
 /// Fields of `source.kustomize` that affect how the build runs, but not its output.
-const BUILD_ONLY_FIELDS: [&str; 5] =
-    ["version", "kubeVersion", "apiVersions", "ignoreMissingComponents", "commonAnnotationsEnvsubst"];
+const BUILD_ONLY_FIELDS: [&str; 5] = [
+    "version",
+    "kubeVersion",
+    "apiVersions",
+    "ignoreMissingComponents",
+    "commonAnnotationsEnvsubst",
+];
 
 /// The branches of a source hydrator that does not push directly to the synced branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,29 +74,55 @@ pub(crate) struct ArgoSettings {
 impl ArgoSettings {
     /// Reads an `Application`, and `argocd-cm` if it is available.
     pub(crate) fn from_application(owner: &Value, config_map: Option<&Value>) -> Self {
-        let text = |pointer: &str| owner.pointer(pointer).and_then(Value::as_str).filter(|text| !text.is_empty());
+        let text = |pointer: &str| {
+            owner
+                .pointer(pointer)
+                .and_then(Value::as_str)
+                .filter(|text| !text.is_empty())
+        };
         let spec = owner.get("spec").unwrap_or(&Value::Null);
-        let automated = spec.pointer("/syncPolicy/automated").filter(|automated| !automated.is_null());
-        let is_automated = automated.is_some_and(|automated| automated.get("enabled") != Some(&Value::Bool(false)));
+        let automated = spec
+            .pointer("/syncPolicy/automated")
+            .filter(|automated| !automated.is_null());
+        let is_automated = automated
+            .is_some_and(|automated| automated.get("enabled") != Some(&Value::Bool(false)));
         let namespace = text("/metadata/namespace").unwrap_or("argocd").to_owned();
         let global_rules = global_ignore_rules(config_map);
         let application_rules = application_ignore_rules(spec);
         let options = string_list(spec.pointer("/syncPolicy/syncOptions"));
-        let is_respected = options.iter().any(|option| option == "RespectIgnoreDifferences=true");
+        let is_respected = options
+            .iter()
+            .any(|option| option == "RespectIgnoreDifferences=true");
         let ignored = [global_rules, application_rules].concat();
-        let unmodelled_rules: Vec<UnmodelledSetting> =
-            ignored.iter().filter(|_| is_respected).filter_map(IgnoreRule::not_modelled).collect();
+        let unmodelled_rules: Vec<UnmodelledSetting> = ignored
+            .iter()
+            .filter(|_| is_respected)
+            .filter_map(IgnoreRule::not_modelled)
+            .collect();
         Self {
-            identity: text("/metadata/name").map(|name| OwnerName { name: name.to_owned(), namespace }),
+            identity: text("/metadata/name").map(|name| OwnerName {
+                name: name.to_owned(),
+                namespace,
+            }),
             automated: Some(is_automated),
-            prune: Some(is_automated && automated.and_then(|policy| policy.get("prune")) == Some(&Value::Bool(true))),
+            prune: Some(
+                is_automated
+                    && automated.and_then(|policy| policy.get("prune")) == Some(&Value::Bool(true)),
+            ),
             forbids_empty: is_automated
-                && automated.and_then(|policy| policy.get("allowEmpty")) != Some(&Value::Bool(true)),
-            self_heal: is_automated && automated.and_then(|policy| policy.get("selfHeal")) == Some(&Value::Bool(true)),
+                && automated.and_then(|policy| policy.get("allowEmpty"))
+                    != Some(&Value::Bool(true)),
+            self_heal: is_automated
+                && automated.and_then(|policy| policy.get("selfHeal")) == Some(&Value::Bool(true)),
             pause_reason: pause_reason(owner, is_automated),
-            sources: sources(spec).into_iter().filter_map(|(_, source)| parse_source(source)).collect(),
-            staging: hydrator_branches(spec)
-                .map(|(from, to)| HydratorBranches { staging: from.to_owned(), synced: to.to_owned() }),
+            sources: sources(spec)
+                .into_iter()
+                .filter_map(|(_, source)| parse_source(source))
+                .collect(),
+            staging: hydrator_branches(spec).map(|(from, to)| HydratorBranches {
+                staging: from.to_owned(),
+                synced: to.to_owned(),
+            }),
             project: text("/spec/project").unwrap_or("default").to_owned(),
             clusters: ["name", "server"]
                 .iter()
@@ -100,13 +133,18 @@ impl ArgoSettings {
             options,
             ignored,
             tracking: Tracking::from_config_map(config_map),
-            not_modelled: unmodelled_settings(spec).into_iter().chain(unmodelled_rules).collect(),
+            not_modelled: unmodelled_settings(spec)
+                .into_iter()
+                .chain(unmodelled_rules)
+                .collect(),
         }
     }
 
     /// Returns the name of the Application, if known.
     pub(crate) fn name(&self) -> Option<&str> {
-        self.identity.as_ref().map(|application| application.name.as_str())
+        self.identity
+            .as_ref()
+            .map(|application| application.name.as_str())
     }
 
     /// Returns the source whose folder is `root`, or else the only source.
@@ -118,8 +156,17 @@ impl ArgoSettings {
 
     /// Returns the project of the Application.
     pub(crate) fn project_id(&self) -> ObjectId {
-        let namespace = self.identity.as_ref().map_or("argocd", |application| application.namespace.as_str());
-        ObjectId::namespaced(ARGO_GROUP, "v1alpha1", "AppProject", namespace, &self.project)
+        let namespace = self
+            .identity
+            .as_ref()
+            .map_or("argocd", |application| application.namespace.as_str());
+        ObjectId::namespaced(
+            ARGO_GROUP,
+            "v1alpha1",
+            "AppProject",
+            namespace,
+            &self.project,
+        )
     }
 
     /// Returns whether the sync leaves ignored differences alone.
@@ -135,8 +182,12 @@ impl ArgoSettings {
     /// Returns whether a sync option is in effect for `object`, whose annotation overrides the Application.
     pub(crate) fn has_option_for(&self, object: &Value, option: &str) -> bool {
         let key = option.split('=').next();
-        let object_options = annotation(object, SYNC_OPTIONS).unwrap_or_default().split(',');
-        let mut options = object_options.chain(self.options.iter().map(String::as_str)).map(str::trim);
+        let object_options = annotation(object, SYNC_OPTIONS)
+            .unwrap_or_default()
+            .split(',');
+        let mut options = object_options
+            .chain(self.options.iter().map(String::as_str))
+            .map(str::trim);
 
         options.find(|candidate| candidate.split('=').next() == key) == Some(option)
     }
@@ -151,9 +202,12 @@ fn pause_reason(owner: &Value, is_automated: bool) -> Option<String> {
 }
 
 fn application_set_name(owner: &Value) -> Option<String> {
-    let references = owner.pointer("/metadata/ownerReferences").and_then(Value::as_array)?;
-    let set =
-        references.iter().find(|reference| reference.get("kind").and_then(Value::as_str) == Some("ApplicationSet"));
+    let references = owner
+        .pointer("/metadata/ownerReferences")
+        .and_then(Value::as_array)?;
+    let set = references
+        .iter()
+        .find(|reference| reference.get("kind").and_then(Value::as_str) == Some("ApplicationSet"));
     set?.get("name").and_then(Value::as_str).map(str::to_owned)
 }
 
@@ -164,24 +218,44 @@ fn parse_source(source: &Value) -> Option<(String, FollowedSource)> {
     let address = text("repoURL").map(str::to_owned);
     Some((
         path.as_str().to_owned(),
-        FollowedSource { address, revision: Revision::from_argo_target(text("targetRevision")) },
+        FollowedSource {
+            address,
+            revision: Revision::from_argo_target(text("targetRevision")),
+        },
     ))
 }
 
 fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
     let mut settings = Vec::new();
-    if spec.pointer("/syncPolicy/managedNamespaceMetadata").is_some_and(|metadata| !metadata.is_null()) {
+    if spec
+        .pointer("/syncPolicy/managedNamespaceMetadata")
+        .is_some_and(|metadata| !metadata.is_null())
+    {
         let field = "spec.syncPolicy.managedNamespaceMetadata".to_owned();
-        let target = TargetSelector::from_ignore_differences(&serde_json::json!({"group": "", "kind": "Namespace"}));
+        let target = TargetSelector::from_ignore_differences(
+            &serde_json::json!({"group": "", "kind": "Namespace"}),
+        );
         settings.push(UnmodelledSetting::new(field, target));
     }
     for (field, source) in sources(spec) {
-        for (name, value) in source.get("kustomize").and_then(Value::as_object).into_iter().flatten() {
-            settings.extend(unmodelled_kustomize_settings(&format!("{field}.kustomize"), name, value));
+        for (name, value) in source
+            .get("kustomize")
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten()
+        {
+            settings.extend(unmodelled_kustomize_settings(
+                &format!("{field}.kustomize"),
+                name,
+                value,
+            ));
         }
         for name in ["plugin", "helm"] {
             if source.get(name).is_some() {
-                settings.push(UnmodelledSetting::new(format!("{field}.{name}"), TargetSelector::Unsure));
+                settings.push(UnmodelledSetting::new(
+                    format!("{field}.{name}"),
+                    TargetSelector::Unsure,
+                ));
             }
         }
     }
@@ -189,9 +263,15 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
 }
 
 /// Returns the unmodelled settings in the field `name` of `source.kustomize`.
-fn unmodelled_kustomize_settings(prefix: &str, name: &str, value: &Value) -> Vec<UnmodelledSetting> {
+fn unmodelled_kustomize_settings(
+    prefix: &str,
+    name: &str,
+    value: &Value,
+) -> Vec<UnmodelledSetting> {
     match (name, value.as_array()) {
-        _ if is_empty(value) || BUILD_ONLY_FIELDS.contains(&name) || name.starts_with("force") => Vec::new(),
+        _ if is_empty(value) || BUILD_ONLY_FIELDS.contains(&name) || name.starts_with("force") => {
+            Vec::new()
+        }
         ("patches", Some(entries)) => {
             let patch_setting = |(index, entry)| {
                 let field = format!("{prefix}.patches[{index}]");
@@ -220,7 +300,10 @@ mod tests {
             !settings.has_option_for(&object, "ServerSideApply=true")
                 && settings.has_option_for(&object, "Prune=false")
         );
-        assert_eq!((settings.automated, settings.prune), (Some(false), Some(false)));
+        assert_eq!(
+            (settings.automated, settings.prune),
+            (Some(false), Some(false))
+        );
     }
 
     #[test]
@@ -230,8 +313,18 @@ mod tests {
             "spec": {"syncPolicy": {"managedNamespaceMetadata": {"labels": {"a": "b"}}}},
         });
         let settings = ArgoSettings::from_application(&owner, None);
-        let fields: Vec<&str> = settings.not_modelled.iter().map(|setting| setting.field.as_str()).collect();
+        let fields: Vec<&str> = settings
+            .not_modelled
+            .iter()
+            .map(|setting| setting.field.as_str())
+            .collect();
         assert_eq!(fields, ["spec.syncPolicy.managedNamespaceMetadata"]);
-        assert_eq!((settings.application_set.as_deref(), settings.project.as_str()), (Some("fleet"), "default"));
+        assert_eq!(
+            (
+                settings.application_set.as_deref(),
+                settings.project.as_str()
+            ),
+            (Some("fleet"), "default")
+        );
     }
 }

@@ -22,21 +22,42 @@ pub(crate) struct Tracking {
 impl Tracking {
     /// Reads the method from `argocd-cm`. The default is the annotation.
     pub(crate) fn from_config_map(config_map: Option<&Value>) -> Self {
-        let data = |key: &str| config_map?.get("data")?.get(key)?.as_str().filter(|text| !text.is_empty());
-        let label = data("application.instanceLabelKey").unwrap_or(INSTANCE_LABEL).to_owned();
+        let data = |key: &str| {
+            config_map?
+                .get("data")?
+                .get(key)?
+                .as_str()
+                .filter(|text| !text.is_empty())
+        };
+        let label = data("application.instanceLabelKey")
+            .unwrap_or(INSTANCE_LABEL)
+            .to_owned();
         match data("application.resourceTrackingMethod") {
-            Some("label") => Self { by_annotation: false, by_label: Some(label) },
-            Some("annotation+label") => Self { by_annotation: true, by_label: Some(label) },
-            _ => Self { by_annotation: true, by_label: None },
+            Some("label") => Self {
+                by_annotation: false,
+                by_label: Some(label),
+            },
+            Some("annotation+label") => Self {
+                by_annotation: true,
+                by_label: Some(label),
+            },
+            _ => Self {
+                by_annotation: true,
+                by_label: None,
+            },
         }
     }
 
     /// Infers the method from a live object. Returns `None` unless the Application `name` tracks the object.
     pub(crate) fn infer(live: &Value, name: &str) -> Option<Self> {
-        let by_annotation =
-            annotation(live, TRACKING_ID).is_some_and(|tracking_id| names_application(tracking_id, name));
-        let by_label = (label(live, INSTANCE_LABEL) == Some(name)).then(|| INSTANCE_LABEL.to_owned());
-        (by_annotation || by_label.is_some()).then_some(Self { by_annotation, by_label })
+        let by_annotation = annotation(live, TRACKING_ID)
+            .is_some_and(|tracking_id| names_application(tracking_id, name));
+        let by_label =
+            (label(live, INSTANCE_LABEL) == Some(name)).then(|| INSTANCE_LABEL.to_owned());
+        (by_annotation || by_label.is_some()).then_some(Self {
+            by_annotation,
+            by_label,
+        })
     }
 }
 

@@ -20,7 +20,10 @@ pub fn parse_paths(paths: &[String]) -> (BTreeSet<RepoPath>, Option<Finding>) {
     if invalid.is_empty() {
         return (valid, None);
     }
-    let message = format!("leeward does not follow changed files with these names: {}", invalid.join(", "));
+    let message = format!(
+        "leeward does not follow changed files with these names: {}",
+        invalid.join(", ")
+    );
     (valid, Some(Finding::warn("paths-odd", message)))
 }
 
@@ -38,21 +41,31 @@ pub fn is_touched(inputs: &BTreeSet<RepoPath>, paths: &BTreeSet<RepoPath>) -> bo
 /// Returns whether `path` or one of its parent folders is an input.
 fn is_input(path: &RepoPath, inputs: &BTreeSet<RepoPath>) -> bool {
     let top = RepoPath::default();
-    let mut folders = std::iter::successors(Some(path.clone()), |folder| (*folder != top).then(|| folder.parent()));
+    let mut folders = std::iter::successors(Some(path.clone()), |folder| {
+        (*folder != top).then(|| folder.parent())
+    });
     folders.any(|folder| inputs.contains(&folder))
 }
 
 /// Returns a note about the changed files that no root reads.
-pub fn undeployed_files_note(paths: &BTreeSet<RepoPath>, inputs: &BTreeSet<RepoPath>) -> Option<Finding> {
-    let is_leeward_file =
-        |path: &RepoPath| path.name() == "incident.yaml" || config::CONFIG_FILE_NAMES.contains(&path.as_str());
-    let undeployed: Vec<&RepoPath> =
-        paths.iter().filter(|path| !is_input(path, inputs) && !is_leeward_file(path)).collect();
+pub fn undeployed_files_note(
+    paths: &BTreeSet<RepoPath>,
+    inputs: &BTreeSet<RepoPath>,
+) -> Option<Finding> {
+    let is_leeward_file = |path: &RepoPath| {
+        path.name() == "incident.yaml" || config::CONFIG_FILE_NAMES.contains(&path.as_str())
+    };
+    let undeployed: Vec<&RepoPath> = paths
+        .iter()
+        .filter(|path| !is_input(path, inputs) && !is_leeward_file(path))
+        .collect();
     let first = undeployed.first()?;
     let more = match undeployed.len() - 1 {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    let message = format!("changed files that nothing in this repository deploys are not previewed: `{first}`{more}");
+    let message = format!(
+        "changed files that nothing in this repository deploys are not previewed: `{first}`{more}"
+    );
     Some(Finding::note("files-undeployed", message))
 }

@@ -33,18 +33,31 @@ pub struct ChangedRoot {
 
 impl ChangedRoot {
     /// Returns one entry per owner, because owners can apply a root to different clusters or with different settings.
-    pub fn per_owner(in_base: Option<&Root>, in_head: Option<&Root>, built: &RootChange) -> Vec<Self> {
-        let Some(root) = in_head.or(in_base) else { return Vec::new() };
+    pub fn per_owner(
+        in_base: Option<&Root>,
+        in_head: Option<&Root>,
+        built: &RootChange,
+    ) -> Vec<Self> {
+        let Some(root) = in_head.or(in_base) else {
+            return Vec::new();
+        };
         let previous_owner = in_base.and_then(|root| root.owner.as_ref());
 
         let mut changed = Vec::new();
         for owner in root.owners() {
-            let same_owner = in_base.and_then(|root| root.owners().find(|other| other.is_same(owner)));
+            let same_owner =
+                in_base.and_then(|root| root.owners().find(|other| other.is_same(owner)));
             changed.push(Self {
-                root: Root { owner: Some(owner.clone()), other_owners: Vec::new(), ..root.clone() },
+                root: Root {
+                    owner: Some(owner.clone()),
+                    other_owners: Vec::new(),
+                    ..root.clone()
+                },
                 built: built.clone(),
                 was_deployed: same_owner.is_some(),
-                owner_before: same_owner.or(previous_owner).map(|owner| owner.manifest.clone()),
+                owner_before: same_owner
+                    .or(previous_owner)
+                    .map(|owner| owner.manifest.clone()),
                 is_deployed: in_head.is_some(),
             });
         }

@@ -28,7 +28,9 @@ pub fn remove_roots_of_other_clusters(
     let mut findings = Vec::new();
     for change in std::mem::take(changed) {
         match &change.root.owner {
-            Some(owner) if change.was_deployed && is_applied_to_other_cluster(&change, owner, live) => {
+            Some(owner)
+                if change.was_deployed && is_applied_to_other_cluster(&change, owner, live) =>
+            {
                 let message = format!(
                     "`{}` is not previewed: `{}` applies it to another cluster",
                     change.built.path, owner.object
@@ -42,7 +44,10 @@ pub fn remove_roots_of_other_clusters(
     if changed.is_empty()
         && let Some(first) = findings.first()
     {
-        let message = format!("nothing that changes is applied to {source_name}: {}", first.message);
+        let message = format!(
+            "nothing that changes is applied to {source_name}: {}",
+            first.message
+        );
         return Err(external(message).hint(hint));
     }
     Ok(findings)
@@ -56,7 +61,10 @@ fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &Live
         }
         Some(ReadResult::Absent(_)) => match owner.controller {
             // Without `spec.kubeConfig`, a Kustomization applies to the cluster that it is stored in.
-            Controller::Flux => owner.manifest.pointer("/spec/kubeConfig").is_none_or(Value::is_null),
+            Controller::Flux => owner
+                .manifest
+                .pointer("/spec/kubeConfig")
+                .is_none_or(Value::is_null),
             // Argo CD may run in another cluster and still deploy to this one.
             Controller::ArgoCd => has_no_live_objects(changed, owner, live),
         },
@@ -67,7 +75,11 @@ fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &Live
 /// Returns whether an Application deploys outside of Argo CD's own cluster, and has no objects in this one.
 fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
     let differs_from = |pointer: &str, local: &str| {
-        owner.manifest.pointer(pointer).and_then(Value::as_str).is_some_and(|name| name != local)
+        owner
+            .manifest
+            .pointer(pointer)
+            .and_then(Value::as_str)
+            .is_some_and(|name| name != local)
     };
     let is_remote = differs_from("/spec/destination/server", "https://kubernetes.default.svc")
         || differs_from("/spec/destination/name", "in-cluster");
@@ -86,8 +98,14 @@ fn has_no_live_objects(changed: &ChangedRoot, owner: &Owner, live: &LiveData) ->
 }
 
 fn is_tracked_by_other_application(found: &Value, owner: &Owner) -> bool {
-    let tracking_id = found.pointer("/metadata/annotations/argocd.argoproj.io~1tracking-id").and_then(Value::as_str);
-    let name = owner.manifest.pointer("/metadata/name").and_then(Value::as_str).unwrap_or_default();
+    let tracking_id = found
+        .pointer("/metadata/annotations/argocd.argoproj.io~1tracking-id")
+        .and_then(Value::as_str);
+    let name = owner
+        .manifest
+        .pointer("/metadata/name")
+        .and_then(Value::as_str)
+        .unwrap_or_default();
     // An Application outside of Argo CD's namespace is written as `namespace_name`.
     tracking_id
         .and_then(|tracking_id| tracking_id.split(':').next())
@@ -107,8 +125,9 @@ mod tests {
     /// Returns a root that contains one `ConfigMap` and is owned by `manifest`.
     fn changed_root(controller: Controller, manifest: Value) -> ChangedRoot {
         let path = RepoPath::parse("clusters/b").unwrap();
-        let object =
-            Object::new(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "x", "namespace": "n"}}));
+        let object = Object::new(
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "x", "namespace": "n"}}),
+        );
         let owner = Owner {
             controller,
             object: "Owner ns/b".to_owned(),
@@ -119,10 +138,21 @@ mod tests {
             transforms: Vec::new(),
             suspended: None,
         };
-        let root = Root { path: path.clone(), owner: Some(owner), restrictor: Restrictor::None, ..Root::default() };
+        let root = Root {
+            path: path.clone(),
+            owner: Some(owner),
+            restrictor: Restrictor::None,
+            ..Root::default()
+        };
         ChangedRoot {
             root,
-            built: RootChange { path, before: vec![object], after: Vec::new(), in_base: true, in_head: true },
+            built: RootChange {
+                path,
+                before: vec![object],
+                after: Vec::new(),
+                in_base: true,
+                in_head: true,
+            },
             was_deployed: true,
             is_deployed: true,
             owner_before: None,
@@ -130,14 +160,18 @@ mod tests {
     }
 
     /// Runs the check with these read results for the owner and the `ConfigMap`.
-    fn finding_ids(change: ChangedRoot, owner: ReadResult, object: ReadResult) -> Result<Vec<&'static str>, String> {
+    fn finding_ids(
+        change: ChangedRoot,
+        owner: ReadResult,
+        object: ReadResult,
+    ) -> Result<Vec<&'static str>, String> {
         let id = Object::new(change.root.owner.as_ref().unwrap().manifest.clone()).id;
         let live = LiveData {
             objects: [(id, owner), (change.built.before[0].id.clone(), object)].into(),
             ..LiveData::default()
         };
-        let findings =
-            remove_roots_of_other_clusters(&mut vec![change], &live, "context a").map_err(|failure| failure.message)?;
+        let findings = remove_roots_of_other_clusters(&mut vec![change], &live, "context a")
+            .map_err(|failure| failure.message)?;
         Ok(findings.iter().map(|finding| finding.id).collect())
     }
 
@@ -163,24 +197,57 @@ mod tests {
         assert_eq!(finding_ids(flux(json!({})), absent(), absent()), removed);
         assert_eq!(finding_ids(flux(json!({})), unread(), absent()), Ok(vec![]));
         assert_eq!(
-            finding_ids(flux(json!({"kubeConfig": {"secretRef": {"name": "b"}}})), absent(), absent()),
+            finding_ids(
+                flux(json!({"kubeConfig": {"secretRef": {"name": "b"}}})),
+                absent(),
+                absent()
+            ),
             Ok(vec![])
         );
         let local = json!({"server": "https://kubernetes.default.svc"});
         let remote = json!({"server": "https://b.example"});
-        assert_eq!(finding_ids(argo(local.clone()), absent(), absent()), removed);
-        assert_eq!(finding_ids(argo(local), ReadResult::Found(json!({})), absent()), Ok(vec![]));
-        assert_eq!(finding_ids(argo(remote.clone()), ReadResult::Found(json!({})), absent()), removed);
         assert_eq!(
-            finding_ids(argo(remote.clone()), ReadResult::Found(json!({})), ReadResult::Found(json!({}))),
+            finding_ids(argo(local.clone()), absent(), absent()),
+            removed
+        );
+        assert_eq!(
+            finding_ids(argo(local), ReadResult::Found(json!({})), absent()),
+            Ok(vec![])
+        );
+        assert_eq!(
+            finding_ids(argo(remote.clone()), ReadResult::Found(json!({})), absent()),
+            removed
+        );
+        assert_eq!(
+            finding_ids(
+                argo(remote.clone()),
+                ReadResult::Found(json!({})),
+                ReadResult::Found(json!({}))
+            ),
             Ok(vec![])
         );
         let tracked_by = |app: &str| {
             let tracking_id = format!("{app}:/ConfigMap:n/x");
-            ReadResult::Found(json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": tracking_id}}}))
+            ReadResult::Found(
+                json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": tracking_id}}}),
+            )
         };
-        assert_eq!(finding_ids(argo(remote.clone()), ReadResult::Found(json!({})), tracked_by("a")), removed);
-        assert_eq!(finding_ids(argo(remote), ReadResult::Found(json!({})), tracked_by("argocd_b")), Ok(vec![]));
+        assert_eq!(
+            finding_ids(
+                argo(remote.clone()),
+                ReadResult::Found(json!({})),
+                tracked_by("a")
+            ),
+            removed
+        );
+        assert_eq!(
+            finding_ids(
+                argo(remote),
+                ReadResult::Found(json!({})),
+                tracked_by("argocd_b")
+            ),
+            Ok(vec![])
+        );
     }
 
     #[test]
@@ -193,14 +260,30 @@ mod tests {
         };
         let present = || ReadResult::Found(json!({}));
         let is_removed = |git: &Value, live: &Value, controller| {
-            finding_ids(changed_root(controller, git.clone()), ReadResult::Found(live.clone()), present()).is_err()
+            finding_ids(
+                changed_root(controller, git.clone()),
+                ReadResult::Found(live.clone()),
+                present(),
+            )
+            .is_err()
         };
-        assert!(is_removed(&flux("./apps/b"), &flux("./apps/a"), Controller::Flux));
-        assert!(!is_removed(&flux("./apps/b"), &flux("/apps/b/"), Controller::Flux));
+        assert!(is_removed(
+            &flux("./apps/b"),
+            &flux("./apps/a"),
+            Controller::Flux
+        ));
+        assert!(!is_removed(
+            &flux("./apps/b"),
+            &flux("/apps/b/"),
+            Controller::Flux
+        ));
         // If the change edits the path, the live owner is compared with the base revision.
         let mut moving = changed_root(Controller::Flux, flux("./apps/b"));
         moving.owner_before = Some(flux("./apps/a"));
-        assert_eq!(finding_ids(moving, ReadResult::Found(flux("apps/a")), present()), Ok(vec![]));
+        assert_eq!(
+            finding_ids(moving, ReadResult::Found(flux("apps/a")), present()),
+            Ok(vec![])
+        );
         let argo = |path: &str, server: &str| {
             json!({
                 "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
@@ -210,8 +293,20 @@ mod tests {
         };
         let server_a = "https://a.example";
         let server_b = "https://b.example";
-        assert!(is_removed(&argo("apps/b", server_a), &argo("apps/a", server_a), Controller::ArgoCd));
-        assert!(is_removed(&argo("apps/a", server_b), &argo("apps/a", server_a), Controller::ArgoCd));
-        assert!(!is_removed(&argo("apps/a", server_a), &argo("./apps/a", server_a), Controller::ArgoCd));
+        assert!(is_removed(
+            &argo("apps/b", server_a),
+            &argo("apps/a", server_a),
+            Controller::ArgoCd
+        ));
+        assert!(is_removed(
+            &argo("apps/a", server_b),
+            &argo("apps/a", server_a),
+            Controller::ArgoCd
+        ));
+        assert!(!is_removed(
+            &argo("apps/a", server_a),
+            &argo("./apps/a", server_a),
+            Controller::ArgoCd
+        ));
     }
 }

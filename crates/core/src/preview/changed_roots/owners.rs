@@ -19,7 +19,10 @@ pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -
     let new: Vec<&Owner> = head.get(path).into_iter().flat_map(Root::owners).collect();
     // If the other root already had an owner of this name, that is a different object on another cluster.
     let gains_owner = |root: &Root, owner: &Owner| {
-        is_owned_by(root, owner) && !base.get(&root.path).is_some_and(|root| is_owned_by(root, owner))
+        is_owned_by(root, owner)
+            && !base
+                .get(&root.path)
+                .is_some_and(|root| is_owned_by(root, owner))
     };
     let mut findings = Vec::new();
     for owner in &old {
@@ -32,8 +35,14 @@ pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -
         }
     }
     if new.len() > 1 {
-        let names: Vec<String> = new.iter().map(|owner| format!("`{}`", owner.object)).collect();
-        let message = format!("several objects apply `{path}`, and it is previewed for each: {}", names.join(", "));
+        let names: Vec<String> = new
+            .iter()
+            .map(|owner| format!("`{}`", owner.object))
+            .collect();
+        let message = format!(
+            "several objects apply `{path}`, and it is previewed for each: {}",
+            names.join(", ")
+        );
         findings.push(Finding::note("root-shared", message));
     }
     findings
@@ -66,20 +75,37 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
         Controller::ArgoCd if cascades => {
             "once it is deleted, Argo CD deletes everything it applied (because of its finalizer)"
         }
-        _ => "once it is deleted, the objects it applied stay in the cluster, but nothing manages them",
+        _ => {
+            "once it is deleted, the objects it applied stay in the cluster, but nothing manages them"
+        }
     };
-    let message =
-        format!("`{}` no longer applies `{path}`: {consequence}; the objects below do not show that", owner.object);
+    let message = format!(
+        "`{}` no longer applies `{path}`: {consequence}; the objects below do not show that",
+        owner.object
+    );
     Finding::warn("owner-leaves", message)
 }
 
 fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Option<Finding> {
-    let fields = |owner: &Owner| owner.manifest.get("spec").and_then(Value::as_object).cloned().unwrap_or_default();
+    let fields = |owner: &Owner| {
+        owner
+            .manifest
+            .get("spec")
+            .and_then(Value::as_object)
+            .cloned()
+            .unwrap_or_default()
+    };
     let old = fields(before);
     let new = fields(after);
-    let names: BTreeSet<&String> =
-        old.keys().chain(new.keys()).filter(|name| old.get(*name) != new.get(*name)).collect();
-    let names: Vec<String> = names.into_iter().map(|name| format!("`spec.{name}`")).collect();
+    let names: BTreeSet<&String> = old
+        .keys()
+        .chain(new.keys())
+        .filter(|name| old.get(*name) != new.get(*name))
+        .collect();
+    let names: Vec<String> = names
+        .into_iter()
+        .map(|name| format!("`spec.{name}`"))
+        .collect();
     let message = format!(
         "the change also edits {} of `{}`, which applies `{path}`: the preview uses the current settings",
         names.join(", "),
@@ -129,19 +155,38 @@ mod tests {
                 .collect()
         };
         let pruning = ("K ns/a", json!({"spec": {"prune": true}}));
-        let moved = ("K ns/a", json!({"spec": {"prune": true, "targetNamespace": "other"}}));
-        assert_eq!(compare(&root(from_ref(&pruning)), &root(from_ref(&pruning))), []);
+        let moved = (
+            "K ns/a",
+            json!({"spec": {"prune": true, "targetNamespace": "other"}}),
+        );
+        assert_eq!(
+            compare(&root(from_ref(&pruning)), &root(from_ref(&pruning))),
+            []
+        );
         let gone = "`K ns/a` no longer applies `a`: once it is deleted, Flux deletes everything it applied (`spec.prune: true`); the objects below do not show that";
-        assert_eq!(compare(&root(from_ref(&pruning)), &root(&[])), [("owner-leaves", gone.to_owned())]);
+        assert_eq!(
+            compare(&root(from_ref(&pruning)), &root(&[])),
+            [("owner-leaves", gone.to_owned())]
+        );
         let mut other = root(from_ref(&pruning));
         other.path = RepoPath::parse("b").unwrap();
-        let moved_owner_warning = "`K ns/a` will apply `b` instead of `a`: objects that only `a` has are removed";
-        assert_eq!(compare(&root(from_ref(&pruning)), &other), [("owner-moves", moved_owner_warning.to_owned())]);
+        let moved_owner_warning =
+            "`K ns/a` will apply `b` instead of `a`: objects that only `a` has are removed";
+        assert_eq!(
+            compare(&root(from_ref(&pruning)), &other),
+            [("owner-moves", moved_owner_warning.to_owned())]
+        );
         let edits = "the change also edits `spec.targetNamespace` of `K ns/a`, which applies `a`: the preview uses the current settings";
-        assert_eq!(compare(&root(from_ref(&pruning)), &root(&[moved])), [("owner-changes", edits.to_owned())]);
+        assert_eq!(
+            compare(&root(from_ref(&pruning)), &root(&[moved])),
+            [("owner-changes", edits.to_owned())]
+        );
         let shared = "several objects apply `a`, and it is previewed for each: `K ns/a`, `K ns/b`";
         let both = root(&[pruning.clone(), ("K ns/b", json!({}))]);
-        assert_eq!(compare(&root(&[pruning]), &both), [("root-shared", shared.to_owned())]);
+        assert_eq!(
+            compare(&root(&[pruning]), &both),
+            [("root-shared", shared.to_owned())]
+        );
     }
 
     #[test]
@@ -151,10 +196,17 @@ mod tests {
         let first = root(from_ref(&apps));
         let mut second = root(from_ref(&apps));
         second.path = RepoPath::parse("b").unwrap();
-        let roots =
-            |roots: &[&Root]| roots.iter().map(|root| (root.path.clone(), (*root).clone())).collect::<RootsByPath>();
+        let roots = |roots: &[&Root]| {
+            roots
+                .iter()
+                .map(|root| (root.path.clone(), (*root).clone()))
+                .collect::<RootsByPath>()
+        };
         let ids = |old: &[&Root], new: &[&Root]| -> Vec<&str> {
-            compare_owners(&path, &roots(old), &roots(new)).iter().map(|finding| finding.id).collect()
+            compare_owners(&path, &roots(old), &roots(new))
+                .iter()
+                .map(|finding| finding.id)
+                .collect()
         };
         assert_eq!(ids(&[&first, &second], &[&second]), ["owner-leaves"]);
         assert_eq!(ids(&[&first], &[&second]), ["owner-moves"]);

@@ -17,17 +17,26 @@ use crate::suggestion::Hint;
 ///
 /// # Errors
 /// Fails if a name matches no cluster in a changed root.
-pub fn select_clusters(changed: &mut Vec<ChangedRoot>, names: &[String]) -> Result<Vec<Finding>, Failure> {
+pub fn select_clusters(
+    changed: &mut Vec<ChangedRoot>,
+    names: &[String],
+) -> Result<Vec<Finding>, Failure> {
     if names.is_empty() {
         return Ok(Vec::new());
     }
     let clusters: Vec<ClusterId> = changed.iter().flat_map(cluster_ids).collect();
     for name in names {
-        if !clusters.iter().any(|cluster| cluster.matches_selector(name)) {
+        if !clusters
+            .iter()
+            .any(|cluster| cluster.matches_selector(name))
+        {
             return Err(unknown_cluster_error(name, &clusters));
         }
     }
-    let is_selected: Vec<bool> = changed.iter().map(|change| has_any_cluster(change, names)).collect();
+    let is_selected: Vec<bool> = changed
+        .iter()
+        .map(|change| has_any_cluster(change, names))
+        .collect();
     let is_kept = add_related_roots(changed, is_selected.clone());
 
     let mut related = Vec::new();
@@ -46,11 +55,17 @@ pub fn select_clusters(changed: &mut Vec<ChangedRoot>, names: &[String]) -> Resu
 
     let mut findings = Vec::new();
     if !related.is_empty() {
-        let message = format!("also previewed, because objects move between them: {}", related.join(", "));
+        let message = format!(
+            "also previewed, because objects move between them: {}",
+            related.join(", ")
+        );
         findings.push(Finding::note("roots-beside", message));
     }
     if !skipped.is_empty() {
-        let message = format!("these roots change too, but are not previewed: {}", skipped.join(", "));
+        let message = format!(
+            "these roots change too, but are not previewed: {}",
+            skipped.join(", ")
+        );
         findings.push(Finding::note("roots-not-chosen", message));
     }
     Ok(findings)
@@ -96,7 +111,11 @@ impl<'a> ObjectMoves<'a> {
 }
 
 fn object_keys(objects: &[Object]) -> BTreeSet<MoveKey<'_>> {
-    objects.iter().map(|object| &object.id).map(|id| (&*id.group, &*id.kind, &*id.name)).collect()
+    objects
+        .iter()
+        .map(|object| &object.id)
+        .map(|id| (&*id.group, &*id.kind, &*id.name))
+        .collect()
 }
 
 fn unknown_cluster_error(name: &str, clusters: &[ClusterId]) -> Failure {
@@ -105,11 +124,16 @@ fn unknown_cluster_error(name: &str, clusters: &[ClusterId]) -> Failure {
     let Some(nearest) = closest_cluster_name(name, &names) else {
         return refused("no root with a cluster changes").hint("leave out --cluster");
     };
-    let short_names: BTreeSet<String> =
-        clusters.iter().map(|cluster| format!("`{}`", cluster.namespaced_name())).collect();
+    let short_names: BTreeSet<String> = clusters
+        .iter()
+        .map(|cluster| format!("`{}`", cluster.namespaced_name()))
+        .collect();
     let short_names = short_names.into_iter().collect::<Vec<_>>().join(", ");
-    refused(format!("no cluster `{}` in a root that changes, only {short_names}", name.escape_debug()))
-        .hint(Hint::flag("--cluster", nearest))
+    refused(format!(
+        "no cluster `{}` in a root that changes, only {short_names}",
+        name.escape_debug()
+    ))
+    .hint(Hint::flag("--cluster", nearest))
 }
 
 fn has_any_cluster(changed: &ChangedRoot, names: &[String]) -> bool {
@@ -119,9 +143,11 @@ fn has_any_cluster(changed: &ChangedRoot, names: &[String]) -> bool {
 /// Returns the clusters that the root has in either revision.
 fn cluster_ids(changed: &ChangedRoot) -> impl Iterator<Item = ClusterId> {
     let objects = changed.built.before.iter().chain(&changed.built.after);
-    objects.filter(|object| object.is_cluster()).map(|object| ClusterId {
-        root: changed.built.path.clone(),
-        namespace: object.id.namespace.clone(),
-        name: object.id.name.clone(),
-    })
+    objects
+        .filter(|object| object.is_cluster())
+        .map(|object| ClusterId {
+            root: changed.built.path.clone(),
+            namespace: object.id.namespace.clone(),
+            name: object.id.name.clone(),
+        })
 }

@@ -27,35 +27,55 @@ pub(crate) fn stop_after_refusal(
     objects: &mut [ObjectPreview],
 ) -> Option<Finding> {
     let rank = |index: usize| {
-        if controller.method.is_flux() { i64::from(flux_stage(&objects[index].id)) } else { sync_wave(pairs[index]) }
+        if controller.method.is_flux() {
+            i64::from(flux_stage(&objects[index].id))
+        } else {
+            sync_wave(pairs[index])
+        }
     };
-    let first =
-        (0..objects.len()).filter(|index| refusal::is_refused(&objects[*index])).min_by_key(|index| rank(*index))?;
+    let first = (0..objects.len())
+        .filter(|index| refusal::is_refused(&objects[*index]))
+        .min_by_key(|index| rank(*index))?;
     let is_flux = controller.method.is_flux();
-    let is_after = |index: usize| rank(index) > rank(first) || (is_flux && rank(index) == rank(first));
+    let is_after =
+        |index: usize| rank(index) > rank(first) || (is_flux && rank(index) == rank(first));
     let is_stopped = |index: usize| match objects[index].action {
         ObjectAction::Create | ObjectAction::Change => is_after(index),
         // Flux prunes last; Argo CD prunes first in its wave.
         ObjectAction::Delete => is_flux,
         ObjectAction::Unchanged | ObjectAction::CannotTell => false,
     };
-    let stopped: Vec<usize> = (0..objects.len()).filter(|index| is_stopped(*index)).collect();
+    let stopped: Vec<usize> = (0..objects.len())
+        .filter(|index| is_stopped(*index))
+        .collect();
     let refused_id = objects[first].id.clone();
     for index in stopped {
         let object = &mut objects[index];
         object.action = ObjectAction::Unchanged;
         object.effective.clear();
-        object.findings.retain(|finding| finding.id != "effective-beyond-intended" && finding.id != "deletes-data");
+        object.findings.retain(|finding| {
+            finding.id != "effective-beyond-intended" && finding.id != "deletes-data"
+        });
         let message = format!("not applied, because the apply of `{refused_id}` fails");
-        object.findings.push(Finding::warn("stage-refused", message));
+        object
+            .findings
+            .push(Finding::warn("stage-refused", message));
     }
-    let consequence =
-        if is_flux { "nothing else of its stage or later is applied or pruned" } else { "later waves wait" };
-    Some(Finding::warn("apply-refused", format!("the apply of `{refused_id}` fails: {consequence}")))
+    let consequence = if is_flux {
+        "nothing else of its stage or later is applied or pruned"
+    } else {
+        "later waves wait"
+    };
+    Some(Finding::warn(
+        "apply-refused",
+        format!("the apply of `{refused_id}` fails: {consequence}"),
+    ))
 }
 
 /// Returns the Argo CD sync wave of an object, which defaults to 0.
 fn sync_wave(pair: ManifestPair<'_>) -> i64 {
-    let wave = pair.after.and_then(|after| annotation(after, "argocd.argoproj.io/sync-wave"));
+    let wave = pair
+        .after
+        .and_then(|after| annotation(after, "argocd.argoproj.io/sync-wave"));
     wave.and_then(|wave| wave.trim().parse().ok()).unwrap_or(0)
 }

@@ -29,7 +29,10 @@ pub(crate) fn desired_object(
     live: Option<&Value>,
 ) -> DesiredObject {
     let mut value = value.clone();
-    if let Some(fields) = value.as_object_mut().filter(|_| id.kind != "CustomResourceDefinition") {
+    if let Some(fields) = value
+        .as_object_mut()
+        .filter(|_| id.kind != "CustomResourceDefinition")
+    {
         fields.remove("status");
     }
     if let Some(metadata) = value.get_mut("metadata").and_then(Value::as_object_mut) {
@@ -53,15 +56,24 @@ fn prepare_for_flux(
     live: Option<&Value>,
 ) -> Vec<UnsureField> {
     let settings = &controller.flux;
-    let unfilled = settings.substitution.as_ref().map(|substitution| substitution.apply(value)).unwrap_or_default();
+    let unfilled = settings
+        .substitution
+        .as_ref()
+        .map(|substitution| substitution.apply(value))
+        .unwrap_or_default();
     let unsure = unfilled.into_iter().map(|field| {
         let path = FieldPath::parse(&field.pointer).dotted();
-        UnsureField { pointer: field.pointer, path, why: field.reason }
+        UnsureField {
+            pointer: field.pointer,
+            path,
+            why: field.reason,
+        }
     });
     let unsure = unsure.collect();
     fold_string_data(value);
     builtin::add_empty_structs(id, value);
-    if builtin::pod_template_pointer(id).is_some() || (id.group.is_empty() && id.kind == "Service") {
+    if builtin::pod_template_pointer(id).is_some() || (id.group.is_empty() && id.kind == "Service")
+    {
         default_port_protocols(value);
     }
     for (key, text) in &settings.labels {
@@ -94,7 +106,12 @@ fn prepare_for_flux(
 fn default_port_protocols(value: &mut Value) {
     match value {
         Value::Object(fields) => {
-            for port in fields.get_mut("ports").and_then(Value::as_array_mut).into_iter().flatten() {
+            for port in fields
+                .get_mut("ports")
+                .and_then(Value::as_array_mut)
+                .into_iter()
+                .flatten()
+            {
                 let is_port = port.get("containerPort").or(port.get("port")).is_some();
                 if is_port && port.get("protocol").is_none() {
                     port["protocol"] = "TCP".into();
@@ -108,7 +125,12 @@ fn default_port_protocols(value: &mut Value) {
 }
 
 /// Adds Argo CD's tracking metadata, which CRDs do not get.
-fn prepare_for_argo(value: &mut Value, id: &ObjectId, controller: &RootController, live: Option<&Value>) {
+fn prepare_for_argo(
+    value: &mut Value,
+    id: &ObjectId,
+    controller: &RootController,
+    live: Option<&Value>,
+) {
     if id.kind == "CustomResourceDefinition" {
         return;
     }
@@ -124,11 +146,16 @@ fn prepare_for_argo(value: &mut Value, id: &ObjectId, controller: &RootControlle
         return;
     };
     if tracking.by_annotation {
-        let namespace = id.namespace.as_deref().or(controller.argo.namespace.as_deref()).unwrap_or_default();
+        let namespace = id
+            .namespace
+            .as_deref()
+            .or(controller.argo.namespace.as_deref())
+            .unwrap_or_default();
         let text = format!("{name}:{}/{}:{namespace}/{}", id.group, id.kind, id.name);
         // If the live object already has a tracking ID of this Application, Argo CD wrote it, so keep it.
-        let live_id =
-            live.and_then(|live| annotation(live, TRACKING_ID)).filter(|live_id| names_application(live_id, name));
+        let live_id = live
+            .and_then(|live| annotation(live, TRACKING_ID))
+            .filter(|live_id| names_application(live_id, name));
         set_metadata(value, "annotations", TRACKING_ID, live_id.unwrap_or(&text));
     }
     if let Some(key) = &tracking.by_label {

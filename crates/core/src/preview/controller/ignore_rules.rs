@@ -33,7 +33,10 @@ impl IgnoreRule {
         Self {
             field,
             target,
-            paths: string_list(entry.get(paths_key)).iter().map(|pointer| FieldPath::parse(pointer)).collect(),
+            paths: string_list(entry.get(paths_key))
+                .iter()
+                .map(|pointer| FieldPath::parse(pointer))
+                .collect(),
             managers: string_list(entry.get("managedFieldsManagers")),
             has_expressions: !string_list(entry.get("jqPathExpressions")).is_empty(),
             is_malformed: entry.is_null(),
@@ -46,12 +49,20 @@ impl IgnoreRule {
 
     /// Returns the rule as an unmodelled setting if leeward cannot fully evaluate it.
     pub(crate) fn not_modelled(&self) -> Option<UnmodelledSetting> {
-        let expressions = if self.has_expressions { ".jqPathExpressions" } else { "" };
-        let is_modelled = !self.has_expressions && !self.is_malformed && self.target != TargetSelector::Unsure;
+        let expressions = if self.has_expressions {
+            ".jqPathExpressions"
+        } else {
+            ""
+        };
+        let is_modelled =
+            !self.has_expressions && !self.is_malformed && self.target != TargetSelector::Unsure;
         if is_modelled {
             return None;
         }
-        Some(UnmodelledSetting::new(format!("{}{expressions}", self.field), self.target.clone()))
+        Some(UnmodelledSetting::new(
+            format!("{}{expressions}", self.field),
+            self.target.clone(),
+        ))
     }
 }
 
@@ -78,22 +89,37 @@ pub(crate) fn application_ignore_rules(spec: &Value) -> Vec<IgnoreRule> {
             "jsonPointers",
         )
     };
-    enumerate_list(spec, "ignoreDifferences").map(parse_rule).collect()
+    enumerate_list(spec, "ignoreDifferences")
+        .map(parse_rule)
+        .collect()
 }
 
 /// Returns the rules in `argocd-cm`. Each key ends in `all` or in `<group>_<kind>`.
 pub(crate) fn global_ignore_rules(config_map: Option<&Value>) -> Vec<IgnoreRule> {
-    let data =
-        config_map.and_then(|config_map| config_map.get("data")).and_then(Value::as_object).into_iter().flatten();
+    let data = config_map
+        .and_then(|config_map| config_map.get("data"))
+        .and_then(Value::as_object)
+        .into_iter()
+        .flatten();
     let parse_rule = |(key, text): (&String, &Value)| {
         let kind = key.strip_prefix("resource.customizations.ignoreDifferences.")?;
         let (group, name) = kind.rsplit_once('_').unwrap_or(("", kind));
         let target = match kind {
             "all" => TargetSelector::All,
-            _ => TargetSelector::from_ignore_differences(&serde_json::json!({"group": group, "kind": name})),
+            _ => TargetSelector::from_ignore_differences(
+                &serde_json::json!({"group": group, "kind": name}),
+            ),
         };
-        let entry = parse_documents(text.as_str()?).ok().and_then(|mut all| all.pop()).unwrap_or(Value::Null);
-        Some(IgnoreRule::parse(format!("argocd-cm: {key}"), target, &entry, "jsonPointers"))
+        let entry = parse_documents(text.as_str()?)
+            .ok()
+            .and_then(|mut all| all.pop())
+            .unwrap_or(Value::Null);
+        Some(IgnoreRule::parse(
+            format!("argocd-cm: {key}"),
+            target,
+            &entry,
+            "jsonPointers",
+        ))
     };
     data.filter_map(parse_rule).collect()
 }
@@ -115,10 +141,17 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
     let is_flux = input.controller.method.is_flux();
     let argo = &input.controller.argo;
     let live_managers = field_managers(input.live).unwrap_or_default();
-    let ignored = if is_flux { &input.controller.flux.ignored } else { &argo.ignored };
+    let ignored = if is_flux {
+        &input.controller.flux.ignored
+    } else {
+        &argo.ignored
+    };
     for rule in ignored.iter().filter(|rule| rule.may_apply_to(input.id)) {
         if rule.has_expressions {
-            let message = format!("leeward does not evaluate `{}.jqPathExpressions`", rule.field);
+            let message = format!(
+                "leeward does not evaluate `{}.jqPathExpressions`",
+                rule.field
+            );
             findings.push(Finding::warn("not-modelled", message));
         }
         if !is_flux && !argo.respects_ignored() {
@@ -136,12 +169,18 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
             skip_reason = Some(format!("`{}` leaves `{}` alone", rule.field, path.dotted()));
         }
         if is_flux && rule.target.matches(input.id) == SelectorMatch::Unsure {
-            let message =
-                format!("whether `{}` applies to this object is not known: assuming that it does", rule.field);
+            let message = format!(
+                "whether `{}` applies to this object is not known: assuming that it does",
+                rule.field
+            );
             findings.push(Finding::warn("not-modelled", message));
         }
     }
-    FilteredManifest { sent, skip_reason, findings }
+    FilteredManifest {
+        sent,
+        skip_reason,
+        findings,
+    }
 }
 
 #[cfg(test)]
@@ -155,9 +194,17 @@ mod tests {
     fn expressions_are_not_modelled_where_a_sync_respects_them() {
         let unmodelled_fields = |options: &[&str]| {
             let ignored = json!([{"group": "*", "kind": "*", "jqPathExpressions": [".spec.size"]}, {"kind": "Secret"}]);
-            let spec = json!({"ignoreDifferences": ignored, "syncPolicy": {"syncOptions": options}});
-            let settings = ArgoSettings::from_application(&json!({"metadata": {"name": "pxc"}, "spec": spec}), None);
-            settings.not_modelled.into_iter().map(|rule| rule.field).collect::<Vec<_>>()
+            let spec =
+                json!({"ignoreDifferences": ignored, "syncPolicy": {"syncOptions": options}});
+            let settings = ArgoSettings::from_application(
+                &json!({"metadata": {"name": "pxc"}, "spec": spec}),
+                None,
+            );
+            settings
+                .not_modelled
+                .into_iter()
+                .map(|rule| rule.field)
+                .collect::<Vec<_>>()
         };
         assert_eq!(unmodelled_fields(&[]), Vec::<String>::new());
         assert_eq!(
@@ -176,19 +223,42 @@ mod tests {
             "resource.exclusions": "- kinds: [a]",
         }});
         let spec = json!({"syncPolicy": {"syncOptions": ["RespectIgnoreDifferences=true"]}});
-        let settings = ArgoSettings::from_application(&json!({"metadata": {"name": "pxc"}, "spec": spec}), Some(&map));
+        let settings = ArgoSettings::from_application(
+            &json!({"metadata": {"name": "pxc"}, "spec": spec}),
+            Some(&map),
+        );
         let id = |version: &str, kind: &str| {
-            crate::model::object::Object::new(json!({"apiVersion": version, "kind": kind, "metadata": {"name": "x"}}))
-                .id
+            crate::model::object::Object::new(
+                json!({"apiVersion": version, "kind": kind, "metadata": {"name": "x"}}),
+            )
+            .id
         };
         let matching_rules = |id: &ObjectId| {
             let matching_rules = settings.ignored.iter().filter(|rule| rule.may_apply_to(id));
-            matching_rules.map(|rule| (rule.paths.len(), rule.managers.len(), rule.has_expressions)).collect::<Vec<_>>()
+            matching_rules
+                .map(|rule| (rule.paths.len(), rule.managers.len(), rule.has_expressions))
+                .collect::<Vec<_>>()
         };
-        assert_eq!(matching_rules(&id("pxc.percona.com/v1", "PerconaXtraDBCluster")), [(0, 1, false), (1, 0, false)]);
-        assert_eq!(matching_rules(&id("apps/v1", "Deployment")), [(0, 1, false), (0, 0, true)]);
+        assert_eq!(
+            matching_rules(&id("pxc.percona.com/v1", "PerconaXtraDBCluster")),
+            [(0, 1, false), (1, 0, false)]
+        );
+        assert_eq!(
+            matching_rules(&id("apps/v1", "Deployment")),
+            [(0, 1, false), (0, 0, true)]
+        );
         assert_eq!(matching_rules(&id("v1", "Secret")), [(0, 1, false)]);
-        let fields: Vec<&str> = settings.not_modelled.iter().map(|rule| rule.field.as_str()).collect();
-        assert_eq!(fields, [format!("argocd-cm: {}.jqPathExpressions", key("apps_Deployment"))]);
+        let fields: Vec<&str> = settings
+            .not_modelled
+            .iter()
+            .map(|rule| rule.field.as_str())
+            .collect();
+        assert_eq!(
+            fields,
+            [format!(
+                "argocd-cm: {}.jqPathExpressions",
+                key("apps_Deployment")
+            )]
+        );
     }
 }

@@ -63,15 +63,28 @@ impl RootController {
 
     /// Returns the JSON pointers of the labels and annotations with which the controller tracks its objects.
     pub(crate) fn tracking_pointers(&self) -> Vec<String> {
-        let pointer =
-            |section: &str, key: &str| FieldPath::default().child("metadata").child(section).child(key).pointer();
+        let pointer = |section: &str, key: &str| {
+            FieldPath::default()
+                .child("metadata")
+                .child(section)
+                .child(key)
+                .pointer()
+        };
         match self.method {
-            ApplyMethod::Flux => {
-                ["name", "namespace"].map(|name| pointer("labels", &format!("{FLUX_GROUP}/{name}"))).to_vec()
-            }
+            ApplyMethod::Flux => ["name", "namespace"]
+                .map(|name| pointer("labels", &format!("{FLUX_GROUP}/{name}")))
+                .to_vec(),
             ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
-                let key = self.argo.tracking.by_label.as_deref().map(|key| pointer("labels", key));
-                [pointer("annotations", TRACKING_ID)].into_iter().chain(key).collect()
+                let key = self
+                    .argo
+                    .tracking
+                    .by_label
+                    .as_deref()
+                    .map(|key| pointer("labels", key));
+                [pointer("annotations", TRACKING_ID)]
+                    .into_iter()
+                    .chain(key)
+                    .collect()
             }
         }
     }
@@ -103,7 +116,11 @@ pub fn controller_objects_to_read(
         wanted.push(config_map_id(application.namespace.as_deref()));
     }
     if let Some(owner) = owner {
-        wanted.extend(FluxSettings::from_kustomization(&owner.value).git_source().cloned());
+        wanted.extend(
+            FluxSettings::from_kustomization(&owner.value)
+                .git_source()
+                .cloned(),
+        );
         if owner.id.group == ARGO_GROUP {
             wanted.push(ArgoSettings::from_application(&owner.value, None).project_id());
         }
@@ -119,10 +136,15 @@ pub fn find_controller(
     root_change: &RootChange,
     forced: Option<ApplyMethod>,
 ) -> RootController {
-    let owner =
-        git_owners.iter().map(|owner| Object::new(owner.clone())).find(|owner| is_candidate_owner(&owner.id, forced));
+    let owner = git_owners
+        .iter()
+        .map(|owner| Object::new(owner.clone()))
+        .find(|owner| is_candidate_owner(&owner.id, forced));
     let tracked = find_tracked_owner(root_change, owner.as_ref(), live);
-    let tracked_id = tracked.as_ref().map(|tracked| tracked.id.clone()).filter(|id| is_candidate_owner(id, forced));
+    let tracked_id = tracked
+        .as_ref()
+        .map(|tracked| tracked.id.clone())
+        .filter(|id| is_candidate_owner(id, forced));
 
     // Prefer the owner in Git, unless the live objects show that the other kind of controller applied them.
     let id = match (&owner, tracked_id) {
@@ -130,11 +152,15 @@ pub fn find_controller(
         (Some(owner), _) => Some(owner.id.clone()),
         (None, tracked) => tracked,
     };
-    let Some(id) = id else { return controller_without_owner(root_change, live, forced) };
+    let Some(id) = id else {
+        return controller_without_owner(root_change, live, forced);
+    };
     let in_git = owner.filter(|owner| is_same_owner(&owner.id, &id));
     let owner_object = ResolvedOwner::resolve(live, &id, in_git.as_ref().map(|owner| &owner.value));
     let evidence = match (&in_git, &tracked) {
-        (_, Some(tracked)) if is_same_owner(&tracked.id, &id) => format!("{} of the live objects", tracked.evidence),
+        (_, Some(tracked)) if is_same_owner(&tracked.id, &id) => {
+            format!("{} of the live objects", tracked.evidence)
+        }
         (Some(_), _) => "its path in Git".to_owned(),
         _ => "the live objects".to_owned(),
     };
@@ -176,7 +202,10 @@ fn controller_from_owner(
         ApplyMethod::Flux
     } else {
         let global_config = find_live_object(live, &config_map_id(id.namespace.as_deref()));
-        argo = ArgoSettings::from_application(&owner_object.manifest, global_config.as_ref().ok().copied().flatten());
+        argo = ArgoSettings::from_application(
+            &owner_object.manifest,
+            global_config.as_ref().ok().copied().flatten(),
+        );
         if !is_prune_known {
             argo.prune = None;
         }
@@ -185,44 +214,90 @@ fn controller_from_owner(
             argo.pause_reason = None;
         }
         if let Some(set) = &argo.application_set {
-            let message = format!("`{id}` comes from `ApplicationSet {set}`: assuming the settings of its template");
+            let message = format!(
+                "`{id}` comes from `ApplicationSet {set}`: assuming the settings of its template"
+            );
             findings.push(Finding::note("owner-generated", message));
         }
         if let Err(error) = global_config {
-            findings.extend(infer_global_settings(&mut argo, &error, live_objects(git_objects(root_change), live)));
+            findings.extend(infer_global_settings(
+                &mut argo,
+                &error,
+                live_objects(git_objects(root_change), live),
+            ));
         }
         let is_server_side = argo.has_option("ServerSideApply=true");
-        if is_server_side { ApplyMethod::ArgoCdSsa } else { ApplyMethod::ArgoCd }
+        if is_server_side {
+            ApplyMethod::ArgoCdSsa
+        } else {
+            ApplyMethod::ArgoCd
+        }
     };
     let why = owner_object.source.to_owned();
     let owner = Some(id.to_string());
     let target = DeployTarget::from_owner(&owner_object.manifest);
-    RootController { method, why, owner, findings, trouble: owner_object.trouble, flux, argo, target }
+    RootController {
+        method,
+        why,
+        owner,
+        findings,
+        trouble: owner_object.trouble,
+        flux,
+        argo,
+        target,
+    }
 }
 
 /// Guesses the controller from the field managers of the live objects.
-fn controller_without_owner(root_change: &RootChange, live: &LiveData, forced: Option<ApplyMethod>) -> RootController {
+fn controller_without_owner(
+    root_change: &RootChange,
+    live: &LiveData,
+    forced: Option<ApplyMethod>,
+) -> RootController {
     let detected = live_objects(git_objects(root_change), live).find_map(method_from_managers);
     let (method, why) = match (forced, detected) {
         (Some(method), _) => (method, "asked for".to_owned()),
-        (None, Some(method)) => (method, format!("`{}` is in `metadata.managedFields`", method.field_manager())),
-        (None, None) => (ApplyMethod::default(), "not known: assuming a client-side apply".to_owned()),
+        (None, Some(method)) => (
+            method,
+            format!(
+                "`{}` is in `metadata.managedFields`",
+                method.field_manager()
+            ),
+        ),
+        (None, None) => (
+            ApplyMethod::default(),
+            "not known: assuming a client-side apply".to_owned(),
+        ),
     };
     let mut findings = Vec::new();
     if forced.is_none() && detected.is_none() {
         let message = "no Flux or Argo CD object is known that applies this root: choose flux, argocd or argocd-ssa";
         findings.push(Finding::warn("controller-unknown", message).hint("--controller CONTROLLER"));
     }
-    RootController { method, why, findings, ..RootController::default() }
+    RootController {
+        method,
+        why,
+        findings,
+        ..RootController::default()
+    }
 }
 
 fn method_from_managers(value: &Value) -> Option<ApplyMethod> {
     let managers = field_managers(value)?;
-    let candidates = [(ApplyMethod::Flux, true), (ApplyMethod::ArgoCdSsa, true), (ApplyMethod::ArgoCd, false)];
+    let candidates = [
+        (ApplyMethod::Flux, true),
+        (ApplyMethod::ArgoCdSsa, true),
+        (ApplyMethod::ArgoCd, false),
+    ];
     let has_manager = |(method, is_apply): &(ApplyMethod, bool)| {
-        managers.iter().any(|manager| manager.name == method.field_manager() && manager.is_apply == *is_apply)
+        managers
+            .iter()
+            .any(|manager| manager.name == method.field_manager() && manager.is_apply == *is_apply)
     };
-    candidates.into_iter().find(has_manager).map(|(method, _)| method)
+    candidates
+        .into_iter()
+        .find(has_manager)
+        .map(|(method, _)| method)
 }
 
 fn git_objects(root_change: &RootChange) -> impl Iterator<Item = &Object> {
@@ -235,20 +310,34 @@ fn live_objects<'a>(
     live: &'a LiveData,
 ) -> impl Iterator<Item = &'a Value> {
     let ids: BTreeSet<&ObjectId> = manifests.map(|object| &object.id).collect();
-    let within = |id: &ObjectId| if id.namespace.is_some() { NamespaceSearch::Exact } else { NamespaceSearch::Any };
-    let readings: BTreeMap<&ObjectId, &ReadResult> =
-        ids.into_iter().flat_map(|id| live.find_in_any_version(id, within(id))).collect();
+    let within = |id: &ObjectId| {
+        if id.namespace.is_some() {
+            NamespaceSearch::Exact
+        } else {
+            NamespaceSearch::Any
+        }
+    };
+    let readings: BTreeMap<&ObjectId, &ReadResult> = ids
+        .into_iter()
+        .flat_map(|id| live.find_in_any_version(id, within(id)))
+        .collect();
     readings.into_values().filter_map(ReadResult::found)
 }
 
 /// Returns the owner that tracks the live objects of the base commit.
 /// If Git has no owner, the objects that the root is about to adopt count as well.
-fn find_tracked_owner(root_change: &RootChange, in_git: Option<&Object>, live: &LiveData) -> Option<TrackedOwner> {
+fn find_tracked_owner(
+    root_change: &RootChange,
+    in_git: Option<&Object>,
+    live: &LiveData,
+) -> Option<TrackedOwner> {
     let adopted = root_change.after.iter().filter(|_| in_git.is_none());
     live_objects(root_change.before.iter().chain(adopted), live).find_map(|value| {
         let name_label = format!("{FLUX_GROUP}/name");
         let namespace_label = format!("{FLUX_GROUP}/namespace");
-        if let (Some(name), Some(namespace)) = (label(value, &name_label), label(value, &namespace_label)) {
+        if let (Some(name), Some(namespace)) =
+            (label(value, &name_label), label(value, &namespace_label))
+        {
             return Some(TrackedOwner {
                 id: ObjectId::namespaced(FLUX_GROUP, "v1", "Kustomization", namespace, name),
                 evidence: format!("the labels `{name_label}` and `namespace`"),
@@ -257,6 +346,9 @@ fn find_tracked_owner(root_change: &RootChange, in_git: Option<&Object>, live: &
         let app = annotation(value, TRACKING_ID)?.split(':').next()?;
         let (namespace, name) = app.split_once('_').unwrap_or(("argocd", app));
         let id = ObjectId::namespaced(ARGO_GROUP, "v1alpha1", "Application", namespace, name);
-        Some(TrackedOwner { id, evidence: format!("the annotation `{TRACKING_ID}`") })
+        Some(TrackedOwner {
+            id,
+            evidence: format!("the annotation `{TRACKING_ID}`"),
+        })
     })
 }

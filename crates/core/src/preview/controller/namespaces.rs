@@ -16,15 +16,23 @@ pub fn resolve_namespaces(
     owner: Option<&Value>,
     scope: &dyn Fn(&ObjectId) -> Option<ResourceScope>,
 ) -> Vec<Object> {
-    let text = |pointer: &str| owner?.pointer(pointer)?.as_str().filter(|text| !text.is_empty());
-    let substitution = owner.and_then(|owner| Substitution::from_post_build(owner.pointer("/spec/postBuild")?));
+    let text = |pointer: &str| {
+        owner?
+            .pointer(pointer)?
+            .as_str()
+            .filter(|text| !text.is_empty())
+    };
+    let substitution =
+        owner.and_then(|owner| Substitution::from_post_build(owner.pointer("/spec/postBuild")?));
     let forced_namespace = text("/spec/targetNamespace");
     let default_namespace = text("/spec/destination/namespace");
     let resolve_namespace = |object: Object| match scope(&object.id) {
         Some(ResourceScope::Cluster) => with_namespace(object, None),
         Some(ResourceScope::Namespaced) => {
-            let namespace =
-                forced_namespace.or(object.id.namespace.as_deref()).or(default_namespace).map(str::to_owned);
+            let namespace = forced_namespace
+                .or(object.id.namespace.as_deref())
+                .or(default_namespace)
+                .map(str::to_owned);
             with_namespace(object, namespace)
         }
         None => object,
@@ -32,20 +40,33 @@ pub fn resolve_namespaces(
     let substitute_name = |mut object: Object| {
         if let Some(substitution) = &substitution {
             object.id.name = substitution.apply_to_str(&object.id.name);
-            object.id.namespace = object.id.namespace.map(|namespace| substitution.apply_to_str(&namespace));
+            object.id.namespace = object
+                .id
+                .namespace
+                .map(|namespace| substitution.apply_to_str(&namespace));
         }
         object
     };
-    objects.into_iter().map(substitute_name).map(resolve_namespace).collect()
+    objects
+        .into_iter()
+        .map(substitute_name)
+        .map(resolve_namespace)
+        .collect()
 }
 
 fn with_namespace(mut object: Object, namespace: Option<String>) -> Object {
     if object.id.namespace == namespace {
         return object;
     }
-    if let Some(metadata) = object.value.get_mut("metadata").and_then(Value::as_object_mut) {
+    if let Some(metadata) = object
+        .value
+        .get_mut("metadata")
+        .and_then(Value::as_object_mut)
+    {
         match &namespace {
-            Some(namespace) => drop(metadata.insert("namespace".to_owned(), namespace.as_str().into())),
+            Some(namespace) => {
+                drop(metadata.insert("namespace".to_owned(), namespace.as_str().into()))
+            }
             None => drop(metadata.remove("namespace")),
         }
     }
@@ -61,12 +82,26 @@ mod tests {
     /// Resolves three objects: one with a namespace, one without, and a cluster-scoped one.
     fn namespaces(owner: &Value) -> Vec<Option<String>> {
         let object = |kind: &str, namespace: Value| {
-            Object::new(json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": "x", "namespace": namespace}}))
+            Object::new(
+                json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": "x", "namespace": namespace}}),
+            )
         };
-        let objects = vec![object("A", json!("own")), object("A", Value::Null), object("B", json!("odd"))];
-        let scope =
-            |id: &ObjectId| Some(if id.kind == "A" { ResourceScope::Namespaced } else { ResourceScope::Cluster });
-        resolve_namespaces(objects, Some(owner), &scope).into_iter().map(|object| object.id.namespace).collect()
+        let objects = vec![
+            object("A", json!("own")),
+            object("A", Value::Null),
+            object("B", json!("odd")),
+        ];
+        let scope = |id: &ObjectId| {
+            Some(if id.kind == "A" {
+                ResourceScope::Namespaced
+            } else {
+                ResourceScope::Cluster
+            })
+        };
+        resolve_namespaces(objects, Some(owner), &scope)
+            .into_iter()
+            .map(|object| object.id.namespace)
+            .collect()
     }
 
     #[test]
@@ -84,7 +119,9 @@ mod tests {
     fn flux_fills_in_names() {
         let object = json!({"kind": "A", "metadata": {"name": "${APP}-db", "namespace": "${NS}"}});
         let owner = json!({"spec": {"postBuild": {"substitute": {"APP": "wiki"}}}});
-        let placed = resolve_namespaces(vec![Object::new(object)], Some(&owner), &|_| Some(ResourceScope::Namespaced));
+        let placed = resolve_namespaces(vec![Object::new(object)], Some(&owner), &|_| {
+            Some(ResourceScope::Namespaced)
+        });
         assert_eq!(placed[0].id.to_string(), "A ${NS}/wiki-db");
     }
 }

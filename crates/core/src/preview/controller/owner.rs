@@ -24,47 +24,87 @@ pub(crate) struct ResolvedOwner {
 impl ResolvedOwner {
     /// Returns the live owner if there is one, and otherwise the one in Git.
     pub(crate) fn resolve(live: &LiveData, id: &ObjectId, in_git: Option<&Value>) -> Self {
-        let name_only = || serde_json::json!({"metadata": {"name": id.name, "namespace": id.namespace}});
+        let name_only =
+            || serde_json::json!({"metadata": {"name": id.name, "namespace": id.namespace}});
         let manifest = in_git.cloned().unwrap_or_else(name_only);
         let (source, finding, error) = match (find_live_object(live, id), in_git.is_some()) {
             (Ok(Some(found)), _) => {
                 let source = "from the live object";
-                return Self { manifest: found.clone(), trouble: None, source, finding: None };
+                return Self {
+                    manifest: found.clone(),
+                    trouble: None,
+                    source,
+                    finding: None,
+                };
             }
             (Ok(None), true) => {
                 let source = "from Git: the cluster has no such object";
-                (source, absent_finding(id, "assuming its settings from Git"), None)
+                (
+                    source,
+                    absent_finding(id, "assuming its settings from Git"),
+                    None,
+                )
             }
             (Ok(None), false) => {
                 let source = "unknown: neither Git nor the cluster has the object";
-                (source, absent_finding(id, "whether something still applies this root is not known"), None)
+                (
+                    source,
+                    absent_finding(id, "whether something still applies this root is not known"),
+                    None,
+                )
             }
-            (Err(error), true) => {
-                ("from Git: the live object was not read", unread_finding(id, &error, true), Some(error))
-            }
-            (Err(error), false) => ("unknown: the object was not read", unread_finding(id, &error, false), Some(error)),
+            (Err(error), true) => (
+                "from Git: the live object was not read",
+                unread_finding(id, &error, true),
+                Some(error),
+            ),
+            (Err(error), false) => (
+                "unknown: the object was not read",
+                unread_finding(id, &error, false),
+                Some(error),
+            ),
         };
-        Self { manifest, trouble: error, source, finding: Some(finding) }
+        Self {
+            manifest,
+            trouble: error,
+            source,
+            finding: Some(finding),
+        }
     }
 }
 
 fn absent_finding(id: &ObjectId, consequence: &str) -> Finding {
-    Finding::warn("owner-absent", format!("`{id}` is not in the cluster: {consequence}"))
+    Finding::warn(
+        "owner-absent",
+        format!("`{id}` is not in the cluster: {consequence}"),
+    )
 }
 
 fn unread_finding(id: &ObjectId, error: &RequestError, is_in_git: bool) -> Finding {
     let why = &error.message;
     if !is_in_git {
-        let message = format!("`{id}` was not read ({why}): pruning, suspension and options are not known");
-        return Finding::warn("owner-not-read", message).hint("grant `get` on the controller's objects");
+        let message =
+            format!("`{id}` was not read ({why}): pruning, suspension and options are not known");
+        return Finding::warn("owner-not-read", message)
+            .hint("grant `get` on the controller's objects");
     }
-    let message = format!("`{id}` was not read ({why}): assuming its settings from Git, the live ones may differ");
+    let message = format!(
+        "`{id}` was not read ({why}): assuming its settings from Git, the live ones may differ"
+    );
     read_error_finding("owner-not-read", message, error)
 }
 
 /// Reports an unread object: as a warning if the read failed, and as a note if it was not requested.
-pub(crate) fn read_error_finding(id: &'static str, message: String, error: &RequestError) -> Finding {
-    let finding = if error.reason.is_failure() { Finding::warn } else { Finding::note };
+pub(crate) fn read_error_finding(
+    id: &'static str,
+    message: String,
+    error: &RequestError,
+) -> Finding {
+    let finding = if error.reason.is_failure() {
+        Finding::warn
+    } else {
+        Finding::note
+    };
     finding(id, message).optional_hint(error.hint.as_ref())
 }
 
@@ -76,11 +116,17 @@ pub(crate) fn is_same_owner(id: &ObjectId, other: &ObjectId) -> bool {
 }
 
 /// Looks up a Flux or Argo CD object. Returns `Ok(None)` only if it is known not to exist.
-pub(crate) fn find_live_object<'a>(live: &'a LiveData, id: &ObjectId) -> Result<Option<&'a Value>, RequestError> {
+pub(crate) fn find_live_object<'a>(
+    live: &'a LiveData,
+    id: &ObjectId,
+) -> Result<Option<&'a Value>, RequestError> {
     // A missing namespace on either side matches any namespace.
     let candidates = match &id.namespace {
         Some(_) => {
-            let without_namespace = ObjectId { namespace: None, ..id.clone() };
+            let without_namespace = ObjectId {
+                namespace: None,
+                ..id.clone()
+            };
             [
                 live.find_in_any_version(id, NamespaceSearch::Exact),
                 live.find_in_any_version(&without_namespace, NamespaceSearch::Exact),

@@ -14,7 +14,8 @@ use crate::preview::flux::has_policy;
 use crate::preview::flux::settings::FLUX_GROUP;
 use crate::preview::identity::is_same;
 use crate::preview::phrases::{
-    CLUSTER_DELETED, CONTENTS_DELETED, DATA_DELETED, DELETED, NOT_PRUNED, PRUNE_OFF, REFERENCES_BREAK,
+    CLUSTER_DELETED, CONTENTS_DELETED, DATA_DELETED, DELETED, NOT_PRUNED, PRUNE_OFF,
+    REFERENCES_BREAK,
 };
 
 /// The outcome for an object that was removed from Git.
@@ -28,42 +29,70 @@ pub(crate) enum PruneOutcome {
 }
 
 /// Checks the object for protection from pruning first, and then the controller's prune setting.
-pub(crate) fn predict_pruning(id: &ObjectId, live: &Value, controller: &RootController) -> PruneOutcome {
-    let kept =
-        if controller.method.is_flux() { kept_by_flux(id, live, controller) } else { kept_by_argo(live, controller) };
-    let prune = if controller.method.is_flux() { controller.flux.prune } else { controller.argo.prune };
+pub(crate) fn predict_pruning(
+    id: &ObjectId,
+    live: &Value,
+    controller: &RootController,
+) -> PruneOutcome {
+    let kept = if controller.method.is_flux() {
+        kept_by_flux(id, live, controller)
+    } else {
+        kept_by_argo(live, controller)
+    };
+    let prune = if controller.method.is_flux() {
+        controller.flux.prune
+    } else {
+        controller.argo.prune
+    };
     match (kept, prune) {
         (Some(why), _) => PruneOutcome::Kept(why),
         (None, Some(true)) => PruneOutcome::Deleted,
-        (None, Some(false)) if controller.method.is_flux() => PruneOutcome::Kept(format!("`spec.prune`{PRUNE_OFF}")),
+        (None, Some(false)) if controller.method.is_flux() => {
+            PruneOutcome::Kept(format!("`spec.prune`{PRUNE_OFF}"))
+        }
         (None, Some(false)) => PruneOutcome::Kept(NOT_PRUNED.to_owned()),
         (None, None) => PruneOutcome::Unsure(unknown_pruning_error(controller)),
     }
 }
 
 fn unknown_pruning_error(controller: &RootController) -> RequestError {
-    let why = controller.trouble.as_ref().map_or("not known", |error| error.message.as_str());
-    let reason = controller.trouble.as_ref().map_or(ErrorReason::NotAsked, |error| error.reason);
-    RequestError::new(reason, format!("whether the controller prunes is not known: its object was not read ({why})"))
-        .hint("grant `get` on the controller's objects")
+    let why = controller
+        .trouble
+        .as_ref()
+        .map_or("not known", |error| error.message.as_str());
+    let reason = controller
+        .trouble
+        .as_ref()
+        .map_or(ErrorReason::NotAsked, |error| error.reason);
+    RequestError::new(
+        reason,
+        format!("whether the controller prunes is not known: its object was not read ({why})"),
+    )
+    .hint("grant `get` on the controller's objects")
 }
 
 /// Returns why Flux does not delete an object.
 fn kept_by_flux(id: &ObjectId, live: &Value, controller: &RootController) -> Option<String> {
     for name in ["prune", "reconcile"] {
         if has_policy(live, name, "disabled") {
-            return Some(format!("`{FLUX_GROUP}/{name}: disabled` is on the live object"));
+            return Some(format!(
+                "`{FLUX_GROUP}/{name}: disabled` is on the live object"
+            ));
         }
     }
     if has_policy(live, "ssa", "Ignore") {
         let version_caveat = "kustomize-controller before 1.8.5 deletes it all the same";
-        return Some(format!("`{FLUX_GROUP}/ssa: Ignore` is on the live object; {version_caveat}"));
+        return Some(format!(
+            "`{FLUX_GROUP}/ssa: Ignore` is on the live object; {version_caveat}"
+        ));
     }
     if let Some(OwnerName { name, namespace }) = &controller.flux.identity {
         let name_label = label(live, &format!("{FLUX_GROUP}/name"));
         let namespace_label = label(live, &format!("{FLUX_GROUP}/namespace"));
         if name_label != Some(name.as_str()) || namespace_label != Some(namespace.as_str()) {
-            return Some(format!("the live object lacks the labels of `{namespace}/{name}`"));
+            return Some(format!(
+                "the live object lacks the labels of `{namespace}/{name}`"
+            ));
         }
     }
     let inventory = controller.flux.inventory.as_ref()?;
@@ -76,19 +105,35 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
     let settings = &controller.argo;
     if let Some(owner) = live.pointer("/metadata/ownerReferences/0") {
         let text = |name: &str| owner.get(name).and_then(Value::as_str).unwrap_or_default();
-        return Some(format!("`{} {}` owns it, and it goes only with that", text("kind"), text("name")));
+        return Some(format!(
+            "`{} {}` owns it, and it goes only with that",
+            text("kind"),
+            text("name")
+        ));
     }
-    for (option, effect) in [("Prune=false", ""), ("Prune=confirm", ": kept until somebody confirms")] {
+    for (option, effect) in [
+        ("Prune=false", ""),
+        ("Prune=confirm", ": kept until somebody confirms"),
+    ] {
         if settings.has_option_for(live, option) {
-            let is_on_object = annotation(live, SYNC_OPTIONS).is_some_and(|options| options.contains(option));
-            let version_caveat =
-                if is_on_object { "" } else { " on the Application; Argo CD before 3.4 deletes it all the same" };
+            let is_on_object =
+                annotation(live, SYNC_OPTIONS).is_some_and(|options| options.contains(option));
+            let version_caveat = if is_on_object {
+                ""
+            } else {
+                " on the Application; Argo CD before 3.4 deletes it all the same"
+            };
             return Some(format!("`{option}` is set{effect}{version_caveat}"));
         }
     }
     let name = settings.name()?;
-    let by_annotation = annotation(live, TRACKING_ID).is_some_and(|tracking_id| names_application(tracking_id, name));
-    let key = settings.tracking.by_label.as_deref().unwrap_or(INSTANCE_LABEL);
+    let by_annotation = annotation(live, TRACKING_ID)
+        .is_some_and(|tracking_id| names_application(tracking_id, name));
+    let key = settings
+        .tracking
+        .by_label
+        .as_deref()
+        .unwrap_or(INSTANCE_LABEL);
     let by_label = label(live, key) == Some(name);
     (!by_annotation && !by_label).then(|| format!("the live object is not tracked by `{name}`"))
 }
@@ -102,5 +147,8 @@ pub(crate) fn data_loss_warning(id: &ObjectId) -> Option<Finding> {
         ("", "Namespace") => CONTENTS_DELETED,
         _ => return None,
     };
-    Some(Finding::warn("deletes-data", format!("`{id}`{DELETED}{consequence}")))
+    Some(Finding::warn(
+        "deletes-data",
+        format!("`{id}`{DELETED}{consequence}"),
+    ))
 }

@@ -10,18 +10,32 @@ use crate::preview::argocd::global_config::config_map_id;
 /// Returns the `GitRepository` of a Kustomization, or the `AppProject` of an Application.
 pub fn related_object_to_read(controller: &RootController) -> Option<ObjectId> {
     controller.owner.as_ref()?;
-    if controller.method.is_flux() { controller.flux.git_source().cloned() } else { Some(controller.argo.project_id()) }
+    if controller.method.is_flux() {
+        controller.flux.git_source().cloned()
+    } else {
+        Some(controller.argo.project_id())
+    }
 }
 
 /// Returns the first failure to read a related object that the prediction depends on.
-pub(crate) fn find_read_failure(controller: &RootController, live: &LiveData) -> Option<RequestError> {
+pub(crate) fn find_read_failure(
+    controller: &RootController,
+    live: &LiveData,
+) -> Option<RequestError> {
     let is_argo = !controller.method.is_flux() && controller.owner.is_some();
     let mut required: Vec<ObjectId> = related_object_to_read(controller).into_iter().collect();
     if is_argo && controller.argo.respects_ignored() {
-        let namespace = controller.argo.identity.as_ref().map(|application| application.namespace.as_str());
+        let namespace = controller
+            .argo
+            .identity
+            .as_ref()
+            .map(|application| application.namespace.as_str());
         required.push(config_map_id(namespace));
     }
-    required.iter().filter_map(|id| find_live_object(live, id).err()).find(|error| error.reason.is_failure())
+    required
+        .iter()
+        .filter_map(|id| find_live_object(live, id).err())
+        .find(|error| error.reason.is_failure())
 }
 
 #[cfg(test)]
@@ -42,16 +56,27 @@ mod tests {
     fn preview_with_unread(owner: &Value, unread: ObjectId, reason: ErrorReason) -> RootPreview {
         let before = cluster(3, &json!({}));
         let after = cluster(4, &json!({}));
-        let method = if owner["kind"] == "Kustomization" { ApplyMethod::Flux } else { ApplyMethod::ArgoCd };
+        let method = if owner["kind"] == "Kustomization" {
+            ApplyMethod::Flux
+        } else {
+            ApplyMethod::ArgoCd
+        };
         let mut live = live_state(&[applied(&before, method)], owner.clone());
-        live.objects.insert(unread, ReadResult::Unread(RequestError::new(reason, "no").hint("mend")));
+        live.objects.insert(
+            unread,
+            ReadResult::Unread(RequestError::new(reason, "no").hint("mend")),
+        );
         let root_change = changed_root(&[&before], &[&after]);
         let controller = find_controller(std::slice::from_ref(owner), &live, &root_change, None);
         preview(&root_change, &controller, &live, &default_options())
     }
 
     fn level_and_hint(preview: &RootPreview, id: &str) -> Option<(Level, Option<String>)> {
-        preview.findings.iter().find(|finding| finding.id == id).map(|finding| (finding.level, finding.hint_text()))
+        preview
+            .findings
+            .iter()
+            .find(|finding| finding.id == id)
+            .map(|finding| (finding.level, finding.hint_text()))
     }
 
     #[test]
@@ -65,11 +90,19 @@ mod tests {
         let respecting = application(&["RespectIgnoreDifferences=true"]);
         for (owner, unread, finding) in [
             (&flux_owner, Object::new(source).id, "source-not-read"),
-            (&application(&[]), Object::new(project).id, "windows-not-read"),
+            (
+                &application(&[]),
+                Object::new(project).id,
+                "windows-not-read",
+            ),
             (&respecting, config_map_id(None), "ignored-not-read"),
         ] {
             let hint = || Some("mend".to_owned());
-            for reason in [ErrorReason::Forbidden, ErrorReason::TimedOut, ErrorReason::CannotTell] {
+            for reason in [
+                ErrorReason::Forbidden,
+                ErrorReason::TimedOut,
+                ErrorReason::CannotTell,
+            ] {
                 let preview = preview_with_unread(owner, unread.clone(), reason);
                 assert_eq!(
                     (preview.has_failure(), level_and_hint(&preview, finding)),
@@ -86,20 +119,41 @@ mod tests {
 
     #[test]
     fn reports_unread_ignore_rules_even_if_the_tracking_method_is_inferred() {
-        let preview = preview_with_unread(&application(&[]), config_map_id(None), ErrorReason::Forbidden);
-        assert_eq!((preview.has_failure(), level_and_hint(&preview, "tracking-assumed")), (false, None));
+        let preview = preview_with_unread(
+            &application(&[]),
+            config_map_id(None),
+            ErrorReason::Forbidden,
+        );
+        assert_eq!(
+            (
+                preview.has_failure(),
+                level_and_hint(&preview, "tracking-assumed")
+            ),
+            (false, None)
+        );
         let message = |preview: &RootPreview| {
-            let mut findings = preview.findings.iter().filter(|finding| finding.id == "ignored-not-read");
+            let mut findings = preview
+                .findings
+                .iter()
+                .filter(|finding| finding.id == "ignored-not-read");
             (findings.next().unwrap().message.clone(), findings.count())
         };
-        let start =
-            "`argocd-cm` was not read (no), so the differences that it ignores for all Applications are not known;";
-        assert_eq!(message(&preview), (format!("{start} the sync resets those fields all the same"), 0));
+        let start = "`argocd-cm` was not read (no), so the differences that it ignores for all Applications are not known;";
+        assert_eq!(
+            message(&preview),
+            (
+                format!("{start} the sync resets those fields all the same"),
+                0
+            )
+        );
         let preview = preview_with_unread(
             &application(&["RespectIgnoreDifferences=true"]),
             config_map_id(None),
             ErrorReason::Forbidden,
         );
-        assert_eq!(message(&preview), (format!("{start} the sync leaves those fields alone"), 0));
+        assert_eq!(
+            message(&preview),
+            (format!("{start} the sync leaves those fields alone"), 0)
+        );
     }
 }

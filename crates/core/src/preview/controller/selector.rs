@@ -37,15 +37,23 @@ pub(crate) enum SelectorMatch {
 impl TargetSelector {
     /// Parses a Kustomize-style `target`. A missing or empty one selects every object.
     pub(crate) fn from_target(target: Option<&Value>) -> Self {
-        let Some(fields) = target.and_then(Value::as_object).filter(|fields| !fields.is_empty()) else {
+        let Some(fields) = target
+            .and_then(Value::as_object)
+            .filter(|fields| !fields.is_empty())
+        else {
             return Self::All;
         };
         let mut patterns = Vec::new();
         for (key, value) in fields {
-            let known = ["group", "version", "kind", "namespace", "name"].into_iter().find(|known| known == key);
+            let known = ["group", "version", "kind", "namespace", "name"]
+                .into_iter()
+                .find(|known| known == key);
             match (known, value.as_str()) {
                 (_, Some("")) => {}
-                (Some(field), Some(pattern)) => patterns.push(FieldPattern { field, pattern: pattern.to_owned() }),
+                (Some(field), Some(pattern)) => patterns.push(FieldPattern {
+                    field,
+                    pattern: pattern.to_owned(),
+                }),
                 // Label and annotation selectors depend on the results of other patches.
                 _ => return Self::Unsure,
             }
@@ -60,12 +68,17 @@ impl TargetSelector {
         let text = |name: &str| entry.get(name).and_then(Value::as_str).unwrap_or_default();
         let mut patterns = Vec::new();
         for field in ["group", "kind"] {
-            let Some(pattern) = glob_to_regex(text(field)) else { return Self::Unsure };
+            let Some(pattern) = glob_to_regex(text(field)) else {
+                return Self::Unsure;
+            };
             patterns.push(FieldPattern { field, pattern });
         }
         for field in ["name", "namespace"] {
             if !text(field).is_empty() {
-                patterns.push(FieldPattern { field, pattern: regex::escape(text(field)) });
+                patterns.push(FieldPattern {
+                    field,
+                    pattern: regex::escape(text(field)),
+                });
             }
         }
         Self::Fields(patterns)
@@ -76,7 +89,10 @@ impl TargetSelector {
         if entry.get("target").is_some() {
             return Self::from_target(entry.get("target"));
         }
-        let text = entry.get("patch").and_then(Value::as_str).or(entry.as_str());
+        let text = entry
+            .get("patch")
+            .and_then(Value::as_str)
+            .or(entry.as_str());
         let parsed = text.map(|text| parse_documents(text).unwrap_or_default());
         match parsed.as_deref() {
             None => Self::from_patch_body(entry),
@@ -99,7 +115,13 @@ impl TargetSelector {
         }
         fields.extend(id.namespace.map(|namespace| ("namespace", namespace)));
         Self::Fields(
-            fields.into_iter().map(|(field, text)| FieldPattern { field, pattern: regex::escape(&text) }).collect(),
+            fields
+                .into_iter()
+                .map(|(field, text)| FieldPattern {
+                    field,
+                    pattern: regex::escape(&text),
+                })
+                .collect(),
         )
     }
 
@@ -109,7 +131,10 @@ impl TargetSelector {
             Self::Unsure => return SelectorMatch::Unsure,
             Self::Fields(patterns) => patterns,
         };
-        let results: Vec<SelectorMatch> = patterns.iter().map(|pattern| match_field(pattern, id)).collect();
+        let results: Vec<SelectorMatch> = patterns
+            .iter()
+            .map(|pattern| match_field(pattern, id))
+            .collect();
         if results.contains(&SelectorMatch::No) {
             SelectorMatch::No
         } else if results.contains(&SelectorMatch::Unsure) {
@@ -136,7 +161,11 @@ fn match_field(FieldPattern { field, pattern }: &FieldPattern, id: &ObjectId) ->
         "namespace" => id.namespace.as_deref().unwrap_or_default(),
         _ => id.name.as_str(),
     };
-    if pattern == "*" { SelectorMatch::Yes } else { match_regex(pattern, value) }
+    if pattern == "*" {
+        SelectorMatch::Yes
+    } else {
+        match_regex(pattern, value)
+    }
 }
 
 /// Matches the whole of `text` against a regular expression.
@@ -156,14 +185,32 @@ mod tests {
 
     #[test]
     fn matches_by_pattern_and_stays_unsure_about_labels() {
-        let id = Object::new(json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys-a"}})).id;
+        let id = Object::new(
+            json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys-a"}}),
+        )
+        .id;
         let match_target = |target: Value| TargetSelector::from_target(Some(&target)).matches(&id);
-        assert_eq!(match_target(json!({"kind": "Secret", "name": "keys-.*"})), SelectorMatch::Yes);
-        assert_eq!(match_target(json!({"kind": "Secret", "name": "keys"})), SelectorMatch::No);
-        assert_eq!(match_target(json!({"labelSelector": "a=b"})), SelectorMatch::Unsure);
+        assert_eq!(
+            match_target(json!({"kind": "Secret", "name": "keys-.*"})),
+            SelectorMatch::Yes
+        );
+        assert_eq!(
+            match_target(json!({"kind": "Secret", "name": "keys"})),
+            SelectorMatch::No
+        );
+        assert_eq!(
+            match_target(json!({"labelSelector": "a=b"})),
+            SelectorMatch::Unsure
+        );
         let patch = json!({"patch": "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: x\n"});
-        assert_eq!(TargetSelector::from_patch(&patch).matches(&id), SelectorMatch::No);
-        assert_eq!(TargetSelector::from_patch(&json!({"patch": "- op: add"})).matches(&id), SelectorMatch::Unsure);
+        assert_eq!(
+            TargetSelector::from_patch(&patch).matches(&id),
+            SelectorMatch::No
+        );
+        assert_eq!(
+            TargetSelector::from_patch(&json!({"patch": "- op: add"})).matches(&id),
+            SelectorMatch::Unsure
+        );
     }
 
     #[test]
@@ -173,19 +220,42 @@ mod tests {
             Object::new(json!({"apiVersion": version, "kind": "Thing", "metadata": metadata})).id
         };
         let selector = |patch: &str| TargetSelector::from_patch(&json!({"patch": patch}));
-        let named =
-            selector("# first a remark\nmetadata: {namespace: pxc, name: x.y}\nkind: 'Thing'\napiVersion: a.org/v1\n");
+        let named = selector(
+            "# first a remark\nmetadata: {namespace: pxc, name: x.y}\nkind: 'Thing'\napiVersion: a.org/v1\n",
+        );
         assert_eq!(named.matches(&id("a.org/v1", "pxc")), SelectorMatch::Yes);
-        for (version, namespace) in [("a.org/v2", "pxc"), ("b.org/v1", "pxc"), ("a.org/v1", "other")] {
-            assert_eq!(named.matches(&id(version, namespace)), SelectorMatch::No, "{version} {namespace}");
+        for (version, namespace) in [
+            ("a.org/v2", "pxc"),
+            ("b.org/v1", "pxc"),
+            ("a.org/v1", "other"),
+        ] {
+            assert_eq!(
+                named.matches(&id(version, namespace)),
+                SelectorMatch::No,
+                "{version} {namespace}"
+            );
         }
-        let indented =
-            selector("apiVersion: a.org/v1\nkind: Thing\nmetadata:\n    labels: {a: b}\n    name: x.y # here\n");
+        let indented = selector(
+            "apiVersion: a.org/v1\nkind: Thing\nmetadata:\n    labels: {a: b}\n    name: x.y # here\n",
+        );
         assert_eq!(indented.matches(&id("a.org/v1", "pxc")), SelectorMatch::Yes);
-        assert_eq!(indented.matches(&ObjectId { name: "xzy".into(), ..id("a.org/v1", "pxc") }), SelectorMatch::No);
-        let several = selector("kind: Thing\nmetadata: {name: a}\n---\nkind: Thing\nmetadata: {name: b}\n");
-        assert_eq!(several.matches(&id("a.org/v1", "pxc")), SelectorMatch::Unsure);
-        assert_eq!(selector("kind: [").matches(&id("a.org/v1", "pxc")), SelectorMatch::Unsure);
+        assert_eq!(
+            indented.matches(&ObjectId {
+                name: "xzy".into(),
+                ..id("a.org/v1", "pxc")
+            }),
+            SelectorMatch::No
+        );
+        let several =
+            selector("kind: Thing\nmetadata: {name: a}\n---\nkind: Thing\nmetadata: {name: b}\n");
+        assert_eq!(
+            several.matches(&id("a.org/v1", "pxc")),
+            SelectorMatch::Unsure
+        );
+        assert_eq!(
+            selector("kind: [").matches(&id("a.org/v1", "pxc")),
+            SelectorMatch::Unsure
+        );
     }
 
     #[test]
@@ -199,10 +269,21 @@ mod tests {
         assert_eq!(core.matches(&id("v1", "Secret")), SelectorMatch::Yes);
         assert_eq!(core.matches(&id("a.org/v1", "Secret")), SelectorMatch::No);
         let glob = selector(json!({"group": "*.percona.com", "kind": "*"}));
-        assert_eq!(glob.matches(&id("pxc.percona.com/v1", "PerconaXtraDBCluster")), SelectorMatch::Yes);
-        assert_eq!(glob.matches(&id("pxcXpercona.com/v1", "PerconaXtraDBCluster")), SelectorMatch::No);
-        let named = |name: &str| selector(json!({"group": "*", "kind": "Secret", "name": name, "namespace": ""}));
-        assert_eq!(named("x.y").matches(&id("v1", "Secret")), SelectorMatch::Yes);
+        assert_eq!(
+            glob.matches(&id("pxc.percona.com/v1", "PerconaXtraDBCluster")),
+            SelectorMatch::Yes
+        );
+        assert_eq!(
+            glob.matches(&id("pxcXpercona.com/v1", "PerconaXtraDBCluster")),
+            SelectorMatch::No
+        );
+        let named = |name: &str| {
+            selector(json!({"group": "*", "kind": "Secret", "name": name, "namespace": ""}))
+        };
+        assert_eq!(
+            named("x.y").matches(&id("v1", "Secret")),
+            SelectorMatch::Yes
+        );
         assert_eq!(named("x.*").matches(&id("v1", "Secret")), SelectorMatch::No);
         assert_eq!(
             selector(json!({"group": "{a,b}", "kind": "*"})).matches(&id("v1", "Secret")),

@@ -26,12 +26,20 @@ pub(crate) struct UnmodelledSetting {
 
 impl UnmodelledSetting {
     pub(crate) fn new(field: String, target: TargetSelector) -> Self {
-        Self { field, target, only_images: false }
+        Self {
+            field,
+            target,
+            only_images: false,
+        }
     }
 
     /// Describes a Kustomize option without a target, such as `images` or `namePrefix`, in the field `parent`.
     pub(crate) fn kustomize_option(parent: &str, option: &str) -> Self {
-        Self { field: format!("{parent}.{option}"), target: TargetSelector::Unsure, only_images: option == "images" }
+        Self {
+            field: format!("{parent}.{option}"),
+            target: TargetSelector::Unsure,
+            only_images: option == "images",
+        }
     }
 }
 
@@ -44,10 +52,20 @@ pub(crate) fn string_list(value: Option<&Value>) -> Vec<String> {
 /// Returns the entries of a JSON object that have string values.
 pub(crate) fn string_map(value: Option<&Value>) -> BTreeMap<String, String> {
     let fields = value.and_then(Value::as_object).into_iter().flatten();
-    fields.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
+    fields
+        .filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned())))
+        .collect()
 }
 
 /// Enumerates the items of the array `parent[name]`.
-pub(crate) fn enumerate_list<'a>(parent: &'a Value, name: &str) -> impl Iterator<Item = (usize, &'a Value)> {
-    parent.get(name).and_then(Value::as_array).into_iter().flatten().enumerate()
+pub(crate) fn enumerate_list<'a>(
+    parent: &'a Value,
+    name: &str,
+) -> impl Iterator<Item = (usize, &'a Value)> {
+    parent
+        .get(name)
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten()
+        .enumerate()
 }

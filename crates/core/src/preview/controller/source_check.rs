@@ -37,40 +37,68 @@ pub(crate) fn check_source(
     merged: &MergeTarget,
 ) -> SourceCheck {
     let (origin, obstacle) = match controller.method {
-        ApplyMethod::Flux => match controller.flux.source.as_ref().map(|source| read_flux_source(source, live)) {
+        ApplyMethod::Flux => match controller
+            .flux
+            .source
+            .as_ref()
+            .map(|source| read_flux_source(source, live))
+        {
             Some(Ok((origin, obstacle))) => (Some(origin), obstacle),
             Some(Err(finding)) => return SourceCheck::Matches(Some(finding)),
             None => (None, None),
         },
-        ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
-            (controller.argo.origin(root), controller.argo.staging.as_ref().map(staging_finding))
-        }
+        ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => (
+            controller.argo.origin(root),
+            controller.argo.staging.as_ref().map(staging_finding),
+        ),
     };
-    let Some(origin) = origin else { return SourceCheck::Matches(None) };
-    let owner = controller.owner.as_deref().unwrap_or("the controller's object");
-    if let Some(address) = origin.address.as_ref().filter(|address| is_other_repository(address, &merged.addresses)) {
+    let Some(origin) = origin else {
+        return SourceCheck::Matches(None);
+    };
+    let owner = controller
+        .owner
+        .as_deref()
+        .unwrap_or("the controller's object");
+    if let Some(address) = origin
+        .address
+        .as_ref()
+        .filter(|address| is_other_repository(address, &merged.addresses))
+    {
         let message = format!(
             "`{owner}` applies `{}`, which is not a remote of this repository: unless both are the same, merging changes nothing there",
             without_user(address)
         );
         let url = without_user(address);
-        let hint = is_safe_operand(&url)
-            .then(|| SuggestedCommand::git("remote").operand("add").operand("deployed").operand(url));
+        let hint = is_safe_operand(&url).then(|| {
+            SuggestedCommand::git("remote")
+                .operand("add")
+                .operand("deployed")
+                .operand(url)
+        });
         let finding = Finding::warn("owner-of-other-repository", message);
         return SourceCheck::OtherRepository(finding.optional_hint(hint));
     }
-    if !origin.revision.differs_from(merged.branch.as_deref(), merged.is_default) {
+    if !origin
+        .revision
+        .differs_from(merged.branch.as_deref(), merged.is_default)
+    {
         return SourceCheck::Matches(obstacle);
     }
     let revision = origin.revision.describe();
-    let branch = merged.branch.as_ref().map_or_else(|| "a branch".to_owned(), |branch| format!("`{branch}`"));
+    let branch = merged
+        .branch
+        .as_ref()
+        .map_or_else(|| "a branch".to_owned(), |branch| format!("`{branch}`"));
     let message = format!("`{owner}` follows {revision}{MERGING_INTO}{branch}{UNTIL_FOLLOWED}");
     SourceCheck::OtherRevision(Finding::warn("owner-follows-other", message))
 }
 
 /// Warns that the output of Argo CD's source hydrator needs a second merge.
 fn staging_finding(branches: &HydratorBranches) -> Finding {
-    let HydratorBranches { staging: from, synced: to } = branches;
+    let HydratorBranches {
+        staging: from,
+        synced: to,
+    } = branches;
     let message = format!(
         "Argo CD writes the manifests to the branch `{from}`: merging changes nothing until somebody merges that into `{to}`"
     );
@@ -78,45 +106,72 @@ fn staging_finding(branches: &HydratorBranches) -> Finding {
 }
 
 fn suspended_finding(source: &ObjectId) -> Finding {
-    let names = quoted_operand(&source.name).zip(source.namespace.as_deref().and_then(quoted_operand));
-    let hint = names.map(|(name, namespace)| format!("flux resume source git {name} --namespace {namespace}"));
+    let names =
+        quoted_operand(&source.name).zip(source.namespace.as_deref().and_then(quoted_operand));
+    let hint = names
+        .map(|(name, namespace)| format!("flux resume source git {name} --namespace {namespace}"));
     Finding::warn("suspended", format!("`{source}`{SUSPENDED}")).optional_hint(hint)
 }
 
 /// Returns the URL and revision of a Flux source, with a warning if it is suspended.
 /// The error is a finding that explains why they are unknown.
-fn read_flux_source(source: &ObjectId, live: &LiveData) -> Result<(FollowedSource, Option<Finding>), Finding> {
+fn read_flux_source(
+    source: &ObjectId,
+    live: &LiveData,
+) -> Result<(FollowedSource, Option<Finding>), Finding> {
     if source.kind != "GitRepository" {
-        let message = format!("it is built from `{source}`: a merge takes effect only once that is updated from Git");
+        let message = format!(
+            "it is built from `{source}`: a merge takes effect only once that is updated from Git"
+        );
         return Err(Finding::note("source-not-git", message));
     }
-    let unread = |why: &str| format!("the revision that it follows is not known: `{source}` was not read ({why})");
+    let unread = |why: &str| {
+        format!("the revision that it follows is not known: `{source}` was not read ({why})")
+    };
     match live.objects.get(source) {
         Some(ReadResult::Found(found)) => {
             let origin = FollowedSource {
-                address: found.pointer("/spec/url").and_then(Value::as_str).map(str::to_owned),
-                revision: Revision::from_flux_ref(found.pointer("/spec/ref").unwrap_or(&Value::Null)),
+                address: found
+                    .pointer("/spec/url")
+                    .and_then(Value::as_str)
+                    .map(str::to_owned),
+                revision: Revision::from_flux_ref(
+                    found.pointer("/spec/ref").unwrap_or(&Value::Null),
+                ),
             };
             let is_suspended = found.pointer("/spec/suspend") == Some(&Value::Bool(true));
             Ok((origin, is_suspended.then(|| suspended_finding(source))))
         }
-        Some(ReadResult::Absent(Absence::Kind)) => {
-            Err(Finding::note("source-not-read", unread("the API server does not know this kind")))
-        }
+        Some(ReadResult::Absent(Absence::Kind)) => Err(Finding::note(
+            "source-not-read",
+            unread("the API server does not know this kind"),
+        )),
         Some(ReadResult::Absent(_)) => {
-            let message = format!("`{source}` is not in the cluster: nothing is applied without it");
+            let message =
+                format!("`{source}` is not in the cluster: nothing is applied without it");
             Err(Finding::warn("source-absent", message))
         }
-        Some(ReadResult::Unread(error)) => Err(read_error_finding("source-not-read", unread(&error.message), error)),
+        Some(ReadResult::Unread(error)) => Err(read_error_finding(
+            "source-not-read",
+            unread(&error.message),
+            error,
+        )),
         None => Err(Finding::note("source-not-read", unread("not requested"))),
     }
 }
 
 /// Returns whether `address` differs from all `known` remotes, judging by the repository paths.
 fn is_other_repository(address: &str, known: &[String]) -> bool {
-    let known: Vec<GitAddress> = known.iter().filter_map(|address| GitAddress::parse(address)).collect();
+    let known: Vec<GitAddress> = known
+        .iter()
+        .filter_map(|address| GitAddress::parse(address))
+        .collect();
     let address = GitAddress::parse(address).filter(|_| !known.is_empty());
-    address.is_some_and(|address| !known.iter().any(|other| other.may_be_same_repository(&address)))
+    address.is_some_and(|address| {
+        !known
+            .iter()
+            .any(|other| other.may_be_same_repository(&address))
+    })
 }
 
 /// Discards the predicted effects if the merge does not, or may not, reach the controller.
@@ -127,8 +182,15 @@ pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [Obj
         SourceCheck::OtherRepository(_) => true,
     };
     for object in objects {
-        let has_failed = object.trouble.as_ref().is_some_and(|error| error.reason.is_failure());
-        object.action = if may_be_mirror || has_failed { ObjectAction::CannotTell } else { ObjectAction::Unchanged };
+        let has_failed = object
+            .trouble
+            .as_ref()
+            .is_some_and(|error| error.reason.is_failure());
+        object.action = if may_be_mirror || has_failed {
+            ObjectAction::CannotTell
+        } else {
+            ObjectAction::Unchanged
+        };
         object.basis = Basis::Nothing;
         object.effective.clear();
         object.findings.clear();

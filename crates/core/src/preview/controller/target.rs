@@ -12,7 +12,10 @@ use crate::preview::argocd::settings::{ARGO_GROUP, ArgoSettings};
 use crate::preview::flux::settings::{FLUX_GROUP, FluxSettings};
 
 /// The two ways in which `spec.destination` can refer to the cluster that Argo CD runs in.
-const LOCAL_DESTINATION: [(&str, &str); 2] = [("server", "https://kubernetes.default.svc"), ("name", "in-cluster")];
+const LOCAL_DESTINATION: [(&str, &str); 2] = [
+    ("server", "https://kubernetes.default.svc"),
+    ("name", "in-cluster"),
+];
 
 /// The settings that identify a target cluster, by field name. Empty if the cluster is unknown.
 type ClusterSettings = BTreeMap<&'static str, Value>;
@@ -30,7 +33,10 @@ pub(crate) struct DeployTarget {
 impl DeployTarget {
     /// Reads the target cluster. The folders stay unknown until `set_folders` is called.
     pub(crate) fn from_owner(owner: &Value) -> Self {
-        Self { cluster: target_cluster(owner), ..Self::default() }
+        Self {
+            cluster: target_cluster(owner),
+            ..Self::default()
+        }
     }
 
     /// Reads the folders from the owner's manifests at the base and head commits.
@@ -42,13 +48,16 @@ impl DeployTarget {
     /// Returns whether two owners certainly deploy to different clusters.
     /// Names are unique within a cluster, so the same name with different folders also implies two clusters.
     pub(crate) fn is_other_cluster(&self, other: &Self, same_owner_name: bool) -> bool {
-        let folders_differ = are_disjoint(&self.before, &other.before) || are_disjoint(&self.after, &other.after);
+        let folders_differ =
+            are_disjoint(&self.before, &other.before) || are_disjoint(&self.after, &other.after);
         clusters_differ(&self.cluster, &other.cluster) || (same_owner_name && folders_differ)
     }
 }
 
 fn clusters_differ(first: &ClusterSettings, second: &ClusterSettings) -> bool {
-    first.iter().any(|(name, value)| second.get(name).is_some_and(|second| second != value))
+    first
+        .iter()
+        .any(|(name, value)| second.get(name).is_some_and(|second| second != value))
 }
 
 /// Returns whether a `live` owner only shares its name with the one in Git: its folders or target cluster differ.
@@ -64,25 +73,44 @@ fn are_disjoint(first: &[String], second: &[String]) -> bool {
 
 fn source_folders(owner: &Value) -> Vec<String> {
     match Object::new(owner.clone()).id.group.as_str() {
-        FLUX_GROUP => FluxSettings::from_kustomization(owner).path.into_iter().collect(),
-        ARGO_GROUP => ArgoSettings::from_application(owner, None).sources.into_iter().map(|(path, _)| path).collect(),
+        FLUX_GROUP => FluxSettings::from_kustomization(owner)
+            .path
+            .into_iter()
+            .collect(),
+        ARGO_GROUP => ArgoSettings::from_application(owner, None)
+            .sources
+            .into_iter()
+            .map(|(path, _)| path)
+            .collect(),
         _ => Vec::new(),
     }
 }
 
 fn target_cluster(owner: &Value) -> ClusterSettings {
-    let setting = |pointer: &str| owner.pointer(pointer).filter(|value| !value.is_null() && **value != "").cloned();
+    let setting = |pointer: &str| {
+        owner
+            .pointer(pointer)
+            .filter(|value| !value.is_null() && **value != "")
+            .cloned()
+    };
     match Object::new(owner.clone()).id.group.as_str() {
         // Without `kubeConfig`, Flux applies to the cluster that it runs in. Null stands for that cluster.
-        FLUX_GROUP if owner.get("spec").is_some() => {
-            [("kubeConfig", setting("/spec/kubeConfig").unwrap_or_default())].into_iter().collect()
-        }
+        FLUX_GROUP if owner.get("spec").is_some() => [(
+            "kubeConfig",
+            setting("/spec/kubeConfig").unwrap_or_default(),
+        )]
+        .into_iter()
+        .collect(),
         ARGO_GROUP => {
             let mut destination = ClusterSettings::new();
             for (field, local) in LOCAL_DESTINATION {
-                let Some(value) = setting(&format!("/spec/destination/{field}")) else { continue };
+                let Some(value) = setting(&format!("/spec/destination/{field}")) else {
+                    continue;
+                };
                 if value == local {
-                    return LOCAL_DESTINATION.map(|(field, local)| (field, Value::from(local))).into();
+                    return LOCAL_DESTINATION
+                        .map(|(field, local)| (field, Value::from(local)))
+                        .into();
                 }
                 destination.insert(field, value);
             }

@@ -14,16 +14,28 @@ use crate::preview::phrases::CHANGES_AFTER_BUILD;
 use crate::preview::schema::SchemaNode;
 
 fn settings(controller: &RootController) -> &[UnmodelledSetting] {
-    if controller.method.is_flux() { &controller.flux.not_modelled } else { &controller.argo.not_modelled }
+    if controller.method.is_flux() {
+        &controller.flux.not_modelled
+    } else {
+        &controller.argo.not_modelled
+    }
 }
 
 /// Lists the settings that may change an object, for display.
-pub(crate) fn settings_affecting(id: &ObjectId, value: &Value, controller: &RootController) -> Option<String> {
+pub(crate) fn settings_affecting(
+    id: &ObjectId,
+    value: &Value,
+    controller: &RootController,
+) -> Option<String> {
     let touches = |setting: &&UnmodelledSetting| {
-        setting.target.matches(id) != SelectorMatch::No && (!setting.only_images || has_containers(value))
+        setting.target.matches(id) != SelectorMatch::No
+            && (!setting.only_images || has_containers(value))
     };
-    let mut fields: Vec<String> =
-        settings(controller).iter().filter(touches).map(|setting| format!("`{}`", setting.field)).collect();
+    let mut fields: Vec<String> = settings(controller)
+        .iter()
+        .filter(touches)
+        .map(|setting| format!("`{}`", setting.field))
+        .collect();
     if controller.method.is_flux()
         && controller.flux.decryption.is_some()
         && value.get("sops").is_some_and(Value::is_object)
@@ -51,10 +63,13 @@ pub(crate) fn possible_sync_failure(
 
 /// Returns whether `value` contains a map from arbitrary keys to objects, such as `spec.backup.storages`.
 fn holds_map_of_objects(value: &Value, node: &SchemaNode) -> bool {
-    let Value::Object(fields) = value else { return false };
+    let Value::Object(fields) = value else {
+        return false;
+    };
     let has_arbitrary_keys = node.values().is_some();
     fields.iter().any(|(key, child)| {
-        (has_arbitrary_keys && !node.declares(key) && child.is_object()) || holds_map_of_objects(child, node.field(key))
+        (has_arbitrary_keys && !node.declares(key) && child.is_object())
+            || holds_map_of_objects(child, node.field(key))
     })
 }
 
@@ -62,7 +77,8 @@ fn holds_map_of_objects(value: &Value, node: &SchemaNode) -> bool {
 fn has_containers(value: &Value) -> bool {
     match value {
         Value::Object(fields) => fields.iter().any(|(key, value)| {
-            (matches!(key.as_str(), "containers" | "initContainers") && value.is_array()) || has_containers(value)
+            (matches!(key.as_str(), "containers" | "initContainers") && value.is_array())
+                || has_containers(value)
         }),
         Value::Array(items) => items.iter().any(has_containers),
         _ => false,
@@ -80,7 +96,9 @@ pub(crate) fn findings(controller: &RootController) -> Vec<Finding> {
 
 /// Returns whether a setting may change the names of objects.
 pub(crate) fn may_rename_objects(controller: &RootController) -> bool {
-    settings(controller).iter().any(|setting| !setting.only_images)
+    settings(controller)
+        .iter()
+        .any(|setting| !setting.only_images)
 }
 
 #[cfg(test)]
@@ -90,7 +108,9 @@ mod tests {
     use super::*;
     use crate::model::live::ErrorReason;
     use crate::model::object::Object;
-    use crate::preview::fixtures::{applied, changed_root, default_options, kustomization, live_state, run_preview};
+    use crate::preview::fixtures::{
+        applied, changed_root, default_options, kustomization, live_state, run_preview,
+    };
     use crate::preview::schema::KindSchema;
     use crate::preview::{ApplyMethod, ObjectAction};
 
@@ -112,15 +132,25 @@ mod tests {
             let before = thing(1, is_encrypted);
             let after = thing(2, is_encrypted);
             let live = live_state(&[applied(&before, ApplyMethod::Flux)], owner);
-            let preview =
-                run_preview(&changed_root(&[&before], &[&after]), &live, ApplyMethod::Flux, &default_options());
+            let preview = run_preview(
+                &changed_root(&[&before], &[&after]),
+                &live,
+                ApplyMethod::Flux,
+                &default_options(),
+            );
             let object = &preview.objects[0];
             let expected = if decrypts && is_encrypted {
                 (ObjectAction::CannotTell, Some(ErrorReason::NotModelled))
             } else {
                 (ObjectAction::Change, None)
             };
-            assert_eq!((object.action, object.trouble.as_ref().map(|error| error.reason)), expected);
+            assert_eq!(
+                (
+                    object.action,
+                    object.trouble.as_ref().map(|error| error.reason)
+                ),
+                expected
+            );
         }
     }
 

@@ -10,7 +10,9 @@ use crate::model::finding::Finding;
 use crate::preview::api_server::builtin;
 use crate::preview::api_server::managed_fields::item_key;
 use crate::preview::object::prediction::ApplyInput;
-use crate::preview::phrases::{CHANGES_MORE, LACKS_TRACKING, OWNED_BY_ANOTHER, REVERTS, WILL_NOT_CHANGE};
+use crate::preview::phrases::{
+    CHANGES_MORE, LACKS_TRACKING, OWNED_BY_ANOTHER, REVERTS, WILL_NOT_CHANGE,
+};
 use crate::preview::redaction::PreviewRedactor;
 use crate::preview::schema::{ListMerge, SchemaNode};
 use crate::preview::{FieldChange, ObjectPreview};
@@ -34,12 +36,23 @@ pub(crate) struct Crosscheck<'a> {
 
 impl Crosscheck<'_> {
     pub(crate) fn findings(&self) -> Vec<Finding> {
-        let ineffective = self.preview.intended.iter().filter(|change| !self.takes_effect(change));
+        let ineffective = self
+            .preview
+            .intended
+            .iter()
+            .filter(|change| !self.takes_effect(change));
         let why = self.skip_reason.unwrap_or(OWNED_BY_ANOTHER);
         let finding = |change: &FieldChange| {
-            Finding::warn("intended-vanishes", format!("`{}`{WILL_NOT_CHANGE}{why}", change.path))
+            Finding::warn(
+                "intended-vanishes",
+                format!("`{}`{WILL_NOT_CHANGE}{why}", change.path),
+            )
         };
-        ineffective.map(finding).chain(self.unintended_changes()).chain(self.missing_tracking_finding()).collect()
+        ineffective
+            .map(finding)
+            .chain(self.unintended_changes())
+            .chain(self.missing_tracking_finding())
+            .collect()
     }
 
     /// Returns whether the predicted object reflects an intended change.
@@ -53,12 +66,19 @@ impl Crosscheck<'_> {
             (None, None) => true,
             (Some(wanted), Some(found)) => {
                 let node = self.input.schema.root.descendant(path.steps());
-                let dropped =
-                    change.before.as_ref().map(|before| removed_items(before, wanted, node)).unwrap_or_default();
-                is_subset(wanted, found, node) && !dropped.iter().any(|item| contains_item(found, item, node))
+                let dropped = change
+                    .before
+                    .as_ref()
+                    .map(|before| removed_items(before, wanted, node))
+                    .unwrap_or_default();
+                is_subset(wanted, found, node)
+                    && !dropped.iter().any(|item| contains_item(found, item, node))
             }
             (Some(_), None) => false,
-            (None, Some(found)) => !change.before.as_ref().is_some_and(|before| any_part_remains(before, found)),
+            (None, Some(found)) => !change
+                .before
+                .as_ref()
+                .is_some_and(|before| any_part_remains(before, found)),
         }
     }
 
@@ -66,19 +86,36 @@ impl Crosscheck<'_> {
     fn survives(&self, drift: &FieldChange) -> bool {
         let path = FieldPath::parse(&drift.pointer);
         match (&drift.after, path.get(&self.predicted)) {
-            (Some(edited), Some(found)) => is_subset(edited, found, self.input.schema.root.descendant(path.steps())),
+            (Some(edited), Some(found)) => is_subset(
+                edited,
+                found,
+                self.input.schema.root.descendant(path.steps()),
+            ),
             (edited, found) => edited.is_none() && found.is_none(),
         }
     }
 
     /// Warns about effective changes that revert drift or have no counterpart in Git.
     fn unintended_changes(&self) -> Vec<Finding> {
-        let ObjectPreview { intended, drift, effective, .. } = self.preview;
-        let reverted: Vec<&FieldChange> = drift.iter().filter(|drift| !self.survives(drift)).collect();
+        let ObjectPreview {
+            intended,
+            drift,
+            effective,
+            ..
+        } = self.preview;
+        let reverted: Vec<&FieldChange> =
+            drift.iter().filter(|drift| !self.survives(drift)).collect();
         let mut findings = Vec::new();
-        for change in effective.iter().filter(|change| !is_tracking_only(change, &self.tracking_pointers)) {
-            let drifted = reverted.iter().find(|drift| pointers_overlap(&drift.pointer, &change.pointer));
-            let is_intended = intended.iter().any(|intended| pointers_overlap(&intended.pointer, &change.pointer));
+        for change in effective
+            .iter()
+            .filter(|change| !is_tracking_only(change, &self.tracking_pointers))
+        {
+            let drifted = reverted
+                .iter()
+                .find(|drift| pointers_overlap(&drift.pointer, &change.pointer));
+            let is_intended = intended
+                .iter()
+                .any(|intended| pointers_overlap(&intended.pointer, &change.pointer));
             let mut masked = change.clone();
             self.redactor.redact_change(self.input.id, &mut masked);
             let description = format!(
@@ -100,20 +137,33 @@ impl Crosscheck<'_> {
 
     /// Notes the tracking labels and annotations that the apply has to add.
     fn missing_tracking_finding(&self) -> Option<Finding> {
-        let is_missing =
-            |change: &&FieldChange| is_tracking_only(change, &self.tracking_pointers) && change.before.is_none();
-        let missing = self.preview.effective.iter().filter(is_missing).map(|change| format!("`{}`", change.path));
+        let is_missing = |change: &&FieldChange| {
+            is_tracking_only(change, &self.tracking_pointers) && change.before.is_none()
+        };
+        let missing = self
+            .preview
+            .effective
+            .iter()
+            .filter(is_missing)
+            .map(|change| format!("`{}`", change.path));
         let missing: Vec<String> = missing.collect();
-        (!missing.is_empty()).then(|| Finding::note("marks-missing", format!("{LACKS_TRACKING}{}", missing.join(", "))))
+        (!missing.is_empty()).then(|| {
+            Finding::note(
+                "marks-missing",
+                format!("{LACKS_TRACKING}{}", missing.join(", ")),
+            )
+        })
     }
 }
 
 /// Returns whether part of a removed value is still in `found`. Additional map keys belong to other managers.
 fn any_part_remains(before: &Value, found: &Value) -> bool {
     match (before, found) {
-        (Value::Object(before), Value::Object(found)) => {
-            before.iter().any(|(key, value)| found.get(key).is_some_and(|found| any_part_remains(value, found)))
-        }
+        (Value::Object(before), Value::Object(found)) => before.iter().any(|(key, value)| {
+            found
+                .get(key)
+                .is_some_and(|found| any_part_remains(value, found))
+        }),
         _ => true,
     }
 }
@@ -122,19 +172,32 @@ fn any_part_remains(before: &Value, found: &Value) -> bool {
 pub(crate) fn is_subset(wanted: &Value, found: &Value, node: &SchemaNode) -> bool {
     match (wanted, found) {
         (Value::Object(wanted), Value::Object(fields)) => wanted.iter().all(|(key, value)| {
-            value.is_null() || fields.get(key).is_some_and(|found| is_subset(value, found, node.field(key)))
+            value.is_null()
+                || fields
+                    .get(key)
+                    .is_some_and(|found| is_subset(value, found, node.field(key)))
         }),
-        (Value::Array(wanted), Value::Array(_)) if node.server_merge != ListMerge::Atomic => wanted
-            .iter()
-            .all(|item| find_item(found, item, node).is_some_and(|found| is_subset(item, found, node.element()))),
+        (Value::Array(wanted), Value::Array(_)) if node.server_merge != ListMerge::Atomic => {
+            wanted.iter().all(|item| {
+                find_item(found, item, node)
+                    .is_some_and(|found| is_subset(item, found, node.element()))
+            })
+        }
         _ => node.are_equivalent(wanted, found),
     }
 }
 
 /// Returns the items of a non-atomic list that are in `before` but not in `wanted`.
 fn removed_items(before: &Value, wanted: &Value, node: &SchemaNode) -> Vec<Value> {
-    let items = before.as_array().filter(|_| node.server_merge != ListMerge::Atomic).into_iter().flatten();
-    items.filter(|item| !contains_item(wanted, item, node)).cloned().collect()
+    let items = before
+        .as_array()
+        .filter(|_| node.server_merge != ListMerge::Atomic)
+        .into_iter()
+        .flatten();
+    items
+        .filter(|item| !contains_item(wanted, item, node))
+        .cloned()
+        .collect()
 }
 
 fn contains_item(list: &Value, item: &Value, node: &SchemaNode) -> bool {
@@ -144,19 +207,28 @@ fn contains_item(list: &Value, item: &Value, node: &SchemaNode) -> bool {
 /// Finds the item of a non-atomic list that has the same merge key as `item`.
 fn find_item<'a>(list: &'a Value, item: &Value, node: &SchemaNode) -> Option<&'a Value> {
     let step = item_key(item, &node.server_merge)?;
-    list.as_array()?.iter().find(|other| item_key(other, &node.server_merge).as_ref() == Some(&step))
+    list.as_array()?
+        .iter()
+        .find(|other| item_key(other, &node.server_merge).as_ref() == Some(&step))
 }
 
 /// Returns whether a change affects only tracking labels or annotations.
 fn is_tracking_only(change: &FieldChange, tracking_pointers: &[String]) -> bool {
-    let is_tracking = |pointer: &str| tracking_pointers.iter().any(|mark| is_within(pointer, mark));
+    let is_tracking = |pointer: &str| {
+        tracking_pointers
+            .iter()
+            .any(|mark| is_within(pointer, mark))
+    };
     let path = FieldPath::parse(&change.pointer);
     let has_only_tracking = |value: &Option<Value>| match value {
-        Some(Value::Object(fields)) => fields.keys().all(|key| is_tracking(&path.child(key).pointer())),
+        Some(Value::Object(fields)) => fields
+            .keys()
+            .all(|key| is_tracking(&path.child(key).pointer())),
         Some(_) => false,
         None => true,
     };
-    is_tracking(&change.pointer) || (has_only_tracking(&change.before) && has_only_tracking(&change.after))
+    is_tracking(&change.pointer)
+        || (has_only_tracking(&change.before) && has_only_tracking(&change.after))
 }
 
 /// Formats a value for a finding, truncating it if necessary.
@@ -169,7 +241,10 @@ pub(crate) fn format_value(value: Option<&Value>) -> String {
     if text.chars().count() <= MAX_VALUE_CHARS {
         return text;
     }
-    format!("{}…", text.chars().take(MAX_VALUE_CHARS).collect::<String>())
+    format!(
+        "{}…",
+        text.chars().take(MAX_VALUE_CHARS).collect::<String>()
+    )
 }
 
 #[cfg(test)]

@@ -52,21 +52,36 @@ pub(crate) fn detect_drift(
         let path = FieldPath::parse(&difference.pointer);
         match (&managers, &difference.before) {
             (Some(managers), None) => {
-                let attribution = Attribution { managers, controller_name };
+                let attribution = Attribution {
+                    managers,
+                    controller_name,
+                };
                 let value = difference.after.unwrap_or(Value::Null);
                 attribution.collect_additions(&path, &value, &mut drift.changes);
             }
             (None, None) => classify_without_managers(difference, live, schema, &mut drift),
             // Additional fields in list items are defaults, unless the list was edited manually.
-            (Some(managers), Some(before)) if before.is_array() && is_live_superset(before, &difference, schema) => {
-                let attribution = Attribution { managers, controller_name };
+            (Some(managers), Some(before))
+                if before.is_array() && is_live_superset(before, &difference, schema) =>
+            {
+                let attribution = Attribution {
+                    managers,
+                    controller_name,
+                };
                 if attribution.has_manual_edit(&path) {
-                    drift.changes.push(FieldChange { by: attribution.last_writer(&path), ..difference });
+                    drift.changes.push(FieldChange {
+                        by: attribution.last_writer(&path),
+                        ..difference
+                    });
                 }
             }
             (managers, Some(_)) => {
                 let managers = managers.as_deref().unwrap_or_default();
-                let by = Attribution { managers, controller_name }.last_writer(&path);
+                let by = Attribution {
+                    managers,
+                    controller_name,
+                }
+                .last_writer(&path);
                 drift.changes.push(FieldChange { by, ..difference });
             }
         }
@@ -78,12 +93,17 @@ pub(crate) fn detect_drift(
 fn is_live_superset(before: &Value, difference: &FieldChange, schema: &KindSchema) -> bool {
     let path = FieldPath::parse(&difference.pointer);
     let node = schema.root.descendant(path.steps());
-    difference.after.as_ref().is_some_and(|after| is_subset(before, after, node))
+    difference
+        .after
+        .as_ref()
+        .is_some_and(|after| is_subset(before, after, node))
 }
 
 impl Attribution<'_> {
     fn has_manual_edit(self, path: &FieldPath) -> bool {
-        self.managers.iter().any(|manager| self.is_manual_editor(manager, path) && manager.fields.touches(path.steps()))
+        self.managers.iter().any(|manager| {
+            self.is_manual_editor(manager, path) && manager.fields.touches(path.steps())
+        })
     }
 
     /// Returns whether a manager is neither the GitOps controller, a Kubernetes component nor other automation.
@@ -99,14 +119,18 @@ impl Attribution<'_> {
             };
             is_automated && other.name == manager.name
         };
-        let is_automated = !manager.name.starts_with("kubectl") && self.managers.iter().any(shows_automation);
-        manager.name != self.controller_name && !is_automated && !TABLES.components.contains(&manager.name)
+        let is_automated =
+            !manager.name.starts_with("kubectl") && self.managers.iter().any(shows_automation);
+        manager.name != self.controller_name
+            && !is_automated
+            && !TABLES.components.contains(&manager.name)
     }
 
     /// Describes the last write to a field that was not the controller's, such as `kubectl-edit, 2026-11-20`.
     fn last_writer(self, path: &FieldPath) -> Option<String> {
-        let wrote =
-            |manager: &&FieldManager| manager.name != self.controller_name && manager.fields.touches(path.steps());
+        let wrote = |manager: &&FieldManager| {
+            manager.name != self.controller_name && manager.fields.touches(path.steps())
+        };
         let last = self
             .managers
             .iter()
@@ -120,11 +144,19 @@ impl Attribution<'_> {
     fn collect_additions(self, path: &FieldPath, value: &Value, changes: &mut Vec<FieldChange>) {
         let is_person = |manager: &&FieldManager| self.is_manual_editor(manager, path);
         let touches = |manager: &&FieldManager| manager.fields.touches(path.steps());
-        let mut editors = self.managers.iter().filter(is_person).filter(touches).peekable();
+        let mut editors = self
+            .managers
+            .iter()
+            .filter(is_person)
+            .filter(touches)
+            .peekable();
         if editors.peek().is_none() {
             return;
         }
-        let is_shared = self.managers.iter().any(|manager| !is_person(&manager) && touches(&manager));
+        let is_shared = self
+            .managers
+            .iter()
+            .any(|manager| !is_person(&manager) && touches(&manager));
         let is_whole = editors.any(|manager| manager.fields.contains(path.steps()));
         match value {
             Value::Object(fields) if is_shared && !(is_whole && fields.is_empty()) => {
@@ -132,13 +164,21 @@ impl Attribution<'_> {
                     self.collect_additions(&path.child(key), child, changes);
                 }
             }
-            _ => changes.push(FieldChange { by: self.last_writer(path), ..change_at(path, None, Some(value.clone())) }),
+            _ => changes.push(FieldChange {
+                by: self.last_writer(path),
+                ..change_at(path, None, Some(value.clone()))
+            }),
         }
     }
 }
 
 /// Classifies a field that only the live object has, when `managedFields` is not available.
-fn classify_without_managers(difference: FieldChange, live: &Value, schema: &KindSchema, drift: &mut Drift) {
+fn classify_without_managers(
+    difference: FieldChange,
+    live: &Value,
+    schema: &KindSchema,
+    drift: &mut Drift,
+) {
     let last = last_applied(live);
     let path = FieldPath::parse(&difference.pointer);
     let is_sent = last.as_ref().is_some_and(|last| path.get(last).is_some());
@@ -162,7 +202,10 @@ mod tests {
     use serde_json::json;
 
     fn id() -> ObjectId {
-        Object::new(json!({"apiVersion": "example.test/v1", "kind": "Thing", "metadata": {"name": "x"}})).id
+        Object::new(
+            json!({"apiVersion": "example.test/v1", "kind": "Thing", "metadata": {"name": "x"}}),
+        )
+        .id
     }
 
     #[test]
@@ -175,9 +218,18 @@ mod tests {
             {"manager": "manager", "operation": "Update", "fieldsV1": {"f:spec": {"f:made": {}}}},
             {"manager": "manager", "operation": "Update", "subresource": "status", "fieldsV1": {"f:status": {}}},
         ]}});
-        let found = detect_drift(&id(), &before, &live, &KindSchema::unknown(), ApplyMethod::Flux);
-        let summary: Vec<(&str, Option<&str>)> =
-            found.changes.iter().map(|difference| (difference.path.as_str(), difference.by.as_deref())).collect();
+        let found = detect_drift(
+            &id(),
+            &before,
+            &live,
+            &KindSchema::unknown(),
+            ApplyMethod::Flux,
+        );
+        let summary: Vec<(&str, Option<&str>)> = found
+            .changes
+            .iter()
+            .map(|difference| (difference.path.as_str(), difference.by.as_deref()))
+            .collect();
         let by = Some("kubectl-edit, 2026-11-20");
         assert_eq!(summary, [("spec.size", by), ("spec.storages.b", by)]);
         assert_eq!(found.unsure, []);
@@ -190,9 +242,23 @@ mod tests {
                 {"manager": name, "operation": "Update", "fieldsV1": {"f:spec": {"f:made": {}}}},
                 {"manager": name, "operation": "Update", "subresource": subresource, "fieldsV1": {}},
             ]}});
-            detect_drift(&id(), &json!({"spec": {}}), &live, &KindSchema::unknown(), ApplyMethod::Flux).changes.len()
+            detect_drift(
+                &id(),
+                &json!({"spec": {}}),
+                &live,
+                &KindSchema::unknown(),
+                ApplyMethod::Flux,
+            )
+            .changes
+            .len()
         };
-        let counts = |name| [drift_with(name, "status"), drift_with(name, "scale"), drift_with(name, "")];
+        let counts = |name| {
+            [
+                drift_with(name, "status"),
+                drift_with(name, "scale"),
+                drift_with(name, ""),
+            ]
+        };
         assert_eq!(counts("some-operator"), [0, 1, 1]);
         assert_eq!(counts("controller"), [0, 1, 1]);
         assert_eq!(counts("kubectl-edit"), [1, 1, 1]);
@@ -208,9 +274,18 @@ mod tests {
                 {"manager": "k9s", "operation": "Update", "fieldsV1": {"f:spec": {"f:paused": {}}}},
                 {"manager": "kustomize-controller", "operation": "Apply", "fieldsV1": {"f:spec": {}}},
             ]}});
-            let drift =
-                detect_drift(&id(), &json!({"spec": {"x": null}}), &live, &KindSchema::unknown(), ApplyMethod::Flux);
-            drift.changes.into_iter().map(|difference| difference.path).collect::<Vec<_>>()
+            let drift = detect_drift(
+                &id(),
+                &json!({"spec": {"x": null}}),
+                &live,
+                &KindSchema::unknown(),
+                ApplyMethod::Flux,
+            );
+            drift
+                .changes
+                .into_iter()
+                .map(|difference| difference.path)
+                .collect::<Vec<_>>()
         };
         assert_eq!(drift_with("scale"), ["spec.paused"]);
         assert_eq!(drift_with(""), ["spec.paused", "spec.replicas"]);
@@ -221,8 +296,28 @@ mod tests {
     fn without_managers_an_added_field_is_unsure_and_a_changed_one_is_drift() {
         let before = json!({"spec": {"a": 1}});
         let live = json!({"spec": {"a": 2, "b": 3}});
-        let found = detect_drift(&id(), &before, &live, &KindSchema::unknown(), ApplyMethod::Flux);
-        assert_eq!(found.changes.iter().map(|difference| difference.path.as_str()).collect::<Vec<_>>(), ["spec.a"]);
-        assert_eq!(found.unsure.iter().map(|difference| difference.path.as_str()).collect::<Vec<_>>(), ["spec.b"]);
+        let found = detect_drift(
+            &id(),
+            &before,
+            &live,
+            &KindSchema::unknown(),
+            ApplyMethod::Flux,
+        );
+        assert_eq!(
+            found
+                .changes
+                .iter()
+                .map(|difference| difference.path.as_str())
+                .collect::<Vec<_>>(),
+            ["spec.a"]
+        );
+        assert_eq!(
+            found
+                .unsure
+                .iter()
+                .map(|difference| difference.path.as_str())
+                .collect::<Vec<_>>(),
+            ["spec.b"]
+        );
     }
 }

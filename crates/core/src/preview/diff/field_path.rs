@@ -11,7 +11,10 @@ pub(crate) struct FieldPath(Vec<String>);
 impl FieldPath {
     /// Parses a JSON pointer.
     pub(crate) fn parse(pointer: &str) -> Self {
-        let steps = pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~"));
+        let steps = pointer
+            .split('/')
+            .skip(1)
+            .map(|step| step.replace("~1", "/").replace("~0", "~"));
         Self(steps.collect())
     }
 
@@ -28,7 +31,9 @@ impl FieldPath {
 
     /// Returns the RFC 6901 pointer.
     pub(crate) fn pointer(&self) -> String {
-        self.0.iter().fold(String::new(), |pointer, step| child_pointer(&pointer, step))
+        self.0
+            .iter()
+            .fold(String::new(), |pointer, step| child_pointer(&pointer, step))
     }
 
     /// Formats the path for display: `spec.backup.storages.minio-b`, `metadata.annotations[a.b/c]`.
@@ -63,8 +68,12 @@ impl FieldPath {
 
     /// Removes the field if its parent is a map.
     pub(crate) fn remove(&self, value: &mut Value) {
-        let Some((last, parent_steps)) = self.0.split_last() else { return };
-        if let Some(Value::Object(fields)) = value.pointer_mut(&Self(parent_steps.to_vec()).pointer()) {
+        let Some((last, parent_steps)) = self.0.split_last() else {
+            return;
+        };
+        if let Some(Value::Object(fields)) =
+            value.pointer_mut(&Self(parent_steps.to_vec()).pointer())
+        {
             fields.remove(last);
         }
     }
@@ -88,7 +97,9 @@ pub(crate) fn pointers_overlap(first: &str, second: &str) -> bool {
 
 /// Returns whether the JSON pointer `inner` is equal to `outer` or below it.
 pub(crate) fn is_within(inner: &str, outer: &str) -> bool {
-    inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    inner
+        .strip_prefix(outer)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 #[cfg(test)]
@@ -98,7 +109,10 @@ mod tests {
 
     #[test]
     fn formats_as_pointer_and_in_dotted_notation() {
-        let path = FieldPath::default().child("metadata").child("annotations").child("a.b/c~d");
+        let path = FieldPath::default()
+            .child("metadata")
+            .child("annotations")
+            .child("a.b/c~d");
         assert_eq!(path.pointer(), "/metadata/annotations/a.b~1c~0d");
         assert_eq!(path.dotted(), "metadata.annotations[a.b/c~d]");
         assert_eq!(FieldPath::parse(&path.pointer()), path);
@@ -119,7 +133,9 @@ mod tests {
 
     #[test]
     fn a_field_is_related_to_its_parts_and_not_to_its_neighbours() {
-        assert!(pointers_overlap("/spec/a", "/spec/a/b") && pointers_overlap("/spec/a/b", "/spec/a"));
+        assert!(
+            pointers_overlap("/spec/a", "/spec/a/b") && pointers_overlap("/spec/a/b", "/spec/a")
+        );
         assert!(!pointers_overlap("/spec/a", "/spec/ab"));
     }
 }

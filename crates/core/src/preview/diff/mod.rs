@@ -18,18 +18,37 @@ use crate::preview::schema::SchemaNode;
 /// Returns the fields that differ in meaning. For example, the quantities `1Gi` and `1024Mi` are equal.
 pub(crate) fn differences(before: &Value, after: &Value, node: &SchemaNode) -> Vec<FieldChange> {
     let mut changes = Vec::new();
-    compare(before, after, node, &FieldPath::default(), &SchemaNode::are_equivalent, &mut changes);
+    compare(
+        before,
+        after,
+        node,
+        &FieldPath::default(),
+        &SchemaNode::are_equivalent,
+        &mut changes,
+    );
     changes
 }
 
 /// Returns the fields that differ once the API server has stored them.
 /// It normalizes quantities in built-in kinds, but keeps their spelling in custom resources.
-pub(crate) fn stored_differences(id: &ObjectId, before: &Value, after: &Value, node: &SchemaNode) -> Vec<FieldChange> {
+pub(crate) fn stored_differences(
+    id: &ObjectId,
+    before: &Value,
+    after: &Value,
+    node: &SchemaNode,
+) -> Vec<FieldChange> {
     if is_built_in(id) {
         return differences(before, after, node);
     }
     let mut changes = Vec::new();
-    compare(before, after, node, &FieldPath::default(), &|_, old, new| old == new, &mut changes);
+    compare(
+        before,
+        after,
+        node,
+        &FieldPath::default(),
+        &|_, old, new| old == new,
+        &mut changes,
+    );
     changes
 }
 
@@ -53,7 +72,14 @@ fn compare(
             for key in keys {
                 let before = old.get(key).unwrap_or(&Value::Null);
                 let after = new.get(key).unwrap_or(&Value::Null);
-                compare(before, after, node.field(key), &path.child(key), is_same, changes);
+                compare(
+                    before,
+                    after,
+                    node.field(key),
+                    &path.child(key),
+                    is_same,
+                    changes,
+                );
             }
         }
         _ => {
@@ -64,13 +90,24 @@ fn compare(
     }
 }
 
-pub(crate) fn change_at(path: &FieldPath, before: Option<Value>, after: Option<Value>) -> FieldChange {
-    FieldChange { pointer: path.pointer(), path: path.dotted(), before, after, by: None }
+pub(crate) fn change_at(
+    path: &FieldPath,
+    before: Option<Value>,
+    after: Option<Value>,
+) -> FieldChange {
+    FieldChange {
+        pointer: path.pointer(),
+        path: path.dotted(),
+        before,
+        after,
+        by: None,
+    }
 }
 
 /// Strips an object down to its type, name and namespace. Creations and deletions are compared with this.
 pub(crate) fn identity_only(value: &Value) -> Value {
-    let metadata = json!({"name": value["metadata"]["name"], "namespace": value["metadata"]["namespace"]});
+    let metadata =
+        json!({"name": value["metadata"]["name"], "namespace": value["metadata"]["namespace"]});
     json!({"apiVersion": value["apiVersion"], "kind": value["kind"], "metadata": metadata})
 }
 
@@ -87,8 +124,21 @@ mod tests {
         let changes = differences(&before, &after, &KindSchema::unknown().root);
         let summary: Vec<(&str, bool, bool)> = changes
             .iter()
-            .map(|change| (change.path.as_str(), change.before.is_some(), change.after.is_some()))
+            .map(|change| {
+                (
+                    change.path.as_str(),
+                    change.before.is_some(),
+                    change.after.is_some(),
+                )
+            })
             .collect();
-        assert_eq!(summary, [("spec.gone", true, false), ("spec.list", true, true), ("spec.new", false, true)]);
+        assert_eq!(
+            summary,
+            [
+                ("spec.gone", true, false),
+                ("spec.list", true, true),
+                ("spec.new", false, true)
+            ]
+        );
     }
 }

@@ -30,12 +30,22 @@ pub(crate) fn fold_string_data(value: &mut Value) {
     if !is_secret(value) {
         return;
     }
-    let Some(fields) = value.as_object_mut() else { return };
-    let Some(Value::Object(texts)) = fields.remove("stringData") else { return };
-    let data = fields.entry("data").or_insert_with(|| Value::Object(serde_json::Map::new()));
-    let Some(data) = data.as_object_mut() else { return };
+    let Some(fields) = value.as_object_mut() else {
+        return;
+    };
+    let Some(Value::Object(texts)) = fields.remove("stringData") else {
+        return;
+    };
+    let data = fields
+        .entry("data")
+        .or_insert_with(|| Value::Object(serde_json::Map::new()));
+    let Some(data) = data.as_object_mut() else {
+        return;
+    };
     for (key, text) in texts {
-        let text = text.as_str().map_or_else(|| text.to_string(), str::to_owned);
+        let text = text
+            .as_str()
+            .map_or_else(|| text.to_string(), str::to_owned);
         data.insert(key, Value::from(encode_base64(text.as_bytes())));
     }
 }
@@ -47,8 +57,14 @@ pub(crate) fn encode_base64(bytes: &[u8]) -> String {
 
 /// Returns the manifest of the last client-side apply.
 pub(crate) fn last_applied(live: &Value) -> Option<Value> {
-    let text = live.get("metadata")?.get("annotations")?.get(LAST_APPLIED)?.as_str()?;
-    serde_json::from_str::<Value>(text).ok().filter(Value::is_object)
+    let text = live
+        .get("metadata")?
+        .get("annotations")?
+        .get(LAST_APPLIED)?
+        .as_str()?;
+    serde_json::from_str::<Value>(text)
+        .ok()
+        .filter(Value::is_object)
 }
 
 pub(crate) fn label<'a>(value: &'a Value, name: &str) -> Option<&'a str> {
@@ -56,5 +72,9 @@ pub(crate) fn label<'a>(value: &'a Value, name: &str) -> Option<&'a str> {
 }
 
 pub(crate) fn annotation<'a>(value: &'a Value, name: &str) -> Option<&'a str> {
-    value.get("metadata")?.get("annotations")?.get(name)?.as_str()
+    value
+        .get("metadata")?
+        .get("annotations")?
+        .get(name)?
+        .as_str()
 }

@@ -15,7 +15,8 @@ pub(crate) fn stale_objects<'a>(
     root_change: &RootChange,
     controller: &'a RootController,
 ) -> impl Iterator<Item = &'a ObjectId> {
-    let is_comparable = controller.method.is_flux() && incomparable_reason(root_change, controller).is_none();
+    let is_comparable =
+        controller.method.is_flux() && incomparable_reason(root_change, controller).is_none();
     entries_missing_from_git(in_git, controller).filter(move |_| is_comparable)
 }
 
@@ -24,11 +25,19 @@ fn entries_missing_from_git<'a>(
     controller: &'a RootController,
 ) -> impl Iterator<Item = &'a ObjectId> {
     let in_git: HashSet<UnversionedKey<&str>> = in_git.iter().map(ObjectId::key).collect();
-    controller.flux.inventory.iter().flatten().filter(move |id| !in_git.contains(&id.key()))
+    controller
+        .flux
+        .inventory
+        .iter()
+        .flatten()
+        .filter(move |id| !in_git.contains(&id.key()))
 }
 
 /// Returns why the inventory cannot be compared with the objects of this root, if it cannot.
-fn incomparable_reason(root_change: &RootChange, controller: &RootController) -> Option<&'static str> {
+fn incomparable_reason(
+    root_change: &RootChange,
+    controller: &RootController,
+) -> Option<&'static str> {
     if controller.flux.is_inventory_unclear {
         Some("it has entries in an unknown format")
     } else if controller.flux.path.as_deref() != Some(root_change.path.as_str()) {
@@ -60,7 +69,10 @@ pub(crate) fn omitted_objects_finding(
         1 => "1 object".to_owned(),
         count => format!("{count} objects"),
     };
-    let owner = controller.owner.as_deref().unwrap_or("the controller's object");
+    let owner = controller
+        .owner
+        .as_deref()
+        .unwrap_or("the controller's object");
     let message = format!(
         "the inventory of `{owner}` has {objects} outside of this root, and leeward cannot tell whether they will be deleted: {why}"
     );
@@ -81,13 +93,20 @@ mod tests {
         let manifest = cluster(3, &json!({}));
         let preview_with = |change: &dyn Fn(&mut Value)| {
             let mut owner = kustomization();
-            let ids = ["pxc_cluster1_pxc.percona.com_PerconaXtraDBCluster", "pxc_old__ConfigMap"];
+            let ids = [
+                "pxc_cluster1_pxc.percona.com_PerconaXtraDBCluster",
+                "pxc_old__ConfigMap",
+            ];
             let entries = ids.map(|id| json!({"id": id, "v": "v1"}));
             owner["status"] = json!({"inventory": {"entries": entries}});
             change(&mut owner);
             let live = live_state(&[applied(&manifest, ApplyMethod::Flux)], owner);
-            let preview =
-                run_preview(&changed_root(&[&manifest], &[&manifest]), &live, ApplyMethod::Flux, &default_options());
+            let preview = run_preview(
+                &changed_root(&[&manifest], &[&manifest]),
+                &live,
+                ApplyMethod::Flux,
+                &default_options(),
+            );
             let messages: Vec<String> = preview
                 .findings
                 .iter()
@@ -106,15 +125,26 @@ mod tests {
             )
         };
         assert_eq!(preview_with(&|_| {}), (2, vec![]));
-        assert_eq!(preview_with(&|owner| owner["spec"]["path"] = "./".into()), omitted("`spec.path` is not this root"));
-        let substitutes = |owner: &mut Value| owner["spec"]["postBuild"] = json!({"substitute": {"a": "b"}});
-        assert_eq!(preview_with(&substitutes), omitted("`spec.postBuild` may change names"));
-        let malformed = |owner: &mut Value| owner["status"]["inventory"]["entries"][1]["id"] = "odd".into();
+        assert_eq!(
+            preview_with(&|owner| owner["spec"]["path"] = "./".into()),
+            omitted("`spec.path` is not this root")
+        );
+        let substitutes =
+            |owner: &mut Value| owner["spec"]["postBuild"] = json!({"substitute": {"a": "b"}});
+        assert_eq!(
+            preview_with(&substitutes),
+            omitted("`spec.postBuild` may change names")
+        );
+        let malformed =
+            |owner: &mut Value| owner["status"]["inventory"]["entries"][1]["id"] = "odd".into();
         let why = "it has entries in an unknown format";
         let messages = format!(
             "{start} objects outside of this root, and leeward cannot tell whether they will be deleted: {why}"
         );
         assert_eq!(preview_with(&malformed), (1, vec![messages]));
-        assert_eq!(preview_with(&|owner| owner["spec"]["prune"] = false.into()).1, Vec::<String>::new());
+        assert_eq!(
+            preview_with(&|owner| owner["spec"]["prune"] = false.into()).1,
+            Vec::<String>::new()
+        );
     }
 }

@@ -23,8 +23,11 @@ use crate::preview::object::prediction::{
 
 const MANAGER: &str = ApplyMethod::Flux.field_manager();
 /// Annotations that Flux removes from a live object before applying it.
-const REMOVED_ANNOTATIONS: [&str; 3] =
-    [LAST_APPLIED, "kustomize.toolkit.fluxcd.io/checksum", "fluxcd.io/sync-checksum"];
+const REMOVED_ANNOTATIONS: [&str; 3] = [
+    LAST_APPLIED,
+    "kustomize.toolkit.fluxcd.io/checksum",
+    "fluxcd.io/sync-checksum",
+];
 
 /// Returns whether the label or annotation `kustomize.toolkit.fluxcd.io/<name>` is `wanted`, ignoring case.
 pub(crate) fn has_policy(value: &Value, name: &str, wanted: &str) -> bool {
@@ -38,21 +41,41 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     if let Some(why) = exclusion_reason(input) {
         return Prediction::skipped(input.live, why);
     }
-    let FilteredManifest { sent, skip_reason, findings } = apply_ignore_rules(input);
+    let FilteredManifest {
+        sent,
+        skip_reason,
+        findings,
+    } = apply_ignore_rules(input);
     let is_merge = has_policy(input.sent, "ssa", "Merge") || has_policy(input.live, "ssa", "Merge");
     let mut live = input.live.clone();
     let is_cleaned = !is_merge && remove_annotations(&mut live);
-    let input = &ApplyInput { live: &live, ..*input };
+    let input = &ApplyInput {
+        live: &live,
+        ..*input
+    };
 
-    let Some(managers) = field_managers(input.live) else { return predict_without_managers(input, &sent) };
-    let dry_run_ownership =
-        FieldOwnership::from_managers(&managers, |manager| manager.is_apply && manager.name == MANAGER);
-    let is_controller =
-        |manager: &FieldManager| (manager.is_apply && manager.name == MANAGER) || (!is_merge && is_taken_over(manager));
-    let takes_over = managers.iter().any(|manager| !is_merge && is_taken_over(manager));
-    let value = simulate_server_side_apply(input, &sent, &FieldOwnership::from_managers(&managers, is_controller));
-    let mut predicted =
-        Prediction::with_defaults(input, value, simulate_server_side_apply(input, &sent, &dry_run_ownership));
+    let Some(managers) = field_managers(input.live) else {
+        return predict_without_managers(input, &sent);
+    };
+    let dry_run_ownership = FieldOwnership::from_managers(&managers, |manager| {
+        manager.is_apply && manager.name == MANAGER
+    });
+    let is_controller = |manager: &FieldManager| {
+        (manager.is_apply && manager.name == MANAGER) || (!is_merge && is_taken_over(manager))
+    };
+    let takes_over = managers
+        .iter()
+        .any(|manager| !is_merge && is_taken_over(manager));
+    let value = simulate_server_side_apply(
+        input,
+        &sent,
+        &FieldOwnership::from_managers(&managers, is_controller),
+    );
+    let mut predicted = Prediction::with_defaults(
+        input,
+        value,
+        simulate_server_side_apply(input, &sent, &dry_run_ownership),
+    );
     predicted.skip_reason = skip_reason;
     predicted.findings = findings;
     if !is_cleaned && !takes_over && !detects_change(input, &predicted.value) {
@@ -72,24 +95,31 @@ fn exclusion_reason(input: &ApplyInput<'_>) -> Option<String> {
     for (name, wanted) in [("reconcile", "disabled"), ("ssa", "Ignore")] {
         for (value, side) in [(input.sent, "in Git"), (input.live, "on the live object")] {
             if has_policy(value, name, wanted) {
-                return Some(format!("`{FLUX_GROUP}/{name}: {wanted}` {side}: Flux does not apply it"));
+                return Some(format!(
+                    "`{FLUX_GROUP}/{name}: {wanted}` {side}: Flux does not apply it"
+                ));
             }
         }
     }
     let is_create_only = has_policy(input.sent, "ssa", "IfNotPresent");
-    is_create_only.then(|| format!("`{FLUX_GROUP}/ssa: IfNotPresent`: Flux does not apply it again once it exists"))
+    is_create_only.then(|| {
+        format!("`{FLUX_GROUP}/ssa: IfNotPresent`: Flux does not apply it again once it exists")
+    })
 }
 
 /// Returns whether Flux takes over the fields of `manager`.
 fn is_taken_over(manager: &FieldManager) -> bool {
-    let is_updater =
-        !manager.is_apply && (manager.name.starts_with("before-first-apply") || manager.name.starts_with(MANAGER));
+    let is_updater = !manager.is_apply
+        && (manager.name.starts_with("before-first-apply") || manager.name.starts_with(MANAGER));
     manager.subresource.is_empty() && (manager.name.starts_with("kubectl") || is_updater)
 }
 
 /// Removes [`REMOVED_ANNOTATIONS`], and returns whether the object had any.
 fn remove_annotations(live: &mut Value) -> bool {
-    let Some(annotations) = live.pointer_mut("/metadata/annotations").and_then(Value::as_object_mut) else {
+    let Some(annotations) = live
+        .pointer_mut("/metadata/annotations")
+        .and_then(Value::as_object_mut)
+    else {
         return false;
     };
     let before = annotations.len();
@@ -104,6 +134,11 @@ fn detects_change(input: &ApplyInput<'_>, predicted: &Value) -> bool {
             is_within(pointer, "/metadata/labels") || is_within(pointer, "/metadata/annotations");
         is_label_or_annotation || !is_within(pointer, "/metadata")
     };
-    let changes = stored_differences(input.id, &normalized(input.live), &normalized(predicted), &input.schema.root);
+    let changes = stored_differences(
+        input.id,
+        &normalized(input.live),
+        &normalized(predicted),
+        &input.schema.root,
+    );
     changes.iter().any(|change| is_compared(&change.pointer))
 }

@@ -11,7 +11,9 @@ use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 use crate::preview::controller::ignore_rules::{IgnoreRule, flux_ignore_rules};
 use crate::preview::controller::selector::TargetSelector;
-use crate::preview::controller::settings::{OwnerName, UnmodelledSetting, enumerate_list, string_list, string_map};
+use crate::preview::controller::settings::{
+    OwnerName, UnmodelledSetting, enumerate_list, string_list, string_map,
+};
 
 /// The API group of the kind, and the prefix of the labels and annotations.
 pub(crate) const FLUX_GROUP: &str = "kustomize.toolkit.fluxcd.io";
@@ -56,20 +58,31 @@ pub(crate) struct FluxSettings {
 impl FluxSettings {
     /// Returns the source if it is a `GitRepository`.
     pub(crate) fn git_source(&self) -> Option<&ObjectId> {
-        self.source.as_ref().filter(|source| source.kind == "GitRepository")
+        self.source
+            .as_ref()
+            .filter(|source| source.kind == "GitRepository")
     }
 
     pub(crate) fn from_kustomization(owner: &Value) -> Self {
         let spec = owner.get("spec").unwrap_or(&Value::Null);
-        let text = |pointer: &str| owner.pointer(pointer).and_then(Value::as_str).filter(|text| !text.is_empty());
+        let text = |pointer: &str| {
+            owner
+                .pointer(pointer)
+                .and_then(Value::as_str)
+                .filter(|text| !text.is_empty())
+        };
         let name = text("/metadata/name").map(str::to_owned);
         let namespace = text("/metadata/namespace").unwrap_or("default").to_owned();
-        let listed = owner.pointer("/status/inventory/entries").and_then(Value::as_array);
+        let listed = owner
+            .pointer("/status/inventory/entries")
+            .and_then(Value::as_array);
         // An unparsable entry could be any object, so it invalidates the whole inventory.
         let inventory: Option<Vec<ObjectId>> =
             listed.and_then(|listed| listed.iter().map(parse_inventory_entry).collect());
         Self {
-            source: spec.get("sourceRef").and_then(|reference| parse_source_ref(reference, &namespace)),
+            source: spec
+                .get("sourceRef")
+                .and_then(|reference| parse_source_ref(reference, &namespace)),
             depends_on: enumerate_list(spec, "dependsOn")
                 .filter_map(|(_, reference)| parse_dependency(reference, &namespace))
                 .collect(),
@@ -80,14 +93,19 @@ impl FluxSettings {
             labels: string_map(spec.pointer("/commonMetadata/labels")),
             annotations: string_map(spec.pointer("/commonMetadata/annotations")),
             ignored: flux_ignore_rules(spec),
-            substitution: spec.get("postBuild").and_then(Substitution::from_post_build),
+            substitution: spec
+                .get("postBuild")
+                .and_then(Substitution::from_post_build),
             build_metadata: string_list(spec.get("buildMetadata"))
                 .iter()
                 .filter_map(|option| build_annotation(option))
                 .collect(),
             not_modelled: unmodelled_settings(spec),
             decryption: text("/spec/decryption/provider").map(str::to_owned),
-            path: spec.get("path").and_then(Value::as_str).and_then(normalize_path),
+            path: spec
+                .get("path")
+                .and_then(Value::as_str)
+                .and_then(normalize_path),
             is_inventory_unclear: listed.is_some() && inventory.is_none(),
             inventory,
         }
@@ -105,20 +123,41 @@ fn build_annotation(option: &str) -> Option<&'static str> {
 
 /// Parses `spec.sourceRef`, which defaults to the `namespace` of the Kustomization.
 fn parse_source_ref(reference: &Value, namespace: &str) -> Option<ObjectId> {
-    let text = |name: &str| reference.get(name).and_then(Value::as_str).filter(|text| !text.is_empty());
+    let text = |name: &str| {
+        reference
+            .get(name)
+            .and_then(Value::as_str)
+            .filter(|text| !text.is_empty())
+    };
     let namespace = text("namespace").unwrap_or(namespace);
-    Some(ObjectId::namespaced(SOURCE_GROUP, "v1", text("kind")?, namespace, text("name")?))
+    Some(ObjectId::namespaced(
+        SOURCE_GROUP,
+        "v1",
+        text("kind")?,
+        namespace,
+        text("name")?,
+    ))
 }
 
 /// Parses an entry of `spec.dependsOn`, which defaults to the `namespace` of the Kustomization.
 fn parse_dependency(reference: &Value, namespace: &str) -> Option<OwnerName> {
-    let text = |name: &str| reference.get(name).and_then(Value::as_str).filter(|text| !text.is_empty());
-    Some(OwnerName { name: text("name")?.to_owned(), namespace: text("namespace").unwrap_or(namespace).to_owned() })
+    let text = |name: &str| {
+        reference
+            .get(name)
+            .and_then(Value::as_str)
+            .filter(|text| !text.is_empty())
+    };
+    Some(OwnerName {
+        name: text("name")?.to_owned(),
+        namespace: text("namespace").unwrap_or(namespace).to_owned(),
+    })
 }
 
 /// Normalizes `spec.path`. Flux resolves even an absolute path from the top of the repository.
 fn normalize_path(path: &str) -> Option<String> {
-    RepoPath::parse(path.trim_start_matches('/')).ok().map(|path| path.as_str().to_owned())
+    RepoPath::parse(path.trim_start_matches('/'))
+        .ok()
+        .map(|path| path.as_str().to_owned())
 }
 
 fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
@@ -126,7 +165,10 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
     for name in ["patches", "patchesJson6902", "patchesStrategicMerge"] {
         for (index, entry) in enumerate_list(spec, name) {
             let target = TargetSelector::from_patch(entry);
-            settings.push(UnmodelledSetting::new(format!("spec.{name}[{index}]"), target));
+            settings.push(UnmodelledSetting::new(
+                format!("spec.{name}[{index}]"),
+                target,
+            ));
         }
     }
     for name in ["images", "namePrefix", "nameSuffix", "components"] {
@@ -140,7 +182,10 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
         }
     }
     if spec.get("kubeConfig").is_some_and(Value::is_object) {
-        settings.push(UnmodelledSetting::new("spec.kubeConfig".to_owned(), TargetSelector::Unsure));
+        settings.push(UnmodelledSetting::new(
+            "spec.kubeConfig".to_owned(),
+            TargetSelector::Unsure,
+        ));
     }
     settings
 }
@@ -154,11 +199,17 @@ fn parse_inventory_entry(entry: &Value) -> Option<ObjectId> {
     let rest: Vec<&str> = parts.collect();
     let kind = rest.last()?;
     let group = rest.get(rest.len().checked_sub(2)?)?;
-    let name_suffix: String =
-        rest[..rest.len() - 2].iter().map(|part| if part.is_empty() { ":" } else { *part }).collect();
+    let name_suffix: String = rest[..rest.len() - 2]
+        .iter()
+        .map(|part| if part.is_empty() { ":" } else { *part })
+        .collect();
     Some(ObjectId {
         group: (*group).to_owned(),
-        version: entry.get("v").and_then(Value::as_str).unwrap_or_default().to_owned(),
+        version: entry
+            .get("v")
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+            .to_owned(),
         kind: (*kind).to_owned(),
         namespace: Some(namespace.to_owned()).filter(|namespace| !namespace.is_empty()),
         name: format!("{name}{name_suffix}"),
@@ -176,7 +227,10 @@ mod tests {
         let id = parse("pxc_cluster1_pxc.percona.com_PerconaXtraDBCluster");
         assert_eq!(
             (id.to_string(), id.group.as_str()),
-            ("PerconaXtraDBCluster pxc/cluster1".into(), "pxc.percona.com")
+            (
+                "PerconaXtraDBCluster pxc/cluster1".into(),
+                "pxc.percona.com"
+            )
         );
         assert_eq!(parse("_pxc__Namespace").to_string(), "Namespace pxc");
         let role = parse("pxc_a__b_rbac.authorization.k8s.io_Role");
@@ -190,22 +244,43 @@ mod tests {
                 "prune": true, "patches": [{"target": {"kind": "Secret"}, "patch": "x"}], "namePrefix": "", "images": [{}],
             }}),
         );
-        let fields: Vec<&str> = settings.not_modelled.iter().map(|setting| setting.field.as_str()).collect();
+        let fields: Vec<&str> = settings
+            .not_modelled
+            .iter()
+            .map(|setting| setting.field.as_str())
+            .collect();
         assert_eq!(fields, ["spec.patches[0]", "spec.images"]);
-        assert_eq!((settings.prune, settings.is_suspended, settings.inventory), (Some(true), false, None));
+        assert_eq!(
+            (settings.prune, settings.is_suspended, settings.inventory),
+            (Some(true), false, None)
+        );
     }
 
     #[test]
     fn normalizes_paths_and_discards_a_partly_unparsable_inventory() {
         let parse = |path: &str, ids: &[&str]| {
             let entries: Vec<Value> = ids.iter().map(|id| json!({"id": id, "v": "v1"})).collect();
-            let owner = json!({"spec": {"path": path}, "status": {"inventory": {"entries": entries}}});
+            let owner =
+                json!({"spec": {"path": path}, "status": {"inventory": {"entries": entries}}});
             let settings = FluxSettings::from_kustomization(&owner);
-            (settings.path, settings.inventory.map(|all| all.len()), settings.is_inventory_unclear)
+            (
+                settings.path,
+                settings.inventory.map(|all| all.len()),
+                settings.is_inventory_unclear,
+            )
         };
-        assert_eq!(parse("./a//b/", &["_pxc__Namespace"]), (Some("a/b".into()), Some(1), false));
-        assert_eq!(parse("/.hidden/../a", &["_pxc__Namespace", "odd"]), (Some("a".into()), None, true));
-        assert_eq!(parse(".hidden", &[]), (Some(".hidden".into()), Some(0), false));
+        assert_eq!(
+            parse("./a//b/", &["_pxc__Namespace"]),
+            (Some("a/b".into()), Some(1), false)
+        );
+        assert_eq!(
+            parse("/.hidden/../a", &["_pxc__Namespace", "odd"]),
+            (Some("a".into()), None, true)
+        );
+        assert_eq!(
+            parse(".hidden", &[]),
+            (Some(".hidden".into()), Some(0), false)
+        );
         assert_eq!(parse("../a", &[]), (None, Some(0), false));
     }
 }

@@ -15,7 +15,9 @@ const INVALID_ID: &str = "variable-invalid";
 impl RootPreview {
     /// Returns whether a current release of Flux refuses to build the root after the merge.
     pub fn is_build_refused(&self) -> bool {
-        self.findings.iter().any(|finding| [UNSET_ID, INVALID_ID].contains(&finding.id))
+        self.findings
+            .iter()
+            .any(|finding| [UNSET_ID, INVALID_ID].contains(&finding.id))
     }
 }
 
@@ -27,18 +29,24 @@ pub(crate) fn check_variables(
     pairs: &[ManifestPair<'_>],
     objects: &mut [ObjectPreview],
 ) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = substitution.variables.keys().filter_map(|name| check_name(name)).collect();
+    let mut findings: Vec<Finding> = substitution
+        .variables
+        .keys()
+        .filter_map(|name| check_name(name))
+        .collect();
 
     for (pair, object) in pairs.iter().zip(objects) {
-        let Some(finding) = check_object(substitution, *pair) else { continue };
+        let Some(finding) = check_object(substitution, *pair) else {
+            continue;
+        };
         findings.push(finding);
 
         if object.action == ObjectAction::Unchanged {
             object.action = ObjectAction::CannotTell;
             object.basis = Basis::Nothing;
-            object
-                .trouble
-                .get_or_insert_with(|| RequestError::new(ErrorReason::NotModelled, "a variable has no known value"));
+            object.trouble.get_or_insert_with(|| {
+                RequestError::new(ErrorReason::NotModelled, "a variable has no known value")
+            });
         }
     }
 
@@ -46,11 +54,14 @@ pub(crate) fn check_variables(
 }
 
 fn check_name(name: &str) -> Option<Finding> {
-    let is_valid =
-        name.starts_with(|c: char| !c.is_ascii_digit()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let is_valid = name.starts_with(|c: char| !c.is_ascii_digit())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
 
     (!is_valid).then(|| {
-        let message = format!("`{}` is not a valid variable name: Flux refuses the build", name.escape_debug());
+        let message = format!(
+            "`{}` is not a valid variable name: Flux refuses the build",
+            name.escape_debug()
+        );
         Finding::warn(INVALID_ID, message).hint("spec.postBuild.substitute")
     })
 }
@@ -59,7 +70,13 @@ fn check_name(name: &str) -> Option<Finding> {
 fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<Finding> {
     let mut after = pair.after?.clone();
     let unfilled = substitution.apply(&mut after);
-    let locate = |field: &UnresolvedField| format!("`{}` of `{}`", FieldPath::parse(&field.pointer).dotted(), pair.id);
+    let locate = |field: &UnresolvedField| {
+        format!(
+            "`{}` of `{}`",
+            FieldPath::parse(&field.pointer).dotted(),
+            pair.id
+        )
+    };
 
     if let Some(field) = unfilled.iter().find(|field| field.is_unset) {
         // In a Secret, text that looks like a variable may be part of a password.
@@ -69,13 +86,18 @@ fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<F
             &field.reason
         };
 
-        return Some(Finding::warn(UNSET_ID, format!("{}: {reason}", locate(field))).hint("spec.postBuild.substitute"));
+        return Some(
+            Finding::warn(UNSET_ID, format!("{}: {reason}", locate(field)))
+                .hint("spec.postBuild.substitute"),
+        );
     }
 
     let mut before = pair.before.cloned().unwrap_or_default();
     substitution.apply(&mut before);
 
-    let field = unfilled.iter().find(|field| before.pointer(&field.pointer) != after.pointer(&field.pointer))?;
+    let field = unfilled
+        .iter()
+        .find(|field| before.pointer(&field.pointer) != after.pointer(&field.pointer))?;
     let message = format!(
         "{} changes to a variable that leeward cannot evaluate: if it is unset or malformed, Flux refuses the build",
         locate(field)

@@ -47,27 +47,48 @@ pub(crate) fn preview_creation(
     dry_run::verify_creation(pair.id, &mut value, schema, context.live, preview);
     preview.effective = differences(&identity_only(&value), &normalized(&value), &schema.root);
     if pair.before.is_some() {
-        preview.findings.push(Finding::warn("gone-from-cluster", RECREATED));
+        preview
+            .findings
+            .push(Finding::warn("gone-from-cluster", RECREATED));
     }
-    preview.findings.extend(check_prerequisites(pair.id, absence, context));
+    preview
+        .findings
+        .extend(check_prerequisites(pair.id, absence, context));
 
     let undeclared = undeclared::refused_fields(pair.id, after, None, schema, context, preview);
     let dry_run = dry_run::rejection_message(pair.id, preview, context);
-    refusal::adjust_creation(ApplyRefusal::first_reason(&undeclared, &[], &[], dry_run), preview);
+    refusal::adjust_creation(
+        ApplyRefusal::first_reason(&undeclared, &[], &[], dry_run),
+        preview,
+    );
 }
 
 /// Reports a missing namespace or kind: as a note if the root creates it, and otherwise as a warning.
-fn check_prerequisites(id: &ObjectId, absence: Absence, context: &RootContext<'_>) -> Option<Finding> {
+fn check_prerequisites(
+    id: &ObjectId,
+    absence: Absence,
+    context: &RootContext<'_>,
+) -> Option<Finding> {
     let namespace = id.namespace.as_deref().unwrap_or_default();
     let (prerequisite, is_created) = match absence {
         Absence::Object => return None,
-        Absence::Namespace => (format!("namespace `{namespace}`"), context.creates_namespace(id)),
-        Absence::Kind => (format!("kind `{}` of `{}`", id.kind, id.group), context.creates_kind(id)),
+        Absence::Namespace => (
+            format!("namespace `{namespace}`"),
+            context.creates_namespace(id),
+        ),
+        Absence::Kind => (
+            format!("kind `{}` of `{}`", id.kind, id.group),
+            context.creates_kind(id),
+        ),
     };
     if is_created {
-        return Some(Finding::note("made-in-order", format!("{prerequisite} is created first, by the same root")));
+        return Some(Finding::note(
+            "made-in-order",
+            format!("{prerequisite} is created first, by the same root"),
+        ));
     }
-    let message = format!("unverified: {prerequisite} does not exist, and this root does not create it");
+    let message =
+        format!("unverified: {prerequisite} does not exist, and this root does not create it");
     if absence == Absence::Kind {
         return Some(Finding::warn("kind-missing", message));
     }

@@ -43,8 +43,16 @@ struct ObjectPreviewer<'a> {
 /// Returns the redacted preview of one object.
 pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) -> ObjectPreview {
     let (old_root, old_manifest) = moved::find_old_root(pair, context).unzip();
-    let pair = ManifestPair { before: pair.before.or(old_manifest), ..pair };
-    let previewer = ObjectPreviewer { pair, schema: context.shared.schema(pair.id), old_root, context };
+    let pair = ManifestPair {
+        before: pair.before.or(old_manifest),
+        ..pair
+    };
+    let previewer = ObjectPreviewer {
+        pair,
+        schema: context.shared.schema(pair.id),
+        old_root,
+        context,
+    };
 
     let mut preview = previewer.empty_preview();
     preview.intended = previewer.intended();
@@ -59,14 +67,22 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
     if preview.action != ObjectAction::Delete
         && let Some(message) = previewer.unmodelled_reason()
     {
-        preview.trouble.get_or_insert_with(|| RequestError::new(ErrorReason::NotModelled, message));
+        preview
+            .trouble
+            .get_or_insert_with(|| RequestError::new(ErrorReason::NotModelled, message));
         preview.action = ObjectAction::CannotTell;
         preview.basis = Basis::Nothing;
         preview.effective.clear();
     }
     if let Some(after) = pair.after {
         let live = previewer.reading().ok().and_then(ReadResult::found);
-        undeclared::mark_unknown_outcome(after, live, &previewer.schema, context.controller, &mut preview);
+        undeclared::mark_unknown_outcome(
+            after,
+            live,
+            &previewer.schema,
+            context.controller,
+            &mut preview,
+        );
     }
     context.shared.redactor.redact_object(&mut preview);
     preview
@@ -91,7 +107,8 @@ impl ObjectPreviewer<'_> {
     fn reading(&self) -> Result<&ReadResult, RequestError> {
         let id = self.pair.id;
         if id.is_secret() && self.context.options.secrets == SecretReading::NotRead {
-            let error = RequestError::new(ErrorReason::NotAsked, format!("`{id}`{SECRET_NOT_READ}"));
+            let error =
+                RequestError::new(ErrorReason::NotAsked, format!("`{id}`{SECRET_NOT_READ}"));
             return Err(error.hint("--secrets metadata"));
         }
         let not_read = || RequestError::new(ErrorReason::NotAsked, format!("`{id}` was not read"));
@@ -123,7 +140,10 @@ impl ObjectPreviewer<'_> {
     }
 
     fn current_root(&self) -> ControlledRoot<'_> {
-        ControlledRoot { root: self.context.root, controller: self.context.controller }
+        ControlledRoot {
+            root: self.context.root,
+            controller: self.context.controller,
+        }
     }
 
     fn preview_existing(&self, live: &Value, preview: &mut ObjectPreview) {
@@ -134,28 +154,47 @@ impl ObjectPreviewer<'_> {
         builtin::apply_defaults(id, &self.schema, &mut defaulted);
         let live = &defaulted;
 
-        let desired =
-            |value: Option<&Value>, controller| value.map(|value| desired_object(value, id, controller, Some(live)));
-        let old_controller = self.old_root.map_or(controller, |old_root| old_root.controller);
+        let desired = |value: Option<&Value>, controller| {
+            value.map(|value| desired_object(value, id, controller, Some(live)))
+        };
+        let old_controller = self
+            .old_root
+            .map_or(controller, |old_root| old_root.controller);
         let before = desired(self.pair.before, old_controller);
         let after = desired(self.pair.after, controller);
         if let Some(before) = &before {
-            let detected = detect_drift(id, &before.value, live, &self.schema, old_controller.method);
+            let detected =
+                detect_drift(id, &before.value, live, &self.schema, old_controller.method);
             preview.drift = detected.changes;
             preview.unsure = detected.unsure;
         }
-        let handover = self.old_root.map(|old_root| moved::predict_handover(id, live, old_root, self.current_root()));
+        let handover = self
+            .old_root
+            .map(|old_root| moved::predict_handover(id, live, old_root, self.current_root()));
         match (after, &handover) {
             (Some(_), Some(PruneOutcome::Unsure(error))) => preview.trouble = Some(error.clone()),
             (Some(after), Some(PruneOutcome::Deleted)) if let Some(old_root) = self.old_root => {
-                moved::preview_recreation(after, &self.schema, old_root, self.current_root(), preview);
+                moved::preview_recreation(
+                    after,
+                    &self.schema,
+                    old_root,
+                    self.current_root(),
+                    preview,
+                );
             }
             (Some(after), _) => {
                 let schema = &self.schema;
                 let before = before.as_ref().map(|sent| &sent.value);
                 preview.unsure.extend(after.unsure);
                 preview_update(
-                    &ApplyInput { id, before, sent: &after.value, live, schema, controller },
+                    &ApplyInput {
+                        id,
+                        before,
+                        sent: &after.value,
+                        live,
+                        schema,
+                        controller,
+                    },
                     self.context,
                     preview,
                 );
@@ -163,7 +202,9 @@ impl ObjectPreviewer<'_> {
             (None, _) => self.preview_removal(live, preview),
         }
         if let Some((old_root, handover)) = self.old_root.zip(handover) {
-            preview.findings.push(moved::finding(COMES_FROM, &old_root.root.path, &handover));
+            preview
+                .findings
+                .push(moved::finding(COMES_FROM, &old_root.root.path, &handover));
         }
         preview.findings.extend(terminating_finding(id, live));
         if id.is_secret() && self.context.options.secrets == SecretReading::Metadata {
@@ -177,8 +218,11 @@ impl ObjectPreviewer<'_> {
         let new_root = moved::find_new_root(self.pair.id, self.context);
         let outcome = match new_root {
             Some(new_root) => {
-                let handover = moved::predict_handover(self.pair.id, live, self.current_root(), new_root);
-                preview.findings.push(moved::finding(MOVES_TO, &new_root.root.path, &handover));
+                let handover =
+                    moved::predict_handover(self.pair.id, live, self.current_root(), new_root);
+                preview
+                    .findings
+                    .push(moved::finding(MOVES_TO, &new_root.root.path, &handover));
                 handover
             }
             None => predict_pruning(self.pair.id, live, self.context.controller),
@@ -193,7 +237,9 @@ impl ObjectPreviewer<'_> {
             PruneOutcome::Kept(_) if new_root.is_some() => preview.action = ObjectAction::Unchanged,
             PruneOutcome::Kept(why) => {
                 preview.action = ObjectAction::Unchanged;
-                preview.findings.push(Finding::warn("not-pruned", format!("{STAYS}{why}")));
+                preview
+                    .findings
+                    .push(Finding::warn("not-pruned", format!("{STAYS}{why}")));
             }
             PruneOutcome::Unsure(error) => {
                 preview.trouble = Some(error);
@@ -206,7 +252,11 @@ impl ObjectPreviewer<'_> {
 /// Warns if the object is already being deleted and only waits for its finalizers.
 fn terminating_finding(id: &ObjectId, live: &Value) -> Option<Finding> {
     let since = live.pointer("/metadata/deletionTimestamp")?.as_str()?;
-    let finalizers = live.pointer("/metadata/finalizers").and_then(Value::as_array).into_iter().flatten();
+    let finalizers = live
+        .pointer("/metadata/finalizers")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
     let names: Vec<&str> = finalizers.filter_map(Value::as_str).collect();
     let message = format!(
         "`{id}` is being deleted since {since} and waits for `{}`: changes to it will be lost",
@@ -218,18 +268,32 @@ fn terminating_finding(id: &ObjectId, live: &Value) -> Option<Finding> {
 /// Discards predictions about the values of a Secret when only its metadata was read.
 fn discard_secret_values(preview: &mut ObjectPreview) {
     let is_value = |pointer: &str| !is_within(pointer, "/metadata");
-    let values_differ = preview.effective.iter().chain(&preview.intended).any(|change| is_value(&change.pointer));
+    let values_differ = preview
+        .effective
+        .iter()
+        .chain(&preview.intended)
+        .any(|change| is_value(&change.pointer));
     preview.drift.retain(|change| !is_value(&change.pointer));
-    preview.effective.retain(|change| !is_value(&change.pointer));
+    preview
+        .effective
+        .retain(|change| !is_value(&change.pointer));
     preview.unsure.retain(|unsure| !is_value(&unsure.pointer));
-    preview.findings.retain(|finding| !["intended-vanishes", "effective-beyond-intended"].contains(&finding.id));
+    preview.findings.retain(|finding| {
+        !["intended-vanishes", "effective-beyond-intended"].contains(&finding.id)
+    });
     if preview.action == ObjectAction::Delete || !values_differ {
         return;
     }
-    preview.unsure.push(UnsureField { pointer: "/data".into(), path: "data".into(), why: ONLY_METADATA.into() });
+    preview.unsure.push(UnsureField {
+        pointer: "/data".into(),
+        path: "data".into(),
+        why: ONLY_METADATA.into(),
+    });
     if preview.effective.is_empty() {
         preview.action = ObjectAction::CannotTell;
         preview.basis = Basis::Nothing;
-        preview.trouble.get_or_insert_with(|| RequestError::new(ErrorReason::NotAsked, NO_VALUES));
+        preview
+            .trouble
+            .get_or_insert_with(|| RequestError::new(ErrorReason::NotAsked, NO_VALUES));
     }
 }

@@ -18,7 +18,9 @@ use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::{differences, identity_only};
 use crate::preview::flux::settings::FLUX_GROUP;
 use crate::preview::identity::ManifestPair;
-use crate::preview::phrases::{APPLIES_BOTH, DELETED_FIRST, MAY_DELETE, NOT_HEALED, ORDER_UNDEFINED, TAKES_OVER};
+use crate::preview::phrases::{
+    APPLIES_BOTH, DELETED_FIRST, MAY_DELETE, NOT_HEALED, ORDER_UNDEFINED, TAKES_OVER,
+};
 use crate::preview::schema::KindSchema;
 use crate::preview::shared::ControlledRoot;
 use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview, RootController};
@@ -28,8 +30,13 @@ fn other_roots<'a>(context: &RootContext<'a>) -> impl Iterator<Item = Controlled
     let path = &context.root.path;
     let controller = context.controller;
     context.shared.roots.iter().copied().filter(move |other| {
-        let same_owner_name = controller.owner.is_some() && other.controller.owner == controller.owner;
-        other.root.path != *path && !other.controller.target.is_other_cluster(&controller.target, same_owner_name)
+        let same_owner_name =
+            controller.owner.is_some() && other.controller.owner == controller.owner;
+        other.root.path != *path
+            && !other
+                .controller
+                .target
+                .is_other_cluster(&controller.target, same_owner_name)
     })
 }
 
@@ -38,7 +45,10 @@ fn find_object<'a>(objects: &'a [Object], id: &ObjectId) -> Option<&'a Object> {
 }
 
 /// Returns the root that an object moves to from the current one.
-pub(crate) fn find_new_root<'a>(id: &ObjectId, context: &RootContext<'a>) -> Option<ControlledRoot<'a>> {
+pub(crate) fn find_new_root<'a>(
+    id: &ObjectId,
+    context: &RootContext<'a>,
+) -> Option<ControlledRoot<'a>> {
     other_roots(context).find(|other| find_object(&other.root.after, id).is_some())
 }
 
@@ -66,15 +76,19 @@ pub(crate) fn predict_handover(
         Some(owner) => format!("`{owner}`"),
         None => format!("what applies `{}`", side.root.path),
     };
-    let is_same_owner = old.controller.owner.is_some() && old.controller.owner == new.controller.owner;
+    let is_same_owner =
+        old.controller.owner.is_some() && old.controller.owner == new.controller.owner;
     if is_same_owner && !old.root.in_head && !new.root.in_base {
         return PruneOutcome::Kept(format!("{}{APPLIES_BOTH}", name(old)));
     }
     match predict_pruning(id, live, old.controller) {
-        PruneOutcome::Kept(why) => PruneOutcome::Kept(format!("{} does not delete it: {why}", name(old))),
+        PruneOutcome::Kept(why) => {
+            PruneOutcome::Kept(format!("{} does not delete it: {why}", name(old)))
+        }
         PruneOutcome::Unsure(error) => PruneOutcome::Unsure(error),
         PruneOutcome::Deleted
-            if !is_same_owner && let Some(is_kept) = is_adopted_first(old.controller, new.controller) =>
+            if !is_same_owner
+                && let Some(is_kept) = is_adopted_first(old.controller, new.controller) =>
         {
             if is_kept {
                 PruneOutcome::Kept(format!("{}{TAKES_OVER}", name(new)))
@@ -86,10 +100,15 @@ pub(crate) fn predict_handover(
             let message = format!("{}{MAY_DELETE}{}{ORDER_UNDEFINED}", name(old), name(new));
             let annotation = match old.controller.method {
                 ApplyMethod::Flux => format!("{FLUX_GROUP}/prune=disabled"),
-                ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => format!("{SYNC_OPTIONS}=Prune=false"),
+                ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
+                    format!("{SYNC_OPTIONS}=Prune=false")
+                }
             };
-            let hint = kubectl_command_for("annotate", id).map(|command| command.operand(annotation));
-            PruneOutcome::Unsure(RequestError::new(ErrorReason::Undecided, message).optional_hint(hint))
+            let hint =
+                kubectl_command_for("annotate", id).map(|command| command.operand(annotation));
+            PruneOutcome::Unsure(
+                RequestError::new(ErrorReason::Undecided, message).optional_hint(hint),
+            )
         }
     }
 }
@@ -101,7 +120,11 @@ fn is_adopted_first(old: &RootController, new: &RootController) -> Option<bool> 
         return Some(false);
     }
     let is_paused = |controller: &RootController| {
-        if controller.method.is_flux() { controller.flux.is_suspended } else { controller.argo.pause_reason.is_some() }
+        if controller.method.is_flux() {
+            controller.flux.is_suspended
+        } else {
+            controller.argo.pause_reason.is_some()
+        }
     };
     match (is_paused(old), is_paused(new)) {
         (true, false) => Some(true),
@@ -113,7 +136,11 @@ fn is_adopted_first(old: &RootController, new: &RootController) -> Option<bool> 
 
 /// Returns whether Flux applies `dependent` only after `dependency` has applied the same revision of the same source.
 fn depends_on(dependent: &RootController, dependency: &RootController) -> bool {
-    let is_listed = dependency.flux.identity.as_ref().is_some_and(|name| dependent.flux.depends_on.contains(name));
+    let is_listed = dependency
+        .flux
+        .identity
+        .as_ref()
+        .is_some_and(|name| dependent.flux.depends_on.contains(name));
     is_listed && dependent.flux.source == dependency.flux.source
 }
 
@@ -125,7 +152,10 @@ pub(crate) fn preview_recreation(
     new: ControlledRoot<'_>,
     preview: &mut ObjectPreview,
 ) {
-    if old.controller.method.is_flux() && !new.controller.method.is_flux() && !new.controller.argo.self_heal {
+    if old.controller.method.is_flux()
+        && !new.controller.method.is_flux()
+        && !new.controller.argo.self_heal
+    {
         preview.trouble = Some(RequestError::new(ErrorReason::Undecided, NOT_HEALED));
         return;
     }

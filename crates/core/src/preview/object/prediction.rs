@@ -47,34 +47,67 @@ pub(crate) struct Prediction {
 impl Prediction {
     /// Predicts that the controller skips the object.
     pub(crate) fn skipped(live: &Value, why: impl Into<String>) -> Self {
-        Self { value: live.clone(), skip_reason: Some(why.into()), ..Self::default() }
+        Self {
+            value: live.clone(),
+            skip_reason: Some(why.into()),
+            ..Self::default()
+        }
     }
 
     /// Completes the results of a simulated apply and dry run with the API server's defaults.
     pub(crate) fn with_defaults(input: &ApplyInput<'_>, value: Value, dry_run: Value) -> Self {
-        let nulls = if is_built_in(input.id) { Vec::new() } else { nulls::refused_fields(&value, &input.schema.root) };
+        let nulls = if is_built_in(input.id) {
+            Vec::new()
+        } else {
+            nulls::refused_fields(&value, &input.schema.root)
+        };
         let add_defaults = |mut value: Value| {
             builtin::apply_defaults(input.id, input.schema, &mut value);
             value
         };
-        Self { value: add_defaults(value), dry_run: Some(add_defaults(dry_run)), nulls, ..Self::default() }
+        Self {
+            value: add_defaults(value),
+            dry_run: Some(add_defaults(dry_run)),
+            nulls,
+            ..Self::default()
+        }
     }
 }
 
 /// Predicts the object after its controller has applied it.
 pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
-    if input.controller.method.is_flux() { flux::predict(input) } else { argocd::predict(input) }
+    if input.controller.method.is_flux() {
+        flux::predict(input)
+    } else {
+        argocd::predict(input)
+    }
 }
 
 /// Predicts an apply without `managedFields`, assuming that the controller owns the fields of the base commit.
 pub(crate) fn predict_without_managers(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
-    let owned = input.before.map(|before| FieldSet::from_value(before, &input.schema.root)).unwrap_or_default();
-    let value =
-        simulate_server_side_apply(input, sent, &FieldOwnership { controller: owned, others: FieldSet::default() });
-    Prediction { unsure: fields_with_unknown_owner(input), ..Prediction::with_defaults(input, value.clone(), value) }
+    let owned = input
+        .before
+        .map(|before| FieldSet::from_value(before, &input.schema.root))
+        .unwrap_or_default();
+    let value = simulate_server_side_apply(
+        input,
+        sent,
+        &FieldOwnership {
+            controller: owned,
+            others: FieldSet::default(),
+        },
+    );
+    Prediction {
+        unsure: fields_with_unknown_owner(input),
+        ..Prediction::with_defaults(input, value.clone(), value)
+    }
 }
 
-pub(crate) fn simulate_server_side_apply(input: &ApplyInput<'_>, sent: &Value, ownership: &FieldOwnership) -> Value {
+pub(crate) fn simulate_server_side_apply(
+    input: &ApplyInput<'_>,
+    sent: &Value,
+    ownership: &FieldOwnership,
+) -> Value {
     apply(input.live, sent, ownership, &input.schema.root)
 }
 
@@ -86,11 +119,16 @@ fn fields_with_unknown_owner(input: &ApplyInput<'_>) -> Vec<UnsureField> {
         let mut manifest = manifest.clone();
         input.schema.apply_defaults(&mut manifest);
         let changes = differences(&normalized(&manifest), &live, &input.schema.root);
-        changes.into_iter().filter(|change| change.before.is_none()).collect::<Vec<_>>()
+        changes
+            .into_iter()
+            .filter(|change| change.before.is_none())
+            .collect::<Vec<_>>()
     };
     let missing_from_base = input.before.map(live_fields_missing_from);
     let is_missing_from_base = |change: &FieldChange| {
-        missing_from_base.as_ref().is_none_or(|missing| missing.iter().any(|field| field.pointer == change.pointer))
+        missing_from_base
+            .as_ref()
+            .is_none_or(|missing| missing.iter().any(|field| field.pointer == change.pointer))
     };
     let why = "the live object was read without `metadata.managedFields`, so the owner of this field is not known";
     live_fields_missing_from(input.sent)

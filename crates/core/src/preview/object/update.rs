@@ -21,7 +21,11 @@ use crate::preview::schema::KindSchema;
 use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectAction, ObjectPreview};
 
 /// Fills in `preview` for an existing object that the controller applies.
-pub(crate) fn preview_update(input: &ApplyInput<'_>, context: &RootContext<'_>, preview: &mut ObjectPreview) {
+pub(crate) fn preview_update(
+    input: &ApplyInput<'_>,
+    context: &RootContext<'_>,
+    preview: &mut ObjectPreview,
+) {
     let mut prediction = predict(input);
     preview.basis = Basis::Predicted;
     dry_run::verify_update(input, context.live, &mut prediction, preview);
@@ -29,7 +33,10 @@ pub(crate) fn preview_update(input: &ApplyInput<'_>, context: &RootContext<'_>, 
     preview.unsure.append(&mut prediction.unsure);
     preview.findings.append(&mut prediction.findings);
     if input.before.is_none() {
-        preview.findings.push(Finding::warn("adopts-object", format!("`{}`{TAKEN_OVER}", input.id)));
+        preview.findings.push(Finding::warn(
+            "adopts-object",
+            format!("`{}`{TAKEN_OVER}", input.id),
+        ));
     }
     record_changes(input, prediction, context, preview);
     preview.unsure.dedup();
@@ -46,14 +53,24 @@ fn record_changes(
     let prediction = refusal::adjust_update(input, prediction, refusal, preview);
 
     let value = normalized(&prediction.value);
-    preview.effective = stored_differences(input.id, &normalized(input.live), &value, &input.schema.root);
+    preview.effective = stored_differences(
+        input.id,
+        &normalized(input.live),
+        &value,
+        &input.schema.root,
+    );
     if is_built_in(input.id) {
         mark_possible_defaults(input.schema, prediction.dry_run.as_ref(), preview);
     }
     if apply_method_for(input.sent, input.controller.method) == ApplyMethod::ArgoCdSsa {
         mark_delayed_defaults(input, preview);
     }
-    preview.effective.retain(|change| !preview.unsure.iter().any(|unsure| unsure.pointer == change.pointer));
+    preview.effective.retain(|change| {
+        !preview
+            .unsure
+            .iter()
+            .any(|unsure| unsure.pointer == change.pointer)
+    });
     preview.action = if !preview.effective.is_empty() {
         ObjectAction::Change
     } else if preview.trouble.is_some() && preview.basis == Basis::Nothing {
@@ -73,9 +90,13 @@ fn record_changes(
     }
     .findings();
     preview.findings.extend(findings);
-    let has_no_effect = preview.effective.is_empty() && !preview.intended.is_empty() && !refusal::is_refused(preview);
+    let has_no_effect = preview.effective.is_empty()
+        && !preview.intended.is_empty()
+        && !refusal::is_refused(preview);
     if has_no_effect && let Some(skip_reason) = skip_reason {
-        preview.findings.push(Finding::note("left-alone", skip_reason));
+        preview
+            .findings
+            .push(Finding::note("left-alone", skip_reason));
     }
 }
 
@@ -86,13 +107,21 @@ fn find_refusal(
     context: &RootContext<'_>,
     preview: &ObjectPreview,
 ) -> Option<ApplyRefusal> {
-    let immutable = immutable::changed_fields(input.id, input.live, &prediction.value, input.schema);
+    let immutable =
+        immutable::changed_fields(input.id, input.live, &prediction.value, input.schema);
     if prediction.skip_reason.is_some() {
         // The schema check and the dry run cover the whole manifest, but the controller does not send all of it.
         return ApplyRefusal::first_reason(&[], &immutable, &prediction.nulls, None);
     }
 
-    let undeclared = undeclared::refused_fields(input.id, input.sent, Some(input.live), input.schema, context, preview);
+    let undeclared = undeclared::refused_fields(
+        input.id,
+        input.sent,
+        Some(input.live),
+        input.schema,
+        context,
+        preview,
+    );
     let dry_run_error = if dry_run::is_representative(input, prediction) {
         dry_run::rejection_message(input.id, preview, context)
     } else {
@@ -105,20 +134,33 @@ fn find_refusal(
 ///
 /// Built-in kinds have defaults that their schema does not list, so the API server may put the field back.
 /// If the object is recreated, the same holds for maps and lists.
-fn mark_possible_defaults(schema: &KindSchema, dry_run_result: Option<&Value>, preview: &mut ObjectPreview) {
-    let is_recreated = preview.findings.iter().any(|finding| finding.id == refusal::RECREATES_ID);
+fn mark_possible_defaults(
+    schema: &KindSchema,
+    dry_run_result: Option<&Value>,
+    preview: &mut ObjectPreview,
+) {
+    let is_recreated = preview
+        .findings
+        .iter()
+        .any(|finding| finding.id == refusal::RECREATES_ID);
     let is_verified = preview.basis == Basis::ServerVerified;
     let is_confirmed = |path: &FieldPath| {
-        is_verified && dry_run_result.is_some_and(|dry_run_result| path.get(dry_run_result).is_none())
+        is_verified
+            && dry_run_result.is_some_and(|dry_run_result| path.get(dry_run_result).is_none())
     };
     let is_unsure = |change: &FieldChange| {
         let path = FieldPath::parse(&change.pointer);
         if is_confirmed(&path) {
             return false;
         }
-        let Some((last, parent_steps)) = path.steps().split_last() else { return false };
+        let Some((last, parent_steps)) = path.steps().split_last() else {
+            return false;
+        };
         let parent = schema.root.descendant(parent_steps);
-        let is_scalar = change.before.as_ref().is_some_and(|value| !value.is_object() && !value.is_array());
+        let is_scalar = change
+            .before
+            .as_ref()
+            .is_some_and(|value| !value.is_object() && !value.is_array());
         change.after.is_none()
             && (is_scalar || is_recreated)
             && is_within(&change.pointer, "/spec")
@@ -136,18 +178,32 @@ fn mark_possible_defaults(schema: &KindSchema, dry_run_result: Option<&Value>, p
 fn mark_delayed_defaults(input: &ApplyInput<'_>, preview: &mut ObjectPreview) {
     let is_reset_to_default = |change: &FieldChange| {
         let path = FieldPath::parse(&change.pointer);
-        let is_removed_from_git =
-            path.get(input.sent).is_none() && input.before.is_some_and(|git| path.get(git).is_some());
+        let is_removed_from_git = path.get(input.sent).is_none()
+            && input.before.is_some_and(|git| path.get(git).is_some());
         is_removed_from_git && change.before.is_some() && change.after.is_some()
     };
-    mark_unsure(preview, is_reset_to_default, RequestError::new(ErrorReason::NotModelled, DEFAULT_MAY_BE_DELAYED));
+    mark_unsure(
+        preview,
+        is_reset_to_default,
+        RequestError::new(ErrorReason::NotModelled, DEFAULT_MAY_BE_DELAYED),
+    );
 }
 
 /// Moves the matching changes from `effective` to `unsure`. Records `error` if that leaves no certain change.
-fn mark_unsure(preview: &mut ObjectPreview, is_unsure: impl Fn(&FieldChange) -> bool, error: RequestError) {
-    let (unsure, known): (Vec<FieldChange>, Vec<FieldChange>) = preview.effective.drain(..).partition(is_unsure);
+fn mark_unsure(
+    preview: &mut ObjectPreview,
+    is_unsure: impl Fn(&FieldChange) -> bool,
+    error: RequestError,
+) {
+    let (unsure, known): (Vec<FieldChange>, Vec<FieldChange>) =
+        preview.effective.drain(..).partition(is_unsure);
     preview.effective = known;
-    preview.unsure.extend(unsure.iter().cloned().map(|change| change.into_unsure(&error.message)));
+    preview.unsure.extend(
+        unsure
+            .iter()
+            .cloned()
+            .map(|change| change.into_unsure(&error.message)),
+    );
     if preview.effective.is_empty() && !unsure.is_empty() {
         preview.trouble.get_or_insert(error);
         preview.basis = Basis::Nothing;

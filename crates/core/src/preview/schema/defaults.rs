@@ -14,7 +14,11 @@ pub(super) fn apply_defaults(value: &mut Value, node: &SchemaNode) {
         }
     }
     for_each_child(value, node, &|value, node| {
-        if let Some(default) = node.default.as_ref().filter(|_| is_forbidden_null(value, node)) {
+        if let Some(default) = node
+            .default
+            .as_ref()
+            .filter(|_| is_forbidden_null(value, node))
+        {
             *value = default.clone();
         }
         apply_defaults(value, node);
@@ -24,18 +28,36 @@ pub(super) fn apply_defaults(value: &mut Value, node: &SchemaNode) {
 /// Removes null fields that are not nullable and have no default.
 pub(super) fn remove_nulls(value: &mut Value, node: &SchemaNode) {
     if let Value::Object(map) = value {
-        let is_dropped = |field: &SchemaNode, value: &Value| is_forbidden_null(value, field) && field.default.is_none();
-        map.retain(|name, value| !node.child(name).is_some_and(|field| is_dropped(field, value)));
+        let is_dropped = |field: &SchemaNode, value: &Value| {
+            is_forbidden_null(value, field) && field.default.is_none()
+        };
+        map.retain(|name, value| {
+            !node
+                .child(name)
+                .is_some_and(|field| is_dropped(field, value))
+        });
     }
     for_each_child(value, node, &remove_nulls);
 }
 
 /// Collects the paths of fields that the schema neither declares nor preserves. List items appear as `[]`.
-pub(super) fn collect_undeclared(value: &Value, node: &SchemaNode, path: &str, found: &mut Vec<String>) {
+pub(super) fn collect_undeclared(
+    value: &Value,
+    node: &SchemaNode,
+    path: &str,
+    found: &mut Vec<String>,
+) {
     match value {
         Value::Object(map) => {
-            for (name, value) in map.iter().filter(|(name, _)| !is_implicit_field(name, node)) {
-                let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
+            for (name, value) in map
+                .iter()
+                .filter(|(name, _)| !is_implicit_field(name, node))
+            {
+                let path = if path.is_empty() {
+                    name.clone()
+                } else {
+                    format!("{path}.{name}")
+                };
                 match node.child(name) {
                     Some(field) => collect_undeclared(value, field, &path, found),
                     None if node.shape.preserves_unknown_fields || found.contains(&path) => {}

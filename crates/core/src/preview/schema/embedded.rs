@@ -11,24 +11,53 @@ use super::openapi;
 use crate::model::object::{ObjectId, PXC_GROUP};
 
 /// The kinds of Kubernetes.
-static KUBERNETES: LazyLock<Value> = LazyLock::new(|| parse(include_str!("tables/kubernetes-1.34.json")));
+static KUBERNETES: LazyLock<Value> =
+    LazyLock::new(|| parse(include_str!("tables/kubernetes-1.34.json")));
 /// The operator's kinds by the operator's minor version.
 static OPERATORS: [(&str, LazyLock<Value>); 9] = [
-    ("1.12", LazyLock::new(|| parse(include_str!("tables/pxc-1.12.0.json")))),
-    ("1.13", LazyLock::new(|| parse(include_str!("tables/pxc-1.13.0.json")))),
-    ("1.14", LazyLock::new(|| parse(include_str!("tables/pxc-1.14.1.json")))),
-    ("1.15", LazyLock::new(|| parse(include_str!("tables/pxc-1.15.1.json")))),
-    ("1.16", LazyLock::new(|| parse(include_str!("tables/pxc-1.16.1.json")))),
-    ("1.17", LazyLock::new(|| parse(include_str!("tables/pxc-1.17.0.json")))),
-    ("1.18", LazyLock::new(|| parse(include_str!("tables/pxc-1.18.0.json")))),
-    ("1.19", LazyLock::new(|| parse(include_str!("tables/pxc-1.19.0.json")))),
-    ("1.20", LazyLock::new(|| parse(include_str!("tables/pxc-1.20.0.json")))),
+    (
+        "1.12",
+        LazyLock::new(|| parse(include_str!("tables/pxc-1.12.0.json"))),
+    ),
+    (
+        "1.13",
+        LazyLock::new(|| parse(include_str!("tables/pxc-1.13.0.json"))),
+    ),
+    (
+        "1.14",
+        LazyLock::new(|| parse(include_str!("tables/pxc-1.14.1.json"))),
+    ),
+    (
+        "1.15",
+        LazyLock::new(|| parse(include_str!("tables/pxc-1.15.1.json"))),
+    ),
+    (
+        "1.16",
+        LazyLock::new(|| parse(include_str!("tables/pxc-1.16.1.json"))),
+    ),
+    (
+        "1.17",
+        LazyLock::new(|| parse(include_str!("tables/pxc-1.17.0.json"))),
+    ),
+    (
+        "1.18",
+        LazyLock::new(|| parse(include_str!("tables/pxc-1.18.0.json"))),
+    ),
+    (
+        "1.19",
+        LazyLock::new(|| parse(include_str!("tables/pxc-1.19.0.json"))),
+    ),
+    (
+        "1.20",
+        LazyLock::new(|| parse(include_str!("tables/pxc-1.20.0.json"))),
+    ),
 ];
 /// The metadata that every object has.
 pub(super) static METADATA: LazyLock<SchemaNode> = LazyLock::new(|| {
     let namespace = ObjectId::namespaced("", "v1", "Namespace", "", "");
     let root = openapi::parse_document(&KUBERNETES, &namespace);
-    root.and_then(|root| root.child("metadata").cloned()).unwrap_or_else(SchemaNode::anything)
+    root.and_then(|root| root.child("metadata").cloned())
+        .unwrap_or_else(SchemaNode::anything)
 });
 
 fn parse(text: &str) -> Value {
@@ -36,11 +65,22 @@ fn parse(text: &str) -> Value {
 }
 
 /// Returns the schema of an object's kind and the title of its document, such as `operator 1.20.0`.
-pub(super) fn find_schema(id: &ObjectId, operator: Option<&str>) -> Option<(SchemaNode, &'static str)> {
+pub(super) fn find_schema(
+    id: &ObjectId,
+    operator: Option<&str>,
+) -> Option<(SchemaNode, &'static str)> {
     let is_operator_kind = id.group == PXC_GROUP;
-    let document = if is_operator_kind { operator_document(operator?)? } else { &*KUBERNETES };
+    let document = if is_operator_kind {
+        operator_document(operator?)?
+    } else {
+        &*KUBERNETES
+    };
     let root = openapi::parse_document(document, id)?;
-    let root = if is_operator_kind { openapi::with_metadata(root) } else { root };
+    let root = if is_operator_kind {
+        openapi::with_metadata(root)
+    } else {
+        root
+    };
     Some((root, document["info"]["title"].as_str().unwrap_or_default()))
 }
 
@@ -48,5 +88,8 @@ pub(super) fn find_schema(id: &ObjectId, operator: Option<&str>) -> Option<(Sche
 fn operator_document(version: &str) -> Option<&'static Value> {
     let mut parts = version.trim_start_matches('v').split('.');
     let minor = format!("{}.{}", parts.next()?, parts.next()?);
-    OPERATORS.iter().find(|(known, _)| *known == minor).map(|(_, document)| &**document)
+    OPERATORS
+        .iter()
+        .find(|(known, _)| *known == minor)
+        .map(|(_, document)| &**document)
 }

@@ -27,9 +27,14 @@ fn normalize(value: &Value, node: Option<&SchemaNode>) -> Value {
     let form = node.map_or(ValueType::Any, |node| node.shape.value_type);
     match value {
         Value::String(text) if form == ValueType::Quantity => normalize_quantity(text),
-        Value::Number(number) if form == ValueType::Quantity => normalize_quantity(&number.to_string()),
+        Value::Number(number) if form == ValueType::Quantity => {
+            normalize_quantity(&number.to_string())
+        }
         Value::Number(number) => as_integer(number).map_or_else(|| value.clone(), Value::from),
-        Value::Array(list) => list.iter().map(|value| normalize(value, node.and_then(SchemaNode::item))).collect(),
+        Value::Array(list) => list
+            .iter()
+            .map(|value| normalize(value, node.and_then(SchemaNode::item)))
+            .collect(),
         Value::Object(map) => Value::Object(normalize_map(map, node)),
         _ => value.clone(),
     }
@@ -55,7 +60,16 @@ fn normalize_quantity(text: &str) -> Value {
 }
 
 fn as_integer(number: &serde_json::Number) -> Option<i64> {
-    #[expect(clippy::cast_possible_truncation, reason = "the value has no fraction and lies inside 2^53")]
-    let from_float = |float: f64| (float.fract() == 0.0 && float.abs() < 9e15).then_some(float as i64);
-    number.as_i64().or_else(|| number.as_f64().filter(|_| number.is_f64()).and_then(from_float))
+    #[expect(
+        clippy::cast_possible_truncation,
+        reason = "the value has no fraction and lies inside 2^53"
+    )]
+    let from_float =
+        |float: f64| (float.fract() == 0.0 && float.abs() < 9e15).then_some(float as i64);
+    number.as_i64().or_else(|| {
+        number
+            .as_f64()
+            .filter(|_| number.is_f64())
+            .and_then(from_float)
+    })
 }

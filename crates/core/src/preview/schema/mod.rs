@@ -60,29 +60,48 @@ impl KindSchema {
     pub fn unknown() -> Self {
         let mut shape = TypeShape::new(ValueType::Any);
         shape.is_resource = true;
-        shape.fields.insert("metadata".to_owned(), embedded::METADATA.clone());
-        Self { root: SchemaNode::new(shape.into()), source: SchemaSource::Unknown }
+        shape
+            .fields
+            .insert("metadata".to_owned(), embedded::METADATA.clone());
+        Self {
+            root: SchemaNode::new(shape.into()),
+            source: SchemaSource::Unknown,
+        }
     }
 
     /// Reads the schema of an object's kind from the OpenAPI v3 document of its group and version.
     pub fn from_openapi(document: &Value, id: &ObjectId) -> Option<Self> {
         let root = openapi::parse_document(document, id)?;
-        Some(Self { root, source: SchemaSource::ClusterOpenApi })
+        Some(Self {
+            root,
+            source: SchemaSource::ClusterOpenApi,
+        })
     }
 
     /// Reads the schema of one version from a CRD (`apiextensions.k8s.io/v1`).
     pub fn from_crd(crd: &Value, version: &str) -> Option<Self> {
         let name = crd.pointer("/metadata/name")?.as_str()?;
         let versions = crd.pointer("/spec/versions")?.as_array()?;
-        let schema = versions.iter().find(|entry| entry["name"] == version)?.pointer("/schema/openAPIV3Schema")?;
+        let schema = versions
+            .iter()
+            .find(|entry| entry["name"] == version)?
+            .pointer("/schema/openAPIV3Schema")?;
         let root = openapi::parse_crd(schema);
-        Some(Self { root, source: SchemaSource::Crd { name: name.to_owned() } })
+        Some(Self {
+            root,
+            source: SchemaSource::Crd {
+                name: name.to_owned(),
+            },
+        })
     }
 
     /// Returns the embedded schema of a common Kubernetes kind, or of a Percona kind at the given `operator` version.
     pub fn embedded(id: &ObjectId, operator: Option<&str>) -> Option<Self> {
         let (root, title) = embedded::find_schema(id, operator)?;
-        Some(Self { root, source: SchemaSource::Embedded { title } })
+        Some(Self {
+            root,
+            source: SchemaSource::Embedded { title },
+        })
     }
 
     /// Sets defaults and drops forbidden nulls, as the API server does for a custom resource.

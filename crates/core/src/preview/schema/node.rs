@@ -92,7 +92,13 @@ impl TypeShape {
 impl SchemaNode {
     /// Creates a node that has no default and is not nullable.
     pub(super) fn new(shape: Arc<TypeShape>) -> Self {
-        Self { shape, default: None, server_merge: ListMerge::Atomic, client_merge: ListMerge::Atomic, nullable: false }
+        Self {
+            shape,
+            default: None,
+            server_merge: ListMerge::Atomic,
+            client_merge: ListMerge::Atomic,
+            nullable: false,
+        }
     }
 
     /// Creates a node that allows any value.
@@ -107,17 +113,26 @@ impl SchemaNode {
 
     /// Returns the schema of a list's items.
     pub fn item(&self) -> Option<&Self> {
-        self.shape.inner.as_ref().filter(|_| self.shape.value_type == ValueType::List)
+        self.shape
+            .inner
+            .as_ref()
+            .filter(|_| self.shape.value_type == ValueType::List)
     }
 
     /// Returns the schema of a map's values (`additionalProperties`).
     pub fn values(&self) -> Option<&Self> {
-        self.shape.inner.as_ref().filter(|_| self.shape.value_type == ValueType::Object)
+        self.shape
+            .inner
+            .as_ref()
+            .filter(|_| self.shape.value_type == ValueType::Object)
     }
 
     /// Returns the declared fields, sorted by name.
     pub fn fields(&self) -> impl Iterator<Item = (&str, &Self)> {
-        self.shape.fields.iter().map(|(name, node)| (name.as_str(), node))
+        self.shape
+            .fields
+            .iter()
+            .map(|(name, node)| (name.as_str(), node))
     }
 
     /// Like [`Self::child`], but falls back to a schema that allows any value.

@@ -22,14 +22,25 @@ const QUANTITY_PATTERN: &str = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))";
 /// Parses the schema of an object's kind from an OpenAPI document.
 pub(super) fn parse_document(document: &Value, id: &ObjectId) -> Option<SchemaNode> {
     let definitions = document.pointer("/components/schemas")?.as_object()?;
-    let is_kind =
-        |entry: &Value| entry["kind"] == id.kind && entry["group"] == id.group && entry["version"] == id.version;
+    let is_kind = |entry: &Value| {
+        entry["kind"] == id.kind && entry["group"] == id.group && entry["version"] == id.version
+    };
     let is_root = |schema: &&Value| {
-        schema["x-kubernetes-group-version-kind"].as_array().is_some_and(|kinds| kinds.iter().any(is_kind))
+        schema["x-kubernetes-group-version-kind"]
+            .as_array()
+            .is_some_and(|kinds| kinds.iter().any(is_kind))
     };
     let (name, schema) = definitions.iter().find(|(_, schema)| is_root(schema))?;
-    let mut parser = SchemaParser { definitions: Some(definitions), cache: HashMap::new(), in_progress: Vec::new() };
-    let origin = if is_compiled(name) { DefinitionOrigin::Compiled } else { DefinitionOrigin::Custom };
+    let mut parser = SchemaParser {
+        definitions: Some(definitions),
+        cache: HashMap::new(),
+        in_progress: Vec::new(),
+    };
+    let origin = if is_compiled(name) {
+        DefinitionOrigin::Compiled
+    } else {
+        DefinitionOrigin::Custom
+    };
     let mut root = parser.parse_node(schema, origin);
     Arc::make_mut(&mut root.shape).is_resource = true;
     Some(root)
@@ -37,7 +48,11 @@ pub(super) fn parse_document(document: &Value, id: &ObjectId) -> Option<SchemaNo
 
 /// Parses the `openAPIV3Schema` of a CRD.
 pub(super) fn parse_crd(schema: &Value) -> SchemaNode {
-    let mut parser = SchemaParser { definitions: None, cache: HashMap::new(), in_progress: Vec::new() };
+    let mut parser = SchemaParser {
+        definitions: None,
+        cache: HashMap::new(),
+        in_progress: Vec::new(),
+    };
     with_metadata(parser.parse_node(schema, DefinitionOrigin::Custom))
 }
 
@@ -87,7 +102,10 @@ impl<'a> SchemaParser<'a> {
             Arc::make_mut(&mut node.shape).map = MapMerge::Atomic;
         }
         let is_go_zero = |value: &&Value| origin == DefinitionOrigin::Compiled && is_zero(value);
-        node.default = schema.get("default").filter(|value| !is_go_zero(value)).cloned();
+        node.default = schema
+            .get("default")
+            .filter(|value| !is_go_zero(value))
+            .cloned();
         node.nullable |= schema["nullable"] == true;
         if node.shape.value_type == ValueType::List {
             node.server_merge = list_merge(schema);
@@ -101,15 +119,24 @@ impl<'a> SchemaParser<'a> {
         if let Some(node) = self.cache.get(name) {
             return node.clone();
         }
-        let schema = self.definitions.and_then(|definitions| definitions.get(name));
-        let Some(schema) = schema.filter(|_| !self.in_progress.contains(&name)) else { return SchemaNode::anything() };
+        let schema = self
+            .definitions
+            .and_then(|definitions| definitions.get(name));
+        let Some(schema) = schema.filter(|_| !self.in_progress.contains(&name)) else {
+            return SchemaNode::anything();
+        };
         self.in_progress.push(name);
         // Only the embedded documents have named definitions for custom resources, and those names have no dot.
-        let origin = if name.contains('.') { DefinitionOrigin::Compiled } else { DefinitionOrigin::Custom };
+        let origin = if name.contains('.') {
+            DefinitionOrigin::Compiled
+        } else {
+            DefinitionOrigin::Custom
+        };
         let mut node = self.parse_node(schema, origin);
         self.in_progress.pop();
-        let has_no_fields =
-            node.shape.value_type == ValueType::Object && node.shape.fields.is_empty() && node.shape.inner.is_none();
+        let has_no_fields = node.shape.value_type == ValueType::Object
+            && node.shape.fields.is_empty()
+            && node.shape.inner.is_none();
         if name == QUANTITY {
             node = SchemaNode::new(Arc::new(TypeShape::new(ValueType::Quantity)));
         } else if has_no_fields {
@@ -126,7 +153,9 @@ impl<'a> SchemaParser<'a> {
         shape.preserves_unknown_fields |= schema["x-kubernetes-preserve-unknown-fields"] == true;
         shape.is_resource = schema["x-kubernetes-embedded-resource"] == true;
         for (name, field) in schema["properties"].as_object().into_iter().flatten() {
-            shape.fields.insert(name.clone(), self.parse_node(field, origin));
+            shape
+                .fields
+                .insert(name.clone(), self.parse_node(field, origin));
         }
         shape.inner = match (&schema["additionalProperties"], schema.get("items")) {
             (values @ Value::Object(_), None) => Some(self.parse_node(values, origin)),
@@ -139,15 +168,30 @@ impl<'a> SchemaParser<'a> {
 
 /// Returns the name of the definition that a schema refers to.
 fn reference(schema: &Value) -> Option<&str> {
-    let wrapped = || schema["allOf"].as_array().filter(|all| all.len() == 1).and_then(|all| all[0].get("$ref"));
-    schema.get("$ref").or_else(wrapped)?.as_str()?.strip_prefix(DEFINITIONS)
+    let wrapped = || {
+        schema["allOf"]
+            .as_array()
+            .filter(|all| all.len() == 1)
+            .and_then(|all| all[0].get("$ref"))
+    };
+    schema
+        .get("$ref")
+        .or_else(wrapped)?
+        .as_str()?
+        .strip_prefix(DEFINITIONS)
 }
 
 fn value_type(schema: &Value) -> ValueType {
     let has_keyword = |keyword: &str| schema.get(keyword).is_some();
     if schema["x-kubernetes-int-or-string"] == true || schema["format"] == "int-or-string" {
-        let is_quantity = schema["pattern"].as_str().is_some_and(|pattern| pattern.starts_with(QUANTITY_PATTERN));
-        return if is_quantity { ValueType::Quantity } else { ValueType::IntOrString };
+        let is_quantity = schema["pattern"]
+            .as_str()
+            .is_some_and(|pattern| pattern.starts_with(QUANTITY_PATTERN));
+        return if is_quantity {
+            ValueType::Quantity
+        } else {
+            ValueType::IntOrString
+        };
     }
     match schema["type"].as_str() {
         Some("string") => ValueType::String,
@@ -164,7 +208,13 @@ fn value_type(schema: &Value) -> ValueType {
 
 fn list_merge(schema: &Value) -> ListMerge {
     let keys = schema["x-kubernetes-list-map-keys"].as_array();
-    let keys = || keys.into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect();
+    let keys = || {
+        keys.into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+            .map(str::to_owned)
+            .collect()
+    };
     match schema["x-kubernetes-list-type"].as_str() {
         Some("map") => ListMerge::Map(keys()),
         Some("set") => ListMerge::Set,
@@ -174,7 +224,9 @@ fn list_merge(schema: &Value) -> ListMerge {
 
 /// Returns how a strategic merge patch merges a list.
 fn client_merge(schema: &Value) -> ListMerge {
-    let strategies = schema["x-kubernetes-patch-strategy"].as_str().unwrap_or_default();
+    let strategies = schema["x-kubernetes-patch-strategy"]
+        .as_str()
+        .unwrap_or_default();
     match schema["x-kubernetes-patch-merge-key"].as_str() {
         _ if !strategies.split(',').any(|strategy| strategy == "merge") => ListMerge::Atomic,
         Some(key) => ListMerge::Map(vec![key.to_owned()]),

@@ -30,7 +30,9 @@ fn test_schema() -> KindSchema {
 
 /// Generates objects with declared and undeclared fields, of both valid and invalid types.
 fn values() -> impl Strategy<Value = Value> {
-    let scalars = ["1Gi", "1024Mi", "500m", "", "x", "0"].map(Value::from).to_vec();
+    let scalars = ["1Gi", "1024Mi", "500m", "", "x", "0"]
+        .map(Value::from)
+        .to_vec();
     let others = vec![
         json!(null),
         json!(0),
@@ -44,12 +46,15 @@ fn values() -> impl Strategy<Value = Value> {
     ];
     let leaf = select([scalars, others].concat());
     let deeper = |inner: BoxedStrategy<Value>| {
-        let names = select(vec!["a", "b", "c", "d", "e", "f", "g", "h", "z"]).prop_map(str::to_owned);
+        let names =
+            select(vec!["a", "b", "c", "d", "e", "f", "g", "h", "z"]).prop_map(str::to_owned);
         let object = prop::collection::btree_map(names, inner.clone(), 0..6)
             .prop_map(|map| Value::Object(map.into_iter().collect::<Map<_, _>>()));
         prop_oneof![2 => object, 1 => prop::collection::vec(inner, 0..3).prop_map(Value::from)]
     };
-    leaf.boxed().prop_recursive(4, 40, 6, deeper).prop_map(|spec| json!({"kind": "K", "spec": spec}))
+    leaf.boxed()
+        .prop_recursive(4, 40, 6, deeper)
+        .prop_map(|spec| json!({"kind": "K", "spec": spec}))
 }
 
 /// Rewrites `1Gi` as `1024Mi`, and integers as floats.
@@ -58,7 +63,11 @@ fn respell(value: &Value) -> Value {
         Value::String(text) if text == "1Gi" => json!("1024Mi"),
         Value::Number(number) if number.as_i64().is_some() => json!(number.as_f64()),
         Value::Array(list) => list.iter().map(respell).collect(),
-        Value::Object(map) => Value::Object(map.iter().map(|(name, value)| (name.clone(), respell(value))).collect()),
+        Value::Object(map) => Value::Object(
+            map.iter()
+                .map(|(name, value)| (name.clone(), respell(value)))
+                .collect(),
+        ),
         _ => value.clone(),
     }
 }
@@ -111,7 +120,11 @@ fn restore_plain_strings(other: &mut Value, value: &Value, node: Option<&SchemaN
     match (other, value) {
         (Value::Object(map), Value::Object(original)) => {
             for (name, other) in map {
-                restore_plain_strings(other, &original[name], node.and_then(|node| node.child(name)));
+                restore_plain_strings(
+                    other,
+                    &original[name],
+                    node.and_then(|node| node.child(name)),
+                );
             }
         }
         (Value::Array(list), Value::Array(original)) => {

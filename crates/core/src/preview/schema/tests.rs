@@ -19,7 +19,13 @@ fn crd(schema: &Value) -> Value {
 
 fn id(group: &str, version: &str, kind: &str) -> ObjectId {
     let [group, version, kind] = [group, version, kind].map(str::to_owned);
-    ObjectId { group, version, kind, namespace: None, name: "any".to_owned() }
+    ObjectId {
+        group,
+        version,
+        kind,
+        namespace: None,
+        name: "any".to_owned(),
+    }
 }
 
 /// Returns `spec` with the defaults of `schema` applied.
@@ -49,7 +55,8 @@ fn defaults_do_not_create_missing_parents() {
 
 #[test]
 fn defaults_reach_into_lists_and_maps() {
-    let item = json!({"type": "object", "properties": {"keep": {"type": "boolean", "default": true}}});
+    let item =
+        json!({"type": "object", "properties": {"keep": {"type": "boolean", "default": true}}});
     let schema = json!({"type": "object", "properties": {
         "list": {"type": "array", "items": item}, "map": {"type": "object", "additionalProperties": item},
     }});
@@ -71,8 +78,7 @@ fn null_is_defaulted_or_dropped_unless_nullable() {
     }});
     let given = json!({"default": null, "either": null, "nullable": null, "plain": null, "list": [null],
         "map": {"a": null}, "free": {"a": null}});
-    let expected =
-        json!({"default": "x", "either": null, "nullable": null, "list": [null], "map": {}, "free": {"a": null}});
+    let expected = json!({"default": "x", "either": null, "nullable": null, "list": [null], "map": {}, "free": {"a": null}});
     assert_eq!(defaulted(&schema, &given), expected);
 }
 
@@ -91,9 +97,19 @@ fn lists_undeclared_fields() {
     let object = json!({"apiVersion": "g/v1", "kind": "K", "metadata": {"any": 1}, "other": 1, "spec": spec});
     let mut found = with_spec(&schema).undeclared_fields(&object);
     found.sort();
-    let below_spec =
-        ["bare.b", "list[].b", "map.x.b", "no", "open.shut.b", "pod.spec"].map(|path| format!("spec.{path}"));
-    assert_eq!(found, [vec!["other".to_owned()], below_spec.to_vec()].concat());
+    let below_spec = [
+        "bare.b",
+        "list[].b",
+        "map.x.b",
+        "no",
+        "open.shut.b",
+        "pod.spec",
+    ]
+    .map(|path| format!("spec.{path}"));
+    assert_eq!(
+        found,
+        [vec!["other".to_owned()], below_spec.to_vec()].concat()
+    );
 }
 
 #[test]
@@ -123,7 +139,11 @@ fn null_equals_missing_unless_nullable() {
     assert!(spec(&schema).are_equivalent(&json!({"plain": null}), &json!({})));
     assert!(!spec(&schema).are_equivalent(&json!({"null": null}), &json!({})));
     assert!(!spec(&schema).are_equivalent(&json!({"plain": ""}), &json!({})));
-    assert!(KindSchema::unknown().root.are_equivalent(&json!({"a": {"b": null}}), &json!({"a": {}})));
+    assert!(
+        KindSchema::unknown()
+            .root
+            .are_equivalent(&json!({"a": {"b": null}}), &json!({"a": {}}))
+    );
 }
 
 #[test]
@@ -138,7 +158,10 @@ fn lists_and_maps_merge_as_the_schema_says() {
     let spec = spec(&schema);
     let list = |name: &str| spec.child(name).unwrap().server_merge.clone();
     let keys = ["a", "b"].map(str::to_owned).to_vec();
-    assert_eq!([list("plain"), list("set"), list("map")], [ListMerge::Atomic, ListMerge::Set, ListMerge::Map(keys)]);
+    assert_eq!(
+        [list("plain"), list("set"), list("map")],
+        [ListMerge::Atomic, ListMerge::Set, ListMerge::Map(keys)]
+    );
     assert_eq!(spec.child("whole").unwrap().shape.map, MapMerge::Atomic);
     assert_eq!(spec.shape.map, MapMerge::Granular);
 }
@@ -146,7 +169,8 @@ fn lists_and_maps_merge_as_the_schema_says() {
 #[test]
 fn a_document_is_read_through_its_references() {
     let reference = |name: &str| json!({"$ref": format!("#/components/schemas/{name}")});
-    let wrapped = |name: &str| json!({"allOf": [reference(name)], "default": {}, "description": "text"});
+    let wrapped =
+        |name: &str| json!({"allOf": [reference(name)], "default": {}, "description": "text"});
     let document = json!({"components": {"schemas": {
         "io.k8s.api.g.v1.Thing": {"type": "object", "properties": {
             "limits": {"type": "object", "additionalProperties": reference("io.k8s.apimachinery.pkg.api.resource.Quantity")},
@@ -164,9 +188,18 @@ fn a_document_is_read_through_its_references() {
     assert_eq!(list.client_merge, ListMerge::Map(vec!["name".to_owned()]));
     let mut value = json!({"list": [{"part": {"any": 1}}], "raw": {"kept": 1}});
     schema.apply_defaults(&mut value);
-    assert_eq!(value, json!({"list": [{"protocol": "TCP", "part": {"any": 1}}], "raw": {"kept": 1}}));
-    assert!(schema.root.are_equivalent(&json!({"limits": {"cpu": 1}}), &json!({"limits": {"cpu": "1000m"}})));
-    assert_eq!(KindSchema::from_openapi(&document, &id("g", "v2", "Thing")), None);
+    assert_eq!(
+        value,
+        json!({"list": [{"protocol": "TCP", "part": {"any": 1}}], "raw": {"kept": 1}})
+    );
+    assert!(schema.root.are_equivalent(
+        &json!({"limits": {"cpu": 1}}),
+        &json!({"limits": {"cpu": "1000m"}})
+    ));
+    assert_eq!(
+        KindSchema::from_openapi(&document, &id("g", "v2", "Thing")),
+        None
+    );
     assert_eq!(schema.source.to_string(), "the cluster's OpenAPI");
 }
 
@@ -176,27 +209,57 @@ fn unknown_kind_has_atomic_lists_and_no_defaults() {
     let mut value = json!({"apiVersion": "g/v1", "spec": {"any": [1, null, {"a": null}]}});
     let before = value.clone();
     schema.apply_defaults(&mut value);
-    assert_eq!((value, schema.source.to_string()), (before, "none".to_owned()));
-    assert_eq!((schema.root.server_merge.clone(), schema.root.shape.map), (ListMerge::Atomic, MapMerge::Granular));
+    assert_eq!(
+        (value, schema.source.to_string()),
+        (before, "none".to_owned())
+    );
+    assert_eq!(
+        (schema.root.server_merge.clone(), schema.root.shape.map),
+        (ListMerge::Atomic, MapMerge::Granular)
+    );
 }
 
 #[test]
 fn embedded_tables_are_found_by_kind_and_operator() {
     let source = |group: &str, kind: &str, operator: Option<&str>| {
-        KindSchema::embedded(&id(group, "v1", kind), operator).map(|schema| schema.source.to_string())
+        KindSchema::embedded(&id(group, "v1", kind), operator)
+            .map(|schema| schema.source.to_string())
     };
     let cluster = |operator| source("pxc.percona.com", "PerconaXtraDBCluster", operator);
-    assert_eq!(cluster(Some("1.20.0")).unwrap(), "operator 1.20.0 (embedded)");
-    assert_eq!(cluster(Some("v1.17")).unwrap(), "operator 1.17.0 (embedded)");
+    assert_eq!(
+        cluster(Some("1.20.0")).unwrap(),
+        "operator 1.20.0 (embedded)"
+    );
+    assert_eq!(
+        cluster(Some("v1.17")).unwrap(),
+        "operator 1.17.0 (embedded)"
+    );
     for unknown in [None, Some("1.11.0"), Some("1.2.0"), Some("1"), Some("main")] {
         assert_eq!(cluster(unknown), None, "{unknown:?}");
     }
-    assert_eq!(source("", "Secret", None).unwrap(), "Kubernetes 1.34 (embedded)");
-    assert_eq!(source("apps", "Deployment", Some("1.20.0")).unwrap(), "Kubernetes 1.34 (embedded)");
-    assert_eq!(source("example.com", "Deployment", None), None);
-    let operator = KindSchema::embedded(&id("pxc.percona.com", "v1", "PerconaXtraDBCluster"), Some("1.20.0")).unwrap();
     assert_eq!(
-        operator.root.child("metadata").unwrap().child("finalizers").unwrap().server_merge.clone(),
+        source("", "Secret", None).unwrap(),
+        "Kubernetes 1.34 (embedded)"
+    );
+    assert_eq!(
+        source("apps", "Deployment", Some("1.20.0")).unwrap(),
+        "Kubernetes 1.34 (embedded)"
+    );
+    assert_eq!(source("example.com", "Deployment", None), None);
+    let operator = KindSchema::embedded(
+        &id("pxc.percona.com", "v1", "PerconaXtraDBCluster"),
+        Some("1.20.0"),
+    )
+    .unwrap();
+    assert_eq!(
+        operator
+            .root
+            .child("metadata")
+            .unwrap()
+            .child("finalizers")
+            .unwrap()
+            .server_merge
+            .clone(),
         ListMerge::Set
     );
 }

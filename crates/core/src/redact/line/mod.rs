@@ -34,7 +34,10 @@ const DFA_CACHE_BYTES: usize = 32 << 20;
 /// All rules combined, to find those that match a line in one pass.
 static RULE_SET: LazyLock<bytes::RegexSet> = LazyLock::new(|| {
     let mut builder = bytes::RegexSetBuilder::new(RULES.iter().map(|(pattern, _)| pattern));
-    let set = builder.unicode(false).dfa_size_limit(DFA_CACHE_BYTES).build();
+    let set = builder
+        .unicode(false)
+        .dfa_size_limit(DFA_CACHE_BYTES)
+        .build();
     set.expect("the rules are constants that the tests compile")
 });
 /// The individual rules, compiled on first use. They only need ASCII mode, which is many times faster than Unicode.
@@ -47,8 +50,9 @@ static UNSET_MESSAGE: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 /// ANSI escape sequences, such as colours and window titles.
-static ANSI_ESCAPES: LazyLock<Regex> =
-    LazyLock::new(|| compile(r"\x1b(?:\[[0-9;?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)|[@-Z\\-_])"));
+static ANSI_ESCAPES: LazyLock<Regex> = LazyLock::new(|| {
+    compile(r"\x1b(?:\[[0-9;?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)|[@-Z\\-_])")
+});
 /// The possible lengths of a line that consists of a base64-encoded key.
 const ENCODED_KEY_LENGTHS: RangeInclusive<usize> = 40..=4096;
 
@@ -69,14 +73,20 @@ pub fn redact_line(line: &str) -> String {
 /// Redacts everything in a text that looks like a secret, including secrets that span lines.
 pub fn redact_lines(text: &str) -> String {
     let mut redactor = MultilineRedactor::default();
-    text.split('\n').map(|line| redactor.redact_next(line)).collect::<Vec<_>>().join("\n")
+    text.split('\n')
+        .map(|line| redactor.redact_next(line))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Decodes a log line, and strips ANSI escapes and trailing whitespace.
 pub fn decode_log_line(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(line);
-    let text =
-        if memchr(b'\x1b', line).is_none() { text } else { ANSI_ESCAPES.replace_all(&text, "").into_owned().into() };
+    let text = if memchr(b'\x1b', line).is_none() {
+        text
+    } else {
+        ANSI_ESCAPES.replace_all(&text, "").into_owned().into()
+    };
     text.trim_end().to_owned()
 }
 
@@ -95,7 +105,10 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
     }
     for index in RULE_SET.matches(line.as_bytes()) {
         let (pattern, extent) = &RULES[index];
-        for captures in COMPILED_RULES[index].get_or_init(|| compile_rule(pattern)).captures_iter(line.as_bytes()) {
+        for captures in COMPILED_RULES[index]
+            .get_or_init(|| compile_rule(pattern))
+            .captures_iter(line.as_bytes())
+        {
             add_secret_range(line, &captures, *extent, &mut found);
         }
     }
@@ -124,21 +137,37 @@ fn replace_ranges(line: &str, ranges: &[Range<usize>]) -> String {
 }
 
 /// Adds the range of the secret that a rule's match points to.
-fn add_secret_range(line: &str, captures: &bytes::Captures<'_>, extent: SecretExtent, found: &mut Vec<Range<usize>>) {
+fn add_secret_range(
+    line: &str,
+    captures: &bytes::Captures<'_>,
+    extent: SecretExtent,
+    found: &mut Vec<Range<usize>>,
+) {
     let matched = captures.get_match().range();
-    let end = |ends: fn(char) -> bool| line[matched.end..].find(ends).map_or(line.len(), |offset| matched.end + offset);
+    let end = |ends: fn(char) -> bool| {
+        line[matched.end..]
+            .find(ends)
+            .map_or(line.len(), |offset| matched.end + offset)
+    };
     let range = match extent {
         SecretExtent::Value
         | SecretExtent::ValueUnlessProse
         | SecretExtent::ClientPassword
         | SecretExtent::Generated
         | SecretExtent::UserAndPassword => matched.end..value_end(line, matched.end),
-        SecretExtent::Parameter => matched.end..end(|c| c.is_whitespace() || ",;&\"'<>".contains(c)),
+        SecretExtent::Parameter => {
+            matched.end..end(|c| c.is_whitespace() || ",;&\"'<>".contains(c))
+        }
         SecretExtent::XmlText => matched.end..element_end(line, matched.end),
         SecretExtent::Rest => {
-            matched.end..line[matched.end..].find("-----END").map_or(line.len(), |offset| matched.end + offset)
+            matched.end
+                ..line[matched.end..]
+                    .find("-----END")
+                    .map_or(line.len(), |offset| matched.end + offset)
         }
-        SecretExtent::Group => captures.get(1).map_or(matched.end..matched.end, |group| group.range()),
+        SecretExtent::Group => captures
+            .get(1)
+            .map_or(matched.end..matched.end, |group| group.range()),
         SecretExtent::TwoArguments => return add_two_arguments(line, &matched, found),
     };
     if !is_false_positive(line, &matched, &range, extent) {
@@ -158,7 +187,10 @@ fn add_two_arguments(line: &str, matched: &Range<usize>, found: &mut Vec<Range<u
     let mut from = matched.end;
     for _ in 0..2 {
         let text = &line[from..];
-        let start = from + text.find(|c: char| !c.is_whitespace() && !",\\".contains(c)).unwrap_or(text.len());
+        let start = from
+            + text
+                .find(|c: char| !c.is_whitespace() && !",\\".contains(c))
+                .unwrap_or(text.len());
         let end = value_end(line, start);
         let word = &line[start..end];
         if word.is_empty() || word.starts_with(['-', '|', ';', '&', ']']) {
@@ -176,32 +208,45 @@ fn add_two_arguments(line: &str, matched: &Range<usize>, found: &mut Vec<Range<u
 }
 
 /// Returns whether the text at `range` is harmless, although a rule `matched` in front of it.
-fn is_false_positive(line: &str, matched: &Range<usize>, range: &Range<usize>, extent: SecretExtent) -> bool {
+fn is_false_positive(
+    line: &str,
+    matched: &Range<usize>,
+    range: &Range<usize>,
+    extent: SecretExtent,
+) -> bool {
     let value = &line[range.clone()];
     let unquoted = value.trim_matches(['"', '\'', '\\', '$']);
-    if value.starts_with(REDACTED) || (!value.is_empty() && unquoted.is_empty()) || is_object(value) {
+    if value.starts_with(REDACTED) || (!value.is_empty() && unquoted.is_empty()) || is_object(value)
+    {
         return true;
     }
     let is_unquoted = unquoted.len() == value.len();
     match extent {
         SecretExtent::ValueUnlessProse => {
-            let is_short = is_unquoted && !value.is_empty() && value.chars().count() < MIN_UNQUOTED_CHARS;
+            let is_short =
+                is_unquoted && !value.is_empty() && value.chars().count() < MIN_UNQUOTED_CHARS;
             is_short
                 || UNSET_MESSAGE.is_match(&line[range.start..])
                 || ["YES)", "NO)"].contains(&value)
                 || is_prose(line, matched, range)
         }
         SecretExtent::ClientPassword => {
-            let preceding = line
-                [line.floor_char_boundary(matched.start.saturating_sub(MAX_CLIENT_DISTANCE))..matched.start]
+            let preceding = line[line
+                .floor_char_boundary(matched.start.saturating_sub(MAX_CLIENT_DISTANCE))
+                ..matched.start]
                 .to_ascii_lowercase();
             value.len() < 3
                 || value.starts_with('-')
-                || !DATABASE_CLIENTS.iter().any(|client| preceding.contains(client))
+                || !DATABASE_CLIENTS
+                    .iter()
+                    .any(|client| preceding.contains(client))
         }
         SecretExtent::Generated => !is_generated(unquoted),
         SecretExtent::UserAndPassword => {
-            !value.contains(':') || ["http://", "https://", "+", "-"].iter().any(|start| unquoted.starts_with(start))
+            !value.contains(':')
+                || ["http://", "https://", "+", "-"]
+                    .iter()
+                    .any(|start| unquoted.starts_with(start))
         }
         _ => false,
     }
@@ -209,14 +254,16 @@ fn is_false_positive(line: &str, matched: &Range<usize>, range: &Range<usize>, e
 
 /// Returns whether a value starts a JSON object. The rules check its fields individually.
 fn is_object(value: &str) -> bool {
-    value.strip_prefix('{').is_some_and(|rest| rest.trim_start_matches('\\').starts_with('"'))
+    value
+        .strip_prefix('{')
+        .is_some_and(|rest| rest.trim_start_matches('\\').starts_with('"'))
 }
 
 /// Returns whether the word after `secret:` continues a sentence: `failed to get secret: secrets "x" not found`.
 fn is_prose(line: &str, matched: &Range<usize>, range: &Range<usize>) -> bool {
     let name = line[matched.start..matched.end].trim_end();
-    let is_plain =
-        name.to_ascii_lowercase().trim_start_matches(['_', '-']) == "secret:" && line[..matched.end].ends_with(' ');
+    let is_plain = name.to_ascii_lowercase().trim_start_matches(['_', '-']) == "secret:"
+        && line[..matched.end].ends_with(' ');
     let rest = &line[range.end..];
     let has_more_words = rest.starts_with(char::is_whitespace) && !rest.trim().is_empty();
     is_plain && has_more_words && line[range.clone()].chars().all(|c| c.is_ascii_alphabetic())
@@ -225,19 +272,25 @@ fn is_prose(line: &str, matched: &Range<usize>, range: &Range<usize>) -> bool {
 /// Returns whether a word looks like a base64-encoded key. A word with many slashes is more likely a path.
 fn looks_like_encoded_key(word: &str) -> bool {
     let body = word.trim_end_matches('=');
-    let is_base64 = body.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/".contains(&byte));
+    let is_base64 = body
+        .bytes()
+        .all(|byte| byte.is_ascii_alphanumeric() || b"+/".contains(&byte));
     if !ENCODED_KEY_LENGTHS.contains(&body.len()) || word.len() > body.len() + 2 || !is_base64 {
         return false;
     }
     let has = |predicate: fn(&u8) -> bool| word.bytes().any(|byte| predicate(&byte));
     let slashes = word.bytes().filter(|byte| *byte == b'/').count();
-    has(u8::is_ascii_digit) && has(u8::is_ascii_lowercase) && has(u8::is_ascii_uppercase) && slashes * 12 <= word.len()
+    has(u8::is_ascii_digit)
+        && has(u8::is_ascii_lowercase)
+        && has(u8::is_ascii_uppercase)
+        && slashes * 12 <= word.len()
 }
 
 /// Returns whether a value looks machine-generated rather than like an ordinary word.
 fn is_generated(value: &str) -> bool {
     let value = value.trim_end_matches(['.', ',', ';', ':', ')', '"', '\'']);
     let has = |predicate: fn(&char) -> bool| value.chars().any(|c| predicate(&c));
-    let is_long = value.len() >= 32 && has(char::is_ascii_lowercase) && has(char::is_ascii_uppercase);
+    let is_long =
+        value.len() >= 32 && has(char::is_ascii_lowercase) && has(char::is_ascii_uppercase);
     !value.starts_with("AWS4-") && (is_long || value.len() >= 6 && has(char::is_ascii_digit))
 }

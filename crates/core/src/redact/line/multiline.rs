@@ -15,9 +15,11 @@ use super::{REDACTED, compile, decode_log_line, find_secret_ranges, redact_line}
 const MAX_KEY_LINES: usize = 400;
 
 /// The first line of a private key.
-static KEY_START: LazyLock<Regex> = LazyLock::new(|| compile("-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----"));
+static KEY_START: LazyLock<Regex> =
+    LazyLock::new(|| compile("-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----"));
 /// The last line of a private key.
-static KEY_END: LazyLock<Regex> = LazyLock::new(|| compile("-----END [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----"));
+static KEY_END: LazyLock<Regex> =
+    LazyLock::new(|| compile("-----END [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----"));
 /// A line such as `- name: DB_PASSWORD`, whose value follows on the next line.
 static VARIABLE_NAME: LazyLock<Regex> = LazyLock::new(|| {
     compile(&format!(
@@ -25,7 +27,8 @@ static VARIABLE_NAME: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 /// The start of a `value:` line.
-static VALUE: LazyLock<Regex> = LazyLock::new(|| compile(r#"(?i)^\s*\\*["']?value\\*["']?\s*:\s*"#));
+static VALUE: LazyLock<Regex> =
+    LazyLock::new(|| compile(r#"(?i)^\s*\\*["']?value\\*["']?\s*:\s*"#));
 /// A sensitive key that starts a block scalar, such as `password: |`.
 static BLOCK: LazyLock<Regex> = LazyLock::new(|| {
     compile(&format!(
@@ -38,7 +41,10 @@ static VALUE_BLOCK: LazyLock<Regex> =
 /// A fast prefilter for lines that may start a private key or a block scalar.
 static OPENERS: LazyLock<AhoCorasick> = LazyLock::new(|| {
     let texts = ["-----begin ", ": |", ": >", ":|", ":>", ":  |", ":  >"];
-    AhoCorasick::builder().ascii_case_insensitive(true).build(texts).expect("the texts are constants")
+    AhoCorasick::builder()
+        .ascii_case_insensitive(true)
+        .build(texts)
+        .expect("the texts are constants")
 });
 
 /// The construct that the previous line left open.
@@ -70,9 +76,13 @@ impl MultilineRedactor {
         let indent = line.len() - line.trim_start().len();
         match state {
             OpenConstruct::Key(_) if !KEY_END.is_match(line) => REDACTED.to_owned(),
-            OpenConstruct::Block(key_indent) if indent > key_indent => format!("{}{REDACTED}", &line[..indent]),
+            OpenConstruct::Block(key_indent) if indent > key_indent => {
+                format!("{}{REDACTED}", &line[..indent])
+            }
             OpenConstruct::Variable if !VALUE_BLOCK.is_match(line) => match VALUE.find(line) {
-                Some(value) if value.end() < line.len() => format!("{}{REDACTED}", &line[..value.end()]),
+                Some(value) if value.end() < line.len() => {
+                    format!("{}{REDACTED}", &line[..value.end()])
+                }
                 _ => redact_line(line),
             },
             OpenConstruct::Quote(quote) => match line.split_once(quote) {
@@ -94,9 +104,12 @@ impl MultilineRedactor {
         let mut processed_to = 0;
         while offset < lines.len() {
             if !matches!(self.state, OpenConstruct::Key(_) | OpenConstruct::Block(_)) {
-                let Some(found) = OPENERS.find(&lines[offset..]) else { break };
+                let Some(found) = OPENERS.find(&lines[offset..]) else {
+                    break;
+                };
                 let found = offset + found.start();
-                let start = memrchr(b'\n', &lines[offset..found]).map_or(offset, |end| offset + end + 1);
+                let start =
+                    memrchr(b'\n', &lines[offset..found]).map_or(offset, |end| offset + end + 1);
                 // The previous line may hold the name for a `value: |`.
                 if start > offset {
                     self.advance(&decode_log_line(last_line(&lines[offset..start])));
@@ -143,7 +156,9 @@ fn unclosed_quote(line: &str) -> Option<char> {
     if !line.contains("='") && !line.contains("=$'") && !line.contains("=\"") {
         return None;
     }
-    let last = find_secret_ranges(line).pop().filter(|last| last.end == line.len())?;
+    let last = find_secret_ranges(line)
+        .pop()
+        .filter(|last| last.end == line.len())?;
     let value = line[last].trim_start_matches('$');
     let quote = value.chars().next().filter(|c| "\"'".contains(*c))?;
     (value.len() == 1 || !value.ends_with(quote)).then_some(quote)
@@ -155,7 +170,11 @@ mod tests {
 
     fn redact_all(lines: &str) -> String {
         let mut redactor = MultilineRedactor::default();
-        lines.split('\n').map(|line| redactor.redact_next(line)).collect::<Vec<_>>().join("\n")
+        lines
+            .split('\n')
+            .map(|line| redactor.redact_next(line))
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     #[test]
@@ -165,22 +184,38 @@ mod tests {
                 "- name: AWS_SECRET_ACCESS_KEY\n  value: sesame street\nx",
                 "- name: AWS_SECRET_ACCESS_KEY\n  value: ***\nx",
             ),
-            ("  \"name\": \"DB_PASS\",\n  \"value\": \"x y\"\nx", "  \"name\": \"DB_PASS\",\n  \"value\": ***\nx"),
-            ("- name: HOME\n  value: /root", "- name: HOME\n  value: /root"),
-            ("- name: AWS_SECRET_ACCESS_KEY\n  valueFrom: x", "- name: AWS_SECRET_ACCESS_KEY\n  valueFrom: x"),
+            (
+                "  \"name\": \"DB_PASS\",\n  \"value\": \"x y\"\nx",
+                "  \"name\": \"DB_PASS\",\n  \"value\": ***\nx",
+            ),
+            (
+                "- name: HOME\n  value: /root",
+                "- name: HOME\n  value: /root",
+            ),
+            (
+                "- name: AWS_SECRET_ACCESS_KEY\n  valueFrom: x",
+                "- name: AWS_SECRET_ACCESS_KEY\n  valueFrom: x",
+            ),
             (
                 "- name: A_TOKEN\n  value: |-\n    sesame\n\n    two\nx: y",
                 "- name: A_TOKEN\n  value: |-\n    ***\n\n    ***\nx: y",
             ),
             ("password: >\n  sesame\nx", "password: >\n  ***\nx"),
-            ("+ SECRET_KEY='sesame\nstreet' x", "+ SECRET_KEY=***\n***' x"),
+            (
+                "+ SECRET_KEY='sesame\nstreet' x",
+                "+ SECRET_KEY=***\n***' x",
+            ),
             (
                 "-----BEGIN EC PRIVATE KEY-----\nses\nse==\n-----END EC PRIVATE KEY-----\nx",
                 "-----BEGIN EC PRIVATE KEY-----\n***\n***\n-----END EC PRIVATE KEY-----\nx",
             ),
         ] {
             assert_eq!(redact_all(lines), expected);
-            assert_eq!(redact_all(expected), expected, "masking twice is masking once");
+            assert_eq!(
+                redact_all(expected),
+                expected,
+                "masking twice is masking once"
+            );
         }
     }
 
@@ -194,7 +229,12 @@ mod tests {
             let expected = reference.redact_next(line);
             for from in 0..=index {
                 let mut redactor = MultilineRedactor::default();
-                let part = |lines: &[&str]| lines.iter().flat_map(|line| [line, "\n"]).collect::<String>();
+                let part = |lines: &[&str]| {
+                    lines
+                        .iter()
+                        .flat_map(|line| [line, "\n"])
+                        .collect::<String>()
+                };
                 redactor.skip(part(&lines[..from]).as_bytes());
                 redactor.skip(part(&lines[from..index]).as_bytes());
                 assert_eq!(redactor.redact_next(line), expected, "{line} from {from}");

@@ -31,8 +31,15 @@ pub(super) enum SecretExtent {
 }
 
 /// Database clients that take a password with `-p`.
-pub(super) const DATABASE_CLIENTS: [&str; 7] =
-    ["mysql", "mariadb", "xtrabackup", "mydumper", "myloader", "proxysql", "pt-"];
+pub(super) const DATABASE_CLIENTS: [&str; 7] = [
+    "mysql",
+    "mariadb",
+    "xtrabackup",
+    "mydumper",
+    "myloader",
+    "proxysql",
+    "pt-",
+];
 /// Names whose value is a secret. They may have any prefix.
 const SENSITIVE_NAMES: &str = "(?:secret[_-]?(?:access[_-]?)?key|access[_-]?key(?:[_-]?id)?\
     |(?:account|api|private|(?:en|de)crypt(?:ion)?|transition|signing|master|shared|customer)[_-]?key\
@@ -56,21 +63,43 @@ pub(super) static RULES: LazyLock<Vec<(String, SecretExtent)>> = LazyLock::new(|
 fn name_rules() -> Vec<(String, SecretExtent)> {
     vec![
         // NAME=value, NAME%3Dvalue, --option=value, "NAME" => "value".
-        (format!(r"(?i){SENSITIVE_NAMES}{END_QUOTE}\s*(?:=>?|%(?:25)*3d|\\+u003d)\s*"), SecretExtent::Value),
+        (
+            format!(r"(?i){SENSITIVE_NAMES}{END_QUOTE}\s*(?:=>?|%(?:25)*3d|\\+u003d)\s*"),
+            SecretExtent::Value,
+        ),
         (r"(?i)(?:\b|_|-)auth=".to_owned(), SecretExtent::Value),
         // NAME: value, "NAME": "value".
-        (format!(r"(?i){SENSITIVE_NAMES}{END_QUOTE}\s*(?::|%(?:25)*3a|\\+u003a)\s*"), SecretExtent::ValueUnlessProse),
-        (r#"(?i)["']auth\\*["']\s*:\s*"#.to_owned(), SecretExtent::Value),
-        // --option value, "--option", "value", `aws configure set name value`.
-        (format!(r#"(?i)--?[\w-]*{SENSITIVE_NAMES}[\w-]*(?:\s+|\\*["']\s*,\s*)"#), SecretExtent::ValueUnlessProse),
-        (format!(r"(?i)\bconfigure{GAP}set{GAP}[\w.-]*{SENSITIVE_NAMES}{GAP}"), SecretExtent::ValueUnlessProse),
-        // NAME value, the secret key is value.
-        (format!(r"(?i){UNAMBIGUOUS_NAMES}{END_QUOTE}\s+"), SecretExtent::Generated),
         (
-            r"(?i)\b(?:secret|access|account|encryption) key(?: id)?(?: is| was|:|=)?\s+".to_owned(),
+            format!(r"(?i){SENSITIVE_NAMES}{END_QUOTE}\s*(?::|%(?:25)*3a|\\+u003a)\s*"),
+            SecretExtent::ValueUnlessProse,
+        ),
+        (
+            r#"(?i)["']auth\\*["']\s*:\s*"#.to_owned(),
+            SecretExtent::Value,
+        ),
+        // --option value, "--option", "value", `aws configure set name value`.
+        (
+            format!(r#"(?i)--?[\w-]*{SENSITIVE_NAMES}[\w-]*(?:\s+|\\*["']\s*,\s*)"#),
+            SecretExtent::ValueUnlessProse,
+        ),
+        (
+            format!(r"(?i)\bconfigure{GAP}set{GAP}[\w.-]*{SENSITIVE_NAMES}{GAP}"),
+            SecretExtent::ValueUnlessProse,
+        ),
+        // NAME value, the secret key is value.
+        (
+            format!(r"(?i){UNAMBIGUOUS_NAMES}{END_QUOTE}\s+"),
             SecretExtent::Generated,
         ),
-        (r"(?i)\b(?:password|token|secret|credential) (?:is|was|of)\s+".to_owned(), SecretExtent::Generated),
+        (
+            r"(?i)\b(?:secret|access|account|encryption) key(?: id)?(?: is| was|:|=)?\s+"
+                .to_owned(),
+            SecretExtent::Generated,
+        ),
+        (
+            r"(?i)\b(?:password|token|secret|credential) (?:is|was|of)\s+".to_owned(),
+            SecretExtent::Generated,
+        ),
         // A container's environment variable in JSON: {"name": "NAME", "value": "value"}.
         (
             format!(
@@ -120,29 +149,59 @@ fn program_rules() -> Vec<(String, SecretExtent)> {
 fn request_rules() -> [(&'static str, SecretExtent); 13] {
     [
         // A private key with escaped line breaks. The `multiline` module handles real line breaks.
-        (r"-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----", SecretExtent::Rest),
+        (
+            r"-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----",
+            SecretExtent::Rest,
+        ),
         // AWS Signature Versions 4 and 2, and Azure shared access signatures.
-        (r"(?i)(?:credential|signature|(?:\b|u0026)sig)=", SecretExtent::Parameter),
+        (
+            r"(?i)(?:credential|signature|(?:\b|u0026)sig)=",
+            SecretExtent::Parameter,
+        ),
         // The same in a URL that is a parameter of another URL.
-        (r"(?i)(?:credential|signature|security-token|\bsig|[&;]sig|%26sig)%(?:25)*3D", SecretExtent::Parameter),
-        (r"\bAWS ([A-Za-z0-9]{3,}:[A-Za-z0-9+/=]{20,})", SecretExtent::Group),
+        (
+            r"(?i)(?:credential|signature|security-token|\bsig|[&;]sig|%26sig)%(?:25)*3D",
+            SecretExtent::Parameter,
+        ),
+        (
+            r"\bAWS ([A-Za-z0-9]{3,}:[A-Za-z0-9+/=]{20,})",
+            SecretExtent::Group,
+        ),
         (
             r#"(?i)\bauthorization\\*["']?\s*[=:]\s*\\*["']?(?:bearer|basic|token|negotiate|digest|apikey)\s+"#,
             SecretExtent::Parameter,
         ),
-        (r#"(?i)\bauthorization\\*["']?\s*[=:]\s*"#, SecretExtent::Generated),
-        (r"(?i)\bbearer\s+([A-Za-z0-9._~+/=-]{16,})", SecretExtent::Group),
-        (r#"(?i)cookie\\*["']?\s*[:=]\s*\\*["']?((?:[^\s=;"']+=[^\s;"']*(?:;\s*)?)+)"#, SecretExtent::Group),
+        (
+            r#"(?i)\bauthorization\\*["']?\s*[=:]\s*"#,
+            SecretExtent::Generated,
+        ),
+        (
+            r"(?i)\bbearer\s+([A-Za-z0-9._~+/=-]{16,})",
+            SecretExtent::Group,
+        ),
+        (
+            r#"(?i)cookie\\*["']?\s*[:=]\s*\\*["']?((?:[^\s=;"']+=[^\s;"']*(?:;\s*)?)+)"#,
+            SecretExtent::Group,
+        ),
         // `user:password@` in a URL that is a parameter of another URL.
-        (r"(?i)%(?:25)*3A%(?:25)*2F%(?:25)*2F(\S+)%(?:25)*40", SecretExtent::Group),
+        (
+            r"(?i)%(?:25)*3A%(?:25)*2F%(?:25)*2F(\S+)%(?:25)*40",
+            SecretExtent::Group,
+        ),
         // JSON Web Tokens, and tokens with a well-known prefix.
-        (r"\b(eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_.-]*)", SecretExtent::Group),
+        (
+            r"\b(eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_.-]*)",
+            SecretExtent::Group,
+        ),
         (
             r"\b((?:gh[pousr]_|github_pat_|glpat-|hv[sb]\.|xox[abpr]-|AGE-SECRET-KEY-)[A-Za-z0-9_.-]{8,})",
             SecretExtent::Group,
         ),
         // An AWS access key ID, and a secret key that follows one.
         (r"\b((?:AKIA|ASIA)[A-Z0-9]{12,})", SecretExtent::Group),
-        (r#"\b(?:AKIA|ASIA)[A-Z0-9]{12,}["']?[\s:,/|=]+["']?([A-Za-z0-9/+]{40})"#, SecretExtent::Group),
+        (
+            r#"\b(?:AKIA|ASIA)[A-Z0-9]{12,}["']?[\s:,/|=]+["']?([A-Za-z0-9/+]{40})"#,
+            SecretExtent::Group,
+        ),
     ]
 }

@@ -42,7 +42,11 @@ fn hides_secrets_in_every_form() {
         let masked = redact_line(line);
         assert!(!masked.contains("sesame"), "{masked}");
         assert!(masked.contains("***"), "{masked}");
-        assert_eq!(redact_line(&masked), masked, "masking twice is masking once");
+        assert_eq!(
+            redact_line(&masked),
+            masked,
+            "masking twice is masking once"
+        );
     }
 }
 

@@ -12,7 +12,9 @@ pub(super) fn find_userinfo(line: &str, found: &mut Vec<Range<usize>>) {
     while let Some(offset) = line[from..].find("://") {
         let start = from + offset + 3;
         from = start;
-        if let Some(end) = userinfo_end(&line[start..]).filter(|end| &line[start..start + end] != REDACTED) {
+        if let Some(end) =
+            userinfo_end(&line[start..]).filter(|end| &line[start..start + end] != REDACTED)
+        {
             found.push(start..start + end);
             from = start + end;
         }
@@ -24,8 +26,12 @@ pub(super) fn find_userinfo(line: &str, found: &mut Vec<Range<usize>>) {
 /// A password can contain slashes and quotes, and a path can contain `@`. The URL therefore counts as having userinfo
 /// if the part before the first slash contains `@` or is not a plausible `host:port`.
 fn userinfo_end(after_scheme: &str) -> Option<usize> {
-    let word = &after_scheme[..after_scheme.find(char::is_whitespace).unwrap_or(after_scheme.len())];
-    let url = &word[..word.find(['"', '\'', '`', '<', '>', '\\']).unwrap_or(word.len())];
+    let word = &after_scheme[..after_scheme
+        .find(char::is_whitespace)
+        .unwrap_or(after_scheme.len())];
+    let url = &word[..word
+        .find(['"', '\'', '`', '<', '>', '\\'])
+        .unwrap_or(word.len())];
     let url = &url[..next_url_start(url).unwrap_or(url.len())];
     let authority = url.split(['/', '?', '#']).next().unwrap_or_default();
     if let Some(rest) = authority.strip_prefix("***@")
@@ -38,8 +44,11 @@ fn userinfo_end(after_scheme: &str) -> Option<usize> {
     }
     // The authority may list several hosts. A "port" that is not a number is the start of a password.
     let has_path = authority.len() < url.len();
-    let is_port = |port: &str| port.chars().all(|c| c.is_ascii_digit()) && !(port.is_empty() && has_path);
-    let is_host = |part: &str| part.ends_with(']') || part.rsplit_once(':').is_none_or(|(_, port)| is_port(port));
+    let is_port =
+        |port: &str| port.chars().all(|c| c.is_ascii_digit()) && !(port.is_empty() && has_path);
+    let is_host = |part: &str| {
+        part.ends_with(']') || part.rsplit_once(':').is_none_or(|(_, port)| is_port(port))
+    };
     let end = word.rfind('@')?;
     let has_only_hosts = authority.split([',', ';']).all(is_host);
     // In `user:12/3@host.example`, the password looks like a port, but the real host follows.
@@ -50,18 +59,29 @@ fn userinfo_end(after_scheme: &str) -> Option<usize> {
 
 /// Returns whether a text starts with `host:port` or a dotted host name, as opposed to a version such as `v1`.
 fn starts_with_host(text: &str) -> bool {
-    let host = text.split(['/', '?', '#', '"', '\'']).next().unwrap_or_default();
+    let host = text
+        .split(['/', '?', '#', '"', '\''])
+        .next()
+        .unwrap_or_default();
     match host.split_once(':') {
         Some((_, port)) => !port.is_empty() && port.chars().all(|c| c.is_ascii_digit()),
-        None => host.rsplit_once('.').is_some_and(|(_, last)| last.len() > 1 && last.chars().all(char::is_alphabetic)),
+        None => host
+            .rsplit_once('.')
+            .is_some_and(|(_, last)| last.len() > 1 && last.chars().all(char::is_alphabetic)),
     }
 }
 
 /// Returns the offset of the next URL in a list of URLs.
 fn next_url_start(url: &str) -> Option<usize> {
     let starts = url.match_indices("://").filter_map(|(offset, _)| {
-        let scheme_length = url[..offset].bytes().rev().take_while(u8::is_ascii_alphanumeric).count();
-        let before = url.as_bytes().get((offset - scheme_length).checked_sub(1)?)?;
+        let scheme_length = url[..offset]
+            .bytes()
+            .rev()
+            .take_while(u8::is_ascii_alphanumeric)
+            .count();
+        let before = url
+            .as_bytes()
+            .get((offset - scheme_length).checked_sub(1)?)?;
         (scheme_length > 0 && b",;|=&".contains(before)).then_some(offset - scheme_length)
     });
     starts.min()
@@ -82,11 +102,23 @@ mod tests {
             ("u:12/3@h.example/x", "@h.example/x"),
             ("u:p?q#r@h\" x", "@h\" x"),
         ] {
-            assert_eq!(userinfo_end(after_scheme).map(|end| &after_scheme[end..]), Some(host), "{after_scheme}");
+            assert_eq!(
+                userinfo_end(after_scheme).map(|end| &after_scheme[end..]),
+                Some(host),
+                "{after_scheme}"
+            );
         }
-        for plain in
-            ["h:9000/x@v1", "h", "h:9000: no", "[::1]:9000/a@b", "[fe80::1]/a@b", "h/x", "***@h/x@v1", "h:1,", ""]
-        {
+        for plain in [
+            "h:9000/x@v1",
+            "h",
+            "h:9000: no",
+            "[::1]:9000/a@b",
+            "[fe80::1]/a@b",
+            "h/x",
+            "***@h/x@v1",
+            "h:1,",
+            "",
+        ] {
             assert_eq!(userinfo_end(plain), None, "{plain}");
         }
     }

@@ -14,16 +14,19 @@ pub(super) fn value_end(text: &str, offset: usize) -> usize {
     match bytes.get(start + escapes) {
         Some(quote @ (b'"' | b'\'')) => quoted_end(bytes, start + escapes + 1, *quote, escapes),
         // A list of numbers, which is how Go prints a byte slice.
-        Some(b'[') if bytes.get(start + 1).is_some_and(u8::is_ascii_digit) => {
-            text[start..].find(']').map_or(text.len(), |end| start + end + 1)
-        }
+        Some(b'[') if bytes.get(start + 1).is_some_and(u8::is_ascii_digit) => text[start..]
+            .find(']')
+            .map_or(text.len(), |end| start + end + 1),
         _ => unquoted_end(text, offset),
     }
 }
 
 /// Counts the consecutive backslashes at `offset`.
 fn count_backslashes(bytes: &[u8], offset: usize) -> usize {
-    bytes[offset..].iter().take_while(|byte| **byte == b'\\').count()
+    bytes[offset..]
+        .iter()
+        .take_while(|byte| **byte == b'\\')
+        .count()
 }
 
 /// Returns the end of a quoted value. `from` is just after the opening quote, which had `escapes` backslashes.
@@ -40,7 +43,8 @@ fn quoted_end(bytes: &[u8], from: usize, quote: u8, escapes: usize) -> usize {
             backslashes += 1;
             continue;
         }
-        if byte == quote && (backslashes < escapes || backslashes % (2 * (escapes + 1)) == escapes) {
+        if byte == quote && (backslashes < escapes || backslashes % (2 * (escapes + 1)) == escapes)
+        {
             match quote_escape_length(&bytes[offset..], quote, offset == from + 1) {
                 Some(length) if escapes == 0 => offset += length,
                 _ => return offset,
@@ -69,9 +73,17 @@ fn unquoted_end(text: &str, from: usize) -> usize {
         if c.is_whitespace() {
             return offset;
         }
-        let is_closing = || bytes.get(offset + 1).is_none_or(|next| AFTER_QUOTE.contains(next));
+        let is_closing = || {
+            bytes
+                .get(offset + 1)
+                .is_none_or(|next| AFTER_QUOTE.contains(next))
+        };
         if matches!(c, '"' | '\'' | '`') && is_closing() {
-            let escapes = bytes[from..offset].iter().rev().take_while(|byte| **byte == b'\\').count();
+            let escapes = bytes[from..offset]
+                .iter()
+                .rev()
+                .take_while(|byte| **byte == b'\\')
+                .count();
             return offset - escapes;
         }
     }

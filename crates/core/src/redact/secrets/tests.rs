@@ -19,8 +19,14 @@ fn finds_variables_and_options_with_sensitive_names() {
 #[test]
 fn finds_the_password_in_an_endpoint_with_and_without_a_scheme() {
     let secrets_in = |url: &str| secret_values(&json!({"s3": {"endpointUrl": url}}));
-    assert_eq!(secrets_in("https://key:open/sesame@minio:9000"), ["key:open/sesame", "open/sesame"]);
-    assert_eq!(secrets_in("key:sesame@minio:9000"), ["key:sesame", "sesame"]);
+    assert_eq!(
+        secrets_in("https://key:open/sesame@minio:9000"),
+        ["key:open/sesame", "open/sesame"]
+    );
+    assert_eq!(
+        secrets_in("key:sesame@minio:9000"),
+        ["key:sesame", "sesame"]
+    );
     assert!(secrets_in("https://minio:9000").is_empty());
 }
 
@@ -39,14 +45,28 @@ fn finds_keys_pairs_headers_and_scripts_but_no_references() {
     });
     let found = secret_values(&object);
     for letter in 'a'..='l' {
-        assert!(found.contains(&format!("sesame-{letter}")), "{letter}: {found:?}");
+        assert!(
+            found.contains(&format!("sesame-{letter}")),
+            "{letter}: {found:?}"
+        );
     }
-    assert!(found.iter().all(|secret| secret.contains("sesame")), "{found:?}");
+    assert!(
+        found.iter().all(|secret| secret.contains("sesame")),
+        "{found:?}"
+    );
 }
 
 #[test]
 fn recognizes_sensitive_keys_in_any_spelling() {
-    for key in ["password", "passwd", "accessKey", "secret-key", "SECRET_ID", "x/api.key", "clientSecret"] {
+    for key in [
+        "password",
+        "passwd",
+        "accessKey",
+        "secret-key",
+        "SECRET_ID",
+        "x/api.key",
+        "clientSecret",
+    ] {
         assert!(is_sensitive_key(key), "{key}");
     }
     for key in ["secretName", "key", "topologyKey", "namespace"] {
@@ -65,7 +85,6 @@ fn encodings_include_escaped_forms_and_single_lines() {
 
 #[test]
 fn decodes_wrapped_base64() {
-    let secret =
-        json!({"apiVersion": "v1", "kind": "Secret", "data": {"password": "c2VzYW1lLXN0cmVl\ndC1odW50ZXItMg==\n"}});
+    let secret = json!({"apiVersion": "v1", "kind": "Secret", "data": {"password": "c2VzYW1lLXN0cmVl\ndC1odW50ZXItMg==\n"}});
     assert!(secret_values(&secret).contains(&"sesame-street-hunter-2".to_owned()));
 }

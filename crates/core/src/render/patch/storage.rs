@@ -8,15 +8,32 @@ use super::PatchOperation;
 use crate::failure::{Failure, refused};
 
 /// The fields of `s3` that the template writes by name.
-const S3_FIELDS: [&str; 5] = ["bucket", "region", "endpointUrl", "credentialsSecret", "caBundle"];
+const S3_FIELDS: [&str; 5] = [
+    "bucket",
+    "region",
+    "endpointUrl",
+    "credentialsSecret",
+    "caBundle",
+];
 
 /// Returns the operation that adds the storage `value` at `path`.
 pub(super) fn add_operation(path: &str, value: &Value) -> Result<PatchOperation, Failure> {
     let path = path.to_owned();
     match value.get("type").and_then(Value::as_str) {
-        Some("s3") => Ok(PatchOperation { kind: "add-s3", path, value: s3_context(value) }),
-        Some("filesystem") => volume_context(value).map(|value| PatchOperation { kind: "add-volume", path, value }),
-        other => Err(refused(format!("storage of type `{}` is not one leeward adds", other.unwrap_or_default()))),
+        Some("s3") => Ok(PatchOperation {
+            kind: "add-s3",
+            path,
+            value: s3_context(value),
+        }),
+        Some("filesystem") => volume_context(value).map(|value| PatchOperation {
+            kind: "add-volume",
+            path,
+            value,
+        }),
+        other => Err(refused(format!(
+            "storage of type `{}` is not one leeward adds",
+            other.unwrap_or_default()
+        ))),
     }
 }
 
@@ -35,10 +52,18 @@ fn s3_context(value: &Value) -> Value {
 }
 
 fn volume_context(value: &Value) -> Result<Value, Failure> {
-    let claim = value.pointer("/volume/persistentVolumeClaim").unwrap_or(&Value::Null);
-    let unsupported = other_fields(claim.as_object(), &["storageClassName", "accessModes", "resources"]);
+    let claim = value
+        .pointer("/volume/persistentVolumeClaim")
+        .unwrap_or(&Value::Null);
+    let unsupported = other_fields(
+        claim.as_object(),
+        &["storageClassName", "accessModes", "resources"],
+    );
     if let Some(field) = unsupported.first() {
-        return Err(refused(format!("field {} of a claim is not one leeward writes", field["name"])));
+        return Err(refused(format!(
+            "field {} of a claim is not one leeward writes",
+            field["name"]
+        )));
     }
     Ok(json!({
         "storage_class": claim.get("storageClassName"),
@@ -50,6 +75,11 @@ fn volume_context(value: &Value) -> Result<Value, Failure> {
 
 /// Returns the name and value of each field that is not in `known`.
 fn other_fields(value: Option<&Map<String, Value>>, known: &[&str]) -> Vec<Value> {
-    let fields = value.into_iter().flatten().filter(|(name, _)| !known.contains(&name.as_str()));
-    fields.map(|(name, value)| json!({"name": name, "value": value})).collect()
+    let fields = value
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| !known.contains(&name.as_str()));
+    fields
+        .map(|(name, value)| json!({"name": name, "value": value}))
+        .collect()
 }

@@ -10,7 +10,9 @@ use serde_json::{Map, Value};
 use super::editor::{SourceText, TextEditor};
 use super::lines;
 use super::outline::{Collection, CollectionStyle, EntrySpan, has_inner_comment};
-use super::write::{Indentation, format_block_entry, format_flow_entry, format_scalar, has_entries};
+use super::write::{
+    Indentation, format_block_entry, format_flow_entry, format_scalar, has_entries,
+};
 
 /// If a mapping loses the key `from` and gains `to`, the new field takes the position and comments of the old one.
 #[derive(Debug, Clone, Copy)]
@@ -20,12 +22,26 @@ pub struct KeyRename {
 }
 
 /// Edits `text`, a document with the value `old`, to have the value `new`. The caller must check the result.
-pub(super) fn edit_document(text: &str, old: &Value, new: &Value, renames: &[KeyRename]) -> Option<String> {
+pub(super) fn edit_document(
+    text: &str,
+    old: &Value,
+    new: &Value,
+    renames: &[KeyRename],
+) -> Option<String> {
     let source = SourceText::new(text);
     let root = Collection::parse_root(&source.text)?;
-    let mut writer = DiffWriter { editor: source.edit(), renames, is_json: root.is_json(&source.text) };
+    let mut writer = DiffWriter {
+        editor: source.edit(),
+        renames,
+        is_json: root.is_json(&source.text),
+    };
 
-    writer.update_collection(&root, old, new, Indentation::detect(text, Indentation::DEFAULT))?;
+    writer.update_collection(
+        &root,
+        old,
+        new,
+        Indentation::detect(text, Indentation::DEFAULT),
+    )?;
     Some(writer.editor.finish())
 }
 
@@ -60,7 +76,10 @@ impl DiffWriter<'_> {
         indentation: Indentation,
     ) -> Option<()> {
         let entries = &collection.entries;
-        let format = EntryFormat { style: collection.style, indentation };
+        let format = EntryFormat {
+            style: collection.style,
+            indentation,
+        };
         let EntryChanges { removed, added } = if collection.is_list {
             self.update_items(entries, old.as_array()?, new.as_array()?, format)?
         } else {
@@ -69,8 +88,10 @@ impl DiffWriter<'_> {
 
         match collection.style {
             CollectionStyle::Flow => {
-                let added: Vec<String> =
-                    added.iter().map(|(key, value)| format_flow_entry(*key, value, self.is_json)).collect();
+                let added: Vec<String> = added
+                    .iter()
+                    .map(|(key, value)| format_flow_entry(*key, value, self.is_json))
+                    .collect();
                 self.editor.edit_flow(collection, &removed, &added);
             }
             CollectionStyle::Block { column } => {
@@ -79,7 +100,11 @@ impl DiffWriter<'_> {
                 }
                 let end = self.editor.end_of_block_entry(entries.last()?, column);
                 for (key, value) in added {
-                    self.editor.insert_lines(end, column, &format_block_entry(key, value, indentation));
+                    self.editor.insert_lines(
+                        end,
+                        column,
+                        &format_block_entry(key, value, indentation),
+                    );
                 }
             }
         }
@@ -95,26 +120,41 @@ impl DiffWriter<'_> {
         format: EntryFormat,
     ) -> Option<EntryChanges<'v>> {
         let mut changes = EntryChanges::default();
-        let changed_fields = new.iter().filter(|(key, value)| old.get(*key) != Some(value));
-        let mut pending: BTreeMap<&str, &Value> = changed_fields.map(|(key, value)| (key.as_str(), value)).collect();
+        let changed_fields = new
+            .iter()
+            .filter(|(key, value)| old.get(*key) != Some(value));
+        let mut pending: BTreeMap<&str, &Value> = changed_fields
+            .map(|(key, value)| (key.as_str(), value))
+            .collect();
 
         for (index, entry) in entries.iter().enumerate() {
-            let Some(key) = entry.key.as_deref() else { continue };
+            let Some(key) = entry.key.as_deref() else {
+                continue;
+            };
             // The merge key `<<` is in the text, but not in the parsed value.
-            let Some(old_value) = old.get(key) else { continue };
+            let Some(old_value) = old.get(key) else {
+                continue;
+            };
 
             if let Some(new_value) = pending.remove(key) {
                 self.update_entry(entry, old_value, new_value, format)?;
             } else if !new.contains_key(key) {
-                let rename = self.renames.iter().find(|rename| rename.from == key && !old.contains_key(rename.to));
+                let rename = self
+                    .renames
+                    .iter()
+                    .find(|rename| rename.from == key && !old.contains_key(rename.to));
                 match rename.and_then(|rename| pending.remove_entry(rename.to)) {
-                    Some((new_key, new_value)) => self.replace_entry(entry, Some(new_key), new_value, format)?,
+                    Some((new_key, new_value)) => {
+                        self.replace_entry(entry, Some(new_key), new_value, format)?
+                    }
                     None => changes.removed.push(index),
                 }
             }
         }
 
-        changes.added.extend(pending.into_iter().map(|(key, value)| (Some(key), value)));
+        changes
+            .added
+            .extend(pending.into_iter().map(|(key, value)| (Some(key), value)));
         Some(changes)
     }
 
@@ -135,11 +175,20 @@ impl DiffWriter<'_> {
         let mut changes = EntryChanges::default();
         let mut matched_count = old.len();
         if new.len() < old.len() {
-            let tail_length = old.iter().rev().zip(new.iter().rev()).take_while(|(old, new)| old == new).count();
+            let tail_length = old
+                .iter()
+                .rev()
+                .zip(new.iter().rev())
+                .take_while(|(old, new)| old == new)
+                .count();
             matched_count = new.len() - tail_length;
-            changes.removed.extend(matched_count..old.len() - tail_length);
+            changes
+                .removed
+                .extend(matched_count..old.len() - tail_length);
         } else {
-            changes.added.extend(new[old.len()..].iter().map(|item| (None, item)));
+            changes
+                .added
+                .extend(new[old.len()..].iter().map(|item| (None, item)));
         }
 
         for index in (0..matched_count).filter(|&index| old[index] != new[index]) {
@@ -148,15 +197,30 @@ impl DiffWriter<'_> {
         Some(changes)
     }
 
-    fn update_entry(&mut self, entry: &EntrySpan, old: &Value, new: &Value, format: EntryFormat) -> Option<()> {
+    fn update_entry(
+        &mut self,
+        entry: &EntrySpan,
+        old: &Value,
+        new: &Value,
+        format: EntryFormat,
+    ) -> Option<()> {
         let text = self.editor.text;
         let is_same_type = std::mem::discriminant(old) == std::mem::discriminant(new);
-        let children = if is_same_type && has_entries(old) { entry.children(text) } else { None };
-        let Some(children) = children else { return self.replace_value(entry, new, format) };
+        let children = if is_same_type && has_entries(old) {
+            entry.children(text)
+        } else {
+            None
+        };
+        let Some(children) = children else {
+            return self.replace_value(entry, new, format);
+        };
 
         let mut indentation = format.indentation;
         if children.style != CollectionStyle::Flow {
-            indentation = Indentation::detect(&text[lines::line_start(text, entry.start)..entry.end], indentation);
+            indentation = Indentation::detect(
+                &text[lines::line_start(text, entry.start)..entry.end],
+                indentation,
+            );
             if !has_entries(new) {
                 // Without `{}` or `[]`, a block that lost all its entries would be null.
                 self.editor.insert(entry.value_start, &format!(" {new}"));
@@ -166,7 +230,12 @@ impl DiffWriter<'_> {
     }
 
     /// Replaces the value of an entry. Where possible, the key and the spacing stay as they are written.
-    fn replace_value(&mut self, entry: &EntrySpan, value: &Value, format: EntryFormat) -> Option<()> {
+    fn replace_value(
+        &mut self,
+        entry: &EntrySpan,
+        value: &Value,
+        format: EntryFormat,
+    ) -> Option<()> {
         let text = self.editor.text;
         let span = entry.value_span(text);
         let is_on_one_line = !span.is_empty() && !text[entry.start..span.end].contains('\n');
@@ -196,11 +265,17 @@ impl DiffWriter<'_> {
         }
 
         match format.style {
-            CollectionStyle::Flow => self.editor.replace(span, &format_flow_entry(key, value, self.is_json)),
+            CollectionStyle::Flow => self
+                .editor
+                .replace(span, &format_flow_entry(key, value, self.is_json)),
             CollectionStyle::Block { column } => {
                 let new_lines = format_block_entry(key, value, format.indentation);
                 self.editor.replace(span, &new_lines[0]);
-                self.editor.insert_lines(lines::next_line_start(text, entry.end), column, &new_lines[1..]);
+                self.editor.insert_lines(
+                    lines::next_line_start(text, entry.end),
+                    column,
+                    &new_lines[1..],
+                );
             }
         }
         Some(())

@@ -18,12 +18,23 @@ pub(super) struct SourceText {
 impl SourceText {
     pub(super) fn new(text: &str) -> Self {
         let has_added_ending = !text.ends_with('\n');
-        let ending = if has_added_ending { lines::last_ending(text) } else { "" };
-        Self { text: [text, ending].concat(), has_added_ending }
+        let ending = if has_added_ending {
+            lines::last_ending(text)
+        } else {
+            ""
+        };
+        Self {
+            text: [text, ending].concat(),
+            has_added_ending,
+        }
     }
 
     pub(super) fn edit(&self) -> TextEditor<'_> {
-        TextEditor { text: &self.text, has_added_ending: self.has_added_ending, replacements: Vec::new() }
+        TextEditor {
+            text: &self.text,
+            has_added_ending: self.has_added_ending,
+            replacements: Vec::new(),
+        }
     }
 }
 
@@ -77,7 +88,8 @@ impl TextEditor<'_> {
 
     /// Deletes the lines that `range` touches, except for blank lines and comment lines.
     pub(super) fn delete_content_lines(&mut self, range: Range<usize>) {
-        let whole_lines = lines::line_start(self.text, range.start)..lines::next_line_start(self.text, range.end);
+        let whole_lines =
+            lines::line_start(self.text, range.start)..lines::next_line_start(self.text, range.end);
         for (offset, line) in lines::with_offsets(self.text, whole_lines) {
             if lines::is_content(line) {
                 self.delete(offset..offset + line.len());
@@ -114,7 +126,8 @@ impl TextEditor<'_> {
 
         let start = lines::line_start(text, entry.start);
         let lines_above = text[..start].split_inclusive('\n').rev();
-        let description = lines_above.take_while(|line| indent(line) == column && lines::is_prose_comment(line));
+        let description =
+            lines_above.take_while(|line| indent(line) == column && lines::is_prose_comment(line));
         let description_length: usize = description.map(str::len).sum();
         self.delete(start - description_length..self.end_of_block_entry(entry, column));
     }
@@ -135,7 +148,12 @@ impl TextEditor<'_> {
     /// Removes the entries at the sorted indices `removed` from a flow collection, and appends `added`.
     ///
     /// The result has a trailing comma only if the original has one, because JSON does not allow it.
-    pub(super) fn edit_flow(&mut self, collection: &Collection, removed: &[usize], added: &[String]) {
+    pub(super) fn edit_flow(
+        &mut self,
+        collection: &Collection,
+        removed: &[usize],
+        added: &[String],
+    ) {
         let entries = &collection.entries;
         let Some(last) = entries.last() else {
             self.insert(collection.start + 1, &added.join(", "));
@@ -145,7 +163,9 @@ impl TextEditor<'_> {
         for &index in removed {
             let entry = &entries[index];
             match entry.comma {
-                Some(comma) if comma == entry.end => self.delete_with_spacing(entry.start..comma + 1),
+                Some(comma) if comma == entry.end => {
+                    self.delete_with_spacing(entry.start..comma + 1)
+                }
                 Some(comma) => {
                     self.delete_with_spacing(entry.start..entry.end);
                     self.delete(comma..comma + 1);
@@ -175,10 +195,18 @@ impl TextEditor<'_> {
             && text[lines::skip_spaces(text, end)..].starts_with(['\r', '\n', '#']);
 
         for (index, entry) in added.iter().enumerate() {
-            let comma = if index + 1 < added.len() || last.comma.is_some() { "," } else { "" };
+            let comma = if index + 1 < added.len() || last.comma.is_some() {
+                ","
+            } else {
+                ""
+            };
             if has_own_line {
                 let column = last.start - lines::line_start(text, last.start);
-                self.insert_lines(lines::next_line_start(text, end), column, &[format!("{entry}{comma}")]);
+                self.insert_lines(
+                    lines::next_line_start(text, end),
+                    column,
+                    &[format!("{entry}{comma}")],
+                );
             } else {
                 self.insert(end, &format!(" {entry}{comma}"));
             }

@@ -28,7 +28,11 @@ impl YamlFile {
         let text = encoding::text(bytes).ok()?;
         let values = yaml::parse_documents(&text).ok()?;
         let texts = split_documents(&text);
-        (texts.len() == values.len()).then(|| Self { original: bytes.to_vec(), values, texts })
+        (texts.len() == values.len()).then(|| Self {
+            original: bytes.to_vec(),
+            values,
+            texts,
+        })
     }
 
     /// Returns the current value of each document that is not empty.
@@ -38,7 +42,10 @@ impl YamlFile {
 
     /// Returns whether the whole document at `index` is in flow style, as JSON is.
     pub fn is_flow_document(&self, index: usize) -> bool {
-        let root = self.texts.get(index).and_then(|text| Collection::parse_root(text));
+        let root = self
+            .texts
+            .get(index)
+            .and_then(|text| Collection::parse_root(text));
         root.is_some_and(|root| root.style == CollectionStyle::Flow)
     }
 
@@ -46,7 +53,12 @@ impl YamlFile {
     ///
     /// Returns `None` and changes nothing if that is not possible, for example because an alias would change too.
     #[must_use]
-    pub fn set_document(&mut self, index: usize, value: Value, renames: &[KeyRename]) -> Option<()> {
+    pub fn set_document(
+        &mut self,
+        index: usize,
+        value: Value,
+        renames: &[KeyRename],
+    ) -> Option<()> {
         let edited = edit_document(self.texts.get(index)?, &self.values[index], &value, renames)?;
         if !parses_to(&edited, &value) {
             return None;
@@ -60,7 +72,8 @@ impl YamlFile {
     /// Returns the edited file in its original encoding, or `None` if it does not parse to [`Self::parse_documents`].
     pub fn to_bytes(&self) -> Option<Vec<u8>> {
         let text = self.texts.concat();
-        (yaml::parse_documents(&text).ok()? == self.values).then(|| encode_like(&self.original, &text))
+        (yaml::parse_documents(&text).ok()? == self.values)
+            .then(|| encode_like(&self.original, &text))
     }
 }
 
@@ -103,7 +116,9 @@ pub fn apply_difference(target: &mut Value, before: &Value, after: &Value) -> Op
             for (key, new) in after {
                 match before.get(key) {
                     Some(old) if old == new => {}
-                    Some(old) => apply_difference(fields.entry(key).or_insert_with(|| json!({})), old, new)?,
+                    Some(old) => {
+                        apply_difference(fields.entry(key).or_insert_with(|| json!({})), old, new)?
+                    }
                     None => {
                         fields.insert(key.clone(), new.clone());
                     }

@@ -32,7 +32,10 @@ const CREATED_MARKER: &str = "# added by leeward";
 pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Failure> {
     let is_hidden = |c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}');
     if item.lines().concat().contains(is_hidden) {
-        return Err(refused(format!("`{}` or its target has a hidden character", item.path.escape_debug())));
+        return Err(refused(format!(
+            "`{}` or its target has a hidden character",
+            item.path.escape_debug()
+        )));
     }
 
     let text = encoding::text(file).map_err(refused)?;
@@ -43,18 +46,28 @@ pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Fai
         *list = Value::Array(Vec::new());
     }
 
-    let entries = list.as_array_mut().ok_or_else(|| cannot_insert_error(&text, item))?;
+    let entries = list
+        .as_array_mut()
+        .ok_or_else(|| cannot_insert_error(&text, item))?;
     match entries.iter().find(|entry| has_path(entry, &item.path)) {
         Some(entry) if item.target.is_none() || *entry == item.value() => return Ok(file.to_vec()),
         Some(_) => {
-            let message = format!("`{}` is listed in `{}` with another target", item.path, item.key());
-            return Err(refused(message).hint(format!("restore the `target` of `{}` from Git", item.path)));
+            let message = format!(
+                "`{}` is listed in `{}` with another target",
+                item.path,
+                item.key()
+            );
+            return Err(
+                refused(message).hint(format!("restore the `target` of `{}` from Git", item.path))
+            );
         }
         None => entries.push(item.value()),
     }
 
     let edited = append_to_list(&SourceText::new(&text), &key, item, &expected);
-    edited.map(|edited| encode_like(file, &edited)).ok_or_else(|| cannot_insert_error(&text, item))
+    edited
+        .map(|edited| encode_like(file, &edited))
+        .ok_or_else(|| cannot_insert_error(&text, item))
 }
 
 /// Returns `file` without the entry for `path`, or `None` if there is no such entry.
@@ -69,8 +82,12 @@ pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> 
 
     for key in [item::COMPONENTS, item::PATCHES] {
         let spelling = find_key_spelling(&document, key);
-        let Some(entries) = document[&spelling].as_array() else { continue };
-        let Some(index) = entries.iter().position(|entry| has_path(entry, path)) else { continue };
+        let Some(entries) = document[&spelling].as_array() else {
+            continue;
+        };
+        let Some(index) = entries.iter().position(|entry| has_path(entry, path)) else {
+            continue;
+        };
 
         let edited = remove_from_list(&SourceText::new(&text), document, &spelling, index).ok_or_else(|| {
             refused(format!("cannot edit the entry `{path}` of `{key}` without changing the rest of the file"))
@@ -83,7 +100,12 @@ pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> 
 }
 
 /// Returns the text with `item` at the end of the list `key`, provided that it parses to `expected`.
-fn append_to_list(source: &SourceText, key: &str, item: &KustomizationItem, expected: &Value) -> Option<String> {
+fn append_to_list(
+    source: &SourceText,
+    key: &str,
+    item: &KustomizationItem,
+    expected: &Value,
+) -> Option<String> {
     let text = &source.text;
     let root = Collection::parse_root(text)?;
     let field_index = root.find_field(key);
@@ -95,14 +117,19 @@ fn append_to_list(source: &SourceText, key: &str, item: &KustomizationItem, expe
             return None;
         }
         let mut editor = source.edit();
-        editor.edit_flow(&list, &[], &[format_flow_entry(None, &item.value(), root.is_json(text))]);
+        editor.edit_flow(
+            &list,
+            &[],
+            &[format_flow_entry(None, &item.value(), root.is_json(text))],
+        );
         return Some(editor.finish()).filter(|edited| parses_to(edited, expected));
     }
 
     let key_column = root.column()?;
     let is_new_list = field_index.is_none();
     let preceding_index = field_index.unwrap_or(root.entries.len() - 1);
-    let dash_column = placement::find_dash_column(text, &root, preceding_index).unwrap_or(key_column);
+    let dash_column =
+        placement::find_dash_column(text, &root, preceding_index).unwrap_or(key_column);
 
     for offset in placement::find_offsets(text, &root.entries[preceding_index], is_new_list) {
         let mut editor = source.edit();
@@ -120,7 +147,12 @@ fn append_to_list(source: &SourceText, key: &str, item: &KustomizationItem, expe
 }
 
 /// Returns the text without the entry at `index` of the list `key`, provided that the rest of `document` is unchanged.
-fn remove_from_list(source: &SourceText, mut document: Value, key: &str, index: usize) -> Option<String> {
+fn remove_from_list(
+    source: &SourceText,
+    mut document: Value,
+    key: &str,
+    index: usize,
+) -> Option<String> {
     let text = &source.text;
     let root = Collection::parse_root(text)?;
     let field_index = root.find_field(key)?;
@@ -132,9 +164,11 @@ fn remove_from_list(source: &SourceText, mut document: Value, key: &str, index: 
     let is_only_entry = list.entries.len() == 1;
 
     // A tool that rewrote the entry may have dropped the marker from the key. An empty list means the same as none.
-    let is_reformatted = !is_as_inserted(&text[entry.start..entry.end], &removed, root.is_json(text));
+    let is_reformatted =
+        !is_as_inserted(&text[entry.start..entry.end], &removed, root.is_json(text));
     let key_line = text[field.start..].lines().next()?.trim_end();
-    let is_created_key = key_line.ends_with(CREATED_MARKER) || (is_reformatted && !key_line.contains('#'));
+    let is_created_key =
+        key_line.ends_with(CREATED_MARKER) || (is_reformatted && !key_line.contains('#'));
 
     let mut editor = source.edit();
     if is_only_entry && is_created_key {
@@ -157,13 +191,17 @@ fn remove_from_list(source: &SourceText, mut document: Value, key: &str, index: 
 
 /// Returns whether the text of a list entry is still as [`insert_item`] writes it for `value`.
 fn is_as_inserted(entry_text: &str, value: &Value, is_json: bool) -> bool {
-    let Some(item) = KustomizationItem::from_value(value) else { return false };
+    let Some(item) = KustomizationItem::from_value(value) else {
+        return false;
+    };
     if item.key() == item::PATCHES && entry_text == format_flow_entry(None, value, is_json) {
         return true;
     }
 
     let content = entry_text.lines().filter(|line| lines::is_content(line));
-    content.map(str::trim).eq(item.lines().iter().map(|line| line.trim()))
+    content
+        .map(str::trim)
+        .eq(item.lines().iter().map(|line| line.trim()))
 }
 
 fn parse_mapping(text: &str) -> Result<Value, Failure> {
@@ -176,25 +214,42 @@ fn parse_mapping(text: &str) -> Result<Value, Failure> {
 
 /// Returns `key` as the document spells it, if it has it. kustomize ignores the case of keys.
 fn find_key_spelling(document: &Value, key: &str) -> String {
-    let mut keys = document.as_object().into_iter().flat_map(serde_json::Map::keys);
-    keys.find(|existing| existing.eq_ignore_ascii_case(key)).map_or(key, String::as_str).to_owned()
+    let mut keys = document
+        .as_object()
+        .into_iter()
+        .flat_map(serde_json::Map::keys);
+    keys.find(|existing| existing.eq_ignore_ascii_case(key))
+        .map_or(key, String::as_str)
+        .to_owned()
 }
 
 /// Returns whether a list entry refers to `path`, ignoring a leading `./` and a trailing `/`.
 fn has_path(entry: &Value, path: &str) -> bool {
-    let normalize = |path: &str| path.trim_start_matches("./").trim_end_matches('/').to_owned();
-    entry.as_str().or_else(|| entry["path"].as_str()).is_some_and(|listed| normalize(listed) == normalize(path))
+    let normalize = |path: &str| {
+        path.trim_start_matches("./")
+            .trim_end_matches('/')
+            .to_owned()
+    };
+    entry
+        .as_str()
+        .or_else(|| entry["path"].as_str())
+        .is_some_and(|listed| normalize(listed) == normalize(path))
 }
 
 fn cannot_insert_error(text: &str, item: &KustomizationItem) -> Failure {
     let key = item.key();
     if text.trim_start().starts_with('{') {
-        return refused("the file is written in JSON or flow style").hint("write one `key:` per line, without braces");
+        return refused("the file is written in JSON or flow style")
+            .hint("write one `key:` per line, without braces");
     }
 
-    let failure = refused(format!("cannot add a line to `{key}` without changing the rest of the file"));
+    let failure = refused(format!(
+        "cannot add a line to `{key}` without changing the rest of the file"
+    ));
     if text.ends_with('\n') {
-        failure.hint(format!("write `{key}:` as a block list, one `- …` per line"))
+        failure.hint(format!(
+            "write `{key}:` as a block list, one `- …` per line"
+        ))
     } else {
         // If the file ends inside a block scalar, a new line ending would become part of that value.
         failure.hint("end the last line of the file with a line break")

@@ -21,7 +21,9 @@ pub(super) fn line_start(text: &str, offset: usize) -> usize {
 
 /// Returns the start of the line after the one that contains `offset`.
 pub(super) fn next_line_start(text: &str, offset: usize) -> usize {
-    text[offset..].find('\n').map_or(text.len(), |newline| offset + newline + 1)
+    text[offset..]
+        .find('\n')
+        .map_or(text.len(), |newline| offset + newline + 1)
 }
 
 /// Returns the start of the spaces that directly precede `offset`.
@@ -43,11 +45,17 @@ pub(super) fn is_first_on_line(text: &str, offset: usize) -> bool {
 /// Returns the last line ending in `text`, or `\n` if there is none.
 pub(super) fn last_ending(text: &str) -> &'static str {
     let complete_lines = &text[..line_start(text, text.len())];
-    if complete_lines.ends_with("\r\n") || text.ends_with('\r') { "\r\n" } else { "\n" }
+    if complete_lines.ends_with("\r\n") || text.ends_with('\r') {
+        "\r\n"
+    } else {
+        "\n"
+    }
 }
 
 pub(super) fn strip_ending(line: &str) -> &str {
-    line.strip_suffix("\r\n").or_else(|| line.strip_suffix('\n')).unwrap_or(line)
+    line.strip_suffix("\r\n")
+        .or_else(|| line.strip_suffix('\n'))
+        .unwrap_or(line)
 }
 
 pub(super) fn is_comment(line: &str) -> bool {
@@ -74,9 +82,16 @@ pub(super) fn is_commented_out_continuation(line: &str) -> bool {
 
 /// Returns whether a line is a comment that does not look like commented-out YAML.
 pub(super) fn is_prose_comment(line: &str) -> bool {
-    let first_word = line.trim_start_matches([' ', '#']).split_whitespace().next().unwrap_or_default();
+    let first_word = line
+        .trim_start_matches([' ', '#'])
+        .split_whitespace()
+        .next()
+        .unwrap_or_default();
     let is_field = first_word.starts_with(char::is_lowercase) && first_word.ends_with(':');
-    is_comment(line) && !is_field && !is_commented_out_item(line) && !is_commented_out_continuation(line)
+    is_comment(line)
+        && !is_field
+        && !is_commented_out_item(line)
+        && !is_commented_out_continuation(line)
 }
 
 pub(super) fn is_document_start(line: &str) -> bool {
@@ -89,5 +104,6 @@ pub(super) fn is_document_marker(line: &str) -> bool {
 }
 
 fn starts_with_word(text: &str, word: &str) -> bool {
-    text.strip_prefix(word).is_some_and(|rest| rest.is_empty() || rest.starts_with(char::is_whitespace))
+    text.strip_prefix(word)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with(char::is_whitespace))
 }

@@ -33,6 +33,10 @@ fn parses_to(text: &str, expected: &Value) -> bool {
 /// Encodes `text` with the encoding and the byte order mark of the file `original`.
 fn encode_like(original: &[u8], text: &str) -> Vec<u8> {
     let utf8_mark = "\u{feff}".as_bytes();
-    let mark = if original.starts_with(utf8_mark) { utf8_mark } else { &[] };
+    let mark = if original.starts_with(utf8_mark) {
+        utf8_mark
+    } else {
+        &[]
+    };
     [mark, &encoding::encoded_like(original, text)].concat()
 }

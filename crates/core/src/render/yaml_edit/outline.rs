@@ -46,9 +46,15 @@ impl Collection {
         let mut start = None;
         for (offset, line) in lines::with_offsets(text, 0..text.len()) {
             match start {
-                Some(start) if lines::is_document_marker(line) => return Self::parse(text, start..offset),
-                None if lines::is_document_start(line) && lines::is_content(&line[3..]) => start = Some(offset + 3),
-                None if lines::is_content(line) && !lines::is_document_marker(line) => start = Some(offset),
+                Some(start) if lines::is_document_marker(line) => {
+                    return Self::parse(text, start..offset);
+                }
+                None if lines::is_document_start(line) && lines::is_content(&line[3..]) => {
+                    start = Some(offset + 3)
+                }
+                None if lines::is_content(line) && !lines::is_document_marker(line) => {
+                    start = Some(offset)
+                }
                 _ => {}
             }
         }
@@ -58,7 +64,9 @@ impl Collection {
     /// Locates the collection in `text[range]`. Returns `None` for a scalar, an alias or an empty value.
     pub(super) fn parse(text: &str, range: Range<usize>) -> Option<Self> {
         let is_anchor_or_tag = |token: &Range<usize>| text[token.start..].starts_with(['&', '!']);
-        let start = scan_tokens(text, range.clone()).find(|token| !is_anchor_or_tag(token))?.start;
+        let start = scan_tokens(text, range.clone())
+            .find(|token| !is_anchor_or_tag(token))?
+            .start;
 
         if text[start..].starts_with(['[', '{']) {
             return Some(Self::parse_flow(text, start..range.end));
@@ -73,7 +81,9 @@ impl Collection {
         let is_list = lines::is_list_item(&text[range.clone()]);
 
         let mut entries: Vec<EntrySpan> = Vec::new();
-        for (offset, line) in lines::with_offsets(text, range).filter(|(_, line)| lines::is_content(line)) {
+        for (offset, line) in
+            lines::with_offsets(text, range).filter(|(_, line)| lines::is_content(line))
+        {
             let span = offset + indent(line)..offset + lines::strip_ending(line).len();
 
             // The dashes and the closing bracket of a value may be in the same column as its key.
@@ -82,17 +92,31 @@ impl Collection {
                 || line.trim_start().starts_with([']', '}']);
             match entries.last_mut() {
                 Some(entry) if continues_entry => entry.end = span.end,
-                _ if is_list => entries.push(EntrySpan { value_start: span.start + 1, ..EntrySpan::new(span) }),
+                _ if is_list => entries.push(EntrySpan {
+                    value_start: span.start + 1,
+                    ..EntrySpan::new(span)
+                }),
                 _ => entries.push(EntrySpan::from_field(text, span)),
             }
         }
 
-        Self { style: CollectionStyle::Block { column }, is_list, start, entries }
+        Self {
+            style: CollectionStyle::Block { column },
+            is_list,
+            start,
+            entries,
+        }
     }
 
     fn parse_flow(text: &str, range: Range<usize>) -> Self {
         let is_list = text[range.start..].starts_with('[');
-        let to_entry = |span| if is_list { EntrySpan::new(span) } else { EntrySpan::from_field(text, span) };
+        let to_entry = |span| {
+            if is_list {
+                EntrySpan::new(span)
+            } else {
+                EntrySpan::from_field(text, span)
+            }
+        };
 
         let mut entries = Vec::new();
         let mut current: Option<Range<usize>> = None;
@@ -101,7 +125,10 @@ impl Collection {
             match &text[token.clone()] {
                 "]" | "}" if depth == 0 => break,
                 "," if depth == 0 => {
-                    entries.extend(current.take().map(|span| EntrySpan { comma: Some(token.start), ..to_entry(span) }));
+                    entries.extend(current.take().map(|span| EntrySpan {
+                        comma: Some(token.start),
+                        ..to_entry(span)
+                    }));
                     continue;
                 }
                 "[" | "{" => depth += 1,
@@ -112,12 +139,19 @@ impl Collection {
         }
         entries.extend(current.map(to_entry));
 
-        Self { style: CollectionStyle::Flow, is_list, start: range.start, entries }
+        Self {
+            style: CollectionStyle::Flow,
+            is_list,
+            start: range.start,
+            entries,
+        }
     }
 
     /// Returns the index of the field `key` in `entries`.
     pub(super) fn find_field(&self, key: &str) -> Option<usize> {
-        self.entries.iter().position(|entry| entry.key.as_deref() == Some(key))
+        self.entries
+            .iter()
+            .position(|entry| entry.key.as_deref() == Some(key))
     }
 
     /// Returns the column of the keys or dashes, or `None` in flow style.
@@ -130,26 +164,43 @@ impl Collection {
 
     /// Returns whether this is a flow mapping whose first key has double quotes.
     pub(super) fn is_json(&self, text: &str) -> bool {
-        let has_quoted_key = |entry: &EntrySpan| entry.key.is_some() && text[entry.start..].starts_with('"');
+        let has_quoted_key =
+            |entry: &EntrySpan| entry.key.is_some() && text[entry.start..].starts_with('"');
         self.style == CollectionStyle::Flow && self.entries.first().is_some_and(has_quoted_key)
     }
 }
 
 impl EntrySpan {
     fn new(span: Range<usize>) -> Self {
-        Self { key: None, start: span.start, value_start: span.start, end: span.end, comma: None }
+        Self {
+            key: None,
+            start: span.start,
+            value_start: span.start,
+            end: span.end,
+            comma: None,
+        }
     }
 
     fn from_field(text: &str, span: Range<usize>) -> Self {
         /// A quoted or plain key and its colon.
         static KEY: LazyLock<Regex> = LazyLock::new(|| {
-            Regex::new(r#"^(?:(?:"[^"]*"|'[^']*') *:|[^"'][^#\n]*?:(?:\s|$))"#).expect("the pattern is constant")
+            Regex::new(r#"^(?:(?:"[^"]*"|'[^']*') *:|[^"'][^#\n]*?:(?:\s|$))"#)
+                .expect("the pattern is constant")
         });
 
-        let Some(found) = KEY.find(&text[span.clone()]) else { return Self::new(span) };
+        let Some(found) = KEY.find(&text[span.clone()]) else {
+            return Self::new(span);
+        };
         let key_and_colon = found.as_str().trim_end();
-        let key = key_and_colon.trim_end_matches(':').trim_end().trim_matches(['"', '\'']);
-        Self { key: Some(key.to_owned()), value_start: span.start + key_and_colon.len(), ..Self::new(span) }
+        let key = key_and_colon
+            .trim_end_matches(':')
+            .trim_end()
+            .trim_matches(['"', '\'']);
+        Self {
+            key: Some(key.to_owned()),
+            value_start: span.start + key_and_colon.len(),
+            ..Self::new(span)
+        }
     }
 
     /// Locates the entries of the value, if it is a collection.
@@ -160,7 +211,9 @@ impl EntrySpan {
     /// Returns the range of the value without the white space and comments around it.
     pub(super) fn value_span(&self, text: &str) -> Range<usize> {
         let tokens = scan_tokens(text, self.value_start..self.end);
-        tokens.reduce(|first, last| first.start..last.end).unwrap_or(self.value_start..self.value_start)
+        tokens
+            .reduce(|first, last| first.start..last.end)
+            .unwrap_or(self.value_start..self.value_start)
     }
 }
 
@@ -183,10 +236,13 @@ fn scan_tokens(text: &str, range: Range<usize>) -> impl Iterator<Item = Range<us
         let double_quoted = r#""(?s:[^"\\]|\\.)*""#;
         let single_quoted = "'[^']*'";
         let word = r"[^\s,:\[\]{}]+";
-        Regex::new(&[comment, double_quoted, single_quoted, word, r"\S"].join("|")).expect("the pattern is constant")
+        Regex::new(&[comment, double_quoted, single_quoted, word, r"\S"].join("|"))
+            .expect("the pattern is constant")
     });
 
     let offset = range.start;
-    let tokens = TOKEN.find_iter(&text[range]).filter(|token| !token.as_str().starts_with('#'));
+    let tokens = TOKEN
+        .find_iter(&text[range])
+        .filter(|token| !token.as_str().starts_with('#'));
     tokens.map(move |token| offset + token.start()..offset + token.end())
 }

@@ -32,7 +32,10 @@ fn clock() -> ClockReport {
 
 #[test]
 fn a_cluster_without_a_backup_comes_before_the_nearest_deadline() {
-    let mut unprotected = ClockReport { cluster: "eu:shop/db".to_owned(), ..clock() };
+    let mut unprotected = ClockReport {
+        cluster: "eu:shop/db".to_owned(),
+        ..clock()
+    };
     unprotected.clock.restorable = None;
     unprotected.clock.act_before = None;
 
@@ -40,7 +43,13 @@ fn a_cluster_without_a_backup_comes_before_the_nearest_deadline() {
     write_summary(&mut writer, [&clock(), &unprotected]);
 
     let text = writer.finish().to_string();
-    assert!(text.lines().next().unwrap().contains("eu:shop/db: all data"), "{text}");
+    assert!(
+        text.lines()
+            .next()
+            .unwrap()
+            .contains("eu:shop/db: all data"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -67,9 +76,21 @@ fn details_start_with_the_deadline_and_end_with_assumptions() {
 
 #[test]
 fn a_duration_has_its_two_largest_units() {
-    let formatted = [-5, 59, 60, 2_460, 3_600, 25_920, 86_400, 285_120, 31_536_000].map(format_duration);
-    let expected =
-        ["less than a minute", "less than a minute", "1 min", "41 min", "1 h", "7 h 12 min", "1 d", "3 d 7 h", "365 d"];
+    let formatted = [
+        -5, 59, 60, 2_460, 3_600, 25_920, 86_400, 285_120, 31_536_000,
+    ]
+    .map(format_duration);
+    let expected = [
+        "less than a minute",
+        "less than a minute",
+        "1 min",
+        "41 min",
+        "1 h",
+        "7 h 12 min",
+        "1 d",
+        "3 d 7 h",
+        "365 d",
+    ];
     assert_eq!(formatted, expected);
 }
 
@@ -78,11 +99,27 @@ fn all_data_is_at_risk_without_a_backup_unless_only_git_was_read() {
     let report = |clock: RiskClock| ClockReport::new(&clock, "pxc/cluster1");
     let restorable = None;
     let at_risk_seconds = None;
-    let without_backup =
-        RiskClock { restorable, at_risk_seconds, newest_backup: None, act_before: None, ..clock().clock };
-    assert_eq!(detail_lines(&report(without_backup.clone()))[0], "at risk now: all data: there is no usable backup");
-    let git = RiskClock { from: ClockFrom::Git, binlogs: None, lifecycle: None, ..without_backup };
-    assert_eq!(detail_lines(&report(git))[0], "point in time: reaches to 2026-11-22 03:01 UTC");
+    let without_backup = RiskClock {
+        restorable,
+        at_risk_seconds,
+        newest_backup: None,
+        act_before: None,
+        ..clock().clock
+    };
+    assert_eq!(
+        detail_lines(&report(without_backup.clone()))[0],
+        "at risk now: all data: there is no usable backup"
+    );
+    let git = RiskClock {
+        from: ClockFrom::Git,
+        binlogs: None,
+        lifecycle: None,
+        ..without_backup
+    };
+    assert_eq!(
+        detail_lines(&report(git))[0],
+        "point in time: reaches to 2026-11-22 03:01 UTC"
+    );
 }
 
 #[test]
@@ -90,17 +127,34 @@ fn describes_passed_deadlines_gaps_and_disabled_expiry() {
     let mut clock = clock();
     let deadline = clock.clock.act_before.as_mut().unwrap();
     deadline.is_past = true;
-    assert!(detail_lines(&clock)[0].contains("nodes may have purged binlogs"), "{}", detail_lines(&clock)[0]);
+    assert!(
+        detail_lines(&clock)[0].contains("nodes may have purged binlogs"),
+        "{}",
+        detail_lines(&clock)[0]
+    );
     clock.clock.act_before.as_mut().unwrap().reason = FirstLoss::NewestExpires;
-    assert!(detail_lines(&clock)[0].ends_with("the bucket's lifecycle rule may have deleted the newest good backup"));
+    assert!(
+        detail_lines(&clock)[0]
+            .ends_with("the bucket's lifecycle rule may have deleted the newest good backup")
+    );
     let state = PitrState::Gap;
     let backup = Some("cron-a".to_owned());
-    clock.clock.point_in_time = PitrCoverage { state, until: None, backup, failed_storage: None };
+    clock.clock.point_in_time = PitrCoverage {
+        state,
+        until: None,
+        backup,
+        failed_storage: None,
+    };
     assert!(detail_lines(&clock).contains(
         &"point in time: binlogs after `cron-a` have a gap: it does not work until the next full backup".to_owned()
     ));
-    clock.clock.binlogs = Some(BinlogClock { expiry: BinlogExpiry::from_user(0), safe_until: None });
-    assert!(detail_lines(&clock).contains(&"binlogs: the nodes never purge them by age".to_owned()));
+    clock.clock.binlogs = Some(BinlogClock {
+        expiry: BinlogExpiry::from_user(0),
+        safe_until: None,
+    });
+    assert!(
+        detail_lines(&clock).contains(&"binlogs: the nodes never purge them by age".to_owned())
+    );
 }
 
 #[test]
@@ -116,13 +170,23 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
     clock.clock.restorable_without_failed = Some(point("2026-11-19T03:07:00Z", None));
     clock.clock.point_in_time.failed_storage = Some("minio-a-binlogs".to_owned());
     let risk = "at risk now: the changes of the last 7 h 12 min. You can restore to 2026-11-22 03:01 UTC (end of `cron-a`) once `minio-a` is back. Until then ";
-    assert_eq!(detail_lines(&clock)[1], format!("{risk}only to 2026-11-19 03:07 UTC (end of `cron-a`)"));
+    assert_eq!(
+        detail_lines(&clock)[1],
+        format!("{risk}only to 2026-11-19 03:07 UTC (end of `cron-a`)")
+    );
     assert_eq!(
         detail_lines(&clock)[3],
         "point in time: reaches to 2026-11-22 03:01 UTC, into `minio-a-binlogs`, which failed"
     );
-    (clock.clock.restorable_without_failed, clock.clock.newest_elsewhere) = (None, None);
-    assert_eq!(detail_lines(&clock)[1], format!("{risk}nothing can be restored"));
-    let newest = "newest backup: 2026-11-21 03:07 UTC (`daily` on `minio-a`); none on another storage";
+    (
+        clock.clock.restorable_without_failed,
+        clock.clock.newest_elsewhere,
+    ) = (None, None);
+    assert_eq!(
+        detail_lines(&clock)[1],
+        format!("{risk}nothing can be restored")
+    );
+    let newest =
+        "newest backup: 2026-11-21 03:07 UTC (`daily` on `minio-a`); none on another storage";
     assert_eq!(detail_lines(&clock)[2], newest);
 }

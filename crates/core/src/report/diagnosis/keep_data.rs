@@ -14,9 +14,15 @@ const BACKUP_RESOURCE: &str = "perconaxtradbclusterbackups.pxc.percona.com";
 pub(super) fn commands(namespace: &str, deleting: &[PendingDeletion]) -> Vec<String> {
     let mut groups: BTreeMap<(usize, &str), Vec<&str>> = BTreeMap::new();
     for backup in deleting {
-        groups.entry((backup.index, &backup.finalizer)).or_default().push(&backup.name);
+        groups
+            .entry((backup.index, &backup.finalizer))
+            .or_default()
+            .push(&backup.name);
     }
-    groups.into_iter().filter_map(|((index, finalizer), names)| command(namespace, index, finalizer, &names)).collect()
+    groups
+        .into_iter()
+        .filter_map(|((index, finalizer), names)| command(namespace, index, finalizer, &names))
+        .collect()
 }
 
 /// Returns `None` if `kubectl` would read one of the names as an option.
@@ -28,12 +34,20 @@ fn command(namespace: &str, index: usize, finalizer: &str, names: &[&str]) -> Op
     ]);
     let patch = quoted_operand(&patch.to_string())?;
     let namespace = quoted_operand(namespace)?;
-    let names: Vec<String> = names.iter().map(|name| quoted_operand(name)).collect::<Option<_>>()?;
-    let patch_command =
-        |name: &str| format!("kubectl patch {BACKUP_RESOURCE} {name} -n {namespace} --type json -p {patch}");
+    let names: Vec<String> = names
+        .iter()
+        .map(|name| quoted_operand(name))
+        .collect::<Option<_>>()?;
+    let patch_command = |name: &str| {
+        format!("kubectl patch {BACKUP_RESOURCE} {name} -n {namespace} --type json -p {patch}")
+    };
     match names.as_slice() {
         [name] => Some(patch_command(name)),
-        names => Some(format!("for b in {}; do {}; done", names.join(" "), patch_command("\"$b\""))),
+        names => Some(format!(
+            "for b in {}; do {}; done",
+            names.join(" "),
+            patch_command("\"$b\"")
+        )),
     }
 }
 
@@ -46,7 +60,13 @@ mod tests {
         let finalizer = "percona.com/delete-backup".to_owned();
         let name = name.to_owned();
         let storage = "minio".to_owned();
-        PendingDeletion { name, storage, destination: "s3://b/x".to_owned(), finalizer, index }
+        PendingDeletion {
+            name,
+            storage,
+            destination: "s3://b/x".to_owned(),
+            finalizer,
+            index,
+        }
     }
 
     #[test]
@@ -57,10 +77,22 @@ mod tests {
             )
         };
         let expected = [
-            format!("for b in a b; do kubectl patch {BACKUP_RESOURCE} \"$b\" -n pxc --type json -p {}; done", patch(0)),
-            format!("kubectl patch {BACKUP_RESOURCE} c -n pxc --type json -p {}", patch(1)),
+            format!(
+                "for b in a b; do kubectl patch {BACKUP_RESOURCE} \"$b\" -n pxc --type json -p {}; done",
+                patch(0)
+            ),
+            format!(
+                "kubectl patch {BACKUP_RESOURCE} c -n pxc --type json -p {}",
+                patch(1)
+            ),
         ];
-        assert_eq!(commands("pxc", &[deleting("a", 0), deleting("c", 1), deleting("b", 0)]), expected);
+        assert_eq!(
+            commands(
+                "pxc",
+                &[deleting("a", 0), deleting("c", 1), deleting("b", 0)]
+            ),
+            expected
+        );
     }
 
     #[test]

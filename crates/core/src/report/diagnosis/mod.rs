@@ -11,8 +11,8 @@ use super::clock::ClockReport;
 use super::finding::FindingLine;
 use super::{Report, StyledText, next_step};
 use crate::diagnose::{
-    Cause, Citation, Confidence, Contradiction, Diagnosis, Evidence, FailureContext, FailurePeriod, LastGoodBackup,
-    Mismatch, Observed, PendingDeletion, ProbeSummary, Remedy, Side, Suspect,
+    Cause, Citation, Confidence, Contradiction, Diagnosis, Evidence, FailureContext, FailurePeriod,
+    LastGoodBackup, Mismatch, Observed, PendingDeletion, ProbeSummary, Remedy, Side, Suspect,
 };
 use crate::model::live::ErrorReason;
 use crate::suggestion::Hint;
@@ -74,7 +74,11 @@ pub struct DiagnosisReport {
     /// The logs that were read.
     pub looked_at: Vec<SourceLine>,
     /// The next command, if anything has to be done.
-    #[serde(flatten, serialize_with = "next_step::serialize", deserialize_with = "next_step::deserialize")]
+    #[serde(
+        flatten,
+        serialize_with = "next_step::serialize",
+        deserialize_with = "next_step::deserialize"
+    )]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
 }
@@ -189,20 +193,32 @@ impl DiagnosisReport {
     pub fn new(diagnosis: &Diagnosis, evidence: &Evidence, next: Option<Hint>) -> Self {
         let leading = &diagnosis.leading;
         let cause = leading.cause;
-        let only_logs_fail = diagnosis.contradiction.is_some_and(|found| found.kind == Mismatch::OnlyTheLogs);
-        let is_write_untested = cause == Cause::Healthy && leading.confidence == Confidence::Possible;
+        let only_logs_fail = diagnosis
+            .contradiction
+            .is_some_and(|found| found.kind == Mismatch::OnlyTheLogs);
+        let is_write_untested =
+            cause == Cause::Healthy && leading.confidence == Confidence::Possible;
         let (calls_for, advice) = match cause.remedy() {
             _ if only_logs_fail => (Remedy::LookFurther, ADVICE_PROBE_SUCCEEDED),
-            Remedy::Failover if leading.is_only_possible_from_here() => (Remedy::LookFurther, ADVICE_ONLY_PROBE_FAILED),
-            Remedy::Rotate if leading.may_be_a_proxy() => (Remedy::LookFurther, ADVICE_POSSIBLE_PROXY),
-            Remedy::Rotate if leading.is_only_possible_from_here() => (Remedy::LookFurther, ADVICE_OTHER_KEY),
+            Remedy::Failover if leading.is_only_possible_from_here() => {
+                (Remedy::LookFurther, ADVICE_ONLY_PROBE_FAILED)
+            }
+            Remedy::Rotate if leading.may_be_a_proxy() => {
+                (Remedy::LookFurther, ADVICE_POSSIBLE_PROXY)
+            }
+            Remedy::Rotate if leading.is_only_possible_from_here() => {
+                (Remedy::LookFurther, ADVICE_OTHER_KEY)
+            }
             remedy if is_write_untested => (remedy, ADVICE_WRITE_UNTESTED),
             remedy => (remedy, cause.advice()),
         };
         let lines = |suspects: &[Suspect]| suspects.iter().map(SuspectLine::new).collect();
         let mut line = SuspectLine::new(leading);
         let site = diagnosis.context.as_ref();
-        let storage = evidence.storage.as_ref().or(site.and_then(|site| site.storages.first()));
+        let storage = evidence
+            .storage
+            .as_ref()
+            .or(site.and_then(|site| site.storages.first()));
         if let (Some(site), Some(storage), Side::Storage) = (site, storage, cause.side()) {
             let subject = format!("storage `{storage}` of {} ", site.cluster);
             line.claim = line.claim.replacen("the storage ", &subject, 1);
@@ -215,11 +231,16 @@ impl DiagnosisReport {
             advice: advice.to_owned(),
             others: lines(&diagnosis.others),
             over: lines(&diagnosis.resolved),
-            contradiction: diagnosis.contradiction.map(|found| ContradictionLine { says: found.explanation(), found }),
+            contradiction: diagnosis.contradiction.map(|found| ContradictionLine {
+                says: found.explanation(),
+                found,
+            }),
             places: diagnosis.probes.clone(),
             target: None,
             notes: diagnosis.notes.clone(),
-            site: site.zip(evidence.observed.as_ref()).map(|(site, observed)| SiteReport::new(site, observed)),
+            site: site
+                .zip(evidence.observed.as_ref())
+                .map(|(site, observed)| SiteReport::new(site, observed)),
             elsewhere: diagnosis
                 .elsewhere
                 .iter()
@@ -232,7 +253,10 @@ impl DiagnosisReport {
             looked_at: evidence
                 .logs
                 .iter()
-                .map(|log| SourceLine { name: log.name.clone(), lines: log.lines })
+                .map(|log| SourceLine {
+                    name: log.name.clone(),
+                    lines: log.lines,
+                })
                 .collect(),
             next,
         }
@@ -242,8 +266,15 @@ impl DiagnosisReport {
     pub fn set_subject(&mut self, clusters: &[String], storage: Option<&String>) {
         let mut storages: Vec<String> = storage.into_iter().cloned().collect();
         let on_same_endpoint = self.site.iter().flat_map(|site| &site.storages);
-        storages.extend(on_same_endpoint.filter(|name| Some(*name) != storage).cloned());
-        self.subject = SubjectLine { clusters: clusters.to_vec(), storages };
+        storages.extend(
+            on_same_endpoint
+                .filter(|name| Some(*name) != storage)
+                .cloned(),
+        );
+        self.subject = SubjectLine {
+            clusters: clusters.to_vec(),
+            storages,
+        };
     }
 
     /// Records the result of `--as-target`. No backups are on that storage yet, so a failover is not the remedy.
@@ -252,7 +283,10 @@ impl DiagnosisReport {
             self.calls_for = Remedy::FixWiring;
             "repair this storage, or choose another one".clone_into(&mut self.advice);
         }
-        self.target = Some(TargetLine { works: self.leading.cause == Cause::Healthy, region });
+        self.target = Some(TargetLine {
+            works: self.leading.cause == Cause::Healthy,
+            region,
+        });
     }
 
     /// Replaces the advice to recover, for a storage that the backups have already left.
@@ -279,7 +313,9 @@ impl SuspectLine {
         let mut evidence: Vec<Citation> = Vec::new();
         for citation in &suspect.citations {
             // Two signatures can match the same line.
-            if !evidence.iter().any(|known| (known.position(), &known.text) == (citation.position(), &citation.text)) {
+            if !evidence.iter().any(|known| {
+                (known.position(), &known.text) == (citation.position(), &citation.text)
+            }) {
                 evidence.push(citation.clone());
             }
         }
@@ -289,7 +325,9 @@ impl SuspectLine {
             claim: suspect.cause.claim().to_owned(),
             endpoint: suspect.endpoint.clone(),
             operations: suspect.operations.clone(),
-            lines: suspect.count.saturating_sub((suspect.citations.len() - evidence.len()) as u64),
+            lines: suspect
+                .count
+                .saturating_sub((suspect.citations.len() - evidence.len()) as u64),
             evidence,
         }
     }
@@ -300,10 +338,14 @@ impl SiteReport {
         let counts = [
             (observed.backups.len(), "Backup"),
             (observed.jobs.len(), "Job"),
-            (observed.pods.len() + observed.collectors.len() + observed.operators.len(), "pod"),
+            (
+                observed.pods.len() + observed.collectors.len() + observed.operators.len(),
+                "pod",
+            ),
             (observed.events.len(), "warning"),
         ];
-        let objects = counts.map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
+        let objects = counts
+            .map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
         let unseen = |entry: &crate::diagnose::FailedRead| UnseenLine {
             what: entry.what.clone(),
             reason: entry.trouble.reason,

@@ -18,11 +18,17 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     writer.sentence(&headline(leading));
     writer.rows("since", site.and_then(describe_failure_start));
     writer.rows("place", describe_location(report));
-    writer.rows("evidence", evidence_lines(leading, if with_details { usize::MAX } else { 1 }));
+    writer.rows(
+        "evidence",
+        evidence_lines(leading, if with_details { usize::MAX } else { 1 }),
+    );
     writer.rows("target", report.target.as_ref().map(describe_target));
     writer.rows("but", report.contradiction.iter().map(|found| &found.says));
     for line in &report.elsewhere {
-        writer.rows("elsewhere", [format!("storage {}:", quote_names(&line.storages))]);
+        writer.rows(
+            "elsewhere",
+            [format!("storage {}:", quote_names(&line.storages))],
+        );
         writer.rows("elsewhere", describe_other_cause(&line.suspect));
     }
     if with_details {
@@ -32,15 +38,33 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
             // A skipped or unclear probe is often the reason why there is no cause.
             writer.rows("from here", report.places.iter().map(describe_probe));
         }
-        writer.important_findings(0, site.iter().flat_map(|site| &site.findings).map(|finding| ("", finding.clone())));
+        writer.important_findings(
+            0,
+            site.iter()
+                .flat_map(|site| &site.findings)
+                .map(|finding| ("", finding.clone())),
+        );
         clock::write_summary(&mut writer, &report.clock);
     }
     write_read_errors(&mut writer, site.map_or(&[], |site| &site.unseen));
-    writer.rows("to do", [format!("{}: {}", report.calls_for.as_str(), report.advice)]);
-    let hidden = [(report.others.len(), "other cause", "other causes"), (report.notes.len(), "note", "notes")];
-    let hidden = hidden.into_iter().filter(|(count, ..)| *count > 0 && !with_details);
-    let hidden: Vec<String> = hidden.map(|(count, singular, plural)| pluralize(count, singular, plural)).collect();
-    writer.unwrapped_rows("more", (!hidden.is_empty()).then(|| format!("{}: --details", hidden.join(", "))));
+    writer.rows(
+        "to do",
+        [format!("{}: {}", report.calls_for.as_str(), report.advice)],
+    );
+    let hidden = [
+        (report.others.len(), "other cause", "other causes"),
+        (report.notes.len(), "note", "notes"),
+    ];
+    let hidden = hidden
+        .into_iter()
+        .filter(|(count, ..)| *count > 0 && !with_details);
+    let hidden: Vec<String> = hidden
+        .map(|(count, singular, plural)| pluralize(count, singular, plural))
+        .collect();
+    writer.unwrapped_rows(
+        "more",
+        (!hidden.is_empty()).then(|| format!("{}: --details", hidden.join(", "))),
+    );
     writer.next_commands(&report.next);
     writer.finish()
 }
@@ -49,7 +73,10 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
 fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
     let site = report.site.as_ref();
     let deleting = site.iter().flat_map(|site| &site.being_deleted);
-    writer.unwrapped_rows("deleted", deleting.map(|deleting| format!("{}: {}", deleting.name, deleting.destination)));
+    writer.unwrapped_rows(
+        "deleted",
+        deleting.map(|deleting| format!("{}: {}", deleting.name, deleting.destination)),
+    );
     writer.rows("from here", report.places.iter().map(describe_probe));
     writer.rows("also", report.others.iter().flat_map(describe_other_cause));
     writer.rows("over", report.over.iter().flat_map(describe_other_cause));
@@ -60,33 +87,55 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
         let name = (report.clock.len() > 1).then(|| format!("{}:", clock.cluster));
         writer.rows("clock", name.into_iter().chain(clock::detail_lines(clock)));
     }
-    writer.rows("read", site.map(|site| format!("objects of {}: {}", site.cluster, site.objects)));
-    let logs = report.looked_at.iter().map(|log| format!("{}, {}", log.name, pluralize(log.lines, "line", "lines")));
-    writer.rows("read", Some(abbreviate_list(&logs.collect::<Vec<_>>())).filter(|logs| !logs.is_empty()));
+    writer.rows(
+        "read",
+        site.map(|site| format!("objects of {}: {}", site.cluster, site.objects)),
+    );
+    let logs = report
+        .looked_at
+        .iter()
+        .map(|log| format!("{}, {}", log.name, pluralize(log.lines, "line", "lines")));
+    writer.rows(
+        "read",
+        Some(abbreviate_list(&logs.collect::<Vec<_>>())).filter(|logs| !logs.is_empty()),
+    );
 }
 
 /// Warns about Backups that are being deleted, with the commands that keep their data.
 fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport) {
-    let mut storages: Vec<String> = site.being_deleted.iter().map(|deleting| deleting.storage.clone()).collect();
+    let mut storages: Vec<String> = site
+        .being_deleted
+        .iter()
+        .map(|deleting| deleting.storage.clone())
+        .collect();
     storages.dedup();
     writer.sentence(&format!(
         "{} being deleted on storage {}. The data is lost when the storage answers again. To keep the data, run this first:",
         pluralize(site.being_deleted.len(), "Backup is", "Backups are"),
         quote_names(&storages)
     ));
-    site.keep_commands.iter().for_each(|command| writer.line(&format!("  {command}")));
+    site.keep_commands
+        .iter()
+        .for_each(|command| writer.line(&format!("  {command}")));
 }
 
 /// Returns a cause in one sentence.
 fn headline(suspect: &SuspectLine) -> String {
     let sentence = format!("{}: {}", suspect.cause.name(), suspect.claim);
     // An unknown cause has no confidence.
-    if suspect.cause == Cause::CannotTell { sentence } else { format!("{sentence} ({})", suspect.confidence.as_str()) }
+    if suspect.cause == Cause::CannotTell {
+        sentence
+    } else {
+        format!("{sentence} ({})", suspect.confidence.as_str())
+    }
 }
 
 fn describe_target(target: &TargetLine) -> String {
     if target.works {
-        format!("backups can move here; write `region: {}` into the storage", target.region)
+        format!(
+            "backups can move here; write `region: {}` into the storage",
+            target.region
+        )
     } else {
         "backups cannot move here".to_owned()
     }
@@ -95,9 +144,15 @@ fn describe_target(target: &TargetLine) -> String {
 /// Describes when backups began to fail, and the last successful one.
 fn describe_failure_start(site: &SiteReport) -> Option<String> {
     let last_success = site.last_good.as_ref().map(|last_success| {
-        let origin =
-            last_success.schedule.as_deref().filter(|schedule| !schedule.is_empty()).unwrap_or(&last_success.name);
-        format!("last good backup {} ({origin})", format_time(last_success.at))
+        let origin = last_success
+            .schedule
+            .as_deref()
+            .filter(|schedule| !schedule.is_empty())
+            .unwrap_or(&last_success.name);
+        format!(
+            "last good backup {} ({origin})",
+            format_time(last_success.at)
+        )
     });
     let Some(since) = &site.since else {
         return last_success.map(|last_success| format!("nothing fails; {last_success}"));
@@ -105,7 +160,11 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
     let counts = [
         (since.failed, "backup failed", "backups failed"),
         (since.unfinished, "does not finish", "do not finish"),
-        (since.missed as usize, "run did not start", "runs did not start"),
+        (
+            since.missed as usize,
+            "run did not start",
+            "runs did not start",
+        ),
     ];
     let counts = counts
         .into_iter()
@@ -121,39 +180,77 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
 
 /// Describes the failing storages, their endpoint and the S3 operations.
 fn describe_location(report: &DiagnosisReport) -> Option<String> {
-    let site = report.site.as_ref().filter(|site| !site.storages.is_empty());
+    let site = report
+        .site
+        .as_ref()
+        .filter(|site| !site.storages.is_empty());
     let configured = site.and_then(|site| site.endpoint.as_ref());
-    let from_logs = report.leading.endpoint.iter().filter(|endpoint| Some(*endpoint) != configured);
-    let from_logs = from_logs.chain(&report.leading.operations).cloned().collect::<Vec<_>>().join(", ");
-    let Some(site) = site else { return Some(from_logs).filter(|from_logs| !from_logs.is_empty()) };
-    let endpoint = configured.map(|endpoint| format!(": {endpoint}")).unwrap_or_default();
-    let from_logs = if from_logs.is_empty() { from_logs } else { format!(" ({from_logs})") };
-    Some(format!("storage {}{endpoint}{from_logs}", quote_names(&site.storages)))
+    let from_logs = report
+        .leading
+        .endpoint
+        .iter()
+        .filter(|endpoint| Some(*endpoint) != configured);
+    let from_logs = from_logs
+        .chain(&report.leading.operations)
+        .cloned()
+        .collect::<Vec<_>>()
+        .join(", ");
+    let Some(site) = site else {
+        return Some(from_logs).filter(|from_logs| !from_logs.is_empty());
+    };
+    let endpoint = configured
+        .map(|endpoint| format!(": {endpoint}"))
+        .unwrap_or_default();
+    let from_logs = if from_logs.is_empty() {
+        from_logs
+    } else {
+        format!(" ({from_logs})")
+    };
+    Some(format!(
+        "storage {}{endpoint}{from_logs}",
+        quote_names(&site.storages)
+    ))
 }
 
 /// Returns up to `limit` log lines, each preceded by its position in the log.
 fn evidence_lines(suspect: &SuspectLine, limit: usize) -> Vec<String> {
     let cited = suspect.evidence.iter().take(limit);
-    let mut lines: Vec<String> =
-        cited.flat_map(|cite| [cite.position(), format!("  {}", cite.text.replace('\t', " "))]).collect();
-    let more = suspect.lines.saturating_sub(suspect.evidence.len().min(limit) as u64);
+    let mut lines: Vec<String> = cited
+        .flat_map(|cite| {
+            [
+                cite.position(),
+                format!("  {}", cite.text.replace('\t', " ")),
+            ]
+        })
+        .collect();
+    let more = suspect
+        .lines
+        .saturating_sub(suspect.evidence.len().min(limit) as u64);
     lines.extend((more > 0).then(|| format!("and {} more", pluralize(more, "line", "lines"))));
     lines
 }
 
 /// Describes a secondary cause, with one line of evidence.
 fn describe_other_cause(suspect: &SuspectLine) -> Vec<String> {
-    let first = evidence_lines(suspect, 1).into_iter().map(|line| format!("  {line}"));
+    let first = evidence_lines(suspect, 1)
+        .into_iter()
+        .map(|line| format!("  {line}"));
     std::iter::once(headline(suspect)).chain(first).collect()
 }
 
 fn describe_probe(probe: &ProbeSummary) -> String {
-    let name = probe.storage.as_ref().map(|name| format!("`{name}`: ")).unwrap_or_default();
+    let name = probe
+        .storage
+        .as_ref()
+        .map(|name| format!("`{name}`: "))
+        .unwrap_or_default();
     let verdict = match probe.cause {
         Cause::Healthy => "nothing wrong",
         Cause::CannotTell if probe.has_errors => "not clear",
         // The summary of a skipped probe already says that it was skipped, and why.
-        Cause::CannotTell if !probe.answers && !probe.summary.is_empty() => return format!("{name}{}", probe.summary),
+        Cause::CannotTell if !probe.answers && !probe.summary.is_empty() => {
+            return format!("{name}{}", probe.summary);
+        }
         Cause::CannotTell if !probe.answers => "not asked",
         Cause::CannotTell => "nothing wrong as far as it was asked",
         cause => cause.name(),
@@ -168,7 +265,10 @@ fn describe_probe(probe: &ProbeSummary) -> String {
 fn write_read_errors(writer: &mut TextWriter, errors: &[UnseenLine]) {
     for group in errors.chunk_by(|left, right| left.fact == right.fact) {
         let sources: Vec<&str> = group.iter().map(|line| line.what.as_str()).collect();
-        writer.rows("unchecked", [format!("{}: {}", sources.join(", "), group[0].fact)]);
+        writer.rows(
+            "unchecked",
+            [format!("{}: {}", sources.join(", "), group[0].fact)],
+        );
         writer.hint(INDENT + 2, group[0].hint.as_ref());
     }
 }

@@ -5,7 +5,10 @@ use crate::kustomize::encoding::likely_text;
 /// Returns the unified diff of two texts with three lines of context.
 pub fn unified_diff(before: &str, after: &str, name: &str) -> String {
     let diff = similar::TextDiff::from_lines(before, after);
-    diff.unified_diff().context_radius(3).header(&format!("{name} (base)"), &format!("{name} (plan)")).to_string()
+    diff.unified_diff()
+        .context_radius(3)
+        .header(&format!("{name} (base)"), &format!("{name} (plan)"))
+        .to_string()
 }
 
 /// Summarizes the added and removed lines of a file: `+ 2 lines`, `+ 2 - 1 lines`.
@@ -13,7 +16,11 @@ pub fn changed_lines(before: &[u8], after: &[u8]) -> String {
     let before = likely_text(before);
     let after = likely_text(after);
     let diff = similar::TextDiff::from_lines(before.as_ref(), after.as_ref());
-    let count = |tag| diff.iter_all_changes().filter(|change| change.tag() == tag).count();
+    let count = |tag| {
+        diff.iter_all_changes()
+            .filter(|change| change.tag() == tag)
+            .count()
+    };
     let added = count(similar::ChangeTag::Insert);
     let removed = count(similar::ChangeTag::Delete);
     match (added, removed) {

@@ -104,7 +104,10 @@ pub enum BuildProof {
     NotTried,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference to the field")]
+#[expect(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde passes a reference to the field"
+)]
 fn is_zero(number: &usize) -> bool {
     *number == 0
 }
@@ -142,7 +145,12 @@ impl Report for PlanReport {
     /// Returns, for example, `Failover: incident minio-a-1122, stage protect`.
     fn heading(&self) -> String {
         let (first, rest) = self.action.as_str().split_at(1);
-        format!("{}{rest}: incident {}, stage {}", first.to_uppercase(), self.incident, self.stage.as_str())
+        format!(
+            "{}{rest}: incident {}, stage {}",
+            first.to_uppercase(),
+            self.incident,
+            self.stage.as_str()
+        )
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {

@@ -21,7 +21,10 @@ const UNCHECKED: [(&str, &str); 7] = [
     ("secret-declared", "whether the Secret exists"),
     ("not-checked", "running backups and restores"),
     ("backup-not-checked", "whether the named backup succeeded"),
-    ("binlogs-not-declared-empty", "whether the new binlog folder is empty"),
+    (
+        "binlogs-not-declared-empty",
+        "whether the new binlog folder is empty",
+    ),
     ("bucket-lifecycle", "lifecycle rules of the bucket"),
     ("clusters-unread", "clusters of other folders"),
     ("version-assumed", "the operator's version"),
@@ -38,7 +41,14 @@ pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
     }
 
     let is_refused = report.clusters.iter().any(|cluster| cluster.is_refused);
-    writer.styled_sentence(if is_refused { Style::Error } else { Style::Plain }, &headline(report));
+    writer.styled_sentence(
+        if is_refused {
+            Style::Error
+        } else {
+            Style::Plain
+        },
+        &headline(report),
+    );
     if with_details {
         write_details(&mut writer, report);
     } else {
@@ -51,17 +61,27 @@ pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
 
 fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
     writer.grouped_messages(
-        report.clusters.iter().map(|cluster| (cluster.cluster.clone(), summarize_changes(report, cluster))),
+        report
+            .clusters
+            .iter()
+            .map(|cluster| (cluster.cluster.clone(), summarize_changes(report, cluster))),
     );
 
     let mut findings = Vec::new();
     for cluster in &report.clusters {
-        findings.extend(cluster.findings.iter().map(|finding| (cluster.cluster.as_str(), finding)));
+        findings.extend(
+            cluster
+                .findings
+                .iter()
+                .map(|finding| (cluster.cluster.as_str(), finding)),
+        );
     }
     findings.extend(report.findings.iter().map(|finding| ("", finding)));
     writer.important_findings(
         report.clusters.len(),
-        findings.iter().map(|(cluster, finding)| (*cluster, FindingLine::new(finding))),
+        findings
+            .iter()
+            .map(|(cluster, finding)| (*cluster, FindingLine::new(finding))),
     );
     clock::write_summary(writer, &report.clock);
 
@@ -78,35 +98,70 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
     writer.rows("space", capacities);
 
     let has_note = |wanted: &str| notes.iter().any(|(id, _)| *id == wanted);
-    let unchecked: Vec<&str> = UNCHECKED.iter().filter(|(id, _)| has_note(id)).map(|(_, phrase)| *phrase).collect();
+    let unchecked: Vec<&str> = UNCHECKED
+        .iter()
+        .filter(|(id, _)| has_note(id))
+        .map(|(_, phrase)| *phrase)
+        .collect();
     if !unchecked.is_empty() {
         writer.rows("unchecked", [unchecked.join(", ")]);
     }
 
-    let files =
-        if report.files.is_empty() { String::new() } else { pluralize(report.files.len(), "file, ", "files, ") };
+    let files = if report.files.is_empty() {
+        String::new()
+    } else {
+        pluralize(report.files.len(), "file, ", "files, ")
+    };
     let notes = pluralize(notes.len(), "note", "notes");
-    writer.line(&format!("{} {files}{notes}: --details", describe_proof(report)));
+    writer.line(&format!(
+        "{} {files}{notes}: --details",
+        describe_proof(report)
+    ));
 }
 
 /// Returns the script for `--direct`, with the headline and the warnings as shell comments.
 fn render_direct_script(report: &PlanReport) -> String {
     let cluster_findings = report.clusters.iter().flat_map(|cluster| &cluster.findings);
-    let warnings = cluster_findings.chain(&report.findings).filter(|finding| finding.level == Level::Warn);
-    let warnings: BTreeSet<String> =
-        warnings.map(|finding| comment(&format!("warning: {}", finding.message))).collect();
-    let first = comment(&format!("{}, without Git. Read this script, then run it with sh.", headline(report)));
-    let lines = [first].into_iter().chain(warnings).chain(report.direct.iter().cloned());
-    lines.flat_map(|line| [line.replace('\n', " "), "\n".to_owned()]).collect()
+    let warnings = cluster_findings
+        .chain(&report.findings)
+        .filter(|finding| finding.level == Level::Warn);
+    let warnings: BTreeSet<String> = warnings
+        .map(|finding| comment(&format!("warning: {}", finding.message)))
+        .collect();
+    let first = comment(&format!(
+        "{}, without Git. Read this script, then run it with sh.",
+        headline(report)
+    ));
+    let lines = [first]
+        .into_iter()
+        .chain(warnings)
+        .chain(report.direct.iter().cloned());
+    lines
+        .flat_map(|line| [line.replace('\n', " "), "\n".to_owned()])
+        .collect()
 }
 
 /// Writes everything about each cluster, then about the run.
 fn write_details(writer: &mut TextWriter, report: &PlanReport) {
     for cluster in &report.clusters {
         writer.line("");
-        writer.line(&format!("{}{}", cluster.cluster, if cluster.is_refused { ": refused" } else { "" }));
-        let unchanged = cluster.unchanged_schedules.iter().map(|name| format!("schedule  {name} unchanged"));
-        writer.unwrapped_rows("changes", cluster.changes.iter().flat_map(change::lines).chain(unchanged));
+        writer.line(&format!(
+            "{}{}",
+            cluster.cluster,
+            if cluster.is_refused { ": refused" } else { "" }
+        ));
+        let unchanged = cluster
+            .unchanged_schedules
+            .iter()
+            .map(|name| format!("schedule  {name} unchanged"));
+        writer.unwrapped_rows(
+            "changes",
+            cluster
+                .changes
+                .iter()
+                .flat_map(change::lines)
+                .chain(unchanged),
+        );
         writer.unwrapped_rows("active by", &cluster.activation);
         writer.findings(cluster.findings.iter().map(FindingLine::new));
         for line in cluster.diff.lines() {
@@ -119,17 +174,40 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
         }
     }
     writer.line("");
-    let base = format!("{} {}", report.base.name, abbreviate_commit(&report.base.commit));
+    let base = format!(
+        "{} {}",
+        report.base.name,
+        abbreviate_commit(&report.base.commit)
+    );
     writer.unwrapped_rows(
         "incident",
-        [format!("{}, base {}, built by {}", report.incident, base.trim_end(), report.builder)],
+        [format!(
+            "{}, base {}, built by {}",
+            report.incident,
+            base.trim_end(),
+            report.builder
+        )],
     );
-    writer.unwrapped_rows("reason", Some(&report.reason).filter(|reason| !reason.is_empty()));
+    writer.unwrapped_rows(
+        "reason",
+        Some(&report.reason).filter(|reason| !reason.is_empty()),
+    );
     writer.rows("clock", report.clock.iter().flat_map(clock::detail_lines));
     writer.findings(report.findings.iter().map(FindingLine::new));
     writer.unwrapped_rows("proven", [describe_proof(report)]);
-    let width = report.files.iter().map(|file| file.path.chars().count()).max().unwrap_or_default();
-    writer.unwrapped_rows("files", report.files.iter().map(|file| format!("{:<width$}  {}", file.path, file.what)));
+    let width = report
+        .files
+        .iter()
+        .map(|file| file.path.chars().count())
+        .max()
+        .unwrap_or_default();
+    writer.unwrapped_rows(
+        "files",
+        report
+            .files
+            .iter()
+            .map(|file| format!("{:<width$}  {}", file.path, file.what)),
+    );
 }
 
 /// Returns a sentence with the plan's action and its step in the recovery.
@@ -140,21 +218,43 @@ fn headline(report: &PlanReport) -> String {
         several => format!("{} clusters", several.len()),
     };
     let action_text = match (report.stage, report.action) {
-        (Stage::Failback, Action::Rotate) => format!("take back the new keys of {from} for {clusters}"),
-        (Stage::Failback, _) => {
-            format!("bring the backups of {clusters} back to {}", original_storages(report, &report.clusters))
+        (Stage::Failback, Action::Rotate) => {
+            format!("take back the new keys of {from} for {clusters}")
         }
-        (Stage::Cleanup, _) => format!("write the storages of {clusters} into the manifests and remove the overlay"),
-        (Stage::Protect, Action::Move) => format!("add storage {} for the backups of {clusters}", report.target),
+        (Stage::Failback, _) => {
+            format!(
+                "bring the backups of {clusters} back to {}",
+                original_storages(report, &report.clusters)
+            )
+        }
+        (Stage::Cleanup, _) => {
+            format!("write the storages of {clusters} into the manifests and remove the overlay")
+        }
+        (Stage::Protect, Action::Move) => format!(
+            "add storage {} for the backups of {clusters}",
+            report.target
+        ),
         (Stage::Resume, action) if action != Action::Move => {
             format!("turn point-in-time recovery of {clusters} on again")
         }
         (_, Action::Rotate) => format!("change the keys of {from} for {clusters}"),
         _ if report.target.is_empty() => format!("move the backups of {clusters} from {from}"),
-        _ => format!("move the backups of {clusters} from {from} to {}", report.target),
+        _ => format!(
+            "move the backups of {clusters} from {from} to {}",
+            report.target
+        ),
     };
-    let (number, total) = report.clusters.iter().map(|cluster| cluster.stage_number).max().unwrap_or((1, 1));
-    let step = if total > 1 { format!(" (step {number} of {total})") } else { String::new() };
+    let (number, total) = report
+        .clusters
+        .iter()
+        .map(|cluster| cluster.stage_number)
+        .max()
+        .unwrap_or((1, 1));
+    let step = if total > 1 {
+        format!(" (step {number} of {total})")
+    } else {
+        String::new()
+    };
     if report.clusters.iter().any(|cluster| cluster.is_refused) {
         return format!("Refused, nothing was changed: {action_text}{step}");
     }
@@ -172,9 +272,16 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
                 schedules.push(&was.name);
                 let before = change::retention(&was.value);
                 let after = change::retention(&now.value);
-                others.extend((before != after).then(|| format!("{} keeps {after} backups, not {before}", was.name)));
+                others.extend(
+                    (before != after)
+                        .then(|| format!("{} keeps {after} backups, not {before}", was.name)),
+                );
             }
-            BackupChange::SetPitr { field, now: Value::Bool(is_on), .. } if field == "enabled" => {
+            BackupChange::SetPitr {
+                field,
+                now: Value::Bool(is_on),
+                ..
+            } if field == "enabled" => {
                 let state = match (is_on, cluster.stage_number) {
                     (true, _) => "point-in-time recovery on",
                     (false, (1, 2)) => "no point-in-time recovery until step 2",
@@ -182,12 +289,17 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
                 };
                 others.push(state.to_owned());
             }
-            BackupChange::SetStorageField { storage, field, now: Value::String(now), .. }
-                if field[0] != "annotations" =>
-            {
+            BackupChange::SetStorageField {
+                storage,
+                field,
+                now: Value::String(now),
+                ..
+            } if field[0] != "annotations" => {
                 others.push(format!("{storage}: {} → {now}", field.join(".")));
             }
-            BackupChange::SetPitr { field, .. } if field == "storageName" && report.action == Action::Move => {
+            BackupChange::SetPitr { field, .. }
+                if field == "storageName" && report.action == Action::Move =>
+            {
                 schedules.push("binlogs");
             }
             BackupChange::AddStorage { name, .. }
@@ -195,8 +307,12 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
             {
                 others.push(format!("new storage {name}"));
             }
-            BackupChange::RemoveStorage { name } => others.push(format!("{name} goes: nothing needs it any more")),
-            BackupChange::SetStorageField { .. } | BackupChange::SetPitr { .. } | BackupChange::AddStorage { .. } => {}
+            BackupChange::RemoveStorage { name } => {
+                others.push(format!("{name} goes: nothing needs it any more"))
+            }
+            BackupChange::SetStorageField { .. }
+            | BackupChange::SetPitr { .. }
+            | BackupChange::AddStorage { .. } => {}
         }
     }
     let to = if report.stage == Stage::Failback {
@@ -205,7 +321,11 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
         report.target.clone()
     };
     let schedules = (!schedules.is_empty()).then(|| format!("{} → {to}", schedules.join(", ")));
-    schedules.into_iter().chain(others).collect::<Vec<_>>().join("; ")
+    schedules
+        .into_iter()
+        .chain(others)
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 /// Returns the storages that schedules return to.
@@ -217,7 +337,11 @@ fn original_storages(report: &PlanReport, clusters: &[ClusterReport]) -> String 
             _ => None,
         })
         .collect();
-    if storages.is_empty() { report.storage.clone() } else { storages.into_iter().collect::<Vec<_>>().join(", ") }
+    if storages.is_empty() {
+        report.storage.clone()
+    } else {
+        storages.into_iter().collect::<Vec<_>>().join(", ")
+    }
 }
 
 fn describe_proof(report: &PlanReport) -> &'static str {
@@ -225,12 +349,19 @@ fn describe_proof(report: &PlanReport) -> &'static str {
         BuildProof::NotTried => "Nothing was built.",
         BuildProof::Holds { .. } if report.files.is_empty() => "Git has all of this already.",
         BuildProof::Holds { unbuilt: 0, .. } => "The result builds and changes nothing else.",
-        BuildProof::Holds { .. } => "The result builds. In the folders that build, nothing else changes.",
+        BuildProof::Holds { .. } => {
+            "The result builds. In the folders that build, nothing else changes."
+        }
     }
 }
 
 fn write_proposal(writer: &mut TextWriter, proposal: &ProposalLine) {
-    writer.line(&format!("{} {} on {}", proposal.outcome, abbreviate_commit(&proposal.commit), proposal.branch));
+    writer.line(&format!(
+        "{} {} on {}",
+        proposal.outcome,
+        abbreviate_commit(&proposal.commit),
+        proposal.branch
+    ));
     if let (Some(true), Some(remote)) = (proposal.pushed, &proposal.remote) {
         writer.line(&format!("pushed    {remote} {}", proposal.branch));
     }
@@ -241,9 +372,15 @@ fn write_proposal(writer: &mut TextWriter, proposal: &ProposalLine) {
             ("none", state) => state,
             (operation, _) => operation,
         };
-        let merge_note =
-            pull.merged_as.as_deref().map(|commit| format!(" as {}", abbreviate_commit(commit))).unwrap_or_default();
+        let merge_note = pull
+            .merged_as
+            .as_deref()
+            .map(|commit| format!(" as {}", abbreviate_commit(commit)))
+            .unwrap_or_default();
         writer.line(&format!("{outcome:<9} {}{merge_note}", pull.url));
     }
-    proposal.compare_url.iter().for_each(|url| writer.line(&format!("compare   {url}")));
+    proposal
+        .compare_url
+        .iter()
+        .for_each(|url| writer.line(&format!("compare   {url}")));
 }

@@ -56,9 +56,16 @@ impl Report for PreviewReport {
     const KIND: &'static str = "Preview";
 
     fn heading(&self) -> String {
-        let refused = self.roots.iter().filter(|root| root.is_build_refused()).count();
+        let refused = self
+            .roots
+            .iter()
+            .filter(|root| root.is_build_refused())
+            .count();
         if refused > 0 {
-            return format!("Flux would refuse to build {} after the merge", pluralize(refused, "folder", "folders"));
+            return format!(
+                "Flux would refuse to build {} after the merge",
+                pluralize(refused, "folder", "folders")
+            );
         }
 
         self.summary().headline()
@@ -74,7 +81,10 @@ impl Report for PreviewReport {
     }
 
     fn json(&self) -> String {
-        let body = ReportWithSummary { summary: self.summary(), report: self };
+        let body = ReportWithSummary {
+            summary: self.summary(),
+            report: self,
+        };
         let body = serde_json::to_value(body).expect("the report has only string keys");
         json::to_document(Self::KIND, &Redactor::default().redact_json(&body))
     }
@@ -93,7 +103,9 @@ impl PreviewReport {
 fn is_quiet(object: &ObjectPreview) -> bool {
     object.action == ObjectAction::Unchanged
         && object.trouble.is_none()
-        && [&object.intended, &object.drift, &object.effective].iter().all(|changes| changes.is_empty())
+        && [&object.intended, &object.drift, &object.effective]
+            .iter()
+            .all(|changes| changes.is_empty())
         && object.unsure.is_empty()
         && object.findings.is_empty()
 }
@@ -105,9 +117,14 @@ fn is_quiet_root(root: &RootPreview) -> bool {
 
 /// Returns the objects with something to report, the urgent ones first.
 fn notable_objects(root: &RootPreview) -> Vec<&ObjectPreview> {
-    let mut objects: Vec<_> = root.objects.iter().filter(|object| !is_quiet(object)).collect();
+    let mut objects: Vec<_> = root
+        .objects
+        .iter()
+        .filter(|object| !is_quiet(object))
+        .collect();
     objects.sort_by_key(|object| {
-        let is_urgent = object.action == ObjectAction::Delete || summary::has_warning(&object.findings);
+        let is_urgent =
+            object.action == ObjectAction::Delete || summary::has_warning(&object.findings);
         (!is_urgent, object.action, &object.id)
     });
     objects

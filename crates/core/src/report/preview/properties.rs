@@ -37,24 +37,45 @@ fn hostile() -> impl Strategy<Value = String> {
         "a",
         " ",
     ];
-    let pieces =
-        vec(prop_oneof![proptest::sample::select(special.to_vec()).prop_map(str::to_owned), "[a-z]{1,8}"], 0..12);
+    let pieces = vec(
+        prop_oneof![
+            proptest::sample::select(special.to_vec()).prop_map(str::to_owned),
+            "[a-z]{1,8}"
+        ],
+        0..12,
+    );
     prop_oneof![4 => pieces.prop_map(|pieces| pieces.concat()), 1 => (1usize..1_200).prop_map(|n| "w`<".repeat(n)), 1 => (1usize..1_200).prop_map(|n| "`".repeat(n))]
 }
 
 fn value() -> impl Strategy<Value = Value> {
-    let leaf = prop_oneof![hostile().prop_map(Value::from), any::<i32>().prop_map(Value::from), Just(Value::Null)];
+    let leaf = prop_oneof![
+        hostile().prop_map(Value::from),
+        any::<i32>().prop_map(Value::from),
+        Just(Value::Null)
+    ];
     leaf.prop_recursive(3, 12, 4, |inner| {
         prop_oneof![
             vec(inner.clone(), 0..4).prop_map(Value::from),
-            vec((hostile(), inner), 0..4).prop_map(|fields| Value::Object(fields.into_iter().collect())),
+            vec((hostile(), inner), 0..4)
+                .prop_map(|fields| Value::Object(fields.into_iter().collect())),
         ]
     })
 }
 
 fn change() -> impl Strategy<Value = FieldChange> {
-    (hostile(), option::of(value()), option::of(value()), option::of(hostile()))
-        .prop_map(|(path, before, after, by)| FieldChange { pointer: format!("/{path}"), path, before, after, by })
+    (
+        hostile(),
+        option::of(value()),
+        option::of(value()),
+        option::of(hostile()),
+    )
+        .prop_map(|(path, before, after, by)| FieldChange {
+            pointer: format!("/{path}"),
+            path,
+            before,
+            after,
+            by,
+        })
 }
 
 fn object() -> impl Strategy<Value = ObjectPreview> {
@@ -65,60 +86,92 @@ fn object() -> impl Strategy<Value = ObjectPreview> {
         ObjectAction::Unchanged,
         ObjectAction::CannotTell,
     ]);
-    let finding = (hostile(), option::of(hostile()))
-        .prop_map(|(message, hint)| Finding { hint: hint.map(Into::into), ..Finding::warn("some-guard", message) });
+    let finding = (hostile(), option::of(hostile())).prop_map(|(message, hint)| Finding {
+        hint: hint.map(Into::into),
+        ..Finding::warn("some-guard", message)
+    });
     let changes = || vec(change(), 0..4);
-    let messages =
-        (option::of((hostile(), option::of(hostile()))), vec((hostile(), hostile()), 0..3), vec(finding, 0..3));
-    ("[a-z]{8,20}", hostile(), action, (changes(), changes(), changes()), messages).prop_map(
-        |(name, kind, action, (intended, drift, effective), (trouble, unsure, findings))| ObjectPreview {
-            id: ObjectId {
-                group: String::new(),
-                version: "v1".to_owned(),
-                kind: kind.chars().take(20).collect(),
-                namespace: None,
-                name,
-            },
-            action,
-            trouble: trouble.map(|(message, hint)| RequestError {
-                reason: ErrorReason::Forbidden,
-                message,
-                hint: hint.map(Into::into),
-            }),
-            basis: Basis::Predicted,
-            intended,
-            drift,
-            effective,
-            unsure: unsure.into_iter().map(|(path, why)| UnsureField { pointer: path.clone(), path, why }).collect(),
-            findings,
-        },
+    let messages = (
+        option::of((hostile(), option::of(hostile()))),
+        vec((hostile(), hostile()), 0..3),
+        vec(finding, 0..3),
+    );
+    (
+        "[a-z]{8,20}",
+        hostile(),
+        action,
+        (changes(), changes(), changes()),
+        messages,
     )
+        .prop_map(
+            |(name, kind, action, (intended, drift, effective), (trouble, unsure, findings))| {
+                ObjectPreview {
+                    id: ObjectId {
+                        group: String::new(),
+                        version: "v1".to_owned(),
+                        kind: kind.chars().take(20).collect(),
+                        namespace: None,
+                        name,
+                    },
+                    action,
+                    trouble: trouble.map(|(message, hint)| RequestError {
+                        reason: ErrorReason::Forbidden,
+                        message,
+                        hint: hint.map(Into::into),
+                    }),
+                    basis: Basis::Predicted,
+                    intended,
+                    drift,
+                    effective,
+                    unsure: unsure
+                        .into_iter()
+                        .map(|(path, why)| UnsureField {
+                            pointer: path.clone(),
+                            path,
+                            why,
+                        })
+                        .collect(),
+                    findings,
+                }
+            },
+        )
 }
 
 fn report() -> impl Strategy<Value = PreviewReport> {
-    let root =
-        (vec(object(), 0..4), hostile(), option::of(hostile()), 0..1000u32).prop_map(|(objects, why, owner, n)| {
-            RootPreview {
-                path: RepoPath::parse(&format!("root-{n}")).unwrap(),
-                method: ApplyMethod::Flux,
-                findings: vec![Finding::note("some-note", why.clone())],
-                why,
-                owner,
-                trouble: None,
-                objects,
-            }
+    let root = (
+        vec(object(), 0..4),
+        hostile(),
+        option::of(hostile()),
+        0..1000u32,
+    )
+        .prop_map(|(objects, why, owner, n)| RootPreview {
+            path: RepoPath::parse(&format!("root-{n}")).unwrap(),
+            method: ApplyMethod::Flux,
+            findings: vec![Finding::note("some-note", why.clone())],
+            why,
+            owner,
+            trouble: None,
+            objects,
         });
-    (vec(root, 0..4), hostile(), hostile(), option::of(hostile())).prop_map(|(roots, name, live, next)| PreviewReport {
-        base: RevisionLine { name: name.clone(), commit: "0".repeat(40) },
-        head: RevisionLine { name: name.clone(), commit: "1".repeat(40) },
-        findings: vec![Finding::warn("whole-run", live.clone()).hint(name)],
-        live,
-        requests: None,
-        builder: "leeward".to_owned(),
-        roots,
-        next: next.map(Into::into),
-        is_partial: false,
-    })
+    (vec(root, 0..4), hostile(), hostile(), option::of(hostile())).prop_map(
+        |(roots, name, live, next)| PreviewReport {
+            base: RevisionLine {
+                name: name.clone(),
+                commit: "0".repeat(40),
+            },
+            head: RevisionLine {
+                name: name.clone(),
+                commit: "1".repeat(40),
+            },
+            findings: vec![Finding::warn("whole-run", live.clone()).hint(name)],
+            live,
+            requests: None,
+            builder: "leeward".to_owned(),
+            roots,
+            next: next.map(Into::into),
+            is_partial: false,
+        },
+    )
 }
 
 proptest! {

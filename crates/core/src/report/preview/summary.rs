@@ -43,7 +43,9 @@ impl PreviewSummary {
             summary.differs |= match object.action {
                 ObjectAction::Unchanged => !object.effective.is_empty(),
                 // Secrets are read only on request. One that Git does not change is not a difference.
-                ObjectAction::CannotTell => !(is_skipped_secret(object) && object.intended.is_empty()),
+                ObjectAction::CannotTell => {
+                    !(is_skipped_secret(object) && object.intended.is_empty())
+                }
                 _ => true,
             };
         }
@@ -63,7 +65,14 @@ impl PreviewSummary {
 
     /// Returns, for example, `Merging changes 1 object, 2 unchanged`.
     pub(super) fn headline(&self) -> String {
-        let Self { create, change, delete, unchanged, cannot_tell, .. } = *self;
+        let Self {
+            create,
+            change,
+            delete,
+            unchanged,
+            cannot_tell,
+            ..
+        } = *self;
         if create + change + delete + unchanged + cannot_tell == 0 {
             return "Nothing was compared".to_owned();
         }
@@ -75,10 +84,16 @@ impl PreviewSummary {
         if !self.differs && !self.failed {
             return format!("Merging changes nothing{others}");
         }
-        let effects =
-            [(change, "changes"), (create, "creates"), (delete, "deletes")].into_iter().filter(|(count, _)| *count > 0);
-        let effects: Vec<String> =
-            effects.map(|(count, verb)| format!("{verb} {}", pluralize(count, "object", "objects"))).collect();
+        let effects = [
+            (change, "changes"),
+            (create, "creates"),
+            (delete, "deletes"),
+        ]
+        .into_iter()
+        .filter(|(count, _)| *count > 0);
+        let effects: Vec<String> = effects
+            .map(|(count, verb)| format!("{verb} {}", pluralize(count, "object", "objects")))
+            .collect();
         // With a warning or a failed read, the headline must not claim that nothing changes.
         let effects = if effects.is_empty() {
             "No change is known".to_owned()
@@ -95,14 +110,23 @@ pub(super) fn has_warning(findings: &[Finding]) -> bool {
 
 /// Returns whether the object is a Secret that leeward was not asked to read.
 fn is_skipped_secret(object: &ObjectPreview) -> bool {
-    let is_skipped = object.trouble.as_ref().is_some_and(|error| error.reason == ErrorReason::NotAsked);
+    let is_skipped = object
+        .trouble
+        .as_ref()
+        .is_some_and(|error| error.reason == ErrorReason::NotAsked);
     object.id.is_secret() && is_skipped
 }
 
 /// Describes the controllers and the basis of the prediction: `controller flux (…), predicted without a dry run`.
 pub(super) fn describe_controllers(report: &PreviewReport) -> String {
-    let count =
-        |basis| report.roots.iter().flat_map(|root| &root.objects).filter(|object| object.basis == basis).count();
+    let count = |basis| {
+        report
+            .roots
+            .iter()
+            .flat_map(|root| &root.objects)
+            .filter(|object| object.basis == basis)
+            .count()
+    };
     let basis_note = match (count(Basis::Predicted), count(Basis::ServerVerified)) {
         (0, 0) => "",
         (_, 0) => ", predicted without a dry run",
@@ -111,12 +135,21 @@ pub(super) fn describe_controllers(report: &PreviewReport) -> String {
     };
     match report.roots.as_slice() {
         [] => "no deployed folder changes".to_owned(),
-        [root] => format!("controller {} ({}){basis_note}", method_name(root.method), root.why),
+        [root] => format!(
+            "controller {} ({}){basis_note}",
+            method_name(root.method),
+            root.why
+        ),
         roots => {
-            let mut methods: Vec<&str> = roots.iter().map(|root| method_name(root.method)).collect();
+            let mut methods: Vec<&str> =
+                roots.iter().map(|root| method_name(root.method)).collect();
             methods.sort_unstable();
             methods.dedup();
-            format!("{} roots, applied by {}{basis_note}", roots.len(), methods.join(", "))
+            format!(
+                "{} roots, applied by {}{basis_note}",
+                roots.len(),
+                methods.join(", ")
+            )
         }
     }
 }

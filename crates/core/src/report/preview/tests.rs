@@ -13,7 +13,13 @@ use crate::suggestion::{Subcommand, SuggestedCommand};
 fn id(api: &str, kind: &str, name: &str) -> ObjectId {
     let (group, version) = api.split_once('/').unwrap_or(("", api));
     let [group, version, kind, name] = [group, version, kind, name].map(str::to_owned);
-    ObjectId { group, version, kind, namespace: Some("pxc".to_owned()), name }
+    ObjectId {
+        group,
+        version,
+        kind,
+        namespace: Some("pxc".to_owned()),
+        name,
+    }
 }
 
 /// Returns an object preview without diffs.
@@ -22,7 +28,11 @@ fn object(id: ObjectId, action: ObjectAction) -> ObjectPreview {
         id,
         action,
         trouble: None,
-        basis: if action == ObjectAction::CannotTell { Basis::Nothing } else { Basis::Predicted },
+        basis: if action == ObjectAction::CannotTell {
+            Basis::Nothing
+        } else {
+            Basis::Predicted
+        },
         intended: Vec::new(),
         drift: Vec::new(),
         effective: Vec::new(),
@@ -33,9 +43,19 @@ fn object(id: ObjectId, action: ObjectAction) -> ObjectPreview {
 
 /// Returns a change, in which null stands for an absent field.
 fn change(path: &str, before: Value, after: Value) -> FieldChange {
-    let pointer = if path.is_empty() { String::new() } else { format!("/{}", path.replace('.', "/")) };
+    let pointer = if path.is_empty() {
+        String::new()
+    } else {
+        format!("/{}", path.replace('.', "/"))
+    };
     let side = |value: Value| Some(value).filter(|value| !value.is_null());
-    FieldChange { pointer, path: path.to_owned(), before: side(before), after: side(after), by: None }
+    FieldChange {
+        pointer,
+        path: path.to_owned(),
+        before: side(before),
+        after: side(after),
+        by: None,
+    }
 }
 
 /// Returns a root under Flux.
@@ -52,7 +72,10 @@ fn root(path: &str, objects: Vec<ObjectPreview>) -> RootPreview {
 }
 
 fn report(roots: Vec<RootPreview>) -> PreviewReport {
-    let line = |name: &str, commit: &str| RevisionLine { name: name.to_owned(), commit: commit.repeat(5) };
+    let line = |name: &str, commit: &str| RevisionLine {
+        name: name.to_owned(),
+        commit: commit.repeat(5),
+    };
     PreviewReport {
         base: line("main", "9d02f11a"),
         head: line("leeward/minio-a-1122/protect", "4be1c70b"),
@@ -79,9 +102,11 @@ fn storage(bucket: &str) -> Value {
 
 /// Returns the preview of a failover of a cluster that was scaled by hand.
 fn failover() -> PreviewReport {
-    let mut cluster = object(id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster1"), ObjectAction::Change);
-    let schedule =
-        |name: &str, storage: &str, cron: &str| json!({"name": name, "schedule": cron, "storageName": storage});
+    let mut cluster = object(
+        id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster1"),
+        ObjectAction::Change,
+    );
+    let schedule = |name: &str, storage: &str, cron: &str| json!({"name": name, "schedule": cron, "storageName": storage});
     cluster.intended = vec![
         change("spec.backup.pitr.enabled", json!(true), json!(false)),
         change(
@@ -97,25 +122,46 @@ fn failover() -> PreviewReport {
                 schedule("local", "volume", "7 5 * * *"),
             ]),
         ),
-        change("spec.backup.storages.minio-b-daily", Value::Null, storage("pxc-dr/clusters/prod-a/pxc/cluster1/daily")),
+        change(
+            "spec.backup.storages.minio-b-daily",
+            Value::Null,
+            storage("pxc-dr/clusters/prod-a/pxc/cluster1/daily"),
+        ),
     ];
     let mut size = change("spec.pxc.size", json!(3), json!(5));
     size.by = Some("kubectl-edit, 2026-11-20".to_owned());
     cluster.drift = vec![size];
     cluster.effective = cluster.intended.clone();
-    cluster.effective.push(change("spec.pxc.size", json!(5), json!(3)));
+    cluster
+        .effective
+        .push(change("spec.pxc.size", json!(5), json!(3)));
     cluster.findings = vec![
-        Finding::warn("reverts-drift", "merging this also reverts a manual change: `spec.pxc.size` 5 → 3")
-            .hint("commit the size first if five nodes are meant to stay"),
+        Finding::warn(
+            "reverts-drift",
+            "merging this also reverts a manual change: `spec.pxc.size` 5 → 3",
+        )
+        .hint("commit the size first if five nodes are meant to stay"),
     ];
-    let mut secret = object(id("v1", "Secret", "minio-b-credentials"), ObjectAction::CannotTell);
+    let mut secret = object(
+        id("v1", "Secret", "minio-b-credentials"),
+        ObjectAction::CannotTell,
+    );
     secret.trouble = Some(
-        RequestError::new(ErrorReason::NotAsked, "Secrets are read only where asked for").hint("--secrets metadata"),
+        RequestError::new(
+            ErrorReason::NotAsked,
+            "Secrets are read only where asked for",
+        )
+        .hint("--secrets metadata"),
     );
     let unchanged = |kind: &str, name: &str| object(id("v1", kind, name), ObjectAction::Unchanged);
     report(vec![root(
         "clusters/prod-a/pxc",
-        vec![unchanged("ConfigMap", "haproxy"), cluster, unchanged("Namespace", "pxc"), secret],
+        vec![
+            unchanged("ConfigMap", "haproxy"),
+            cluster,
+            unchanged("Namespace", "pxc"),
+            secret,
+        ],
     )])
 }
 
@@ -128,12 +174,24 @@ fn mixed() -> PreviewReport {
         json!({"apiVersion": "v1", "data": {"my.cnf": "[mysqld]\nmax_connections=250\n", "on": "true"}}),
     )];
     created.effective = created.intended.clone();
-    let mut deleted = object(id("v1", "Secret", "minio-a-credentials"), ObjectAction::Delete);
-    deleted.intended = vec![change("", json!({"data": {"AWS_SECRET_ACCESS_KEY": "***"}}), Value::Null)];
+    let mut deleted = object(
+        id("v1", "Secret", "minio-a-credentials"),
+        ObjectAction::Delete,
+    );
+    deleted.intended = vec![change(
+        "",
+        json!({"data": {"AWS_SECRET_ACCESS_KEY": "***"}}),
+        Value::Null,
+    )];
     deleted.effective = deleted.intended.clone();
-    deleted.findings =
-        vec![Finding::warn("prunes-secret", "3 backups name Secret `minio-a-credentials`, which is pruned")];
-    let mut forbidden = object(id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster2"), ObjectAction::CannotTell);
+    deleted.findings = vec![Finding::warn(
+        "prunes-secret",
+        "3 backups name Secret `minio-a-credentials`, which is pruned",
+    )];
+    let mut forbidden = object(
+        id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster2"),
+        ObjectAction::CannotTell,
+    );
     forbidden.intended = vec![change("spec.pause", Value::Null, json!(true))];
     forbidden.trouble = Some(
         RequestError::new(
@@ -142,12 +200,23 @@ fn mixed() -> PreviewReport {
         )
         .hint("kubectl apply -f overlays/rbac/preview.yaml"),
     );
-    let mut hostile = object(id("apps/v1", "Deployment", "a`b|c</details>@all"), ObjectAction::Change);
+    let mut hostile = object(
+        id("apps/v1", "Deployment", "a`b|c</details>@all"),
+        ObjectAction::Change,
+    );
     hostile.basis = Basis::ServerVerified;
     hostile.intended = vec![
-        change("spec.note", json!("```\n</details>\n@everyone"), json!("a\u{1b}[2J\n````\nb")),
+        change(
+            "spec.note",
+            json!("```\n</details>\n@everyone"),
+            json!("a\u{1b}[2J\n````\nb"),
+        ),
         change("spec.token", json!("***"), json!("***")),
-        change("spec.url", json!("https://u:pw@minio:9000"), json!("https://minio:9000")),
+        change(
+            "spec.url",
+            json!("https://u:pw@minio:9000"),
+            json!("https://minio:9000"),
+        ),
         change(
             "spec.args",
             json!(["--a", "--b", "--c"]),
@@ -155,18 +224,28 @@ fn mixed() -> PreviewReport {
         ),
     ];
     hostile.effective = hostile.intended[..1].to_vec();
-    hostile.drift = vec![change("spec.url", json!("https://u:pw@minio:9000"), json!("https://minio:9000"))];
+    hostile.drift = vec![change(
+        "spec.url",
+        json!("https://u:pw@minio:9000"),
+        json!("https://minio:9000"),
+    )];
     hostile.unsure = vec![UnsureField {
         pointer: "/spec/x".to_owned(),
         path: "spec.x".to_owned(),
         why: "the kind has no schema, so a default cannot be told <script> from drift".to_owned(),
     }];
-    let mut preview = report(vec![root("apps", vec![forbidden, created, hostile, deleted])]);
+    let mut preview = report(vec![root(
+        "apps",
+        vec![forbidden, created, hostile, deleted],
+    )]);
     preview.roots[0].findings = vec![
         Finding::note("suspended", "Kustomization `flux-system/pxc` is suspended")
             .hint("flux resume kustomization pxc"),
     ];
-    preview.findings = vec![Finding::note("base-guessed", "the base is the merge base of `main` and the head")];
+    preview.findings = vec![Finding::note(
+        "base-guessed",
+        "the base is the merge base of `main` and the head",
+    )];
     preview
 }
 
@@ -186,7 +265,14 @@ fn failover_as_a_comment() {
 #[test]
 fn failover_as_json() {
     let failover = failover();
-    assert_eq!((failover.summary().exit_code(), failover.summary().change, failover.summary().unchanged), (1, 1, 2));
+    assert_eq!(
+        (
+            failover.summary().exit_code(),
+            failover.summary().change,
+            failover.summary().unchanged
+        ),
+        (1, 1, 2)
+    );
     insta::assert_snapshot!("story_json", failover.json());
 }
 
@@ -206,7 +292,10 @@ fn styles_mark_diff_lines_and_labels_but_not_similar_values() {
 
     let text = report.styled_text(true);
     let styled_as = |wanted| -> Vec<&str> {
-        text.spans().filter(|(style, _)| *style == wanted).map(|(_, span)| span.trim()).collect()
+        text.spans()
+            .filter(|(style, _)| *style == wanted)
+            .map(|(_, span)| span.trim())
+            .collect()
     };
 
     assert_eq!(styled_as(Style::Warning), ["warning"]);
@@ -218,25 +307,43 @@ fn styles_mark_diff_lines_and_labels_but_not_similar_values() {
 #[test]
 fn redacts_url_credentials_in_errors() {
     let error = || {
-        RequestError::new(ErrorReason::CannotTell, "Post \"https://bob:hunter2@hook.example\": refused")
-            .hint("curl https://bob:hunter2@hook.example")
+        RequestError::new(
+            ErrorReason::CannotTell,
+            "Post \"https://bob:hunter2@hook.example\": refused",
+        )
+        .hint("curl https://bob:hunter2@hook.example")
     };
     let mut object = object(id("v1", "ConfigMap", "haproxy"), ObjectAction::CannotTell);
     object.trouble = Some(error());
-    let mut report = report(vec![RootPreview { trouble: Some(error()), ..root("pxc", vec![object]) }]);
+    let mut report = report(vec![RootPreview {
+        trouble: Some(error()),
+        ..root("pxc", vec![object])
+    }]);
     report.findings = vec![Finding::warn("unread", error().message)];
-    let output =
-        [report.json(), report.text(false), report.text(true), report.comments("preview", usize::MAX).concat()]
-            .concat();
-    assert!(output.contains("hook.example") && !output.contains("bob") && !output.contains("hunter2"), "{output}");
+    let output = [
+        report.json(),
+        report.text(false),
+        report.text(true),
+        report.comments("preview", usize::MAX).concat(),
+    ]
+    .concat();
+    assert!(
+        output.contains("hook.example") && !output.contains("bob") && !output.contains("hunter2"),
+        "{output}"
+    );
 }
 
 #[test]
 fn omits_the_builder_if_nothing_was_built() {
-    let report = PreviewReport { builder: String::new(), is_partial: true, ..report(Vec::new()) };
+    let report = PreviewReport {
+        builder: String::new(),
+        is_partial: true,
+        ..report(Vec::new())
+    };
     let text = report.text(true);
     assert!(
-        text.contains("main 9d02f11 → leeward/minio-a-1122/protect 4be1c70\n") && !text.contains("built by"),
+        text.contains("main 9d02f11 → leeward/minio-a-1122/protect 4be1c70\n")
+            && !text.contains("built by"),
         "{text}"
     );
 }
@@ -245,40 +352,87 @@ fn omits_the_builder_if_nothing_was_built() {
 fn a_long_preview_takes_several_comments_and_a_long_line_is_cut() {
     let mut preview = mixed();
     let long = json!("x".repeat(5_000));
-    preview.roots[0].objects[1].intended.push(change("data.long", Value::Null, long));
+    preview.roots[0].objects[1]
+        .intended
+        .push(change("data.long", Value::Null, long));
     let parts = preview.comments("preview", 2_000);
-    assert!(parts.len() > 1 && parts.iter().all(|part| part.len() <= 2_000 && part.ends_with("```\n\n</details>\n")));
-    assert!(parts[1].starts_with("<!-- leeward:preview part=2 of="), "{}", parts[1]);
+    assert!(
+        parts.len() > 1
+            && parts
+                .iter()
+                .all(|part| part.len() <= 2_000 && part.ends_with("```\n\n</details>\n"))
+    );
+    assert!(
+        parts[1].starts_with("<!-- leeward:preview part=2 of="),
+        "{}",
+        parts[1]
+    );
     assert!(parts.concat().contains("xxx…\n"));
 }
 
 #[test]
 fn says_no_difference_only_where_everything_was_read() {
-    let preview_with = |action| report(vec![root("apps", vec![object(id("v1", "ConfigMap", "a"), action)])]);
+    let preview_with = |action| {
+        report(vec![root(
+            "apps",
+            vec![object(id("v1", "ConfigMap", "a"), action)],
+        )])
+    };
     let same = preview_with(ObjectAction::Unchanged);
     assert_eq!(same.summary().exit_code(), 0);
-    assert!(same.text(true).starts_with("Merging changes nothing, 1 unchanged; controller flux ("));
+    assert!(
+        same.text(true)
+            .starts_with("Merging changes nothing, 1 unchanged; controller flux (")
+    );
     let mut unread = preview_with(ObjectAction::CannotTell);
-    unread.roots[0].objects[0].trouble = Some(RequestError::new(ErrorReason::TimedOut, "no answer in 10 s"));
+    unread.roots[0].objects[0].trouble = Some(RequestError::new(
+        ErrorReason::TimedOut,
+        "no answer in 10 s",
+    ));
     assert_eq!(unread.summary().exit_code(), 4);
-    for text in [unread.text(true), unread.comments("preview", usize::MAX).join("")] {
-        assert!(!text.contains("changes nothing") && text.contains("1 not known"), "{text}");
+    for text in [
+        unread.text(true),
+        unread.comments("preview", usize::MAX).join(""),
+    ] {
+        assert!(
+            !text.contains("changes nothing") && text.contains("1 not known"),
+            "{text}"
+        );
     }
     // The prediction succeeded, but the requested dry run failed.
     let mut unverified = preview_with(ObjectAction::Unchanged);
-    unverified.roots[0].objects[0].trouble = Some(RequestError::new(ErrorReason::Unreachable, "the connection broke"));
+    unverified.roots[0].objects[0].trouble = Some(RequestError::new(
+        ErrorReason::Unreachable,
+        "the connection broke",
+    ));
     assert_eq!(unverified.summary().exit_code(), 4);
-    for text in [unverified.text(true), unverified.comments("preview", usize::MAX).join("")] {
-        assert!(!text.contains("changes nothing") && text.contains("the connection broke"), "{text}");
+    for text in [
+        unverified.text(true),
+        unverified.comments("preview", usize::MAX).join(""),
+    ] {
+        assert!(
+            !text.contains("changes nothing") && text.contains("the connection broke"),
+            "{text}"
+        );
     }
-    assert!(report(Vec::new()).text(true).starts_with("Nothing was compared; no deployed folder changes\n"));
+    assert!(
+        report(Vec::new())
+            .text(true)
+            .starts_with("Nothing was compared; no deployed folder changes\n")
+    );
 }
 
 #[test]
 fn summarizes_unchanged_roots() {
     let unchanged = || object(id("v1", "ConfigMap", "a"), ObjectAction::Unchanged);
-    let mut roots: Vec<_> =
-        (0..199).map(|n| root(&format!("clusters/c{n:03}/pxc"), vec![unchanged(), unchanged()])).collect();
+    let mut roots: Vec<_> = (0..199)
+        .map(|n| {
+            root(
+                &format!("clusters/c{n:03}/pxc"),
+                vec![unchanged(), unchanged()],
+            )
+        })
+        .collect();
     let mut changed = object(id("v1", "ConfigMap", "b"), ObjectAction::Change);
     changed.intended = vec![change("data.a", json!("1"), json!("2"))];
     changed.effective = changed.intended.clone();
@@ -293,13 +447,23 @@ fn summarizes_unchanged_roots() {
 fn formats_scalars_on_one_line_and_collections_as_a_diff() {
     let lines = |before: Value, after: Value| {
         let styled = difference::lines(&change("l", before, after), " (x)");
-        styled.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n")
+        styled
+            .into_iter()
+            .map(|(_, line)| line)
+            .collect::<Vec<_>>()
+            .join("\n")
     };
     assert_eq!(lines(json!(3), json!("5")), "l  3 → '5' (x)");
     assert_eq!(lines(Value::Null, json!(true)), "l  none → true (x)");
     assert_eq!(
-        lines(json!([{"name": "a", "v": 1}, {"name": "b"}]), json!([{"name": "a", "v": 2}, {"name": "b"}])),
+        lines(
+            json!([{"name": "a", "v": 1}, {"name": "b"}]),
+            json!([{"name": "a", "v": 2}, {"name": "b"}])
+        ),
         "l (x)\n    - name: a\n  -   v: 1\n  +   v: 2\n    - name: b"
     );
-    assert_eq!(lines(Value::Null, json!({"a": 1, "b": 2})), "l (x)\n  + a: 1\n  + b: 2");
+    assert_eq!(
+        lines(Value::Null, json!({"a": 1, "b": 2})),
+        "l (x)\n  + a: 1\n  + b: 2"
+    );
 }

@@ -10,7 +10,11 @@ use crate::report::{Report as _, Style, StyledText, revision};
 
 pub(super) fn render(report: &PreviewReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
-    let controllers = if with_details { format!("; {}", describe_controllers(report)) } else { String::new() };
+    let controllers = if with_details {
+        format!("; {}", describe_controllers(report))
+    } else {
+        String::new()
+    };
     writer.sentence(&format!("{}{controllers}", report.heading()));
     if with_details {
         write_details(&mut writer, report);
@@ -24,18 +28,41 @@ pub(super) fn render(report: &PreviewReport, with_details: bool) -> StyledText {
 /// Writes the objects that change, the warnings and the failed reads.
 fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
     let objects: Vec<&ObjectPreview> = report.roots.iter().flat_map(notable_objects).collect();
-    writer.grouped_messages(objects.iter().map(|object| (object.id.to_string(), summarize_effect(object))));
-    let root_problems = report.roots.iter().map(|root| (root.path.to_string(), &root.findings, root.trouble.as_ref()));
-    let object_problems =
-        objects.iter().map(|object| (object.id.to_string(), &object.findings, object.trouble.as_ref()));
-    let problems: Vec<_> =
-        object_problems.chain(root_problems).chain([(String::new(), &report.findings, None)]).collect();
+    writer.grouped_messages(
+        objects
+            .iter()
+            .map(|object| (object.id.to_string(), summarize_effect(object))),
+    );
+    let root_problems = report
+        .roots
+        .iter()
+        .map(|root| (root.path.to_string(), &root.findings, root.trouble.as_ref()));
+    let object_problems = objects.iter().map(|object| {
+        (
+            object.id.to_string(),
+            &object.findings,
+            object.trouble.as_ref(),
+        )
+    });
+    let problems: Vec<_> = object_problems
+        .chain(root_problems)
+        .chain([(String::new(), &report.findings, None)])
+        .collect();
     let lines = problems.iter().flat_map(|(subject, findings, error)| {
-        let unread = error.iter().map(|error| FindingLine::read_error(&error.message, error.hint.as_ref()));
-        findings.iter().map(FindingLine::new).chain(unread).map(move |line| (subject.as_str(), line))
+        let unread = error
+            .iter()
+            .map(|error| FindingLine::read_error(&error.message, error.hint.as_ref()));
+        findings
+            .iter()
+            .map(FindingLine::new)
+            .chain(unread)
+            .map(move |line| (subject.as_str(), line))
     });
     writer.important_findings(objects.len(), lines);
-    writer.rows("live", [format!("{}; all differences: --details", report.live)]);
+    writer.rows(
+        "live",
+        [format!("{}; all differences: --details", report.live)],
+    );
 }
 
 /// Summarizes the effect on an object. For a changed object, it lists the first few fields.
@@ -47,7 +74,9 @@ fn summarize_effect(object: &ObjectPreview) -> String {
     match object.action {
         ObjectAction::Create => "is created".to_owned(),
         ObjectAction::Delete => "is deleted".to_owned(),
-        ObjectAction::Change => abbreviate_list(&object.effective.iter().map(field).collect::<Vec<_>>()),
+        ObjectAction::Change => {
+            abbreviate_list(&object.effective.iter().map(field).collect::<Vec<_>>())
+        }
         ObjectAction::Unchanged | ObjectAction::CannotTell => String::new(),
     }
 }
@@ -57,37 +86,69 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
     for root in report.roots.iter().filter(|root| !is_quiet_root(root)) {
         write_root(writer, root, report.roots.len() > 1);
     }
-    let quiet = report.roots.iter().filter(|root| is_quiet_root(root)).map(|root| root.path.to_string());
+    let quiet = report
+        .roots
+        .iter()
+        .filter(|root| is_quiet_root(root))
+        .map(|root| root.path.to_string());
     if report.roots.len() > 1 {
         write_unchanged(writer, &quiet.collect::<Vec<_>>(), "root");
     }
     writer.line("");
     writer.findings(report.findings.iter().map(FindingLine::new));
-    let requests = report.requests.map(|count| format!(", {}", pluralize(count, "request", "requests")));
+    let requests = report
+        .requests
+        .map(|count| format!(", {}", pluralize(count, "request", "requests")));
     if let [root] = report.roots.as_slice() {
-        let owner = root.owner.as_ref().map(|owner| format!(", {owner}")).unwrap_or_default();
+        let owner = root
+            .owner
+            .as_ref()
+            .map(|owner| format!(", {owner}"))
+            .unwrap_or_default();
         writer.rows("root", [format!("{}{owner}", root.path)]);
     }
-    writer.rows("live", [format!("{}{}", report.live, requests.unwrap_or_default())]);
+    writer.rows(
+        "live",
+        [format!("{}{}", report.live, requests.unwrap_or_default())],
+    );
     let base = &report.base;
     let head = &report.head;
     let from = revision::abbreviate_commit(&base.commit);
     let to = revision::abbreviate_commit(&head.commit);
-    writer.rows("git", [format!("{} {from} → {} {to}", base.name, head.name)]);
-    writer.rows("built by", Some(&report.builder).filter(|builder| !builder.is_empty()));
+    writer.rows(
+        "git",
+        [format!("{} {from} → {} {to}", base.name, head.name)],
+    );
+    writer.rows(
+        "built by",
+        Some(&report.builder).filter(|builder| !builder.is_empty()),
+    );
 }
 
 fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
     if with_heading {
-        let owner = root.owner.as_ref().map(|owner| format!(", {owner}")).unwrap_or_default();
+        let owner = root
+            .owner
+            .as_ref()
+            .map(|owner| format!(", {owner}"))
+            .unwrap_or_default();
         writer.line("");
-        writer.sentence(&format!("root {}: {} ({}){owner}", root.path, method_name(root.method), root.why));
+        writer.sentence(&format!(
+            "root {}: {} ({}){owner}",
+            root.path,
+            method_name(root.method),
+            root.why
+        ));
     }
     writer.findings(root.findings.iter().map(FindingLine::new));
     for object in notable_objects(root) {
         write_object(writer, object);
     }
-    let quiet = root.objects.iter().filter(|object| is_quiet(object)).map(|object| object.id.to_string());
+    let quiet = root
+        .objects
+        .iter()
+        .filter(|object| is_quiet(object))
+        .map(|object| object.id.to_string());
     write_unchanged(writer, &quiet.collect::<Vec<_>>(), "object");
 }
 
@@ -99,9 +160,17 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
         ObjectAction::Unchanged => "stays as it is",
         ObjectAction::CannotTell => "is not known",
     };
-    let basis = if object.basis == Basis::ServerVerified { " (verified by the server)" } else { "" };
+    let basis = if object.basis == Basis::ServerVerified {
+        " (verified by the server)"
+    } else {
+        ""
+    };
     writer.line("");
-    writer.sentence(&format!("{} {} {outcome}{basis}", object.id.api_version(), object.id));
+    writer.sentence(&format!(
+        "{} {} {outcome}{basis}",
+        object.id.api_version(),
+        object.id
+    ));
     for change in &object.intended {
         write_change(writer, "intended", change, "");
     }
@@ -110,7 +179,13 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
     }
     write_effective_changes(writer, object);
 
-    writer.rows("unsure", object.unsure.iter().map(|unsure| format!("{}: {}", unsure.path, unsure.why)));
+    writer.rows(
+        "unsure",
+        object
+            .unsure
+            .iter()
+            .map(|unsure| format!("{}: {}", unsure.path, unsure.why)),
+    );
     if let Some(error) = &object.trouble {
         writer.rows("trouble", [&error.message]);
         writer.hint(INDENT, error.hint.as_ref());
@@ -127,15 +202,23 @@ fn write_change(writer: &mut TextWriter, label: &'static str, change: &FieldChan
 /// Writes how many of the intended changes take effect, then each other change in full.
 fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
     if object.effective.is_empty() {
-        let phrase = if object.action == ObjectAction::CannotTell { "not known" } else { "nothing changes" };
+        let phrase = if object.action == ObjectAction::CannotTell {
+            "not known"
+        } else {
+            "nothing changes"
+        };
         writer.styled_row("effective", Style::Plain, phrase);
         return;
     }
 
     let is_intended = |change: &&FieldChange| {
-        object.intended.iter().any(|intended| intended.pointer == change.pointer && intended.after == change.after)
+        object
+            .intended
+            .iter()
+            .any(|intended| intended.pointer == change.pointer && intended.after == change.after)
     };
-    let (as_intended, others): (Vec<&FieldChange>, Vec<&FieldChange>) = object.effective.iter().partition(is_intended);
+    let (as_intended, others): (Vec<&FieldChange>, Vec<&FieldChange>) =
+        object.effective.iter().partition(is_intended);
     if !object.intended.is_empty() {
         let total = pluralize(object.intended.len(), "intended change", "intended changes");
         writer.unwrapped_rows("effective", [format!("{} of {total}", as_intended.len())]);
@@ -143,9 +226,14 @@ fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
 
     for change in others {
         let overlaps = |intended: &FieldChange| {
-            intended.pointer.starts_with(&change.pointer) || change.pointer.starts_with(&intended.pointer)
+            intended.pointer.starts_with(&change.pointer)
+                || change.pointer.starts_with(&intended.pointer)
         };
-        let note = if object.intended.iter().any(overlaps) { "" } else { "  ← not part of this proposal" };
+        let note = if object.intended.iter().any(overlaps) {
+            ""
+        } else {
+            "  ← not part of this proposal"
+        };
         write_change(writer, "effective", change, note);
     }
 }

@@ -2,7 +2,9 @@
 //!
 //! [`crate::lifecycle`] decides both. This module only puts its results into words.
 
-use crate::lifecycle::{self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo};
+use crate::lifecycle::{
+    self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo,
+};
 use crate::model::incident::Stage;
 use crate::report::escape::escaped;
 use crate::report::{PlanReport, markdown};
@@ -32,10 +34,16 @@ pub struct ClusterFollowUp {
 
 impl FollowUp {
     pub(super) fn to_markdown(&self, report: &PlanReport) -> String {
-        let mut blocks = vec!["\nPrint the whole plan:".to_owned(), code_block(&[&self.plan_command])];
+        let mut blocks = vec![
+            "\nPrint the whole plan:".to_owned(),
+            code_block(&[&self.plan_command]),
+        ];
 
         // The clusters share the action and the stage. They differ only in whether they use point-in-time recovery.
-        let (paused, others): (Vec<_>, Vec<_>) = self.clusters.iter().partition(|cluster| cluster.state.is_pitr_paused);
+        let (paused, others): (Vec<_>, Vec<_>) = self
+            .clusters
+            .iter()
+            .partition(|cluster| cluster.state.is_pitr_paused);
         blocks.push("### How to verify".to_owned());
         blocks.extend(describe_verification(&paused));
         blocks.extend(describe_verification(&others));
@@ -45,7 +53,10 @@ impl FollowUp {
             for rollout in [Rollout::Proposed, VERIFIED] {
                 let undo = lifecycle::undo(cluster.state, rollout);
                 blocks.push(describe_undo(undo).to_owned());
-                blocks.extend(self.undo_command(undo, report).map(|command| code_block(&[&command])));
+                blocks.extend(
+                    self.undo_command(undo, report)
+                        .map(|command| code_block(&[&command])),
+                );
             }
         }
 
@@ -54,12 +65,14 @@ impl FollowUp {
 
     fn undo_command(&self, undo: Undo, report: &PlanReport) -> Option<SuggestedCommand> {
         let incident = &report.incident;
-        let failback = Arguments::new().flag("--incident", incident).flag("--stage", Stage::Failback.as_str());
+        let failback = Arguments::new()
+            .flag("--incident", incident)
+            .flag("--stage", Stage::Failback.as_str());
 
         let command = match undo {
-            Undo::Withdraw => {
-                SuggestedCommand::leeward(Subcommand::Withdraw).operand(incident).flag("--stage", report.stage.as_str())
-            }
+            Undo::Withdraw => SuggestedCommand::leeward(Subcommand::Withdraw)
+                .operand(incident)
+                .flag("--stage", report.stage.as_str()),
             Undo::Failback(_) => SuggestedCommand::leeward(Subcommand::Propose)
                 .append(&failback)
                 .flag("--context", placeholder("NAME"))
@@ -76,17 +89,28 @@ impl FollowUp {
 
 /// Returns the Markdown blocks for clusters that are in the same state.
 fn describe_verification(clusters: &[&ClusterFollowUp]) -> Vec<String> {
-    let Some(first) = clusters.first() else { return Vec::new() };
-    let commands: Vec<_> = clusters.iter().filter_map(|cluster| cluster.verify_command.as_ref()).collect();
+    let Some(first) = clusters.first() else {
+        return Vec::new();
+    };
+    let commands: Vec<_> = clusters
+        .iter()
+        .filter_map(|cluster| cluster.verify_command.as_ref())
+        .collect();
     let (listed, omitted) = commands.split_at(commands.len().min(MAX_VERIFY_COMMANDS));
 
     let mut blocks = Vec::new();
     if !listed.is_empty() {
-        blocks.push("After the merge, check that the change is applied and that a backup succeeds:".to_owned());
+        blocks.push(
+            "After the merge, check that the change is applied and that a backup succeeds:"
+                .to_owned(),
+        );
         blocks.push(code_block(listed));
     }
     if !omitted.is_empty() {
-        blocks.push(format!("`leeward status` prints this command for {} more.", omitted.len()));
+        blocks.push(format!(
+            "`leeward status` prints this command for {} more.",
+            omitted.len()
+        ));
     }
 
     blocks.extend(describe_next_stage(first.state).map(str::to_owned));
@@ -104,7 +128,9 @@ fn describe_next_stage(state: IncidentState) -> Option<&'static str> {
         (NextStep::Propose(Stage::Failback), _) => {
             "Point-in-time recovery stays off until then. A second `failback` turns it on again."
         }
-        (NextStep::Propose(Stage::Cleanup), _) => "Stage `cleanup` then removes the overlay and ends the incident.",
+        (NextStep::Propose(Stage::Cleanup), _) => {
+            "Stage `cleanup` then removes the overlay and ends the incident."
+        }
         (NextStep::AwaitOriginalStorage, true) => {
             "Point-in-time recovery stays off while backups go to volumes. Fail over to another S3 storage, \
              or use stage `failback` once the original storage works again."
@@ -148,6 +174,11 @@ fn describe_undo(undo: Undo) -> &'static str {
 }
 
 fn code_block(commands: &[&SuggestedCommand]) -> String {
-    let lines: Vec<String> = commands.iter().map(|command| escaped(&command.to_string())).collect();
-    markdown::fenced("sh", &lines.join("\n")).trim_end().to_owned()
+    let lines: Vec<String> = commands
+        .iter()
+        .map(|command| escaped(&command.to_string()))
+        .collect();
+    markdown::fenced("sh", &lines.join("\n"))
+        .trim_end()
+        .to_owned()
 }

@@ -34,12 +34,23 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
         storage: "minio-a".to_owned(),
         target: "minio-b".to_owned(),
         reason: reason.to_owned(),
-        base: RevisionLine { name: "main".to_owned(), commit: "0123456789".to_owned() },
+        base: RevisionLine {
+            name: "main".to_owned(),
+            commit: "0123456789".to_owned(),
+        },
         builder: "the built-in builder".to_owned(),
         clusters: (0..clusters).map(|number| cluster(number, diff)).collect(),
         findings: vec![Finding::note("pitr-gap", "a gap")],
-        files: (0..clusters).map(|n| FileLine { path: format!("c/{n}"), what: "new".to_owned() }).collect(),
-        proof: BuildProof::Holds { conditions: 6, unbuilt: 0 },
+        files: (0..clusters)
+            .map(|n| FileLine {
+                path: format!("c/{n}"),
+                what: "new".to_owned(),
+            })
+            .collect(),
+        proof: BuildProof::Holds {
+            conditions: 6,
+            unbuilt: 0,
+        },
         proposal: None,
         next: None,
         direct: Vec::new(),
@@ -48,25 +59,41 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
 }
 
 fn follow_up_at(state: IncidentState) -> FollowUp {
-    let verify_command = (state.stage != Stage::Cleanup).then(|| SuggestedCommand::leeward(Subcommand::Verify));
+    let verify_command =
+        (state.stage != Stage::Cleanup).then(|| SuggestedCommand::leeward(Subcommand::Verify));
 
     FollowUp {
         plan_command: SuggestedCommand::leeward(Subcommand::Plan).switch("--all"),
         base: None,
-        clusters: vec![ClusterFollowUp { state, verify_command }],
+        clusters: vec![ClusterFollowUp {
+            state,
+            verify_command,
+        }],
     }
 }
 
 fn follow_up() -> FollowUp {
-    follow_up_at(IncidentState { action: Action::Failover, stage: Stage::Protect, is_pitr_paused: true })
+    follow_up_at(IncidentState {
+        action: Action::Failover,
+        stage: Stage::Protect,
+        is_pitr_paused: true,
+    })
 }
 
 #[test]
 fn advice_for_every_state() {
     let mut sections = Vec::new();
     for state in reachable_states() {
-        let report = PlanReport { action: state.action, stage: state.stage, ..report(1, "", "") };
-        sections.push(format!("# {}\n{}", describe_state(state), follow_up_at(state).to_markdown(&report)));
+        let report = PlanReport {
+            action: state.action,
+            stage: state.stage,
+            ..report(1, "", "")
+        };
+        sections.push(format!(
+            "# {}\n{}",
+            describe_state(state),
+            follow_up_at(state).to_markdown(&report)
+        ));
     }
 
     insta::assert_snapshot!(sections.join("\n"));
@@ -74,7 +101,13 @@ fn advice_for_every_state() {
 
 /// Asserts that every code fence is closed and that the closing sections are present.
 fn assert_well_formed(text: &str) {
-    assert!(text.lines().filter(|line| line.starts_with("```")).count().is_multiple_of(2), "{text}");
+    assert!(
+        text.lines()
+            .filter(|line| line.starts_with("```"))
+            .count()
+            .is_multiple_of(2),
+        "{text}"
+    );
     for part in [
         "## Failover: incident minio-a-1122, stage protect\n",
         "leeward plan --all",
@@ -92,15 +125,27 @@ fn diffs_are_dropped_first_when_the_body_is_too_long() {
     assert!(whole.contains("+ a line of a diff") && !whole.contains("Cut to fit"));
     assert_well_formed(&whole);
     let shorter = pull_body(&report, None, &follow_up(), whole.len() - 1);
-    assert!(!shorter.contains("+ a line of a diff") && shorter.contains("c/2  new") && !shorter.contains("Cut to fit"));
+    assert!(
+        !shorter.contains("+ a line of a diff")
+            && shorter.contains("c/2  new")
+            && !shorter.contains("Cut to fit")
+    );
     assert_well_formed(&shorter);
 }
 
 #[test]
 fn a_thousand_clusters_fit_the_smallest_forge() {
-    let report = report(3000, &"+ a line of a diff\n".repeat(40), &"reason ".repeat(20_000));
+    let report = report(
+        3000,
+        &"+ a line of a diff\n".repeat(40),
+        &"reason ".repeat(20_000),
+    );
     let text = pull_body(&report, None, &follow_up(), 65_024);
-    assert!(text.len() <= 65_024 && text.contains("\nCut to fit.\n"), "{}", text.len());
+    assert!(
+        text.len() <= 65_024 && text.contains("\nCut to fit.\n"),
+        "{}",
+        text.len()
+    );
     assert_well_formed(&text);
 }
 

@@ -34,7 +34,9 @@ pub struct StatusReport {
 }
 
 /// The state of an incident in Git.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Standing")]
 pub enum IncidentGitState {
@@ -101,7 +103,11 @@ pub struct IncidentLine {
     /// The data at risk and the time that is left.
     pub clock: Option<ClockReport>,
     /// The next command.
-    #[serde(flatten, serialize_with = "next_step::serialize", deserialize_with = "next_step::deserialize")]
+    #[serde(
+        flatten,
+        serialize_with = "next_step::serialize",
+        deserialize_with = "next_step::deserialize"
+    )]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
 }
@@ -183,22 +189,45 @@ impl_as_str! { IncidentGitState:
 impl IncidentLine {
     /// Returns the stage and its state: `protect, edited by hand`.
     fn describe_stage(&self) -> String {
-        let is_only_proposed = matches!(self.git_state, IncidentGitState::Proposed | IncidentGitState::Abandoned);
-        let next_proposal = self.proposed.as_ref().filter(|_| !is_only_proposed).map(|proposed| {
-            format!("{} {}", proposed.stage.as_str(), if proposed.is_abandoned { "abandoned" } else { "proposed" })
-        });
+        let is_only_proposed = matches!(
+            self.git_state,
+            IncidentGitState::Proposed | IncidentGitState::Abandoned
+        );
+        let next_proposal = self
+            .proposed
+            .as_ref()
+            .filter(|_| !is_only_proposed)
+            .map(|proposed| {
+                format!(
+                    "{} {}",
+                    proposed.stage.as_str(),
+                    if proposed.is_abandoned {
+                        "abandoned"
+                    } else {
+                        "proposed"
+                    }
+                )
+            });
         let parts = [
             self.stage.map_or("", Stage::as_str),
             self.git_state.as_str(),
             next_proposal.as_deref().unwrap_or_default(),
         ];
-        parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
+        parts
+            .into_iter()
+            .filter(|part| !part.is_empty())
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 
     /// Returns, for example, `minio-a +1 → minio-b`, where `+1` counts the other storages on the same endpoint.
     fn describe_route(&self) -> String {
         let more = self.from.len().saturating_sub(1);
-        let more = if more == 0 { String::new() } else { format!(" +{more}") };
+        let more = if more == 0 {
+            String::new()
+        } else {
+            format!(" +{more}")
+        };
         let from = format!("{}{more}", self.from.first().map_or("-", String::as_str));
         match (self.action, self.to.as_str()) {
             (None, _) => "-".to_owned(),
@@ -210,7 +239,10 @@ impl IncidentLine {
 
     /// Returns the pull request of the proposed stage, or else that of the merged one.
     fn latest_pull_request(&self) -> Option<&PullRequestLine> {
-        let proposed = self.proposed.as_ref().and_then(|proposed| proposed.pull_request.as_ref());
+        let proposed = self
+            .proposed
+            .as_ref()
+            .and_then(|proposed| proposed.pull_request.as_ref());
         proposed.or(self.pull_request.as_ref())
     }
 }

@@ -36,8 +36,15 @@ fn prints_a_table_and_the_next_commands() {
 
 #[test]
 fn says_when_no_incident_is_open() {
-    let none = StatusReport { incidents: Vec::new(), findings: Vec::new(), ..report() };
-    assert_eq!(none.text(true), "No open incident in origin/main 0123456 or on a branch of leeward.\n");
+    let none = StatusReport {
+        incidents: Vec::new(),
+        findings: Vec::new(),
+        ..report()
+    };
+    assert_eq!(
+        none.text(true),
+        "No open incident in origin/main 0123456 or on a branch of leeward.\n"
+    );
     let page = format!("## Backup incidents\n\n```text\n{}```\n", none.text(true));
     assert_eq!(none.markdown(usize::MAX), page);
 }
@@ -46,15 +53,30 @@ fn says_when_no_incident_is_open() {
 fn describes_the_stage_and_the_route_of_failovers_and_rotations() {
     let mut line = report().incidents.remove(0);
     let cells = |line: &IncidentLine| (line.describe_stage(), line.describe_route());
-    assert_eq!(cells(&line), ("protect, resume proposed".to_owned(), "minio-a → minio-b".to_owned()));
+    assert_eq!(
+        cells(&line),
+        (
+            "protect, resume proposed".to_owned(),
+            "minio-a → minio-b".to_owned()
+        )
+    );
     line.git_state = IncidentGitState::Proposed;
     line.action = Some(Action::Rotate);
     line.to = String::new();
-    assert_eq!(cells(&line), ("protect, proposed".to_owned(), "minio-a: new keys".to_owned()));
+    assert_eq!(
+        cells(&line),
+        (
+            "protect, proposed".to_owned(),
+            "minio-a: new keys".to_owned()
+        )
+    );
     line.to = "keys-2".to_owned();
     line.git_state = IncidentGitState::WithoutEffect;
     assert_eq!(
         cells(&line),
-        ("protect, without effect, resume proposed".to_owned(), "minio-a: keys of keys-2".to_owned())
+        (
+            "protect, without effect, resume proposed".to_owned(),
+            "minio-a: keys of keys-2".to_owned()
+        )
     );
 }

@@ -8,12 +8,20 @@ use crate::report::phrases::{abbreviate_list, group_by_key};
 use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
 
-const HEADERS: [&str; 6] = ["INCIDENT", "CLUSTER", "FROM → TO", "STAGE", "AGE", "PULL REQUEST"];
+const HEADERS: [&str; 6] = [
+    "INCIDENT",
+    "CLUSTER",
+    "FROM → TO",
+    "STAGE",
+    "AGE",
+    "PULL REQUEST",
+];
 
 /// The most commands that the short output lists.
 const MAX_COMMANDS: usize = 3;
 
-const AHEAD_OF_GIT: &str = "the cluster has the change and Git does not: merge it before the controller goes on";
+const AHEAD_OF_GIT: &str =
+    "the cluster has the change and Git does not: merge it before the controller goes on";
 
 pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
@@ -22,13 +30,18 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
         let commit = abbreviate_commit(&report.commit);
         writer.line(&match report.left_out {
             0 => format!("No open incident in {base} {commit} or on a branch of leeward."),
-            more => format!("No such open incident in {base} {commit} or on a branch of leeward. Others: {more}"),
+            more => format!(
+                "No such open incident in {base} {commit} or on a branch of leeward. Others: {more}"
+            ),
         });
     } else {
         write_table(&mut writer, &report.incidents);
     }
     if with_details {
-        report.incidents.iter().for_each(|line| write_details(&mut writer, line));
+        report
+            .incidents
+            .iter()
+            .for_each(|line| write_details(&mut writer, line));
         writer.findings(report.findings.iter().cloned());
     } else {
         write_summary(&mut writer, report);
@@ -37,25 +50,64 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
 }
 
 fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
-    let name = |line: &IncidentLine| line.cluster.clone().unwrap_or_else(|| line.incident.clone());
-    let has_problem =
-        |line: &&IncidentLine| !matches!(line.git_state, IncidentGitState::Proposed | IncidentGitState::InBase);
-    writer.grouped_messages(report.incidents.iter().filter(has_problem).map(|line| (name(line), line.fact.clone())));
-    let ahead = report.incidents.iter().filter(|line| line.live.as_ref().is_some_and(|live| live.is_ahead));
+    let name = |line: &IncidentLine| {
+        line.cluster
+            .clone()
+            .unwrap_or_else(|| line.incident.clone())
+    };
+    let has_problem = |line: &&IncidentLine| {
+        !matches!(
+            line.git_state,
+            IncidentGitState::Proposed | IncidentGitState::InBase
+        )
+    };
+    writer.grouped_messages(
+        report
+            .incidents
+            .iter()
+            .filter(has_problem)
+            .map(|line| (name(line), line.fact.clone())),
+    );
+    let ahead = report
+        .incidents
+        .iter()
+        .filter(|line| line.live.as_ref().is_some_and(|live| live.is_ahead));
     writer.grouped_messages(ahead.map(|line| (name(line), AHEAD_OF_GIT.to_owned())));
-    clock::write_summary(writer, report.incidents.iter().filter_map(|line| line.clock.as_ref()));
+    clock::write_summary(
+        writer,
+        report
+            .incidents
+            .iter()
+            .filter_map(|line| line.clock.as_ref()),
+    );
     let read_errors = report.incidents.iter().flat_map(|line| {
         let errors = line.live.iter().flat_map(|live| &live.trouble);
-        errors.map(|message| (line.cluster.as_deref().unwrap_or_default(), FindingLine::read_error(message, None)))
+        errors.map(|message| {
+            (
+                line.cluster.as_deref().unwrap_or_default(),
+                FindingLine::read_error(message, None),
+            )
+        })
     });
     writer.important_findings(
         report.incidents.len(),
-        report.findings.iter().map(|finding| ("", finding.clone())).chain(read_errors),
+        report
+            .findings
+            .iter()
+            .map(|finding| ("", finding.clone()))
+            .chain(read_errors),
     );
-    let old = report.incidents.iter().filter_map(|line| describe_old_backups(line.live.as_ref()?));
+    let old = report
+        .incidents
+        .iter()
+        .filter_map(|line| describe_old_backups(line.live.as_ref()?));
     writer.unwrapped_rows("old", old.take(MAX_COMMANDS));
     // Clusters of one incident often have the same command.
-    let mut next: Vec<_> = report.incidents.iter().filter_map(|line| line.next.as_ref()).collect();
+    let mut next: Vec<_> = report
+        .incidents
+        .iter()
+        .filter_map(|line| line.next.as_ref())
+        .collect();
     next.dedup();
     let more = next.len().saturating_sub(MAX_COMMANDS);
     writer.next_commands(next.into_iter().take(MAX_COMMANDS));
@@ -68,30 +120,59 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
 fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let cells = |line: &IncidentLine| {
-        let age =
-            line.age_seconds.map(|seconds| if seconds < 60 { "0 min".to_owned() } else { format_duration(seconds) });
-        let pull = line.latest_pull_request().map(|pull| format!("#{} {}", pull.number, pull.state));
+        let age = line.age_seconds.map(|seconds| {
+            if seconds < 60 {
+                "0 min".to_owned()
+            } else {
+                format_duration(seconds)
+            }
+        });
+        let pull = line
+            .latest_pull_request()
+            .map(|pull| format!("#{} {}", pull.number, pull.state));
         (
-            [line.incident.clone(), line.describe_route(), line.describe_stage(), or_dash(age), or_dash(pull)],
+            [
+                line.incident.clone(),
+                line.describe_route(),
+                line.describe_stage(),
+                or_dash(age),
+                or_dash(pull),
+            ],
             or_dash(line.cluster.clone()),
         )
     };
     let row = |([incident, rest @ ..], clusters): ([String; 5], Vec<String>)| {
-        let clusters =
-            if let [only] = clusters.as_slice() { only.clone() } else { format!("{} clusters", clusters.len()) };
+        let clusters = if let [only] = clusters.as_slice() {
+            only.clone()
+        } else {
+            format!("{} clusters", clusters.len())
+        };
         [incident, clusters].into_iter().chain(rest).collect()
     };
-    writer.table(&HEADERS, group_by_key(lines.iter().map(cells)).into_iter().map(row));
+    writer.table(
+        &HEADERS,
+        group_by_key(lines.iter().map(cells)).into_iter().map(row),
+    );
 }
 
 fn write_details(writer: &mut TextWriter, line: &IncidentLine) {
-    let cluster_suffix = line.cluster.as_ref().map(|cluster| format!(" of {cluster}")).unwrap_or_default();
+    let cluster_suffix = line
+        .cluster
+        .as_ref()
+        .map(|cluster| format!(" of {cluster}"))
+        .unwrap_or_default();
     writer.line("");
     writer.line(&format!("{}{cluster_suffix}", line.incident));
     writer.rows("state", [&line.fact]);
     writer.rows("cause", Some(&line.cause).filter(|cause| !cause.is_empty()));
-    let compare = line.proposed.as_ref().and_then(|proposed| proposed.compare_url.as_ref());
-    writer.unwrapped_rows("page", line.latest_pull_request().map(|pull| &pull.url).or(compare));
+    let compare = line
+        .proposed
+        .as_ref()
+        .and_then(|proposed| proposed.compare_url.as_ref());
+    writer.unwrapped_rows(
+        "page",
+        line.latest_pull_request().map(|pull| &pull.url).or(compare),
+    );
     writer.rows("live", line.live.iter().flat_map(describe_live_state));
     writer.unwrapped_rows("old", line.live.as_ref().and_then(describe_old_backups));
     writer.rows("clock", line.clock.iter().flat_map(clock::detail_lines));
@@ -101,17 +182,38 @@ fn write_details(writer: &mut TextWriter, line: &IncidentLine) {
 /// Lists the backups on the storages that an incident left, with the command that shows their details.
 fn describe_old_backups(live: &LiveLine) -> Option<String> {
     let command = live.old_backups_shown_by.as_ref()?;
-    Some(format!("backups left behind: {}: {command}", abbreviate_list(&live.old_backups)))
+    Some(format!(
+        "backups left behind: {}: {command}",
+        abbreviate_list(&live.old_backups)
+    ))
 }
 
 fn describe_live_state(live: &LiveLine) -> Vec<String> {
-    let observed = if live.is_observed { "" } else { ", not reconciled yet" };
-    let state = live.state.as_ref().map(|state| format!("cluster {state}{observed}"));
+    let observed = if live.is_observed {
+        ""
+    } else {
+        ", not reconciled yet"
+    };
+    let state = live
+        .state
+        .as_ref()
+        .map(|state| format!("cluster {state}{observed}"));
     let backup = |backup: &super::LiveBackup| {
         let created = backup.created.map(clock::format_time).unwrap_or_default();
-        format!("Backup {} on `{}`: {} {created}", backup.name, backup.storage, backup.state)
+        format!(
+            "Backup {} on `{}`: {} {created}",
+            backup.name, backup.storage, backup.state
+        )
     };
-    let errors = live.trouble.iter().map(|error| format!("not read: {error}"));
+    let errors = live
+        .trouble
+        .iter()
+        .map(|error| format!("not read: {error}"));
     let ahead = live.is_ahead.then(|| AHEAD_OF_GIT.to_owned());
-    state.into_iter().chain(ahead).chain(live.backups.iter().map(backup)).chain(errors).collect()
+    state
+        .into_iter()
+        .chain(ahead)
+        .chain(live.backups.iter().map(backup))
+        .chain(errors)
+        .collect()
 }

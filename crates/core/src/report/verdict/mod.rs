@@ -45,7 +45,11 @@ pub struct VerdictReport {
     /// When the incident was opened, RFC 3339, UTC.
     pub opened_at: String,
     /// The next command, if anything has to be done.
-    #[serde(flatten, serialize_with = "next_step::serialize", deserialize_with = "next_step::deserialize")]
+    #[serde(
+        flatten,
+        serialize_with = "next_step::serialize",
+        deserialize_with = "next_step::deserialize"
+    )]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
 }
@@ -84,7 +88,10 @@ impl VerdictReport {
         self.checks.clone_from(&verdict.checks);
         for check in &mut self.checks {
             check.message = redact_lines(&check.message);
-            check.hint = check.hint.take().map(|hint| hint.redacted(redact::url_credentials));
+            check.hint = check
+                .hint
+                .take()
+                .map(|hint| hint.redacted(redact::url_credentials));
         }
         self
     }
@@ -94,7 +101,12 @@ impl Report for VerdictReport {
     const KIND: &'static str = "Verdict";
 
     fn heading(&self) -> String {
-        format!("{}: incident {}, stage {}", self.verdict.as_str(), self.incident, self.stage.as_str())
+        format!(
+            "{}: incident {}, stage {}",
+            self.verdict.as_str(),
+            self.incident,
+            self.stage.as_str()
+        )
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
@@ -116,16 +128,30 @@ struct SavedVerdict {
 /// # Errors
 /// Refuses another kind or version of report. Also refuses an invalid backup name or time, because both are written to Git.
 pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
-    let hint = &Hint::from(SuggestedCommand::leeward(Subcommand::Verify).flag("--verdict-out", placeholder("FILE")));
-    let saved: SavedVerdict =
-        serde_json::from_str(text).map_err(|error| refused(format!("it is no verdict: {error}")).hint(hint))?;
+    let hint = &Hint::from(
+        SuggestedCommand::leeward(Subcommand::Verify).flag("--verdict-out", placeholder("FILE")),
+    );
+    let saved: SavedVerdict = serde_json::from_str(text)
+        .map_err(|error| refused(format!("it is no verdict: {error}")).hint(hint))?;
     if saved.kind != "Verdict" || saved.version != json::VERSION {
-        let found = format!("`{}` of version `{}`", saved.kind.escape_debug(), saved.version);
-        return Err(refused(format!("it is {found}, not `Verdict` of version `{}`", json::VERSION)).hint(hint));
+        let found = format!(
+            "`{}` of version `{}`",
+            saved.kind.escape_debug(),
+            saved.version
+        );
+        return Err(refused(format!(
+            "it is {found}, not `Verdict` of version `{}`",
+            json::VERSION
+        ))
+        .hint(hint));
     }
     let VerdictReport { backup, at, .. } = &saved.report;
     if at.parse::<Timestamp>().is_err() {
-        return Err(refused(format!("`at` `{}` is not an RFC 3339 time", at.escape_debug())).hint(hint));
+        return Err(refused(format!(
+            "`at` `{}` is not an RFC 3339 time",
+            at.escape_debug()
+        ))
+        .hint(hint));
     }
     if let Some(backup) = backup {
         parse_object_name("`backup/name`", &backup.name).map_err(|refusal| refusal.hint(hint))?;

@@ -22,7 +22,12 @@ pub(super) fn report() -> VerdictReport {
         },
         verdict: Outcome::Failed,
         checks: vec![
-            check(CheckName::Merged, Outcome::Passed, "4be1c70 is in main (merge 77aa0e3)", None),
+            check(
+                CheckName::Merged,
+                Outcome::Passed,
+                "4be1c70 is in main (merge 77aa0e3)",
+                None,
+            ),
             check(
                 CheckName::Applied,
                 Outcome::CannotTell,
@@ -30,8 +35,18 @@ pub(super) fn report() -> VerdictReport {
                  `kustomizations.kustomize.toolkit.fluxcd.io` in namespace `flux-system`",
                 Some("grant verb `get` on `kustomizations.kustomize.toolkit.fluxcd.io`"),
             ),
-            check(CheckName::Observed, Outcome::Waiting, "the cluster is `initializing`", None),
-            check(CheckName::Backup, Outcome::Failed, "`leeward-minio-a-1122-1` Failed | <b>", None),
+            check(
+                CheckName::Observed,
+                Outcome::Waiting,
+                "the cluster is `initializing`",
+                None,
+            ),
+            check(
+                CheckName::Backup,
+                Outcome::Failed,
+                "`leeward-minio-a-1122-1` Failed | <b>",
+                None,
+            ),
         ],
         backup: Some(BackupLine {
             name: "leeward-minio-a-1122-1".to_owned(),
@@ -46,7 +61,9 @@ pub(super) fn report() -> VerdictReport {
         change: Some("0a1b2c3d4e5f6071".to_owned()),
         at: "2026-11-22T10:38:00Z".to_owned(),
         opened_at: "2026-11-22T10:00:00Z".to_owned(),
-        next: Some(Hint::Advice("leeward verify --incident minio-a-1122".to_owned())),
+        next: Some(Hint::Advice(
+            "leeward verify --incident minio-a-1122".to_owned(),
+        )),
     }
 }
 
@@ -65,11 +82,20 @@ Next: leeward verify --incident minio-a-1122
     assert_eq!(report().text(true), expected);
     let short = report().text(false);
     assert!(
-        short.starts_with("1 of 4 checks passed, 1 failed, 1 waiting, 1 cannot tell\ncannot tell  applied "),
+        short.starts_with(
+            "1 of 4 checks passed, 1 failed, 1 waiting, 1 cannot tell\ncannot tell  applied "
+        ),
         "{short}"
     );
-    let passed = VerdictReport { verdict: Outcome::Passed, next: None, ..report() };
-    let passed = VerdictReport { checks: passed.checks[..1].to_vec(), ..passed };
+    let passed = VerdictReport {
+        verdict: Outcome::Passed,
+        next: None,
+        ..report()
+    };
+    let passed = VerdictReport {
+        checks: passed.checks[..1].to_vec(),
+        ..passed
+    };
     let expected = "1 of 1 check passed; 38 min after the incident was opened\n\
                 passed       merged     4be1c70 is in main (merge 77aa0e3)\n";
     assert_eq!(passed.text(true), expected);
@@ -93,7 +119,10 @@ fn markdown_has_the_text_in_code_fences() {
 fn parses_a_saved_verdict_and_refuses_invalid_ones() {
     let report = report();
     let json = report.json();
-    assert!(json.starts_with("{\n  \"version\": 1,\n  \"kind\": \"Verdict\",\n"), "{json}");
+    assert!(
+        json.starts_with("{\n  \"version\": 1,\n  \"kind\": \"Verdict\",\n"),
+        "{json}"
+    );
     assert_eq!(parse_verdict(&json), Ok(report));
     let parse_error = |text: &str| parse_verdict(text).unwrap_err().message;
     assert_eq!(
@@ -105,9 +134,18 @@ fn parses_a_saved_verdict_and_refuses_invalid_ones() {
         "it is `Plan` of version `1`, not `Verdict` of version `1`"
     );
     assert!(parse_error("{}").starts_with("it is no verdict: "));
-    let name = parse_error(&json.replace("\"name\": \"leeward-minio-a-1122-1\"", "\"name\": \"Not A Name\\n\""));
-    assert_eq!(name, "`backup/name` `Not A Name\\n` is not a name Kubernetes accepts");
-    assert_eq!(parse_error(&json.replace("2026-11-22T10:38:00Z", "soon")), "`at` `soon` is not an RFC 3339 time");
+    let name = parse_error(&json.replace(
+        "\"name\": \"leeward-minio-a-1122-1\"",
+        "\"name\": \"Not A Name\\n\"",
+    ));
+    assert_eq!(
+        name,
+        "`backup/name` `Not A Name\\n` is not a name Kubernetes accepts"
+    );
+    assert_eq!(
+        parse_error(&json.replace("2026-11-22T10:38:00Z", "soon")),
+        "`at` `soon` is not an RFC 3339 time"
+    );
     let older = json.replace("  \"change\": \"0a1b2c3d4e5f6071\",\n", "");
     assert_eq!(parse_verdict(&older).map(|read| read.change), Ok(None));
 }

@@ -16,11 +16,21 @@ const INDENT: usize = 24;
 pub(super) fn render(report: &VerdictReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
     writer.line(&headline(report));
-    let is_shown = |check: &&Check| with_details || check.outcome != Outcome::Passed || check.name == CheckName::Backup;
+    let is_shown = |check: &&Check| {
+        with_details || check.outcome != Outcome::Passed || check.name == CheckName::Backup
+    };
     for check in report.checks.iter().filter(is_shown) {
-        let style = if check.outcome == Outcome::Failed { Style::Error } else { Style::Plain };
+        let style = if check.outcome == Outcome::Failed {
+            Style::Error
+        } else {
+            Style::Plain
+        };
         for (number, part) in wrapped(&check.message, WIDTH - INDENT).iter().enumerate() {
-            let (outcome, name) = if number == 0 { (check.outcome.as_str(), check.name.as_str()) } else { ("", "") };
+            let (outcome, name) = if number == 0 {
+                (check.outcome.as_str(), check.name.as_str())
+            } else {
+                ("", "")
+            };
             writer.styled_line(style, &format!("{outcome:<11}  {name:<9}  {part}"));
         }
         writer.hint(INDENT, check.hint.as_ref());
@@ -31,13 +41,21 @@ pub(super) fn render(report: &VerdictReport, with_details: bool) -> StyledText {
 
 /// Returns, for example, `3 of 4 checks passed, 1 failed`.
 fn headline(report: &VerdictReport) -> String {
-    let count = |outcome: Outcome| report.checks.iter().filter(|check| check.outcome == outcome).count();
+    let count = |outcome: Outcome| {
+        report
+            .checks
+            .iter()
+            .filter(|check| check.outcome == outcome)
+            .count()
+    };
     let total = pluralize(report.checks.len(), "check", "checks");
-    let others =
-        [Outcome::Failed, Outcome::Waiting, Outcome::CannotTell].into_iter().filter(|outcome| count(*outcome) > 0);
+    let others = [Outcome::Failed, Outcome::Waiting, Outcome::CannotTell]
+        .into_iter()
+        .filter(|outcome| count(*outcome) > 0);
     let others = others.map(|outcome| format!("{} {}", count(outcome), outcome.as_str()));
     let passed = std::iter::once(format!("{} of {total} passed", count(Outcome::Passed)));
-    passed.chain(others).collect::<Vec<_>>().join(", ") + &describe_elapsed_time(report).unwrap_or_default()
+    passed.chain(others).collect::<Vec<_>>().join(", ")
+        + &describe_elapsed_time(report).unwrap_or_default()
 }
 
 /// Describes how long the recovery took, if all checks passed.
@@ -46,6 +64,9 @@ fn describe_elapsed_time(report: &VerdictReport) -> Option<String> {
     let verified: Timestamp = report.at.parse().ok()?;
     let is_known = report.verdict == Outcome::Passed && verified >= opened;
     is_known.then(|| {
-        format!("; {} after the incident was opened", format_duration(verified.duration_since(opened).as_secs()))
+        format!(
+            "; {} after the incident was opened",
+            format_duration(verified.duration_since(opened).as_secs())
+        )
     })
 }

@@ -36,7 +36,9 @@ fn choose(backups: &[Value], creation: BackupCreation) -> BackupChoice {
 /// Calls `run` with the settings for change `0a`, which moved cluster `c1` to storage `b` at 10:00.
 fn with_settings<T>(run: impl FnOnce(&TestBackup<'_>) -> T) -> T {
     let storages = ["b".to_owned()];
-    let spec = BackupSpec::from_value(&json!({"storages": {"b": {"type": "s3", "s3": {"bucket": "dr"}}}})).unwrap();
+    let spec =
+        BackupSpec::from_value(&json!({"storages": {"b": {"type": "s3", "s3": {"bucket": "dr"}}}}))
+            .unwrap();
     let since = "2026-11-22T10:00:00Z".parse().ok();
     let proof = ProofCriteria {
         incident: "a-1122",
@@ -46,14 +48,23 @@ fn with_settings<T>(run: impl FnOnce(&TestBackup<'_>) -> T) -> T {
         change_digest: "0a",
         spec: &spec,
     };
-    run(&TestBackup { stage: Stage::Protect, namespace: "pxc", criteria: proof, storage: "b", rules: rules("1.20.0") })
+    run(&TestBackup {
+        stage: Stage::Protect,
+        namespace: "pxc",
+        criteria: proof,
+        storage: "b",
+        rules: rules("1.20.0"),
+    })
 }
 
 #[test]
 fn a_rerun_reuses_the_test_backup_unless_it_failed() {
     let follow = |name: &str| BackupChoice::Follow(name.to_owned());
     let create = |text: &str| BackupChoice::Create(text.to_owned());
-    assert_eq!(choose(&[], BackupCreation::Allowed), create("leeward-a-1122-1"));
+    assert_eq!(
+        choose(&[], BackupCreation::Allowed),
+        create("leeward-a-1122-1")
+    );
     for state in ["", "Starting", "Running", "Succeeded"] {
         assert_eq!(
             choose(&[test_backup(1, "protect", state)], BackupCreation::Allowed),
@@ -66,59 +77,118 @@ fn a_rerun_reuses_the_test_backup_unless_it_failed() {
         test_backup(10, "protect", "Failed"),
         test_backup(9, "protect", "Succeeded"),
     ];
-    assert_eq!(choose(&failed, BackupCreation::Allowed), create("leeward-a-1122-11"));
-    assert_eq!(choose(&failed, BackupCreation::NotAllowed), follow("leeward-a-1122-10"));
+    assert_eq!(
+        choose(&failed, BackupCreation::Allowed),
+        create("leeward-a-1122-11")
+    );
+    assert_eq!(
+        choose(&failed, BackupCreation::NotAllowed),
+        follow("leeward-a-1122-10")
+    );
     let other_stage = [test_backup(3, "resume", "Succeeded")];
-    assert_eq!(choose(&other_stage, BackupCreation::Allowed), create("leeward-a-1122-4"));
+    assert_eq!(
+        choose(&other_stage, BackupCreation::Allowed),
+        create("leeward-a-1122-4")
+    );
     let mut other_cluster = test_backup(1, "protect", "Succeeded");
     other_cluster["spec"]["pxcCluster"] = "c2".into();
-    assert_eq!(choose(&[other_cluster], BackupCreation::Allowed), create("leeward-a-1122-2"), "that name is taken");
-    for (pointer, value) in [("/metadata/creationTimestamp", "2026-11-22T09:59:59Z"), ("/spec/storageName", "a")] {
+    assert_eq!(
+        choose(&[other_cluster], BackupCreation::Allowed),
+        create("leeward-a-1122-2"),
+        "that name is taken"
+    );
+    for (pointer, value) in [
+        ("/metadata/creationTimestamp", "2026-11-22T09:59:59Z"),
+        ("/spec/storageName", "a"),
+    ] {
         let mut stale = test_backup(1, "protect", "Succeeded");
         *stale.pointer_mut(pointer).unwrap() = value.into();
-        assert_eq!(choose(&[stale.clone()], BackupCreation::Allowed), create("leeward-a-1122-2"), "{pointer}");
-        assert_eq!(choose(&[stale], BackupCreation::NotAllowed), BackupChoice::None, "{pointer}");
+        assert_eq!(
+            choose(&[stale.clone()], BackupCreation::Allowed),
+            create("leeward-a-1122-2"),
+            "{pointer}"
+        );
+        assert_eq!(
+            choose(&[stale], BackupCreation::NotAllowed),
+            BackupChoice::None,
+            "{pointer}"
+        );
     }
     let mut deleting = test_backup(1, "protect", "Running");
     deleting["metadata"]["deletionTimestamp"] = "2026-11-22T10:00:00Z".into();
-    assert_eq!(choose(&[deleting], BackupCreation::Allowed), create("leeward-a-1122-2"));
+    assert_eq!(
+        choose(&[deleting], BackupCreation::Allowed),
+        create("leeward-a-1122-2")
+    );
 }
 
 #[test]
 fn a_labelled_test_backup_is_followed_despite_clock_skew() {
     let follow = |name: &str| BackupChoice::Follow(name.to_owned());
     for state in ["", "Starting", "Running", "Succeeded"] {
-        for created in ["2026-11-22T09:59:40Z", "2026-11-20T00:00:00Z", "2026-11-23T00:00:00Z"] {
+        for created in [
+            "2026-11-22T09:59:40Z",
+            "2026-11-20T00:00:00Z",
+            "2026-11-23T00:00:00Z",
+        ] {
             let mut backup = test_backup_for_change(1, "0a", state);
             backup["metadata"]["creationTimestamp"] = created.into();
             for creation in [BackupCreation::Allowed, BackupCreation::NotAllowed] {
-                assert_eq!(choose(&[backup.clone()], creation), follow("leeward-a-1122-1"), "{state} {created}");
+                assert_eq!(
+                    choose(&[backup.clone()], creation),
+                    follow("leeward-a-1122-1"),
+                    "{state} {created}"
+                );
             }
         }
     }
-    let both = [test_backup_for_change(1, "0a", "Running"), test_backup_for_change(2, "0a", "Failed")];
-    assert_eq!(choose(&both, BackupCreation::Allowed), follow("leeward-a-1122-1"), "none is made beside it");
+    let both = [
+        test_backup_for_change(1, "0a", "Running"),
+        test_backup_for_change(2, "0a", "Failed"),
+    ];
+    assert_eq!(
+        choose(&both, BackupCreation::Allowed),
+        follow("leeward-a-1122-1"),
+        "none is made beside it"
+    );
 }
 
 #[test]
 fn waits_for_a_test_of_an_earlier_version_of_the_change() {
-    let awaited =
-        |earlier: &str, next: &str| BackupChoice::Await { earlier: earlier.to_owned(), next: next.to_owned() };
+    let awaited = |earlier: &str, next: &str| BackupChoice::Await {
+        earlier: earlier.to_owned(),
+        next: next.to_owned(),
+    };
     let mut unlabelled = test_backup(1, "protect", "Running");
     unlabelled["metadata"]["creationTimestamp"] = "2026-11-22T09:59:40Z".into();
     for earlier in [test_backup_for_change(1, "0b", "Running"), unlabelled] {
         let wait = awaited("leeward-a-1122-1", "leeward-a-1122-2");
-        assert_eq!(choose(std::slice::from_ref(&earlier), BackupCreation::Allowed), wait);
-        assert_eq!(choose(std::slice::from_ref(&earlier), BackupCreation::NotAllowed), BackupChoice::None);
+        assert_eq!(
+            choose(std::slice::from_ref(&earlier), BackupCreation::Allowed),
+            wait
+        );
+        assert_eq!(
+            choose(std::slice::from_ref(&earlier), BackupCreation::NotAllowed),
+            BackupChoice::None
+        );
         let both = [earlier.clone(), test_backup_for_change(2, "0a", "Failed")];
-        assert_eq!(choose(&both, BackupCreation::Allowed), awaited("leeward-a-1122-1", "leeward-a-1122-3"));
+        assert_eq!(
+            choose(&both, BackupCreation::Allowed),
+            awaited("leeward-a-1122-1", "leeward-a-1122-3")
+        );
         let both = [earlier, test_backup_for_change(2, "0a", "Running")];
-        assert_eq!(choose(&both, BackupCreation::Allowed), BackupChoice::Follow("leeward-a-1122-2".to_owned()));
+        assert_eq!(
+            choose(&both, BackupCreation::Allowed),
+            BackupChoice::Follow("leeward-a-1122-2".to_owned())
+        );
     }
     for final_state in ["Succeeded", "Failed"] {
         let create = BackupChoice::Create("leeward-a-1122-2".to_owned());
         assert_eq!(
-            choose(&[test_backup_for_change(1, "0b", final_state)], BackupCreation::Allowed),
+            choose(
+                &[test_backup_for_change(1, "0b", final_state)],
+                BackupCreation::Allowed
+            ),
             create,
             "{final_state}"
         );
@@ -142,7 +212,10 @@ fn a_misplaced_or_deleted_backup_is_replaced_or_reported() {
         );
     }
     let other = scheduled("daily", "b", "2026-11-22T11:00:00Z", "Succeeded");
-    assert_eq!(choose(&[deleting, other], BackupCreation::NotAllowed), BackupChoice::Follow("daily".to_owned()));
+    assert_eq!(
+        choose(&[deleting, other], BackupCreation::NotAllowed),
+        BackupChoice::Follow("daily".to_owned())
+    );
 }
 
 #[test]
@@ -153,30 +226,54 @@ fn a_scheduled_backup_counts_if_it_is_on_the_new_storage_and_after_the_change() 
         scheduled("done", "b", "2026-11-22T11:00:00Z", "Succeeded"),
         scheduled("runs", "b", "2026-11-22T12:00:00Z", "Running"),
     ];
-    assert_eq!(choose(&all, BackupCreation::NotAllowed), BackupChoice::Follow("done".to_owned()));
-    assert_eq!(choose(&all[3..], BackupCreation::NotAllowed), BackupChoice::Follow("runs".to_owned()));
-    assert_eq!(choose(&all[..2], BackupCreation::NotAllowed), BackupChoice::None);
-    assert_eq!(choose(&all, BackupCreation::Allowed), BackupChoice::Create("leeward-a-1122-1".to_owned()));
+    assert_eq!(
+        choose(&all, BackupCreation::NotAllowed),
+        BackupChoice::Follow("done".to_owned())
+    );
+    assert_eq!(
+        choose(&all[3..], BackupCreation::NotAllowed),
+        BackupChoice::Follow("runs".to_owned())
+    );
+    assert_eq!(
+        choose(&all[..2], BackupCreation::NotAllowed),
+        BackupChoice::None
+    );
+    assert_eq!(
+        choose(&all, BackupCreation::Allowed),
+        BackupChoice::Create("leeward-a-1122-1".to_owned())
+    );
 }
 
 #[test]
 fn deadlines_follow_the_operator_and_no_finalizer_deletes_the_data() {
     let manifest_for = |version: &str| {
-        with_settings(|settings| TestBackup { rules: rules(version), ..*settings }.manifest("leeward-a-1122-1"))
+        with_settings(|settings| {
+            TestBackup {
+                rules: rules(version),
+                ..*settings
+            }
+            .manifest("leeward-a-1122-1")
+        })
     };
     let (id, manifest) = manifest_for("1.19.0");
-    assert_eq!(id.to_string(), "PerconaXtraDBClusterBackup pxc/leeward-a-1122-1");
+    assert_eq!(
+        id.to_string(),
+        "PerconaXtraDBClusterBackup pxc/leeward-a-1122-1"
+    );
     let expected = json!({
         "pxcCluster": "c1", "storageName": "b", "startingDeadlineSeconds": 300, "suspendedDeadlineSeconds": 1200,
         "runningDeadlineSeconds": 1800, "activeDeadlineSeconds": 14400,
     });
     assert_eq!(manifest["spec"], expected);
     assert_eq!(manifest["metadata"].get("finalizers"), None);
-    let labels = json!({"leeward/incident": "a-1122", "leeward/stage": "protect", "leeward/change": "0a"});
+    let labels =
+        json!({"leeward/incident": "a-1122", "leeward/stage": "protect", "leeward/change": "0a"});
     assert_eq!(manifest["metadata"]["labels"], labels);
     let deadlines = |version| {
         let mut spec = manifest_for(version).1["spec"].clone();
-        spec.as_object_mut().unwrap().retain(|field, _| field.ends_with("DeadlineSeconds"));
+        spec.as_object_mut()
+            .unwrap()
+            .retain(|field, _| field.ends_with("DeadlineSeconds"));
         spec
     };
     // The running deadline includes the time that the Job is suspended.
@@ -192,8 +289,16 @@ fn the_number_survives_operators_that_truncate_job_names() {
     let long = "minio-a-and-its-neighbours-1122";
     let name = |version| {
         with_settings(|settings| {
-            let proof = ProofCriteria { incident: long, ..settings.criteria };
-            TestBackup { rules: rules(version), criteria: proof, ..*settings }.name(12)
+            let proof = ProofCriteria {
+                incident: long,
+                ..settings.criteria
+            };
+            TestBackup {
+                rules: rules(version),
+                criteria: proof,
+                ..*settings
+            }
+            .name(12)
         })
     };
     assert_eq!(name("1.16.0"), "leeward-minio-a-and-its-neighbours-1122-12");

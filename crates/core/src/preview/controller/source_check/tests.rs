@@ -8,13 +8,19 @@ use crate::preview::controller::find_controller;
 use crate::preview::fixtures::{
     application, applied, changed_root, cluster, default_options, kustomization, live_state,
 };
-use crate::preview::{ApplyMethod, MergeTarget, ObjectAction, PreviewOptions, RootPreview, preview};
+use crate::preview::{
+    ApplyMethod, MergeTarget, ObjectAction, PreviewOptions, RootPreview, preview,
+};
 
 /// Options for a merge into the default branch, `main`.
 fn merge_into_main() -> PreviewOptions {
     let addresses = vec!["ssh://git.example.org:2222/dba/fleet.git".to_owned()];
     PreviewOptions {
-        merge_target: MergeTarget { branch: Some("main".into()), is_default: Some(true), addresses },
+        merge_target: MergeTarget {
+            branch: Some("main".into()),
+            is_default: Some(true),
+            addresses,
+        },
         ..default_options()
     }
 }
@@ -36,7 +42,8 @@ fn preview_resize(
     let before = cluster(3, &json!({}));
     let after = cluster(4, &json!({}));
     let mut live = live_state(&[applied(&before, method)], owner.clone());
-    live.objects.extend(source.map(|(value, reading)| (Object::new(value).id, reading)));
+    live.objects
+        .extend(source.map(|(value, reading)| (Object::new(value).id, reading)));
     let root_change = changed_root(&[&before], &[&after]);
     let controller = find_controller(std::slice::from_ref(owner), &live, &root_change, None);
     preview(&root_change, &controller, &live, options)
@@ -50,8 +57,12 @@ fn repository(spec: &Value) -> Value {
 /// Returns the [`outcome`] for a `GitRepository` with the given `spec`.
 fn flux_outcome(spec: &Value, options: &PreviewOptions) -> (ObjectAction, Option<String>) {
     let source = repository(spec);
-    let preview =
-        preview_resize(ApplyMethod::Flux, &owner(), Some((source.clone(), ReadResult::Found(source))), options);
+    let preview = preview_resize(
+        ApplyMethod::Flux,
+        &owner(),
+        Some((source.clone(), ReadResult::Found(source))),
+        options,
+    );
     outcome(&preview)
 }
 
@@ -59,17 +70,32 @@ fn flux_outcome(spec: &Value, options: &PreviewOptions) -> (ObjectAction, Option
 fn outcome(preview: &RootPreview) -> (ObjectAction, Option<String>) {
     let object = &preview.objects[0];
     assert_eq!(object.intended.len(), 1);
-    assert_eq!(object.effective.is_empty(), object.action != ObjectAction::Change);
-    let ids =
-        ["owner-follows-other", "owner-of-other-repository", "source-not-read", "source-absent", "source-not-git"];
-    let reported = preview.findings.iter().find(|finding| ids.contains(&finding.id));
-    (object.action, reported.map(|finding| finding.message.clone()))
+    assert_eq!(
+        object.effective.is_empty(),
+        object.action != ObjectAction::Change
+    );
+    let ids = [
+        "owner-follows-other",
+        "owner-of-other-repository",
+        "source-not-read",
+        "source-absent",
+        "source-not-git",
+    ];
+    let reported = preview
+        .findings
+        .iter()
+        .find(|finding| ids.contains(&finding.id));
+    (
+        object.action,
+        reported.map(|finding| finding.message.clone()),
+    )
 }
 
 /// Returns the expected [`outcome`] when `owner` follows another revision.
 fn follows_other(owner: &str, revision: &str) -> (ObjectAction, Option<String>) {
-    let message =
-        format!("`{owner}` follows {revision}: merging into `main` changes nothing there until it follows that");
+    let message = format!(
+        "`{owner}` follows {revision}: merging into `main` changes nothing there until it follows that"
+    );
     (ObjectAction::Unchanged, Some(message))
 }
 
@@ -79,14 +105,32 @@ fn flux_follows_the_first_of_the_fields_that_is_set() {
     let commit = "0123456789012345678901234567890123456789";
     let is_followed = (ObjectAction::Change, None);
     let outcome_for = |reference: Value| {
-        flux_outcome(&json!({"url": "https://git.example.org/dba/fleet", "ref": reference}), &merge_into_main())
+        flux_outcome(
+            &json!({"url": "https://git.example.org/dba/fleet", "ref": reference}),
+            &merge_into_main(),
+        )
     };
     assert_eq!(outcome_for(json!({"branch": "main"})), is_followed);
-    assert_eq!(outcome_for(json!({"name": "refs/heads/main", "branch": "old"})), is_followed);
-    assert_eq!(outcome_for(json!({"branch": "release"})), follows_other(name, "the branch `release`"));
-    assert_eq!(outcome_for(Value::Null), follows_other(name, "the branch `master`"));
-    assert_eq!(outcome_for(json!({"branch": "main", "tag": "v1"})), follows_other(name, "the tag `v1`"));
-    assert_eq!(outcome_for(json!({"semver": ">=1.0", "tag": "v1"})), follows_other(name, "the tags of `>=1.0`"));
+    assert_eq!(
+        outcome_for(json!({"name": "refs/heads/main", "branch": "old"})),
+        is_followed
+    );
+    assert_eq!(
+        outcome_for(json!({"branch": "release"})),
+        follows_other(name, "the branch `release`")
+    );
+    assert_eq!(
+        outcome_for(Value::Null),
+        follows_other(name, "the branch `master`")
+    );
+    assert_eq!(
+        outcome_for(json!({"branch": "main", "tag": "v1"})),
+        follows_other(name, "the tag `v1`")
+    );
+    assert_eq!(
+        outcome_for(json!({"semver": ">=1.0", "tag": "v1"})),
+        follows_other(name, "the tags of `>=1.0`")
+    );
     assert_eq!(
         outcome_for(json!({"branch": "main", "commit": commit})),
         follows_other(name, &format!("the commit `{commit}`"))
@@ -105,10 +149,21 @@ fn argo_cd_follows_the_target_of_the_source_of_the_root() {
         outcome(&preview_resize(ApplyMethod::ArgoCd, &owner, None, options))
     };
     let name = "Application argocd/pxc";
-    for followed in [json!("main"), json!("HEAD"), Value::Null, json!("refs/heads/main")] {
-        assert_eq!(outcome_for(followed, &merge_into_main()), (ObjectAction::Change, None));
+    for followed in [
+        json!("main"),
+        json!("HEAD"),
+        Value::Null,
+        json!("refs/heads/main"),
+    ] {
+        assert_eq!(
+            outcome_for(followed, &merge_into_main()),
+            (ObjectAction::Change, None)
+        );
     }
-    assert_eq!(outcome_for(json!("v1.2.3"), &merge_into_main()), follows_other(name, "`v1.2.3`"));
+    assert_eq!(
+        outcome_for(json!("v1.2.3"), &merge_into_main()),
+        follows_other(name, "`v1.2.3`")
+    );
     let with_default = |is_default| {
         let mut options = merge_into_main();
         options.merge_target.is_default = is_default;
@@ -118,13 +173,20 @@ fn argo_cd_follows_the_target_of_the_source_of_the_root() {
         outcome_for(json!("HEAD"), &with_default(Some(false))),
         follows_other(name, "the default branch of its repository")
     );
-    assert_eq!(outcome_for(json!("HEAD"), &with_default(None)), (ObjectAction::Change, None));
+    assert_eq!(
+        outcome_for(json!("HEAD"), &with_default(None)),
+        (ObjectAction::Change, None)
+    );
     let mut owner = application(&[]);
     owner["spec"]["source"] = Value::Null;
-    owner["spec"]["sources"] =
-        json!([{"path": "values", "targetRevision": "v1"}, {"path": "./pxc", "targetRevision": "main"}]);
+    owner["spec"]["sources"] = json!([{"path": "values", "targetRevision": "v1"}, {"path": "./pxc", "targetRevision": "main"}]);
     assert_eq!(
-        outcome(&preview_resize(ApplyMethod::ArgoCd, &owner, None, &merge_into_main())),
+        outcome(&preview_resize(
+            ApplyMethod::ArgoCd,
+            &owner,
+            None,
+            &merge_into_main()
+        )),
         (ObjectAction::Change, None)
     );
 }
@@ -132,10 +194,16 @@ fn argo_cd_follows_the_target_of_the_source_of_the_root() {
 #[test]
 fn base_without_a_branch_name_only_rules_out_pinned_revisions() {
     let unnamed = PreviewOptions {
-        merge_target: MergeTarget { branch: None, ..merge_into_main().merge_target },
+        merge_target: MergeTarget {
+            branch: None,
+            ..merge_into_main().merge_target
+        },
         ..merge_into_main()
     };
-    assert_eq!(flux_outcome(&json!({"ref": {"branch": "release"}}), &unnamed), (ObjectAction::Change, None));
+    assert_eq!(
+        flux_outcome(&json!({"ref": {"branch": "release"}}), &unnamed),
+        (ObjectAction::Change, None)
+    );
     let message = "`Kustomization flux-system/pxc` follows the tag `v1`: merging into a branch changes nothing there until it follows that";
     assert_eq!(
         flux_outcome(&json!({"ref": {"tag": "v1"}}), &unnamed),
@@ -145,22 +213,38 @@ fn base_without_a_branch_name_only_rules_out_pinned_revisions() {
 
 #[test]
 fn detects_another_repository_by_path_and_hides_its_credentials() {
-    let outcome_for = |url: &str| flux_outcome(&json!({"url": url, "ref": {"branch": "main"}}), &merge_into_main());
-    for same in
-        ["https://user:pw@git.internal/dba/fleet", "git@git.example.org:dba/fleet.git", "ssh://git@h/scm/DBA/fleet"]
-    {
+    let outcome_for = |url: &str| {
+        flux_outcome(
+            &json!({"url": url, "ref": {"branch": "main"}}),
+            &merge_into_main(),
+        )
+    };
+    for same in [
+        "https://user:pw@git.internal/dba/fleet",
+        "git@git.example.org:dba/fleet.git",
+        "ssh://git@h/scm/DBA/fleet",
+    ] {
         assert_eq!(outcome_for(same), (ObjectAction::Change, None), "{same}");
     }
     let (action, reported) = outcome_for("https://user:geheim@git.example.org/dba/other.git");
     let message = "`Kustomization flux-system/pxc` applies `https://git.example.org/dba/other.git`, which is not a remote of this repository: unless both are the same, merging changes nothing there";
-    assert_eq!((action, reported.as_deref()), (ObjectAction::CannotTell, Some(message)));
+    assert_eq!(
+        (action, reported.as_deref()),
+        (ObjectAction::CannotTell, Some(message))
+    );
     // A local path cannot be compared with a URL.
     let local_only = PreviewOptions {
-        merge_target: MergeTarget { addresses: vec!["/srv/fleet.git".into()], ..merge_into_main().merge_target },
+        merge_target: MergeTarget {
+            addresses: vec!["/srv/fleet.git".into()],
+            ..merge_into_main().merge_target
+        },
         ..merge_into_main()
     };
     assert_eq!(
-        flux_outcome(&json!({"url": "https://h/a/b", "ref": {"branch": "main"}}), &local_only),
+        flux_outcome(
+            &json!({"url": "https://h/a/b", "ref": {"branch": "main"}}),
+            &local_only
+        ),
         (ObjectAction::Change, None)
     );
 }
@@ -181,15 +265,32 @@ fn reports_an_unread_source() {
         );
         (ObjectAction::Change, Some(message))
     };
-    assert_eq!(outcome_for(ReadResult::Unread(RequestError::new(ErrorReason::Forbidden, "no"))), unread("no"));
-    assert_eq!(outcome_for(ReadResult::Absent(Absence::Kind)), unread("the API server does not know this kind"));
-    let absent = "`GitRepository flux-system/fleet` is not in the cluster: nothing is applied without it";
-    assert_eq!(outcome_for(ReadResult::Absent(Absence::Object)), (ObjectAction::Change, Some(absent.to_owned())));
+    assert_eq!(
+        outcome_for(ReadResult::Unread(RequestError::new(
+            ErrorReason::Forbidden,
+            "no"
+        ))),
+        unread("no")
+    );
+    assert_eq!(
+        outcome_for(ReadResult::Absent(Absence::Kind)),
+        unread("the API server does not know this kind")
+    );
+    let absent =
+        "`GitRepository flux-system/fleet` is not in the cluster: nothing is applied without it";
+    assert_eq!(
+        outcome_for(ReadResult::Absent(Absence::Object)),
+        (ObjectAction::Change, Some(absent.to_owned()))
+    );
     let mut bucket = owner();
     bucket["spec"]["sourceRef"] = json!({"kind": "OCIRepository", "name": "fleet"});
-    let (_, reported) = outcome(&preview_resize(ApplyMethod::Flux, &bucket, None, &merge_into_main()));
-    let message =
-        "it is built from `OCIRepository flux-system/fleet`: a merge takes effect only once that is updated from Git";
+    let (_, reported) = outcome(&preview_resize(
+        ApplyMethod::Flux,
+        &bucket,
+        None,
+        &merge_into_main(),
+    ));
+    let message = "it is built from `OCIRepository flux-system/fleet`: a merge takes effect only once that is updated from Git";
     assert_eq!(reported.as_deref(), Some(message));
 }
 
@@ -204,8 +305,20 @@ fn other_revision_suppresses_drift_and_other_findings() {
         Some((source.clone(), ReadResult::Found(source))),
         &merge_into_main(),
     );
-    assert!(preview.objects.iter().all(|object| object.drift.is_empty() && object.findings.is_empty()));
-    assert_eq!(preview.findings.iter().map(|finding| finding.id).collect::<Vec<_>>(), ["owner-follows-other"]);
+    assert!(
+        preview
+            .objects
+            .iter()
+            .all(|object| object.drift.is_empty() && object.findings.is_empty())
+    );
+    assert_eq!(
+        preview
+            .findings
+            .iter()
+            .map(|finding| finding.id)
+            .collect::<Vec<_>>(),
+        ["owner-follows-other"]
+    );
 }
 
 #[test]
@@ -217,17 +330,27 @@ fn reports_a_suspended_source() {
         Some((source.clone(), ReadResult::Found(source))),
         &merge_into_main(),
     );
-    let reported = preview.findings.iter().find(|finding| finding.id == "suspended").unwrap();
+    let reported = preview
+        .findings
+        .iter()
+        .find(|finding| finding.id == "suspended")
+        .unwrap();
     let message = "`GitRepository flux-system/fleet` is suspended: merging changes nothing until it is resumed";
     let hint = "flux resume source git fleet --namespace flux-system";
-    assert_eq!((reported.message.as_str(), reported.hint_text().as_deref()), (message, Some(hint)));
+    assert_eq!(
+        (reported.message.as_str(), reported.hint_text().as_deref()),
+        (message, Some(hint))
+    );
 }
 
 #[test]
 fn matches_azure_devops_urls_and_keeps_drift_for_another_repository() {
     let addresses = vec!["git@ssh.dev.azure.com:v3/org/proj/repo".to_owned()];
     let azure = PreviewOptions {
-        merge_target: MergeTarget { addresses, ..merge_into_main().merge_target },
+        merge_target: MergeTarget {
+            addresses,
+            ..merge_into_main().merge_target
+        },
         ..merge_into_main()
     };
     let source = |name: &str| {
@@ -235,15 +358,33 @@ fn matches_azure_devops_urls_and_keeps_drift_for_another_repository() {
             &json!({"url": format!("https://org@dev.azure.com/org/proj/_git/{name}"), "ref": {"branch": "main"}}),
         )
     };
-    assert_eq!(flux_outcome(&source("repo")["spec"], &azure), (ObjectAction::Change, None));
+    assert_eq!(
+        flux_outcome(&source("repo")["spec"], &azure),
+        (ObjectAction::Change, None)
+    );
     let before = cluster(3, &json!({}));
-    let mut live = live_state(&[applied(&cluster(5, &json!({})), ApplyMethod::Flux)], owner());
-    live.objects.insert(Object::new(source("other")).id, ReadResult::Found(source("other")));
+    let mut live = live_state(
+        &[applied(&cluster(5, &json!({})), ApplyMethod::Flux)],
+        owner(),
+    );
+    live.objects.insert(
+        Object::new(source("other")).id,
+        ReadResult::Found(source("other")),
+    );
     let root_change = changed_root(&[&before], &[&before]);
     let controller = find_controller(&[owner()], &live, &root_change, None);
-    let object = preview(&root_change, &controller, &live, &azure).objects.remove(0);
-    let drift: Vec<&str> = object.drift.iter().map(|change| change.path.as_str()).collect();
-    assert_eq!((object.action, drift), (ObjectAction::CannotTell, vec!["spec.pxc.size"]));
+    let object = preview(&root_change, &controller, &live, &azure)
+        .objects
+        .remove(0);
+    let drift: Vec<&str> = object
+        .drift
+        .iter()
+        .map(|change| change.path.as_str())
+        .collect();
+    assert_eq!(
+        (object.action, drift),
+        (ObjectAction::CannotTell, vec!["spec.pxc.size"])
+    );
 }
 
 #[test]
@@ -254,7 +395,11 @@ fn manifests_of_a_hydrator_may_need_a_second_merge() {
         "syncSource": {"path": "pxc", "targetBranch": "live"}, "hydrateTo": {"targetBranch": "next"}});
     let preview = preview_resize(ApplyMethod::ArgoCd, &owner, None, &merge_into_main());
     assert_eq!(outcome(&preview), (ObjectAction::Change, None));
-    let reported = preview.findings.iter().find(|finding| finding.id == "not-automated").unwrap();
+    let reported = preview
+        .findings
+        .iter()
+        .find(|finding| finding.id == "not-automated")
+        .unwrap();
     let message = "Argo CD writes the manifests to the branch `next`: merging changes nothing until somebody merges that into `live`";
     assert_eq!(reported.message, message);
 }

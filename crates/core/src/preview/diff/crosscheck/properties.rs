@@ -10,9 +10,13 @@ use crate::model::object::Object;
 use crate::preview::controller::find_controller;
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize;
-use crate::preview::fixtures::{METHODS, applied, changed_root, default_options, fields_v1, live_state, owner};
+use crate::preview::fixtures::{
+    METHODS, applied, changed_root, default_options, fields_v1, live_state, owner,
+};
 use crate::preview::properties::{any_manager, any_spec, thing, with_spec_edit};
-use crate::preview::{ApplyMethod, FieldChange, ObjectAction, ObjectPreview, diff, preview, schema};
+use crate::preview::{
+    ApplyMethod, FieldChange, ObjectAction, ObjectPreview, diff, preview, schema,
+};
 
 /// A condition that can keep a change in Git from reaching the cluster.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -45,8 +49,11 @@ fn owner_ignoring(method: ApplyMethod, pointers: &[String]) -> Value {
     if method == ApplyMethod::Flux {
         owner["spec"]["ignore"] = json!([{"paths": pointers}]);
     } else {
-        owner["spec"]["ignoreDifferences"] = json!([{"group": "*", "kind": "*", "jsonPointers": pointers}]);
-        let options = owner["spec"]["syncPolicy"]["syncOptions"].as_array_mut().unwrap();
+        owner["spec"]["ignoreDifferences"] =
+            json!([{"group": "*", "kind": "*", "jsonPointers": pointers}]);
+        let options = owner["spec"]["syncPolicy"]["syncOptions"]
+            .as_array_mut()
+            .unwrap();
         options.push("RespectIgnoreDifferences=true".into());
     }
     owner
@@ -65,24 +72,50 @@ fn set_up(
     let mut object = applied(before, method);
     let mut owner = owner(method);
     match obstacle {
-        ApplyObstacle::ManualEdit => object = with_spec_edit(object, manager, operation, manual_spec),
+        ApplyObstacle::ManualEdit => {
+            object = with_spec_edit(object, manager, operation, manual_spec)
+        }
         ApplyObstacle::SharedOwnership => {
             let fields = fields_v1(&json!({"spec": before["spec"]}));
             let entry = json!({"manager": manager, "operation": operation, "fieldsV1": fields});
-            object["metadata"]["managedFields"].as_array_mut().unwrap().push(entry);
+            object["metadata"]["managedFields"]
+                .as_array_mut()
+                .unwrap()
+                .push(entry);
         }
         ApplyObstacle::IgnoredFields => {
             let changes = diff::differences(before, after, &schema::KindSchema::unknown().root);
-            owner = owner_ignoring(method, &changes.into_iter().map(|change| change.pointer).collect::<Vec<_>>());
+            owner = owner_ignoring(
+                method,
+                &changes
+                    .into_iter()
+                    .map(|change| change.pointer)
+                    .collect::<Vec<_>>(),
+            );
         }
         ApplyObstacle::NoApplyHistory if method == ApplyMethod::ArgoCd => {
-            object["metadata"]["annotations"].as_object_mut().unwrap().remove(normalize::LAST_APPLIED);
+            object["metadata"]["annotations"]
+                .as_object_mut()
+                .unwrap()
+                .remove(normalize::LAST_APPLIED);
         }
-        ApplyObstacle::NoApplyHistory => drop(object["metadata"].as_object_mut().unwrap().remove("managedFields")),
+        ApplyObstacle::NoApplyHistory => drop(
+            object["metadata"]
+                .as_object_mut()
+                .unwrap()
+                .remove("managedFields"),
+        ),
         ApplyObstacle::Excluded => {
-            let key =
-                if method == ApplyMethod::Flux { "kustomize.toolkit.fluxcd.io/ssa" } else { "argocd.argoproj.io/hook" };
-            let value = if method == ApplyMethod::Flux { "Ignore" } else { "Sync" };
+            let key = if method == ApplyMethod::Flux {
+                "kustomize.toolkit.fluxcd.io/ssa"
+            } else {
+                "argocd.argoproj.io/hook"
+            };
+            let value = if method == ApplyMethod::Flux {
+                "Ignore"
+            } else {
+                "Sync"
+            };
             object["metadata"]["annotations"][key] = value.into();
         }
     }
@@ -105,9 +138,11 @@ fn replay_changes(live: &Value, object: &ObjectPreview) -> Value {
 /// Returns whether `found` contains all of `wanted`. Maps may have additional keys.
 fn is_contained(wanted: &Value, found: &Value) -> bool {
     match (wanted, found) {
-        (Value::Object(wanted), Value::Object(found)) => {
-            wanted.iter().all(|(key, value)| found.get(key).is_some_and(|found| is_contained(value, found)))
-        }
+        (Value::Object(wanted), Value::Object(found)) => wanted.iter().all(|(key, value)| {
+            found
+                .get(key)
+                .is_some_and(|found| is_contained(value, found))
+        }),
         _ => wanted == found,
     }
 }
@@ -116,9 +151,9 @@ fn is_contained(wanted: &Value, found: &Value) -> bool {
 fn is_gone(before: &Value, found: Option<&Value>) -> bool {
     match (before, found) {
         (_, None | Some(Value::Null)) => true,
-        (Value::Object(before), Some(Value::Object(found))) => {
-            before.iter().all(|(key, value)| is_gone(value, found.get(key)))
-        }
+        (Value::Object(before), Some(Value::Object(found))) => before
+            .iter()
+            .all(|(key, value)| is_gone(value, found.get(key))),
         _ => false,
     }
 }
@@ -174,8 +209,13 @@ fn warns_that_an_ignored_secret_reference_will_not_change() {
         let live = live_state(&[applied(&before, method)], owner.clone());
         let root_change = changed_root(&[&before], &[&after]);
         let controller = find_controller(&[owner], &live, &root_change, None);
-        let result = preview(&root_change, &controller, &live, &default_options()).objects.remove(0);
+        let result = preview(&root_change, &controller, &live, &default_options())
+            .objects
+            .remove(0);
         let ids: Vec<&str> = result.findings.iter().map(|finding| finding.id).collect();
-        assert!(result.effective.is_empty() && ids.contains(&"intended-vanishes"), "{method:?} {result:?}");
+        assert!(
+            result.effective.is_empty() && ids.contains(&"intended-vanishes"),
+            "{method:?} {result:?}"
+        );
     }
 }

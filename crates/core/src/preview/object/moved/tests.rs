@@ -9,14 +9,19 @@ use crate::preview::controller::find_controller;
 use crate::preview::controller::target::DeployTarget;
 use crate::preview::fixtures::{METHODS, applied, cluster, default_options, live_state};
 use crate::preview::{
-    ApplyMethod, ObjectAction, ObjectPreview, RootChange, RootController, RootPreview, SharedPreviewData, preview_among,
+    ApplyMethod, ObjectAction, ObjectPreview, RootChange, RootController, RootPreview,
+    SharedPreviewData, preview_among,
 };
 
 /// Returns an owner that deploys the folder `name`. The live objects of the fixtures belong to `pxc`.
 fn owner(method: ApplyMethod, name: &str) -> Value {
     let mut owner = crate::preview::fixtures::owner(method);
     owner["metadata"]["name"] = name.into();
-    let source = if method == ApplyMethod::Flux { "/spec/path" } else { "/spec/source/path" };
+    let source = if method == ApplyMethod::Flux {
+        "/spec/path"
+    } else {
+        "/spec/source/path"
+    };
     *owner.pointer_mut(source).unwrap() = format!("./{name}").into();
     owner
 }
@@ -27,18 +32,40 @@ fn preview_move(live_as: ApplyMethod, from: &Value, to: &Value) -> (ObjectPrevie
     let before = cluster(3, &json!({}));
     let after = cluster(4, &json!({}));
     let mut live = live_state(&[applied(&before, live_as)], from.clone());
-    live.objects.insert(Object::new(to.clone()).id, crate::model::live::ReadResult::Found(to.clone()));
+    live.objects.insert(
+        Object::new(to.clone()).id,
+        crate::model::live::ReadResult::Found(to.clone()),
+    );
     let [old, new] = preview_roots(&before, &after, from, to, &live);
-    (old.objects.into_iter().next().unwrap(), new.objects.into_iter().next().unwrap())
+    (
+        old.objects.into_iter().next().unwrap(),
+        new.objects.into_iter().next().unwrap(),
+    )
 }
 
-fn preview_roots(before: &Value, after: &Value, from: &Value, to: &Value, live: &LiveData) -> [RootPreview; 2] {
+fn preview_roots(
+    before: &Value,
+    after: &Value,
+    from: &Value,
+    to: &Value,
+    live: &LiveData,
+) -> [RootPreview; 2] {
     let objects = |value: &Value| vec![Object::new(value.clone())];
     let path = |path: &str| RepoPath::parse(path).unwrap();
-    let old =
-        RootChange { path: path("pxc"), before: objects(before), after: Vec::new(), in_base: true, in_head: false };
-    let new =
-        RootChange { path: path("new"), before: Vec::new(), after: objects(after), in_base: false, in_head: true };
+    let old = RootChange {
+        path: path("pxc"),
+        before: objects(before),
+        after: Vec::new(),
+        in_base: true,
+        in_head: false,
+    };
+    let new = RootChange {
+        path: path("new"),
+        before: Vec::new(),
+        after: objects(after),
+        in_base: false,
+        in_head: true,
+    };
     let controller_for = |root_change: &RootChange, owner: &Value| -> RootController {
         find_controller(std::slice::from_ref(owner), live, root_change, None)
     };
@@ -47,16 +74,29 @@ fn preview_roots(before: &Value, after: &Value, from: &Value, to: &Value, live: 
     let options = default_options();
     let both = [(&old, &old_controller), (&new, &new_controller)];
     let shared = SharedPreviewData::new(&both, live, &options);
-    let preview_root = |root_change, controller| preview_among(root_change, controller, live, &options, &shared);
-    [preview_root(&old, &old_controller), preview_root(&new, &new_controller)]
+    let preview_root =
+        |root_change, controller| preview_among(root_change, controller, live, &options, &shared);
+    [
+        preview_root(&old, &old_controller),
+        preview_root(&new, &new_controller),
+    ]
 }
 
 fn move_message(object: &ObjectPreview) -> &str {
-    &object.findings.iter().find(|finding| finding.id == "moves-root").unwrap().message
+    &object
+        .findings
+        .iter()
+        .find(|finding| finding.id == "moves-root")
+        .unwrap()
+        .message
 }
 
 fn reports_deletion(object: &ObjectPreview) -> bool {
-    object.action == ObjectAction::Delete || object.findings.iter().any(|finding| finding.id == "deletes-data")
+    object.action == ObjectAction::Delete
+        || object
+            .findings
+            .iter()
+            .any(|finding| finding.id == "deletes-data")
 }
 
 #[test]
@@ -64,18 +104,37 @@ fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
     for method in METHODS {
         let (old, new) = preview_move(method, &owner(method, "pxc"), &owner(method, "new"));
         let reasons = [&old, &new].map(|object| object.trouble.as_ref().map(|error| error.reason));
-        assert_eq!((old.action, new.action), (ObjectAction::CannotTell, ObjectAction::CannotTell), "{method:?}");
+        assert_eq!(
+            (old.action, new.action),
+            (ObjectAction::CannotTell, ObjectAction::CannotTell),
+            "{method:?}"
+        );
         assert_eq!(reasons, [Some(ErrorReason::Undecided); 2], "{method:?}");
         assert!(!reports_deletion(&old) && old.effective.is_empty() && new.effective.is_empty());
         // The intended change is relative to the old root, so it is the size and not the whole object.
-        assert_eq!(new.intended.iter().map(|change| change.path.as_str()).collect::<Vec<_>>(), ["spec.pxc.size"]);
+        assert_eq!(
+            new.intended
+                .iter()
+                .map(|change| change.path.as_str())
+                .collect::<Vec<_>>(),
+            ["spec.pxc.size"]
+        );
         assert_eq!(new.drift, [], "{method:?}");
     }
-    let (old, new) =
-        preview_move(ApplyMethod::Flux, &owner(ApplyMethod::Flux, "pxc"), &owner(ApplyMethod::Flux, "new"));
+    let (old, new) = preview_move(
+        ApplyMethod::Flux,
+        &owner(ApplyMethod::Flux, "pxc"),
+        &owner(ApplyMethod::Flux, "new"),
+    );
     let message = "`Kustomization flux-system/pxc` may delete it before `Kustomization flux-system/new` takes it over, or after: which comes first is not known";
-    assert_eq!(move_message(&old), format!("moves to the root `new`: {message}"));
-    assert_eq!(move_message(&new), format!("comes from the root `pxc`: {message}"));
+    assert_eq!(
+        move_message(&old),
+        format!("moves to the root `new`: {message}")
+    );
+    assert_eq!(
+        move_message(&new),
+        format!("comes from the root `pxc`: {message}")
+    );
     let hint = "kubectl annotate perconaxtradbcluster.pxc.percona.com cluster1 -n pxc kustomize.toolkit.fluxcd.io/prune=disabled";
     assert_eq!(old.trouble.unwrap().hint_text().as_deref(), Some(hint));
 }
@@ -90,7 +149,13 @@ fn renaming_the_folder_of_an_owner_keeps_the_object() {
             (ObjectAction::Unchanged, ObjectAction::Change, false),
             "{method:?}"
         );
-        assert_eq!(new.effective.iter().map(|change| change.path.as_str()).collect::<Vec<_>>(), ["spec.pxc.size"]);
+        assert_eq!(
+            new.effective
+                .iter()
+                .map(|change| change.path.as_str())
+                .collect::<Vec<_>>(),
+            ["spec.pxc.size"]
+        );
     }
 }
 
@@ -98,12 +163,28 @@ fn renaming_the_folder_of_an_owner_keeps_the_object() {
 fn a_controller_that_does_not_prune_hands_over() {
     for method in METHODS {
         let mut from = owner(method, "pxc");
-        let prune = if method == ApplyMethod::Flux { "/spec/prune" } else { "/spec/syncPolicy/automated/prune" };
+        let prune = if method == ApplyMethod::Flux {
+            "/spec/prune"
+        } else {
+            "/spec/syncPolicy/automated/prune"
+        };
         *from.pointer_mut(prune).unwrap() = false.into();
         let (old, new) = preview_move(method, &from, &owner(method, "new"));
-        assert_eq!((old.action, new.action), (ObjectAction::Unchanged, ObjectAction::Change), "{method:?}");
-        assert!(!new.findings.iter().any(|finding| finding.id == "adopts-object"));
-        assert!(move_message(&new).contains("does not delete it"), "{}", move_message(&new));
+        assert_eq!(
+            (old.action, new.action),
+            (ObjectAction::Unchanged, ObjectAction::Change),
+            "{method:?}"
+        );
+        assert!(
+            !new.findings
+                .iter()
+                .any(|finding| finding.id == "adopts-object")
+        );
+        assert!(
+            move_message(&new).contains("does not delete it"),
+            "{}",
+            move_message(&new)
+        );
     }
 }
 
@@ -114,17 +195,38 @@ fn paused_controller_runs_second() {
         owner["spec"]["suspend"] = true.into();
         owner
     };
-    let (old, new) = preview_move(ApplyMethod::Flux, &suspended("pxc"), &owner(ApplyMethod::Flux, "new"));
-    assert_eq!((old.action, new.action), (ObjectAction::Unchanged, ObjectAction::Change));
-    let (old, new) = preview_move(ApplyMethod::Flux, &owner(ApplyMethod::Flux, "pxc"), &suspended("new"));
-    assert_eq!((old.action, new.action, reports_deletion(&old)), (ObjectAction::Delete, ObjectAction::Create, true));
+    let (old, new) = preview_move(
+        ApplyMethod::Flux,
+        &suspended("pxc"),
+        &owner(ApplyMethod::Flux, "new"),
+    );
+    assert_eq!(
+        (old.action, new.action),
+        (ObjectAction::Unchanged, ObjectAction::Change)
+    );
+    let (old, new) = preview_move(
+        ApplyMethod::Flux,
+        &owner(ApplyMethod::Flux, "pxc"),
+        &suspended("new"),
+    );
+    assert_eq!(
+        (old.action, new.action, reports_deletion(&old)),
+        (ObjectAction::Delete, ObjectAction::Create, true)
+    );
     let manual = {
         let mut owner = owner(ApplyMethod::ArgoCd, "new");
         owner["spec"]["syncPolicy"] = json!({});
         owner
     };
-    let (old, new) = preview_move(ApplyMethod::ArgoCd, &owner(ApplyMethod::ArgoCd, "pxc"), &manual);
-    assert_eq!((old.action, new.action, reports_deletion(&old)), (ObjectAction::Delete, ObjectAction::Create, true));
+    let (old, new) = preview_move(
+        ApplyMethod::ArgoCd,
+        &owner(ApplyMethod::ArgoCd, "pxc"),
+        &manual,
+    );
+    assert_eq!(
+        (old.action, new.action, reports_deletion(&old)),
+        (ObjectAction::Delete, ObjectAction::Create, true)
+    );
 }
 
 #[test]
@@ -132,7 +234,9 @@ fn dependent_kustomization_runs_second() {
     let from_source = |name: &str, depends_on: Option<&str>| {
         let mut owner = owner(ApplyMethod::Flux, name);
         owner["spec"]["sourceRef"] = json!({"kind": "GitRepository", "name": "fleet"});
-        owner["spec"]["dependsOn"] = depends_on.map(|name| json!([{"name": name}])).unwrap_or_default();
+        owner["spec"]["dependsOn"] = depends_on
+            .map(|name| json!([{"name": name}]))
+            .unwrap_or_default();
         owner
     };
     let actions = |from: &Value, to: &Value| {
@@ -143,11 +247,17 @@ fn dependent_kustomization_runs_second() {
     let new = from_source("new", None);
     let kept = actions(&from_source("pxc", Some("new")), &new);
     assert_eq!(kept, (ObjectAction::Unchanged, ObjectAction::Change));
-    assert_eq!(actions(&old, &from_source("new", Some("pxc"))), (ObjectAction::Delete, ObjectAction::Create));
+    assert_eq!(
+        actions(&old, &from_source("new", Some("pxc"))),
+        (ObjectAction::Delete, ObjectAction::Create)
+    );
     // With different sources, the dependency may be ready at an older revision.
     let mut elsewhere = from_source("new", Some("pxc"));
     elsewhere["spec"]["sourceRef"]["name"] = "other".into();
-    assert_eq!(actions(&old, &elsewhere), (ObjectAction::CannotTell, ObjectAction::CannotTell));
+    assert_eq!(
+        actions(&old, &elsewhere),
+        (ObjectAction::CannotTell, ObjectAction::CannotTell)
+    );
 }
 
 #[test]
@@ -155,15 +265,27 @@ fn move_between_flux_and_argo_cd_deletes_the_object() {
     let flux = owner(ApplyMethod::Flux, "pxc");
     let argo = owner(ApplyMethod::ArgoCd, "new");
     let (old, new) = preview_move(ApplyMethod::Flux, &flux, &argo);
-    assert_eq!((old.action, new.action), (ObjectAction::Delete, ObjectAction::CannotTell));
+    assert_eq!(
+        (old.action, new.action),
+        (ObjectAction::Delete, ObjectAction::CannotTell)
+    );
     assert_eq!(new.trouble.unwrap().reason, ErrorReason::Undecided);
     let mut healing = argo;
     healing["spec"]["syncPolicy"]["automated"]["selfHeal"] = true.into();
     let (old, new) = preview_move(ApplyMethod::Flux, &flux, &healing);
-    assert_eq!((old.action, new.action), (ObjectAction::Delete, ObjectAction::Create));
-    let (old, new) =
-        preview_move(ApplyMethod::ArgoCd, &owner(ApplyMethod::ArgoCd, "pxc"), &owner(ApplyMethod::Flux, "new"));
-    assert_eq!((old.action, new.action), (ObjectAction::Delete, ObjectAction::Create));
+    assert_eq!(
+        (old.action, new.action),
+        (ObjectAction::Delete, ObjectAction::Create)
+    );
+    let (old, new) = preview_move(
+        ApplyMethod::ArgoCd,
+        &owner(ApplyMethod::ArgoCd, "pxc"),
+        &owner(ApplyMethod::Flux, "new"),
+    );
+    assert_eq!(
+        (old.action, new.action),
+        (ObjectAction::Delete, ObjectAction::Create)
+    );
 }
 
 #[test]
@@ -199,13 +321,20 @@ fn outcome_is_unknown_if_one_owner_switches_between_coexisting_folders() {
             let both = [(&old, &old_controller), (&new, &new_controller)];
             let shared = SharedPreviewData::new(&both, &live, &options);
             let preview_root = |root_change, controller| {
-                preview_among(root_change, controller, &live, &options, &shared).objects.remove(0)
+                preview_among(root_change, controller, &live, &options, &shared)
+                    .objects
+                    .remove(0)
             };
             let old = preview_root(&old, &old_controller);
             let new = preview_root(&new, &new_controller);
-            assert_eq!((old.action, new.action), (ObjectAction::CannotTell, ObjectAction::CannotTell), "{method:?}");
+            assert_eq!(
+                (old.action, new.action),
+                (ObjectAction::CannotTell, ObjectAction::CannotTell),
+                "{method:?}"
+            );
             assert!(
-                !reports_deletion(&old) && move_message(&old).contains("which comes first is not known"),
+                !reports_deletion(&old)
+                    && move_message(&old).contains("which comes first is not known"),
                 "{}",
                 move_message(&old)
             );
@@ -222,15 +351,31 @@ fn roots_of_two_clusters_hand_nothing_over() {
     let after = cluster(4, &json!({}));
     let live = live_state(&[applied(&before, method)], same.clone());
     let [old, new] = [("pxc", &before), ("new", &after)].map(|(path, value)| {
-        let objects = |is_there: bool| if is_there { vec![Object::new(value.clone())] } else { Vec::new() };
+        let objects = |is_there: bool| {
+            if is_there {
+                vec![Object::new(value.clone())]
+            } else {
+                Vec::new()
+            }
+        };
         let path = RepoPath::parse(path).unwrap();
         let is_old = path.as_str() == "pxc";
-        RootChange { path, before: objects(is_old), after: objects(!is_old), in_base: true, in_head: true }
+        RootChange {
+            path,
+            before: objects(is_old),
+            after: objects(!is_old),
+            in_base: true,
+            in_head: true,
+        }
     });
     let actions = |kube_config: Value, in_git: bool| {
         let controller_for = |root_change: &RootChange, git: &Value| {
             let controller = find_controller(std::slice::from_ref(&same), &live, root_change, None);
-            if in_git { controller.with_git_owners(Some(git), Some(git)) } else { controller }
+            if in_git {
+                controller.with_git_owners(Some(git), Some(git))
+            } else {
+                controller
+            }
         };
         let old_controller = controller_for(&old, &same);
         let mut new_controller = controller_for(&new, &other);
@@ -241,10 +386,19 @@ fn roots_of_two_clusters_hand_nothing_over() {
         let both = [(&old, &old_controller), (&new, &new_controller)];
         let shared = SharedPreviewData::new(&both, &live, &options);
         let preview = preview_among(&old, &old_controller, &live, &options, &shared);
-        (preview.objects[0].action, preview.objects[0].findings.iter().any(|finding| finding.id == "moves-root"))
+        (
+            preview.objects[0].action,
+            preview.objects[0]
+                .findings
+                .iter()
+                .any(|finding| finding.id == "moves-root"),
+        )
     };
     // Nothing shows that the clusters differ, so this may be a move.
-    assert_eq!(actions(Value::Null, false), (ObjectAction::CannotTell, true));
+    assert_eq!(
+        actions(Value::Null, false),
+        (ObjectAction::CannotTell, true)
+    );
     // Two owners with the same name and different folders in one commit must be on different clusters.
     assert_eq!(actions(Value::Null, true), (ObjectAction::Delete, false));
     let mut remote = same.clone();

@@ -31,15 +31,29 @@ pub struct KustomizationItem {
 impl KustomizationItem {
     /// Returns the key of the list it belongs to.
     pub fn key(&self) -> &'static str {
-        if self.target.is_some() { PATCHES } else { COMPONENTS }
+        if self.target.is_some() {
+            PATCHES
+        } else {
+            COMPONENTS
+        }
     }
 
     /// Returns the entry in block style, without indentation and line endings. Every value is quoted.
     pub(super) fn lines(&self) -> Vec<String> {
         let quote = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
-        let Some(target) = &self.target else { return vec![format!("- {}", quote(&self.path))] };
-        let fields = target.fields().map(|(key, text)| format!("    {key}: {}", quote(text)));
-        [format!("- path: {}", quote(&self.path)), "  target:".to_owned()].into_iter().chain(fields).collect()
+        let Some(target) = &self.target else {
+            return vec![format!("- {}", quote(&self.path))];
+        };
+        let fields = target
+            .fields()
+            .map(|(key, text)| format!("    {key}: {}", quote(text)));
+        [
+            format!("- path: {}", quote(&self.path)),
+            "  target:".to_owned(),
+        ]
+        .into_iter()
+        .chain(fields)
+        .collect()
     }
 
     /// Returns the value a parser must read from the lines.
@@ -47,8 +61,10 @@ impl KustomizationItem {
         match &self.target {
             None => json!(self.path),
             Some(target) => {
-                let target: serde_json::Map<_, _> =
-                    target.fields().map(|(key, text)| (key.to_owned(), json!(text))).collect();
+                let target: serde_json::Map<_, _> = target
+                    .fields()
+                    .map(|(key, text)| (key.to_owned(), json!(text)))
+                    .collect();
                 json!({ "path": self.path, "target": target })
             }
         }
@@ -57,7 +73,10 @@ impl KustomizationItem {
     /// Reads a list entry. Returns `None` if it has other fields than leeward writes.
     pub(super) fn from_value(entry: &Value) -> Option<Self> {
         match entry.as_str() {
-            Some(path) => Some(Self { path: path.to_owned(), target: None }),
+            Some(path) => Some(Self {
+                path: path.to_owned(),
+                target: None,
+            }),
             None => Self::deserialize(entry).ok(),
         }
     }
@@ -73,6 +92,8 @@ impl PatchTarget {
             ("name", Some(&self.name)),
             ("namespace", self.namespace.as_ref()),
         ];
-        fields.into_iter().filter_map(|(key, text)| Some((key, text?.as_str())))
+        fields
+            .into_iter()
+            .filter_map(|(key, text)| Some((key, text?.as_str())))
     }
 }

@@ -15,7 +15,13 @@ const ELEMENTS: &[&[&str]] = &[
     &["- './b'", "# - c"],
     &["- path: a", "  # options: {}", "  target:", "      kind: B"],
     &["-", "  path: a", "", "  target: {kind: B}"],
-    &["- patch: |-", "    - op: add", "      # no comment", "", "      path: /é"],
+    &[
+        "- patch: |-",
+        "    - op: add",
+        "      # no comment",
+        "",
+        "      path: /é",
+    ],
     &["- path: a", "  patch: |+", "    a", "", "", "    b", "", ""],
     &["- |", "  a", "    b", "", "# c"],
     &["- |", "  # a", "", "   ", "", "  # c"],
@@ -59,7 +65,14 @@ const SEPARATORS: &[&[&str]] = &[
     &["", "#- x", "", "# y"],
 ];
 /// Lines before the first field.
-const HEADERS: &[&[&str]] = &[&[], &[], &["---"], &["# é", "---", ""], &["", "# c"], &["%YAML 1.1", "---"]];
+const HEADERS: &[&[&str]] = &[
+    &[],
+    &[],
+    &["---"],
+    &["# é", "---", ""],
+    &["", "# c"],
+    &["%YAML 1.1", "---"],
+];
 /// Lines after the last field.
 const FOOTERS: &[&[&str]] = &[
     &[],
@@ -74,14 +87,26 @@ const FOOTERS: &[&[&str]] = &[
     &["", "  # - off", "", "  # deep", "..."],
 ];
 /// Keys that may hold the lists leeward edits.
-const EDITED_KEYS: &[&str] = &["components", "Components", "'components'", "patches", "\"patches\"", "PATCHES"];
+const EDITED_KEYS: &[&str] = &[
+    "components",
+    "Components",
+    "'components'",
+    "patches",
+    "\"patches\"",
+    "PATCHES",
+];
 
 /// Generates the lines of a field. Most values are block lists.
 fn field(key: &'static str) -> BoxedStrategy<Vec<String>> {
-    let list = (0..5_usize, prop::collection::vec(select(ELEMENTS), 1..4)).prop_map(move |(indent, elements)| {
-        let lines = elements.concat().into_iter().map(|line| format!("{:indent$}{line}", ""));
-        std::iter::once(format!("{key}:")).chain(lines).collect()
-    });
+    let list = (0..5_usize, prop::collection::vec(select(ELEMENTS), 1..4)).prop_map(
+        move |(indent, elements)| {
+            let lines = elements
+                .concat()
+                .into_iter()
+                .map(|line| format!("{:indent$}{line}", ""));
+            std::iter::once(format!("{key}:")).chain(lines).collect()
+        },
+    );
     let value = select(VALUES).prop_map(move |value| {
         let mut lines: Vec<String> = value.iter().map(|&line| line.to_owned()).collect();
         lines[0].insert_str(0, &format!("{key}:"));
@@ -92,18 +117,48 @@ fn field(key: &'static str) -> BoxedStrategy<Vec<String>> {
 
 /// Returns the lines of a kustomization.
 fn body() -> impl Strategy<Value = Vec<String>> {
-    let others = prop::sample::subsequence(vec!["resources", "namespace", "images", "\"labels\"", "x"], 0..4);
+    let others = prop::sample::subsequence(
+        vec!["resources", "namespace", "images", "\"labels\"", "x"],
+        0..4,
+    );
     let edited = prop::sample::subsequence(EDITED_KEYS.to_vec(), 0..3);
-    let keys = (others, edited).prop_map(|(others, edited)| [others, edited].concat()).prop_shuffle();
+    let keys = (others, edited)
+        .prop_map(|(others, edited)| [others, edited].concat())
+        .prop_shuffle();
     keys.prop_flat_map(|keys| {
-        let fields: Vec<_> = keys.into_iter().map(|key| (field(key), select(SEPARATORS))).collect();
-        (select(HEADERS), fields, select(FOOTERS), prop_oneof![6 => Just(0_usize), 1 => Just(2_usize)])
+        let fields: Vec<_> = keys
+            .into_iter()
+            .map(|key| (field(key), select(SEPARATORS)))
+            .collect();
+        (
+            select(HEADERS),
+            fields,
+            select(FOOTERS),
+            prop_oneof![6 => Just(0_usize), 1 => Just(2_usize)],
+        )
     })
     .prop_map(|(top, fields, end, indent)| {
-        let to_owned_lines = |lines: &[&str]| lines.iter().map(|&line| line.to_owned()).collect::<Vec<_>>();
-        let fields = fields.into_iter().flat_map(|(field, between)| [field, to_owned_lines(between)].concat());
-        let fields = fields.map(|line| if line.is_empty() { line } else { format!("{:indent$}{line}", "") });
-        to_owned_lines(top).into_iter().chain(fields).chain(to_owned_lines(end)).collect()
+        let to_owned_lines = |lines: &[&str]| {
+            lines
+                .iter()
+                .map(|&line| line.to_owned())
+                .collect::<Vec<_>>()
+        };
+        let fields = fields
+            .into_iter()
+            .flat_map(|(field, between)| [field, to_owned_lines(between)].concat());
+        let fields = fields.map(|line| {
+            if line.is_empty() {
+                line
+            } else {
+                format!("{:indent$}{line}", "")
+            }
+        });
+        to_owned_lines(top)
+            .into_iter()
+            .chain(fields)
+            .chain(to_owned_lines(end))
+            .collect()
     })
 }
 
@@ -115,17 +170,31 @@ fn kustomization() -> impl Strategy<Value = String> {
         1 => prop::collection::vec(select(&["\n", "\r\n"][..]), 7),
     ];
     let cut = select(&["whole", "whole", "bare"][..]);
-    (body(), endings, select(&["", "", "\u{feff}"][..]), cut).prop_map(|(lines, endings, bom, cut)| {
-        let mut text = bom.to_owned();
-        text.extend(lines.iter().zip(endings.iter().cycle()).flat_map(|(line, ending)| [line.as_str(), ending]));
-        if cut == "bare" { text.trim_end_matches(['\r', '\n']).to_owned() } else { text }
-    })
+    (body(), endings, select(&["", "", "\u{feff}"][..]), cut).prop_map(
+        |(lines, endings, bom, cut)| {
+            let mut text = bom.to_owned();
+            text.extend(
+                lines
+                    .iter()
+                    .zip(endings.iter().cycle())
+                    .flat_map(|(line, ending)| [line.as_str(), ending]),
+            );
+            if cut == "bare" {
+                text.trim_end_matches(['\r', '\n']).to_owned()
+            } else {
+                text
+            }
+        },
+    )
 }
 
 /// Returns an item for `list` whose path contains `number`.
 fn item(list: &str, number: usize) -> KustomizationItem {
     if list == "components" {
-        return KustomizationItem { path: format!("recovery/incident-{number}"), target: None };
+        return KustomizationItem {
+            path: format!("recovery/incident-{number}"),
+            target: None,
+        };
     }
     let target = PatchTarget {
         group: "pxc.percona.com".to_owned(),
@@ -134,11 +203,16 @@ fn item(list: &str, number: usize) -> KustomizationItem {
         name: format!("^db-{number}$"),
         namespace: (number == 1).then(|| "^pxc$".to_owned()),
     };
-    KustomizationItem { path: format!("recovery/incident-{number}/backup-patch.yaml"), target: Some(target) }
+    KustomizationItem {
+        path: format!("recovery/incident-{number}/backup-patch.yaml"),
+        target: Some(target),
+    }
 }
 
 fn value(text: &[u8]) -> Value {
-    yaml::parse_documents(str::from_utf8(text).unwrap().trim_start_matches('\u{feff}')).unwrap().remove(0)
+    yaml::parse_documents(str::from_utf8(text).unwrap().trim_start_matches('\u{feff}'))
+        .unwrap()
+        .remove(0)
 }
 
 /// Returns the value of `before` with `item` appended to its list.
@@ -146,7 +220,11 @@ fn expected(before: &[u8], item: &KustomizationItem) -> Value {
     let mut value = value(before);
     let fields = value.as_object_mut().unwrap();
     let name = item.key();
-    let key = fields.keys().find(|key| key.eq_ignore_ascii_case(name)).cloned().unwrap_or_else(|| name.to_owned());
+    let key = fields
+        .keys()
+        .find(|key| key.eq_ignore_ascii_case(name))
+        .cloned()
+        .unwrap_or_else(|| name.to_owned());
     let list = fields.entry(key).or_insert(json!(null));
     let mut elements = list.as_array().cloned().unwrap_or_default();
     elements.push(item.value());
@@ -200,10 +278,18 @@ proptest! {
 #[test]
 fn accepts_most_generated_files() {
     let mut runner = TestRunner::deterministic();
-    let texts: Vec<String> = (0..400).map(|_| kustomization().new_tree(&mut runner).unwrap().current()).collect();
-    let failures: Vec<Failure> =
-        texts.iter().filter_map(|text| insert_item(text.as_bytes(), &item("components", 1)).err()).collect();
-    println!("{} of {} accepted", texts.len() - failures.len(), texts.len());
+    let texts: Vec<String> = (0..400)
+        .map(|_| kustomization().new_tree(&mut runner).unwrap().current())
+        .collect();
+    let failures: Vec<Failure> = texts
+        .iter()
+        .filter_map(|text| insert_item(text.as_bytes(), &item("components", 1)).err())
+        .collect();
+    println!(
+        "{} of {} accepted",
+        texts.len() - failures.len(),
+        texts.len()
+    );
     for failure in &failures {
         println!("refused: {failure}");
     }
