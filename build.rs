@@ -48,6 +48,7 @@ fn find_commit(root: &Path) -> Option<String> {
     if let Some(text) = read_and_watch(&common_dir.join(name)) {
         return parse_commit_id(&text);
     }
+
     // The branch is packed. Its next commit creates a ref file, which Cargo cannot watch yet, so watch the reflog instead.
     read_and_watch(&git_dir.join("logs/HEAD"));
     let packed = read_and_watch(&common_dir.join("packed-refs"))?;
@@ -109,6 +110,7 @@ mod tests {
                 "f".repeat(40)
             ),
         );
+
         assert_eq!(find_commit(root).as_deref(), Some(ID));
 
         write(root, ".git/refs/heads/main", &"a".repeat(40));
@@ -133,6 +135,7 @@ mod tests {
                 root.join("main/.git/worktrees/linked").display()
             ),
         );
+
         write(
             root,
             "main/.git/worktrees/linked/HEAD",
@@ -140,6 +143,7 @@ mod tests {
         );
         write(root, "main/.git/worktrees/linked/commondir", "../..\n");
         write(root, "main/.git/refs/heads/other", ID);
+
         assert_eq!(find_commit(&root.join("linked")).as_deref(), Some(ID));
 
         write(

@@ -196,6 +196,7 @@ impl CliCommand {
                 return (Path::new("."), None);
             }
         };
+
         (repo, base.as_deref())
     }
 }

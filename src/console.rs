@@ -85,6 +85,7 @@ impl Console {
         if options.is_empty() || !is_interactive() {
             return None;
         }
+
         self.write_line(question);
         let width = options
             .iter()
@@ -94,6 +95,7 @@ impl Console {
         for (index, [name, description]) in options.iter().enumerate() {
             self.write_line(format!("  {}  {name:<width$}  {description}", index + 1).trim_end());
         }
+
         loop {
             self.write(&format!("Number (1 to {}): ", options.len()));
             let mut line = String::new();
@@ -104,6 +106,7 @@ impl Console {
                 .ok()
                 .and_then(|number| number.checked_sub(1));
             let index = index.or_else(|| options.iter().position(|[name, _]| name == input));
+
             match index.filter(|index| *index < options.len()) {
                 None if input.is_empty() => return None,
                 None => {}

@@ -52,6 +52,7 @@ pub(crate) fn classify_connection_error(
         inner.map_or_else(|| cause.source(), |inner| Some(inner))
     })
     .collect();
+
     // Skip the outermost message: it contains the URL, which could match any pattern.
     let messages: Vec<String> = causes
         .iter()
@@ -63,6 +64,7 @@ pub(crate) fn classify_connection_error(
             .iter()
             .any(|message| patterns.iter().any(|pattern| message.contains(pattern)))
     };
+
     if let Some(message) = messages
         .iter()
         .find(|message| message.contains("invalid peer certificate"))
@@ -78,11 +80,13 @@ pub(crate) fn classify_connection_error(
             }
             None => "is not valid".to_owned(),
         };
+
         return (
             ConnectionError::Certificate,
             format!("the certificate of `{server}` {problem}"),
         );
     }
+
     let is_connecting = mentions(&["client error (connect)"]);
     match causes
         .iter()

@@ -58,9 +58,11 @@ fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -
         }
         written = written.and(console.print(screen));
     }
+
     for note in &output.notes {
         console.note(&report::escaped(note));
     }
+
     if let Some(failure) = output.failure {
         print_error(
             cli,
@@ -69,6 +71,7 @@ fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -
             cli.format == Format::Json && text.is_empty(),
         );
     }
+
     ExitCode::from(if written.is_ok() {
         output.exit_code
     } else {
@@ -113,6 +116,7 @@ fn report_parse_error(error: &clap::Error) -> ExitCode {
             ExitCode::SUCCESS
         };
     }
+
     if is_json_requested() {
         let text = error.render().to_string();
         let first_paragraph = text.split("\n\n").next().unwrap_or_default().trim();
@@ -120,6 +124,7 @@ fn report_parse_error(error: &clap::Error) -> ExitCode {
             .strip_prefix("error: ")
             .unwrap_or("the command is missing");
         let hint = Some("leeward --help");
+
         drop(Console::new(Color::Never).print(&report::failure_json(
             FailureKind::Usage,
             message,
@@ -127,6 +132,7 @@ fn report_parse_error(error: &clap::Error) -> ExitCode {
             hint,
         )));
     }
+
     ExitCode::from(FailureKind::Usage.exit_code())
 }
 
@@ -148,6 +154,7 @@ fn is_json_requested() -> bool {
             "--format" => next(index),
             word => word.strip_prefix("--format="),
         });
+
     match formats.next_back() {
         Some(format) => format == "json",
         None => std::env::var_os("LEEWARD_FORMAT").is_some_and(|format| format == "json"),
@@ -183,12 +190,14 @@ fn run(
                 ]
             })
             .collect();
+
         let Some(args) = cli.recovery_args_mut() else {
             return result;
         };
         let Some(index) = console.pick(question.option.prompt(), &options) else {
             return result;
         };
+
         args.set_option(question.option, question.answers[index].value.clone());
     }
 }

@@ -63,6 +63,7 @@ pub(crate) fn run(
     if status.is_none() {
         kill_group(&mut child);
     }
+
     let end = match status {
         _ if exceeds_limit() => ExitReason::OutputTooLarge,
         None => ExitReason::TimedOut,
@@ -71,6 +72,7 @@ pub(crate) fn run(
             .code()
             .map_or(ExitReason::Signal, |_| ExitReason::Failure),
     };
+
     Ok(ProcessOutput {
         exit: end,
         stdout: read_from_start(&mut stdout, max_output_bytes)?,
@@ -139,6 +141,7 @@ mod tests {
             1 << 10,
         )
         .unwrap();
+
         assert_eq!(
             (result.exit, result.stdout.as_str(), result.stderr.as_str()),
             (ExitReason::Failure, "out\n", "err\n")
@@ -172,6 +175,7 @@ mod tests {
             1 << 10,
         )
         .unwrap();
+
         assert_eq!(result.exit, ExitReason::TimedOut);
         let pid: i32 = result.stdout.trim().parse().unwrap();
         let deadline = Instant::now() + Duration::from_secs(5);

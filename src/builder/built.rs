@@ -45,6 +45,7 @@ impl BuildOutput {
         else {
             return self;
         };
+
         for BuiltObject { object, text } in &mut self.objects {
             let namespace = owner
                 .namespace
@@ -54,6 +55,7 @@ impl BuildOutput {
             if namespace.is_none() && variables.is_none() {
                 continue;
             }
+
             let mut value = std::mem::take(&mut object.value);
             if let Some(namespace) = namespace {
                 value["metadata"]["namespace"] = namespace.as_str().into();
@@ -61,8 +63,10 @@ impl BuildOutput {
             if let Some(variables) = variables {
                 variables.apply(&mut value);
             }
+
             *object = Object::new(value);
         }
+
         self
     }
 }

@@ -32,6 +32,7 @@ pub(super) fn convert_output(built: kustomize::Built) -> anyhow::Result<BuildOut
     if texts.len() != built.objects.len() {
         return output::parse(built.text);
     }
+
     let objects = built.objects.iter().zip(texts);
     let objects = objects.map(|(object, text)| BuiltObject {
         object: Object::new(object.to_json()),

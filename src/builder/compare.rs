@@ -23,6 +23,7 @@ pub(super) fn find_difference(
     if builtin.text == program.text {
         return None;
     }
+
     let names = updated_reference_names(program, extent);
     let builtin = comparable_objects(builtin, extent);
     let program = comparable_objects(program, extent);
@@ -33,6 +34,7 @@ pub(super) fn find_difference(
             .or(right)
             .map(|built| built.object.id.to_string())
             .unwrap_or_default();
+
         match (left, right) {
             (Some(left), Some(right)) if left.text == right.text => {}
             (Some(left), Some(right)) if left.object.id != right.object.id => {
@@ -58,6 +60,7 @@ pub(super) fn find_difference(
             _ => return Some(format!("`{id}` is in only one build")),
         }
     }
+
     (extent == Extent::Whole).then(|| "the text between objects".to_owned())
 }
 
@@ -72,6 +75,7 @@ fn comparable_objects(built: &BuildOutput, extent: Extent) -> Vec<&BuiltObject> 
         });
         documents.sort_by_cached_key(|built| (built.object.id.to_string(), built.text.as_str()));
     }
+
     documents
 }
 
@@ -154,6 +158,7 @@ mod tests {
             None
         );
         assert!(find_difference(&built(["x", "y"]), &built(["y", "x"]), Extent::Whole).is_some());
+
         let difference =
             find_difference(&built(["x", "y"]), &built(["z", "x"]), Extent::Accumulated);
         assert_eq!(

@@ -34,6 +34,7 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
             } else {
                 format!("{folder}/{name}")
             };
+
             match entry {
                 Entry::Folder if extension != "git" => folders.push(path),
                 Entry::File { .. } if matches!(extension, "yaml" | "yml") => {
@@ -43,6 +44,7 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
             }
         }
     }
+
     found.dedup();
     Ok(if let [version] = found[..] {
         Some(version)
@@ -65,6 +67,7 @@ fn versions_in(text: &str) -> Vec<Version> {
         } else {
             [(3, 2), (3, 3), (3, 6)]
         };
+
         Some(
             Version::ALL[first_releases
                 .iter()
@@ -72,6 +75,7 @@ fn versions_in(text: &str) -> Vec<Version> {
                 .count()],
         )
     };
+
     IMAGE.captures_iter(text).filter_map(version).collect()
 }
 
@@ -88,6 +92,7 @@ mod tests {
             "clusters/a/gotk.yaml",
             "image: ghcr.io/fluxcd/kustomize-controller:v1.7.3",
         );
+
         assert_eq!(
             detect_in([flux, ("notes.txt", "quay.io/argoproj/argocd:v3.6.4")]),
             Some(Version::V5_7)

@@ -33,6 +33,7 @@ pub(super) fn extract(stderr: &str) -> String {
             .unwrap_or(text)
             .to_owned(),
     };
+
     if text.is_empty() {
         "it failed without a message".to_owned()
     } else {
@@ -51,6 +52,7 @@ mod tests {
             "no such file"
         );
         assert_eq!(extract("error: bad\n"), "bad");
+
         let klog = "E1122 23:55:36.939960   31980 run.go:72] \"command failed\" err=\"at \\\"x\\\": a\\\\b\"\n";
         assert_eq!(extract(klog), "at \"x\": a\\b");
         assert_eq!(

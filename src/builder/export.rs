@@ -48,14 +48,17 @@ impl ExportedRoot {
             kustomization_file: file,
             kustomization,
         };
+
         for path in &inputs {
             export
                 .write(files, path)
                 .with_context(|| format!("failed to export `{path}`"))?;
         }
+
         for dir in [export.top(), export.home().to_owned()] {
             with_write_context(fs::create_dir_all(dir))?;
         }
+
         Ok(export)
     }
 
@@ -105,11 +108,13 @@ impl ExportedRoot {
         if let Some(Entry::Link { target }) = files.entry(path.as_str())? {
             return with_write_context(symlink(&target, &destination));
         }
+
         let bytes = read_build_input(files, path)?;
         // kubectl 1.32 expands nested YAML aliases until it runs out of time or memory.
         if let Ok(text) = encoding::text(&bytes) {
             yaml::check_aliases(&text)?;
         }
+
         with_write_context(fs::write(destination, bytes))
     }
 }

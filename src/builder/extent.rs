@@ -41,6 +41,7 @@ pub(super) fn remove_later_fields(kustomization: &Kustomization, extent: Extent)
         options.retain(|key, _| !key.eq_ignore_ascii_case("disableNameSuffixHash"));
         options.insert("disableNameSuffixHash".to_owned(), Value::Bool(true));
     }
+
     Value::Object(fields)
 }
 
@@ -69,6 +70,7 @@ mod tests {
             };
             fields.keys().cloned().collect::<Vec<_>>().join(" ")
         };
+
         assert_eq!(
             keys(Extent::Accumulated),
             "Resources generatoroptions sortOptions"

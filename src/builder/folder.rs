@@ -36,6 +36,7 @@ fn read_entry(path: &Path) -> io::Result<Entry> {
             target: relative_link_target(path, &target),
         });
     }
+
     Ok(if kind.is_dir() {
         Entry::Folder
     } else {
@@ -65,6 +66,7 @@ fn read_regular_file(path: &Path) -> io::Result<Vec<u8>> {
             "it passes the limit of {FILE_BYTES} bytes in one file"
         )));
     }
+
     Ok(bytes)
 }
 
@@ -136,6 +138,7 @@ mod tests {
                 .send(format!("{:#}", error.expect("it is refused")))
                 .expect("the test waits");
         });
+
         receiver
             .recv_timeout(Duration::from_secs(10))
             .expect("the build ends")
@@ -152,6 +155,7 @@ mod tests {
                 .unwrap()
                 .success()
         );
+
         fs::File::create(folder.join("sparse"))
             .unwrap()
             .set_len(1 << 40)
@@ -172,6 +176,7 @@ mod tests {
                     assert!(message.contains(expected), "{text}, {choice:?}: {message}");
                 }
             }
+
             fs::remove_file(folder.join("kustomization.yaml")).unwrap();
             fs::rename(folder.join(entry), folder.join("kustomization.yaml")).unwrap();
             for choice in [BuilderChoice::Builtin, BuilderChoice::Binary] {
@@ -181,6 +186,7 @@ mod tests {
                     "{entry} as the kustomization, {choice:?}: {message}"
                 );
             }
+
             let read = LocalFiles.read(folder.join("kustomization.yaml").to_str().unwrap());
             assert!(read.is_err(), "{entry}");
             fs::remove_file(folder.join("kustomization.yaml")).unwrap();

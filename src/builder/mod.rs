@@ -128,6 +128,7 @@ impl Builder {
             // Both builders read the same repository, so they found the same version.
             let _already_set = self.version.set(version);
         }
+
         if let Some(program) = fork.program.into_inner() {
             // Both builders have the same search path, so they found the same program.
             let _already_set = self.program.set(program);
@@ -158,6 +159,7 @@ impl Builder {
             .filter(needs_note)
             .map(|name| format!("built by {name}"))
             .collect();
+
         let differences: Vec<&str> = self.differences.borrow().iter().copied().collect();
         if !differences.is_empty() {
             let version = self.version.get().copied().unwrap_or_default().number();
@@ -166,6 +168,7 @@ impl Builder {
                 "built as kustomize {version} does; other versions treat this differently: {differences}"
             ));
         }
+
         notes
     }
 
@@ -202,6 +205,7 @@ impl Builder {
             is_local: self.local_folder.is_some(),
             extent,
         };
+
         let built = match self.choice {
             BuilderChoice::Auto => self.build_with_fallback(&task),
             BuilderChoice::Builtin => self
@@ -210,6 +214,7 @@ impl Builder {
             BuilderChoice::Binary => self.build_with_program(&task, "")?.map_err(Into::into),
             BuilderChoice::Verify => self.build_and_compare(&task),
         };
+
         built.with_context(|| format!("failed to build `{root}`"))
     }
 
@@ -248,6 +253,7 @@ impl Builder {
             refusal.message += ", so there is nothing to compare";
             return Err(refusal.into());
         }
+
         let program_result = match (self.build_with_program(task, ""), &builtin_result) {
             // The files are too broken to be exported for the program, so both builders agree.
             (Err(error), Err((refusal, _))) if kind_of(&error) == FailureKind::Refused => {
@@ -268,6 +274,7 @@ impl Builder {
             }
             (Ok(_), Err(refusal)) => format!("only the program fails, {}", refusal.message),
         };
+
         Err(refused(format!("the two builders differ: {difference}"))
             .hint(Hint::flag("--builder", "binary"))
             .into())
@@ -284,6 +291,7 @@ impl Builder {
             }
             self.differences.borrow_mut().extend(differences);
         }
+
         let built = match built {
             Ok(built) => builtin::convert_output(built)?,
             Err(error) => return Ok(Err(error)),
@@ -291,6 +299,7 @@ impl Builder {
         self.used_builders
             .borrow_mut()
             .insert(builtin::NAME.to_owned());
+
         Ok(Ok(built))
     }
 
@@ -299,6 +308,7 @@ impl Builder {
         if let Some(version) = self.version.get() {
             return Ok(*version);
         }
+
         let program = self
             .program()
             .filter(|_| self.choice == BuilderChoice::Verify);
@@ -308,6 +318,7 @@ impl Builder {
                 .map_err(|error| external(error.to_string()))?
                 .unwrap_or_default(),
         };
+
         Ok(*self.version.get_or_init(|| version))
     }
 
@@ -326,6 +337,7 @@ impl Builder {
                 .borrow_mut()
                 .insert(format!("{}{reason}", program.describe()));
         }
+
         Ok(built.map_err(|failure| match &self.local_folder {
             Some(folder) => failure.hint(program.build_command().operand(folder)),
             None => failure,

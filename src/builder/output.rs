@@ -21,6 +21,7 @@ pub(super) fn parse(text: String) -> anyhow::Result<BuildOutput> {
             });
         }
     }
+
     Ok(BuildOutput { objects, text })
 }
 

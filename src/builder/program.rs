@@ -72,6 +72,7 @@ impl KustomizeProgram {
             export
                 .rewrite(|kustomization| extent::remove_later_fields(kustomization, task.extent))?;
         }
+
         let restrictor = match task.restrictor {
             Restrictor::RootOnly => "LoadRestrictionsRootOnly",
             Restrictor::None => "LoadRestrictionsNone",
@@ -84,6 +85,7 @@ impl KustomizeProgram {
                 "build"
             })
             .arg(export.root());
+
         command
             .arg("--load-restrictor")
             .arg(restrictor)
@@ -95,6 +97,7 @@ impl KustomizeProgram {
                 &export.strip_temporary_paths(result.stderr.trim()),
             ))));
         }
+
         output::parse(result.stdout).map(Ok)
     }
 
@@ -106,6 +109,7 @@ impl KustomizeProgram {
             "kustomize"
         };
         let version = self.version().unwrap_or("of unknown version");
+
         if self.known_version().is_some() {
             format!("{name} {version}")
         } else {
@@ -144,6 +148,7 @@ impl KustomizeProgram {
                 .filter(|result| result.exit == ExitReason::Success)?;
             parse_version(&result.stdout)
         };
+
         self.version.get_or_init(query_version).as_deref()
     }
 }
@@ -186,6 +191,7 @@ mod tests {
             version: version.map(str::to_owned).into(),
             timeout: Duration::ZERO,
         };
+
         for (version, expected) in [
             (Some("v5.5.0"), "kustomize v5.5.0"),
             (Some("v5.6.1"), "kustomize v5.6.1"),

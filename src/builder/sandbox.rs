@@ -33,6 +33,7 @@ pub(super) fn run(
                 .hint(Hint::flag("--timeout", 2 * timeout.as_secs().max(1)))
         }
     };
+
     Err(failure.into())
 }
 
@@ -55,6 +56,7 @@ fn isolate(command: &mut Command, home: &Path) {
         ("KUBECONFIG", ""),
         ("LC_ALL", "C"),
     ]);
+
     command.envs(
         [
             "HOME",

@@ -159,6 +159,7 @@ pub(super) fn find_variable_to_ignore(
             return Ok(Some(variable));
         }
     }
+
     Ok(None)
 }
 

@@ -225,6 +225,7 @@ fn format_examples(help: &ShortHelp) -> String {
         .examples
         .iter()
         .map(|(line, description)| format!("\n  {line:width$}  # {description}"));
+
     format!("Examples:{}", lines.collect::<String>())
 }
 
@@ -242,6 +243,7 @@ mod tests {
                 .take_while(|word| !["", "|"].contains(word))
                 .collect();
             let parsed = Cli::parse_without_variables(&words);
+
             assert!(
                 parsed.is_ok(),
                 "{line}: {}",

@@ -127,6 +127,7 @@ fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
             _ => attached.push(arg),
         }
     }
+
     attached
 }
 
@@ -149,6 +150,7 @@ fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), c
         }
         _ => {}
     }
+
     Ok(())
 }
 
@@ -224,5 +226,6 @@ fn find_unused_probe_flag(args: &DiagnoseArgs, matches: &ArgMatches) -> Option<&
     if !sends_requests || args.probe.no_probe {
         unused.extend(["ca_file", "credentials", "write_probe"]);
     }
+
     find_on_command_line(matches, &unused)
 }

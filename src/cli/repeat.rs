@@ -42,6 +42,7 @@ pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments 
                 .get_default_values()
                 .iter()
                 .any(|default| *default == *text);
+
             flags = match value {
                 Value::Null => flags,
                 Value::Bool(is_set) => flags.switch_if(&name, *is_set),

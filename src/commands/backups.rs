@@ -34,6 +34,7 @@ pub(super) fn run(
             base: args.base.clone(),
         },
     };
+
     let BackupsOutcome {
         report,
         notes,

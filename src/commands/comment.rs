@@ -48,6 +48,7 @@ impl CommentStep<'_> {
                 Err(error) => output.add_failure(&error),
             }
         }
+
         step.values.push(("operation", operation.to_owned()));
     }
 

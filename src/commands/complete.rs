@@ -42,6 +42,7 @@ pub(super) fn script(shell: Shell) -> anyhow::Result<String> {
         path.to_owned()
     };
     let mut script = Vec::new();
+
     if let Some(shell) = Shells::builtins().completer(&shell.to_string()) {
         shell.write_registration(
             REQUEST_VARIABLE,
@@ -51,6 +52,7 @@ pub(super) fn script(shell: Shell) -> anyhow::Result<String> {
             &mut script,
         )?;
     }
+
     Ok(String::from_utf8(script)?)
 }
 

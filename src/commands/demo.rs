@@ -53,6 +53,7 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutp
         quoted(&demo.dir.display().to_string()),
         demo.run_leeward("diagnose backup.log")?
     )];
+
     screens.push(format!(
         "2. See what moving the backups would change:\n\n{}",
         demo.run_leeward("plan --storage minio-a")?
@@ -82,6 +83,7 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutp
          Everything is in that folder. `git log -p` shows each change.\n",
         demo.run_leeward("status")?
     ));
+
     Ok(CommandOutput::success(
         screens.join(&SCREEN_END.to_string()),
     ))
@@ -114,6 +116,7 @@ impl Demo {
         if let Some(failure) = output.failure {
             return Err(failure.into());
         }
+
         // Show the output as if the demo's folder were the current directory.
         let text = output
             .text
@@ -146,6 +149,7 @@ impl Demo {
                 .replace("prod-a", "prod-b")
                 .replace("pxc-a", "pxc-b"),
         )?;
+
         let flags =
             "--cluster pxc-a/cluster1 --context prod-a --test-backup --verdict-out verdict-a.json";
         Ok(format!(
@@ -179,6 +183,7 @@ fn create_folder(args: &DemoArgs) -> anyhow::Result<PathBuf> {
             .context("failed to make a folder")?
             .keep());
     };
+
     let context = || format!("failed to use `{}` for the demo", dir.display());
     check_empty_folder(dir, SuggestedCommand::leeward(Subcommand::Demo)).with_context(context)?;
     std::fs::create_dir_all(dir).with_context(context)?;
@@ -212,6 +217,7 @@ mod tests {
                 }
             }
         }
+
         found.sort();
         assert_eq!(found, REPOSITORY_FILES.map(|(path, _)| path));
     }

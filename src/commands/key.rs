@@ -40,6 +40,7 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
         "--timeout",
         "--cluster",
     ]);
+
     // For a storage in Git, `--endpoint` is only its address from this machine.
     if args.bucket.is_none() {
         propose_flags = propose_flags.without(&["--endpoint"]);

@@ -94,6 +94,7 @@ pub fn run(
             | CliCommand::Completions { .. }
             | CliCommand::Man
     );
+
     if is_text_only && cli.format != Format::Text {
         let name = cli.command.name();
         let format = cli
@@ -101,12 +102,14 @@ pub fn run(
             .to_possible_value()
             .map(|value| value.get_name().to_owned())
             .unwrap_or_default();
+
         return Err(usage(format!(
             "`{name}` has only one format, so `--format {format}` does not work"
         ))
         .hint(Hint::flag("--format", "text"))
         .into());
     }
+
     let format = if cli.details && cli.format == Format::Text {
         Format::Details
     } else {
@@ -150,6 +153,7 @@ pub fn adapt_hint(command: &CliCommand, hint: &Hint) -> Option<Hint> {
             .any(|arg| arg.get_long() == flag);
         return is_accepted.then(|| hint.clone());
     }
+
     let (repo, base) = command.repo_and_base();
     Some(hint.clone().in_repository(repo, base))
 }

@@ -63,6 +63,7 @@ fn write_files(
             entry.map(|(_, value)| one_line(value)).unwrap_or_default(),
         ));
     }
+
     values.push(("exit-meaning", exit_meaning(code, &step).to_owned()));
     if let Some(path) = &args.github_output {
         append(path, &format_github_outputs(&values, &random_delimiter()?))?;
@@ -76,6 +77,7 @@ fn write_files(
     if let Some(path) = &args.annotations {
         append(path, &format_annotations(result))?;
     }
+
     Ok(())
 }
 
@@ -118,6 +120,7 @@ fn format_annotations(result: &StepResult) -> String {
             Some((error_messages(error).join(": "), hint_of(error).cloned())),
         ),
     };
+
     let mut commands: Vec<String> = Vec::new();
     if let Some((message, hint)) = failure {
         commands.push(format_annotation(
@@ -127,6 +130,7 @@ fn format_annotations(result: &StepResult) -> String {
             hint.map(|hint| hint.to_string()).as_deref(),
         ));
     }
+
     for finding in &findings {
         let severity = match finding.level {
             Level::Refuse => "error",
@@ -140,6 +144,7 @@ fn format_annotations(result: &StepResult) -> String {
             finding.hint_text().as_deref(),
         ));
     }
+
     commands.extend(
         notes
             .iter()
@@ -147,6 +152,7 @@ fn format_annotations(result: &StepResult) -> String {
     );
     let mut seen = BTreeSet::new();
     commands.retain(|line| seen.insert(line.clone()));
+
     commands.concat()
 }
 

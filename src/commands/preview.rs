@@ -33,6 +33,7 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
         notes: outcome.notes,
         ..CommandOutput::from_report(&report, format)
     };
+
     let summary = report
         .comments("preview", MAX_SUMMARY_BYTES)
         .into_iter()
@@ -56,6 +57,7 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
         &mut output,
         &mut step,
     );
+
     Ok((output, step))
 }
 

@@ -54,6 +54,7 @@ fn to_request(args: &ProposeArgs) -> anyhow::Result<ProposeRequest> {
     } else {
         Signing::AsConfigured
     };
+
     let pull_request = args.pull.pr.then(|| PullRequestOptions {
         forge: args.pull.forge,
         labels: args.pull.label.clone(),
@@ -85,6 +86,7 @@ fn step_outputs(report: &PlanReport) -> StepOutputs {
         .or(proposal.and_then(|proposal| proposal.compare_url.as_ref()));
     let link = url.map(|url| format!("\n<{url}>\n")).unwrap_or_default();
     let cluster_findings = report.clusters.iter().flat_map(|cluster| &cluster.findings);
+
     StepOutputs {
         values: vec![
             (

@@ -37,6 +37,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
     if let Some(id) = &incident.incident {
         IncidentId::parse(id)?;
     }
+
     let inline = parse_inline_target(target)?;
     if let Some(name) = &target.credentials_secret {
         parse_object_name("Secret", name)?;
@@ -199,6 +200,7 @@ fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
             ..TargetEntry::default()
         },
     };
+
     let default_name = if args.endpoint.is_some() {
         "secondary"
     } else {

@@ -27,6 +27,7 @@ pub(super) fn run(
     let code = failure
         .as_ref()
         .map_or(0, |failure| failure.kind.exit_code());
+
     Ok(CommandOutput {
         exit_code: code,
         failure,

@@ -155,6 +155,7 @@ fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> StepRes
         branch: &branch_name(&report.incident, report.stage),
         closed_pull: Some((&report.base, marker)),
     };
+
     let repository = Repository::open(&args.proposal.repo)?;
     comments.post_if_requested(
         &repository,

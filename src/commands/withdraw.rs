@@ -32,6 +32,7 @@ pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<Command
     let code = failure
         .as_ref()
         .map_or(0, |failure| failure.kind.exit_code());
+
     Ok(CommandOutput {
         exit_code: code,
         failure,

@@ -128,6 +128,7 @@ pub(super) trait Api: Sync {
             .filter_map(|team| Some(team.split_once('/')?.1))
             .collect();
         let body = json!({"reviewers": users, "team_reviewers": teams});
+
         client.send(
             Method::POST,
             &format!("pulls/{}/requested_reviewers", pull.number),
@@ -202,6 +203,7 @@ pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRe
         "open" => PullRequestState::Open,
         _ => PullRequestState::Closed,
     };
+
     let org = string_field(&item["base"]["repo"]["owner"], "login");
     let teams = [
         string_fields(&item["requested_teams"], "slug"),
@@ -209,6 +211,7 @@ pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRe
     ]
     .concat();
     let teams = teams.into_iter().map(|name| format!("{org}/{name}"));
+
     Ok(PullRequest {
         number: number_field(item, "number")?,
         url: string_field(item, "html_url"),

@@ -68,12 +68,14 @@ pub(super) fn plan_edit(
     else {
         return PullRequestEdit::default();
     };
+
     let mut digests = Digests::from_spec(spec);
     let title_differs = old_title != spec.title;
     let user_changed_title = title_differs && digest(old_title) != previous.title;
     if user_changed_title {
         digests.title.clone_from(&previous.title);
     }
+
     let new_body = || {
         format!(
             "{}{}{}",
@@ -82,6 +84,7 @@ pub(super) fn plan_edit(
             &old_text[end..]
         )
     };
+
     PullRequestEdit {
         title: (title_differs && !user_changed_title).then(|| spec.title.clone()),
         body: (digests != previous).then(new_body),
@@ -118,6 +121,7 @@ fn find_section(text: &str, marker: &Marker) -> Option<Section> {
         .rmatch_indices(&closing)
         .map(|(offset, _)| inside + offset)
         .find(|offset| starts_line(text, *offset));
+
     if let Some(close) = close
         && let Some(length) = text[close..].find("-->")
     {
@@ -128,6 +132,7 @@ fn find_section(text: &str, marker: &Marker) -> Option<Section> {
             digests: parse_digests(&text[close + closing.len()..end]),
         });
     }
+
     Some(Section {
         start,
         end: inside,

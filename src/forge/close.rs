@@ -41,6 +41,7 @@ impl Forge {
                 ..pull
             }));
         }
+
         let (pull, action) = match first {
             Some(pull) => (Some(pull), PullRequestAction::Closed),
             None => (
@@ -48,6 +49,7 @@ impl Forge {
                 PullRequestAction::Nothing,
             ),
         };
+
         Ok(pull.map(|pull| PullRequestOutcome {
             pull,
             action,

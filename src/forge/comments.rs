@@ -61,6 +61,7 @@ impl Forge {
             for step in &steps {
                 uncertain = uncertain.or(self.apply_step(number, step, &mut counts)?);
             }
+
             // A new comment needs another pass, because a concurrent run may have created a duplicate.
             if !steps
                 .iter()
@@ -69,6 +70,7 @@ impl Forge {
                 break;
             }
         }
+
         uncertain.map_or(Ok(counts), Err)
     }
 
@@ -95,6 +97,7 @@ impl Forge {
                 &Value::Null,
             ),
         };
+
         match (result, step) {
             // The next pass shows whether the comment exists.
             (Err(error), CommentStep::Create(_)) if error.is_uncertain() => return Ok(Some(error)),
@@ -105,6 +108,7 @@ impl Forge {
             (Ok(()), CommentStep::Update(..)) => counts.updated += 1,
             (Ok(()), CommentStep::Delete(_)) => counts.removed += 1,
         }
+
         Ok(None)
     }
 
@@ -119,6 +123,7 @@ impl Forge {
                 "a comment would have {length} bytes, but {name} allows {limit}"
             )));
         }
+
         let is_numbered = parts
             .iter()
             .enumerate()
@@ -144,6 +149,7 @@ fn plan_steps(
         .collect();
     own_comments.sort_by_key(|(_, comment)| comment.id);
     let mut steps = Vec::new();
+
     for (index, part) in parts.iter().enumerate() {
         match own_comments
             .iter()
@@ -158,6 +164,7 @@ fn plan_steps(
             None => steps.push(CommentStep::Create(part.clone())),
         }
     }
+
     // The remaining comments are surplus parts or newer duplicates.
     steps.extend(
         own_comments

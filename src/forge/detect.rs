@@ -36,12 +36,14 @@ impl Project {
                 address.path,
             ))
         });
+
         let Some((remote_origin, path)) = address else {
             return Err(external(
                 "the remote is a local folder or not an address, so it has no forge",
             )
             .hint(set_url_hint()));
         };
+
         let host = remote_origin.host_str().unwrap_or_default();
         let Some(kind) = requested_kind.or_else(|| detect_kind(host, environment)) else {
             return Err(external(format!(
@@ -49,6 +51,7 @@ impl Project {
             ))
             .hint(Hint::flag("--forge", placeholder("FORGE"))));
         };
+
         let (web, api) = base_urls(kind, &remote_origin, environment);
 
         // A forge can be served under a path prefix, which is not part of the project path.
@@ -58,6 +61,7 @@ impl Project {
             .filter(|_| prefix.len() > 1)
             .unwrap_or(&path);
         let depth = path.split('/').count();
+
         if depth < 2 || depth > 2 && kind != ForgeKind::GitLab {
             let name = kind.profile().name;
             return Err(external(format!(
@@ -65,6 +69,7 @@ impl Project {
             ))
             .hint(set_url_hint()));
         }
+
         // Plain HTTP is allowed only on loopback, or if the Git remote itself uses it.
         if api.scheme() == "http"
             && remote_origin.scheme() == "https"
@@ -76,6 +81,7 @@ impl Project {
             ))
             .hint("set the forge's API address in the environment with https://"));
         }
+
         let without_slash = |url: &Url| url.as_str().trim_end_matches('/').to_owned();
         Ok(Self {
             kind,
@@ -113,6 +119,7 @@ impl Project {
                 percent::encode_segment(base)
             );
         }
+
         let query = if self.kind == ForgeKind::GitHub {
             "?expand=1"
         } else {
@@ -152,6 +159,7 @@ fn detect_kind(host: &str, environment: &ForgeEnvironment) -> Option<ForgeKind> 
     if let Some(kind) = find(&|kind| kind.profile().hosts.contains(&host)) {
         return Some(kind);
     }
+
     let names_this_host = |name: &str| {
         environment
             .url(name)
@@ -168,6 +176,7 @@ fn detect_kind(host: &str, environment: &ForgeEnvironment) -> Option<ForgeKind> 
             ForgeKind::GitHub
         });
     }
+
     let by_variable = find(&|kind| {
         kind.profile()
             .url_variables
@@ -182,6 +191,7 @@ fn detect_kind(host: &str, environment: &ForgeEnvironment) -> Option<ForgeKind> 
                 .any(|word| host.contains(word))
         })
     };
+
     by_variable
         .or_else(by_name)
         .or(is_github_cloud(host).then_some(ForgeKind::GitHub))
@@ -199,6 +209,7 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
     if kind == ForgeKind::Gitea && environment.url(web_variable).is_none() {
         [web_variable, api_variable] = ForgeKind::GitHub.profile().url_variables;
     }
+
     let api_host = if is_github_cloud(host) {
         format!("api.{host}")
     } else {
@@ -221,6 +232,7 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
             web
         }
     };
+
     let default_api = || match kind {
         ForgeKind::GitHub if is_github_cloud(host) => format!("https://{api_host}"),
         _ => format!(
@@ -229,6 +241,7 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
             kind.profile().api_path
         ),
     };
+
     let api = configured_api
         .filter(|_| use_configured_api)
         .or_else(|| Url::parse(&default_api()).ok());

@@ -58,6 +58,7 @@ impl ForgeEnvironment {
                 environment.plain.insert(name, value);
             }
         }
+
         environment
     }
 
@@ -77,6 +78,7 @@ impl ForgeEnvironment {
                 pull.and_then(|rest| rest.split('/').next()),
             )
         };
+
         let is_same_project = self
             .plain(project_variable)
             .is_some_and(|path| path.eq_ignore_ascii_case(&project.path));
@@ -103,6 +105,7 @@ impl ForgeEnvironment {
             .ok()?;
         url.set_query(None);
         url.set_fragment(None);
+
         Some(url)
     }
 

@@ -134,6 +134,7 @@ pub(super) fn parse_response(
                 classify_status(response),
                 format!("{request} returned {code}{detail}"),
             );
+
             Err(if response.is_rate_limited {
                 error.hint(retry_later_advice(response.wait))
             } else {
@@ -243,6 +244,7 @@ pub(super) fn default_hint(error: &ApiError, project: &Project, variable: &str) 
         ApiErrorKind::InvalidResponse => format!("curl -sS {}", project.api),
         ApiErrorKind::Conflict | ApiErrorKind::Rejected | ApiErrorKind::RateLimited => return None,
     };
+
     Some(advice.into())
 }
 

@@ -69,6 +69,7 @@ impl Forge {
         if let Some(token_user) = self.token_user.get() {
             return Ok(token_user);
         }
+
         let token_user = match self.client.get("/user") {
             Ok(user) => TokenUser::Named(parse_author(&user).name),
             Err(error)
@@ -79,6 +80,7 @@ impl Forge {
             Err(_) if self.project.kind == ForgeKind::GitHub => TokenUser::Bot,
             Err(_) => TokenUser::Unknown,
         };
+
         Ok(self.token_user.get_or_init(|| token_user))
     }
 
@@ -113,6 +115,7 @@ impl Forge {
                 .into_iter()
                 .min_by_key(|pull| (!pull.is_ours, pull.number)));
         }
+
         Ok(finished
             .into_iter()
             .filter(|pull| has_marker(&pull.body, marker))
@@ -128,6 +131,7 @@ impl Forge {
         if spec.moved_branch {
             return Ok(None);
         }
+
         for attempt in 0..MAX_OPEN_POLLS {
             back_off(attempt);
             let found = self.find_current(&spec.head, &spec.base, marker)?;
@@ -135,6 +139,7 @@ impl Forge {
                 return self.wait_for_labels(pull, spec, marker).map(Some);
             }
         }
+
         Ok(None)
     }
 
@@ -152,12 +157,14 @@ impl Forge {
             {
                 break;
             }
+
             back_off(attempt);
             let found = self.find_current(&spec.head, &spec.base, marker)?;
             pull = found
                 .filter(|found| found.number == pull.number && found.state.is_open())
                 .unwrap_or(pull);
         }
+
         Ok(pull)
     }
 }

@@ -59,6 +59,7 @@ impl Api for Gitea {
             }
             error
         });
+
         parse_gitea_pull(&response?)
     }
 
@@ -96,12 +97,14 @@ fn list_in_state(
             ..parse_gitea_pull(item)?
         })
     };
+
     let mut pulls: Vec<PullRequest> = items
         .iter()
         .filter(is_from_branch)
         .map(parse)
         .collect::<Result<_, ApiError>>()?;
     pulls.sort_by_key(|pull| std::cmp::Reverse(pull.number));
+
     Ok(pulls)
 }
 
@@ -150,6 +153,7 @@ fn label_ids(client: &ProjectClient, wanted: &[String]) -> Result<Vec<u64>, ApiE
         list_labels(client)?
     };
     let mut ids = Vec::new();
+
     for name in wanted {
         match existing
             .iter()
@@ -159,6 +163,7 @@ fn label_ids(client: &ProjectClient, wanted: &[String]) -> Result<Vec<u64>, ApiE
             None => ids.push(create_label(client, name)?),
         }
     }
+
     Ok(ids)
 }
 
@@ -170,6 +175,7 @@ fn create_label(client: &ProjectClient, label: &str) -> Result<u64, ApiError> {
         .iter()
         .find(|existing| existing.name == label)
         .map_or(created_id, |existing| existing.id);
+
     if oldest_id != created_id {
         client.send(
             Method::DELETE,
@@ -177,5 +183,6 @@ fn create_label(client: &ProjectClient, label: &str) -> Result<u64, ApiError> {
             &Value::Null,
         )?;
     }
+
     Ok(oldest_id)
 }

@@ -82,6 +82,7 @@ fn create_label_if_missing(client: &ProjectClient, label: &str) -> Result<(), Ap
         Err(error) if error.kind == ApiErrorKind::NotFound => {}
         response => return response.map(drop),
     }
+
     match client.create(
         "labels",
         &json!({"name": label, "color": LABEL_COLOR, "description": LABEL_DESCRIPTION}),

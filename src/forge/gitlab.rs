@@ -41,6 +41,7 @@ impl Api for GitLab {
         let is_from_branch = |item: &&Value| {
             item["source_branch"] == head && item["source_project_id"] == item["target_project_id"]
         };
+
         found
             .iter()
             .filter(is_from_branch)
@@ -110,14 +111,17 @@ impl Api for GitLab {
                     format!("there is no user `{name}` to ask for a review"),
                 )
             };
+
             number_field(found.get(0).ok_or_else(unknown)?, "id")
         };
+
         let ids: Vec<u64> = pull
             .reviewers
             .iter()
             .chain(reviewers)
             .map(user_id)
             .collect::<Result<_, ApiError>>()?;
+
         update_merge_request(client, pull.number, &json!({"reviewer_ids": ids}))
     }
 
@@ -145,6 +149,7 @@ fn escape_quick_actions(text: &str) -> String {
     };
     let mut fence = None;
     let mut lines = Vec::new();
+
     for line in text.split('\n') {
         let delimiter = ["```", "~~~"]
             .into_iter()
@@ -154,6 +159,7 @@ fn escape_quick_actions(text: &str) -> String {
             (Some(open), Some(delimiter)) if open == delimiter => fence = None,
             _ => {}
         }
+
         let needs_escape = fence.is_none() && is_quick_action(line);
         lines.push(if needs_escape {
             line.replacen('/', "\\/", 1)
@@ -161,6 +167,7 @@ fn escape_quick_actions(text: &str) -> String {
             line.to_owned()
         });
     }
+
     lines.join("\n")
 }
 
@@ -183,6 +190,7 @@ fn parse_merge_request(item: &Value) -> Result<PullRequest, ApiError> {
         "opened" | "locked" => PullRequestState::Open,
         _ => PullRequestState::Closed,
     };
+
     Ok(PullRequest {
         number: number_field(item, "iid")?,
         url: string_field(item, "web_url"),

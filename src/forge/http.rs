@@ -84,6 +84,7 @@ impl HttpClient {
             .enable_all()
             .build();
         let started = Instant::now();
+
         Ok(Self {
             runtime: Some(
                 runtime.map_err(|error| external(format!("no runtime for the forge: {error}")))?,
@@ -115,6 +116,7 @@ impl HttpClient {
             body,
             is_idempotent,
         };
+
         error::parse_response(
             &self.send_with_retries(&request)?,
             &self.describe_request(&request.method, &request.url),
@@ -139,6 +141,7 @@ impl HttpClient {
                 body: &Value::Null,
                 is_idempotent: true,
             };
+
             let response = self.send_with_retries(&request)?;
             let Value::Array(items) =
                 error::parse_response(&response, &description, &self.redactor)?
@@ -148,6 +151,7 @@ impl HttpClient {
                     format!("{description} returned no list"),
                 ));
             };
+
             let is_empty = items.is_empty();
             all_items.extend(items);
 
@@ -156,6 +160,7 @@ impl HttpClient {
                 return Ok(all_items);
             }
         }
+
         Err(ApiError::new(
             ApiErrorKind::InvalidResponse,
             format!("{description} has more than {MAX_PAGES} pages"),
@@ -188,6 +193,7 @@ impl HttpClient {
                     let Some(delay) = delay.filter(is_in_time) else {
                         break outcome;
                     };
+
                     let _wait = tracing::info_span!("wait before the forge is asked again");
                     sleep(delay).await;
                     retries += 1;
@@ -209,6 +215,7 @@ impl HttpClient {
                     .header("content-type", "application/json")
                     .body(request.body.to_string());
             }
+
             self.read_response(
                 builder
                     .send()
@@ -217,6 +224,7 @@ impl HttpClient {
             )
             .await
         };
+
         timeout_at(deadline.into(), exchange)
             .await
             .unwrap_or_else(|_| Err(self.timeout_error(request)))
@@ -244,6 +252,7 @@ impl HttpClient {
         let media_type = media_type.to_ascii_lowercase();
         let wait = retry::requested_wait(header);
         let mut body = Vec::new();
+
         while let Some(chunk) = response
             .chunk()
             .await
@@ -258,6 +267,7 @@ impl HttpClient {
             }
             body.extend_from_slice(&chunk);
         }
+
         let (is_rate_limited, wait) = retry::detect_rate_limit(code, wait, &body);
         let token_worked_before = self
             .has_succeeded
@@ -292,6 +302,7 @@ impl HttpClient {
                 self.request_timeout.as_secs_f64()
             )
         };
+
         ApiError {
             retry: Retry::IfIdempotent,
             ..ApiError::new(ApiErrorKind::TimedOut, message)
@@ -343,6 +354,7 @@ fn build_client(
     } else {
         builder
     };
+
     builder.build().map_err(|_| {
         external("this machine has no CA certificates, so it cannot verify any forge")
             .hint("apt-get install ca-certificates")
@@ -359,6 +371,7 @@ fn default_headers(project: &Project, token: &Token) -> Result<HeaderMap, Failur
                 token.variable
             ))
         })?;
+
     value.set_sensitive(true);
     let fixed = profile
         .headers

@@ -52,6 +52,7 @@ impl Forge {
             ..spec.clone()
         };
         self.check_length(&body::new_description(spec, marker), &spec.head)?;
+
         match self.find_current(&spec.head, &spec.base, marker)? {
             Some(pull) if pull.state.is_open() => {
                 check_same_base(&pull, &spec.base)?;
@@ -125,6 +126,7 @@ impl Forge {
             if !already_exists && !error.is_uncertain() {
                 return Err(error);
             }
+
             attempts += 1;
             match self
                 .find_current(&spec.head, &spec.base, marker)
@@ -139,6 +141,7 @@ impl Forge {
                 _ => return Err(error),
             }
         };
+
         let warnings = self
             .add_labels(&mut pull, spec)
             .into_iter()
@@ -190,6 +193,7 @@ impl Forge {
                 warnings,
             });
         }
+
         let edit = body::plan_edit(&pull.title, &pull.body, spec, marker);
         let mut is_changed = edit.title.is_some() || edit.body.is_some();
         if is_changed {
@@ -201,13 +205,16 @@ impl Forge {
             self.api()
                 .edit(&self.client, pull.number, title, edit.body.as_deref())?;
         }
+
         if !missing_names(&spec.labels, &pull.labels).is_empty() {
             warnings.extend(self.add_labels(&mut pull, spec));
             is_changed |= warnings.is_empty();
         }
+
         if edit.reviewers_changed {
             warnings.extend(self.request_reviewers(&mut pull, spec));
         }
+
         pull.title = edit.title.unwrap_or(pull.title);
         pull.body = edit.body.unwrap_or(pull.body);
         let action = if action == PullRequestAction::Nothing && is_changed {
@@ -215,6 +222,7 @@ impl Forge {
         } else {
             action
         };
+
         Ok(PullRequestOutcome {
             pull,
             action,
@@ -242,6 +250,7 @@ impl Forge {
         if reviewers.is_empty() {
             return None;
         }
+
         if let Err(mut error) = self.api().request_reviewers(&self.client, pull, &reviewers) {
             // Here, 404 means an unknown reviewer, so the hint about token permissions would mislead.
             if error.kind == ApiErrorKind::NotFound {
@@ -249,6 +258,7 @@ impl Forge {
             }
             return Some(self.to_failure(error));
         }
+
         pull.reviewers.extend(reviewers);
         None
     }
@@ -267,6 +277,7 @@ impl Forge {
         if text.len() <= profile.text_limit {
             return Ok(());
         }
+
         let length = text.len();
         let limit = profile.text_limit;
         let name = profile.name;

@@ -50,6 +50,7 @@ pub(super) fn retry_delay(
             (should_retry, Duration::ZERO)
         }
     };
+
     should_retry.then(|| wait.max(INITIAL_DELAY * 2_u32.pow(retries)))
 }
 
@@ -65,6 +66,7 @@ pub(super) fn requested_wait<'a>(header: impl Fn(&str) -> Option<&'a str>) -> Op
             Ok(seconds) => Some(Duration::from_secs(seconds)),
             Err(_) => until(parse_http_date(text)?),
         });
+
     let first_header = |names: [&str; 2]| names.into_iter().find_map(&header);
     let is_exhausted = first_header(["x-ratelimit-remaining", "ratelimit-remaining"]) == Some("0");
     let reset = first_header(["x-ratelimit-reset", "ratelimit-reset"]).filter(|_| is_exhausted);
@@ -85,6 +87,7 @@ pub(super) fn detect_rate_limit(
     if code != 403 {
         return (code == 429, wait);
     }
+
     let body_text = String::from_utf8_lossy(&body[..body.len().min(4096)]).to_ascii_lowercase();
     let is_secondary =
         body_text.contains("secondary rate limit") || body_text.contains("abuse detection");

@@ -54,6 +54,7 @@ fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'s
             && !names.iter().any(names_this_host)
     };
     let is_ci_host = names_this_host(&"GITHUB_SERVER_URL");
+
     match project.kind {
         ForgeKind::GitHub if is_github_cloud(&host) => vec!["GH_TOKEN", "GITHUB_TOKEN"],
         ForgeKind::GitHub if is_ci_host || names_this_host(&"GH_HOST") => {
@@ -95,12 +96,14 @@ fn missing_token_error(
         ))
         .hint(format!("export {variable}=https://{host}"));
     };
+
     let message =
         if project.kind == ForgeKind::GitLab && environment.token("CI_JOB_TOKEN").is_some() {
             "`CI_JOB_TOKEN` cannot open merge requests, and `GITLAB_TOKEN` is not set".to_owned()
         } else {
             format!("no token for `{host}`: `{}` not set", names.join("`, `"))
         };
+
     external(message).hint(project.export_token_command(first))
 }
 

@@ -39,6 +39,7 @@ impl Repository {
             .as_ref()
             .zip(default)
             .map(|(branch, default)| *branch == default);
+
         Ok(BaseBranch {
             branch,
             is_default,
@@ -55,11 +56,13 @@ impl Repository {
         {
             return Ok(Some(short.to_owned()));
         }
+
         let short = name.strip_prefix("refs/remotes/").unwrap_or(name);
         for remote in remotes {
             let Some(branch) = short.strip_prefix(&format!("{remote}/")) else {
                 continue;
             };
+
             if branch != "HEAD"
                 && self
                     .reference(&format!("refs/remotes/{short}"))
@@ -67,10 +70,12 @@ impl Repository {
             {
                 return Ok(Some(branch.to_owned()));
             }
+
             if branch == "HEAD" {
                 return self.default_branch(remote);
             }
         }
+
         Ok(None)
     }
 }
@@ -92,6 +97,7 @@ fn remote_addresses(repository: &git2::Repository) -> anyhow::Result<Vec<String>
         .map_err(git_error)
         .context(context)?;
     let mut addresses = Vec::new();
+
     for name in names.iter_bytes().map(String::from_utf8_lossy) {
         let configured =
             ["url", "pushurl"].map(|key| config.get_string(&format!("remote.{name}.{key}")).ok());
@@ -99,6 +105,7 @@ fn remote_addresses(repository: &git2::Repository) -> anyhow::Result<Vec<String>
             .find_remote(&name)
             .ok()
             .and_then(|remote| remote.url().ok().map(str::to_owned));
+
         addresses.extend(
             configured
                 .into_iter()
@@ -107,6 +114,7 @@ fn remote_addresses(repository: &git2::Repository) -> anyhow::Result<Vec<String>
                 .map(|url| without_user(&url).into_owned()),
         );
     }
+
     addresses.sort();
     addresses.dedup();
     Ok(addresses)

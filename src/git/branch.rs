@@ -51,6 +51,7 @@ impl Repository {
                 .map(|remote| format!("refs/remotes/{remote}/")),
         );
         let mut tips: BTreeMap<String, Commit> = BTreeMap::new();
+
         for prefix in prefixes {
             for name in self.reference_names(&format!("{prefix}leeward/*"))? {
                 let branch = name.trim_start_matches(prefix.as_str());
@@ -69,6 +70,7 @@ impl Repository {
                 }
             }
         }
+
         Ok(tips.into_iter().collect())
     }
 
@@ -97,6 +99,7 @@ impl Repository {
             let Some(tip) = self.unmerged_tip(&format!("refs/remotes/{name}"), base)? else {
                 continue;
             };
+
             let found = NamedTip { name, id: tip };
             published = Some(match published {
                 None => found,
@@ -105,6 +108,7 @@ impl Repository {
                     .ok_or_else(|| diverged_error(&other, &found))?,
             });
         }
+
         let local_tip = self
             .unmerged_tip(&format!("refs/heads/{branch}"), base)?
             .map(|id| NamedTip {
@@ -137,6 +141,7 @@ impl Repository {
             },
             (local, published) => local.or(published),
         };
+
         Ok(BranchHeads {
             local,
             unmerged: unmerged.map(|tip| tip.id),
@@ -182,6 +187,7 @@ impl Repository {
             ))
             .into());
         }
+
         let parents = branch
             .match_indices('/')
             .map(|(end, _)| format!("refs/heads/{}", &branch[..end]));
@@ -193,6 +199,7 @@ impl Repository {
                 return Err(refused(message).hint(hints::rename_branch(other)).into());
             }
         }
+
         Ok(())
     }
 
@@ -223,6 +230,7 @@ impl Repository {
             } else {
                 continue;
             };
+
             let hint = if work_tree.exists() {
                 hint.in_repository(&work_tree, None)
             } else {
@@ -235,6 +243,7 @@ impl Repository {
             .hint(hint)
             .into());
         }
+
         Ok(())
     }
 
@@ -262,6 +271,7 @@ impl Repository {
         else {
             return Ok(());
         };
+
         match error.code() {
             ErrorCode::Locked => Err(self.locked_error(branch)),
             ErrorCode::Modified | ErrorCode::NotFound | ErrorCode::Exists => {
@@ -325,12 +335,14 @@ impl Repository {
                 path: path.components().collect(),
             });
         }
+
         let linked = common.join("worktrees");
         let context = || format!("failed to list `{}`", linked.display());
         let entries = match std::fs::read_dir(&linked) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(found),
             entries => entries.with_context(context)?,
         };
+
         for entry in entries {
             let git_folder = entry.with_context(context)?.path();
             let link = read_if_exists(&git_folder.join("gitdir"))?.unwrap_or_default();
@@ -343,6 +355,7 @@ impl Repository {
                 path: work_tree.unwrap_or_default(),
             });
         }
+
         Ok(found)
     }
 }

@@ -126,11 +126,13 @@ impl Repository {
         if position >= MAX_SEARCH_DEPTH {
             return Ok(false);
         }
+
         let before = self.read_commit(parent)?.tree_id();
         let after = self.read_commit(last)?.tree_id();
         for path in diff_trees(&self.raw, Some(before), Some(after))?.into_keys() {
             history.changes.entry(path).or_default().push(position);
         }
+
         history.commits.push(parent);
         Ok(true)
     }
@@ -163,6 +165,7 @@ impl Repository {
         if !is_present {
             return Ok(ChangeStatus::NeverMerged);
         }
+
         let is_complete = !self.is_shallow() && history.len() <= MAX_SEARCH_DEPTH;
         let commit = match history.last() {
             Some(root) if is_complete => Some(Commit::from_raw(&self.read_commit(*root)?)),
@@ -186,12 +189,14 @@ impl Repository {
         if !is_present {
             return Ok(ChangeStatus::Reverted(Commit::from_raw(&commit)));
         }
+
         if commit.parent_count() < 2 {
             return Ok(ChangeStatus::Merged {
                 commit: Some(Commit::from_raw(&commit)),
                 merge: None,
             });
         }
+
         let merge = Some(Commit::from_raw(&commit));
         for candidate in self.walk_commits(id, &[parent])? {
             let candidate = candidate?;
@@ -202,6 +207,7 @@ impl Repository {
                 });
             }
         }
+
         Ok(ChangeStatus::Merged {
             commit: None,
             merge,
@@ -225,16 +231,19 @@ impl Repository {
             if commit.time().seconds() < since.as_second() {
                 break;
             }
+
             let before = self.read_commit(parent)?.tree_id();
             for (path, change) in diff_trees(&self.raw, Some(before), Some(commit.tree_id()))? {
                 let path = path_text(&path);
                 let (Some(deleted), None) = (change.before, change.after) else {
                     continue;
                 };
+
                 if !path.ends_with(&format!("/{name}")) || [LINK, SUBMODULE].contains(&deleted.mode)
                 {
                     continue;
                 }
+
                 let blob = self.raw.find_blob(deleted.id).map_err(git_error);
                 let bytes = blob
                     .with_context(|| format!("failed to read `{path}` of commit `{parent}`"))?
@@ -246,8 +255,10 @@ impl Repository {
                     bytes,
                 });
             }
+
             last = parent;
         }
+
         Ok(found)
     }
 
@@ -268,6 +279,7 @@ impl Repository {
             Err(error) if error.code() == ErrorCode::NotFound => return Ok(false),
             Err(error) => Err(error),
         };
+
         Ok(contains_change(
             blob.map_err(git_error).with_context(context)?.content(),
         ))

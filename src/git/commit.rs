@@ -36,6 +36,7 @@ impl Repository {
         if let BranchUpdate::AlreadyProposed(commit) = prepared.outcome {
             return Ok(commit);
         }
+
         self.refuse_checked_out(branch)?;
         self.refuse_locked(branch)?;
         self.check_changed_paths(&prepared)?;
@@ -53,6 +54,7 @@ impl Repository {
             id,
             &format!("leeward: {}", commit.summary),
         )?;
+
         Ok(commit)
     }
 
@@ -84,6 +86,7 @@ impl Repository {
         if signing.is_enabled(&config)? {
             return self.write_signed_commit(prepared, message, &author, &committer);
         }
+
         let tree = self.raw.find_tree(prepared.tree.top).map_err(git_error)?;
         let parents = prepared
             .parents
@@ -94,6 +97,7 @@ impl Repository {
         let written = self
             .raw
             .commit(None, &author, &committer, message, &tree, &parents);
+
         written
             .map_err(git_error)
             .context("failed to write the commit object")

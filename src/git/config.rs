@@ -58,6 +58,7 @@ impl GitConfig {
             .filter(|(key, _)| is_header(key))
             .map(|(_, value)| value.clone())
             .collect();
+
         let read_from_files = || -> Result<Vec<String>, git2::Error> {
             let mut found = Vec::new();
             let mut entries = self.files.entries(Some(r"^http\..*"))?;
@@ -69,6 +70,7 @@ impl GitConfig {
             }
             Ok(found)
         };
+
         headers.extend(
             read_from_files()
                 .map_err(git_error)

@@ -28,12 +28,14 @@ impl Repository {
             .set_bool("commit.gpgsign", false)
             .with_context(context)?;
         let mut index = repository.index().with_context(context)?;
+
         for (path, text) in files {
             let file = dir.join(path);
             std::fs::create_dir_all(file.parent().unwrap_or(dir)).with_context(context)?;
             std::fs::write(&file, text).with_context(context)?;
             index.add_path(Path::new(path)).with_context(context)?;
         }
+
         let tree = index
             .write()
             .and_then(|()| index.write_tree())
@@ -51,6 +53,7 @@ impl Repository {
                 &[],
             )
             .with_context(context)?;
+
         Ok(())
     }
 
@@ -68,6 +71,7 @@ impl Repository {
         let mut head = self.raw.head().with_context(context)?;
         head.set_target(tip.id(), "merge: fast-forward")
             .with_context(context)?;
+
         Ok(())
     }
 }

@@ -78,6 +78,7 @@ fn compare_folders(
         let Some(entry) = old_entry.or(new_entry).filter(|_| before != after) else {
             continue;
         };
+
         let path = [prefix, entry.name_bytes()].concat();
         if TreeItem::from_entry(&entry).is_folder() {
             let prefix = [&path, &b"/"[..]].concat();

@@ -13,6 +13,7 @@ pub(super) fn git_error(error: git2::Error) -> Failure {
         return external(format!("{reason}: cannot write to `{folder}`"))
             .hint(format!("chmod -R u+w {}", quoted(folder)));
     }
+
     if let Some(id) = message
         .split_once("no match for id (")
         .and_then(|(_, rest)| rest.split(')').next())
@@ -20,6 +21,7 @@ pub(super) fn git_error(error: git2::Error) -> Failure {
         return external(format!("object `{id}` is not in the repository"))
             .hint(SuggestedCommand::git("fsck").switch("--full"));
     }
+
     external(normalize_message(message))
 }
 
@@ -59,6 +61,7 @@ mod tests {
             failure.hint_text().as_deref(),
             Some("chmod -R u+w /r/.git/objects")
         );
+
         let failure = git_error(git2::Error::from_str(
             "object not found - no match for id (3f30d)",
         ));

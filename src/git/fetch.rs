@@ -49,6 +49,7 @@ impl Remote<'_> {
         } else {
             base_branch.as_deref()
         };
+
         if let Some(name) = candidate
             && self
                 .repository
@@ -57,6 +58,7 @@ impl Remote<'_> {
         {
             return Ok(format!("{}/{name}", self.name));
         }
+
         let Some(requested) = requested else {
             let default = self
                 .repository
@@ -64,6 +66,7 @@ impl Remote<'_> {
                 .context("failed to choose the base")?;
             return Ok(default.name);
         };
+
         let base = self.repository.base(Some(requested))?;
         if self.is_published(&base)? {
             Ok(requested.to_owned())
@@ -99,6 +102,7 @@ impl Remote<'_> {
                 return Ok(true);
             }
         }
+
         Ok(false)
     }
 
@@ -126,6 +130,7 @@ impl Remote<'_> {
         let Ok(RemoteRefs { head, .. }) = listing else {
             return Ok(base);
         };
+
         let refspec = format!(
             "+refs/heads/leeward/*:{}",
             self.tracking_ref(&self.push_remote, "leeward/*")
@@ -139,6 +144,7 @@ impl Remote<'_> {
             "--prune",
             "--",
         ];
+
         args.extend([self.push_remote.as_str(), refspec.as_str()]);
 
         // This can collide with another process. The branch to push is fetched again before the push.
@@ -173,6 +179,7 @@ impl Remote<'_> {
             sleep(retry_delay(attempt) / 4);
             result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
         }
+
         Ok(result)
     }
 
@@ -185,6 +192,7 @@ impl Remote<'_> {
         if !has_single_url {
             self.fetch_changed(&self.name, &[base.as_deref()])?;
         }
+
         let branches = [Some(branch), base.as_deref()];
         let refs = self
             .fetch_changed(
@@ -196,6 +204,7 @@ impl Remote<'_> {
                 },
             )?
             .refs;
+
         let branch_exists = refs
             .iter()
             .any(|(name, _)| *name == format!("refs/heads/{branch}"));
@@ -203,6 +212,7 @@ impl Remote<'_> {
             self.repository
                 .delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
         }
+
         // The branch may have moved since it was listed, so read the fetched reference.
         let tip = if branch_exists {
             self.tracked_tip(&self.tracking_ref(&self.push_remote, branch))?
@@ -211,6 +221,7 @@ impl Remote<'_> {
         };
         let may_be_empty = tip.is_none() && refs.is_empty();
         let heads = ["ls-remote", "--heads", "--", self.push_remote.as_str()];
+
         Ok(FetchedBranch {
             tip,
             is_empty: may_be_empty && self.query(&heads)?.trim().is_empty(),
@@ -230,6 +241,7 @@ impl Remote<'_> {
             .collect();
         let RemoteRefs { refs, head } = self.list(remote_name, &names)?;
         let mut refspecs = Vec::new();
+
         for branch in branches
             .iter()
             .filter_map(|branch| branch.or(head.as_deref()))
@@ -241,11 +253,13 @@ impl Remote<'_> {
             let Some((_, tip)) = refs.iter().find(|(name, _)| is_this_branch(name)) else {
                 continue;
             };
+
             let tracking_ref = self.tracking_ref(remote_name, branch);
             if self.tracked_tip(&tracking_ref)? != Some(*tip) {
                 refspecs.push(format!("+refs/heads/{branch}:{tracking_ref}"));
             }
         }
+
         self.fetch_refspecs(remote_name, refspecs)?;
         Ok(RemoteRefs { refs, head })
     }
@@ -256,6 +270,7 @@ impl Remote<'_> {
         if refspecs.is_empty() {
             return Ok(());
         }
+
         // An empty `--refmap` stops the configured refspecs from updating other references.
         let mut args = vec![
             "fetch",
@@ -266,6 +281,7 @@ impl Remote<'_> {
             "--",
             remote_name,
         ];
+
         args.extend(refspecs.iter().map(String::as_str));
         self.query(&args).map(drop)
     }

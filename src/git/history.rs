@@ -136,12 +136,14 @@ impl Repository {
             generated_paths: BTreeSet::new(),
             has_parentless_commit: false,
         };
+
         for commit in self.walk_commits(tip, &[base])? {
             let commit = commit?;
             history.has_parentless_commit |= commit.parent_count() == 0;
             if belongs_to_incident(&commit, incident) {
                 history.last_with_trailer.get_or_insert(commit.id());
             }
+
             if is_unmodified_leeward_commit(&commit, incident) {
                 history.last_generated.get_or_insert(commit.id());
                 history
@@ -153,6 +155,7 @@ impl Repository {
                     .push((Commit::from_raw(&commit), self.paths_changed_by(&commit)?));
             }
         }
+
         Ok(history)
     }
 
@@ -165,6 +168,7 @@ impl Repository {
         let Some(newest) = history.last_with_trailer else {
             return Ok(true);
         };
+
         let message =
             String::from_utf8_lossy(self.read_commit(newest)?.message_bytes()).into_owned();
         let trailers = git2::message_trailers_strs(&message).map_err(git_error)?;
@@ -172,6 +176,7 @@ impl Repository {
             .iter()
             .find(|(key, _)| *key == BASE_TRAILER)
             .map(|(_, value)| Oid::from_str(value.trim()));
+
         match planned {
             Some(Ok(planned)) if self.raw.find_commit(planned).is_ok() => {
                 self.history_contains(base, planned)
@@ -199,6 +204,7 @@ impl Repository {
             excluded.iter().try_for_each(|id| walk.hide(*id))?;
             Ok(walk)
         };
+
         let walk = walk()
             .map_err(git_error)
             .with_context(|| history_error_context(tip))?;
@@ -216,6 +222,7 @@ impl Repository {
         for id in commit.parent_ids() {
             parents.push(self.read_commit(id)?);
         }
+
         let first_tree = parents.first().map(git2::Commit::tree_id);
         let mut diff = diff_trees(&self.raw, first_tree, Some(commit.tree_id()))?;
         for parent in parents.iter().skip(1) {
@@ -223,6 +230,7 @@ impl Repository {
                 diff_trees(&self.raw, Some(parent.tree_id()), Some(commit.tree_id()))?;
             diff.retain(|path, _| parent_delta.contains_key(path));
         }
+
         if let [first, second] = parents.as_slice()
             && let Some(ancestor) = self.merge_base_id(first.id(), second.id())?
         {
@@ -241,8 +249,10 @@ impl Repository {
                     touched.insert(path);
                 }
             }
+
             return Ok(touched);
         }
+
         Ok(diff.into_keys().collect())
     }
 }

@@ -31,6 +31,7 @@ pub(super) fn configured_identity(
         (_, None) => return Err(missing_field_error("email", "jane@example.org")),
     };
     let time = Time::new(now.as_second(), 0);
+
     Signature::new(&sanitize(&name), &sanitize(&email), &time)
         .map_err(git_error)
         .with_context(|| format!("failed to use `{name} <{email}>` as the {role}"))
@@ -44,6 +45,7 @@ fn read_field(config: &GitConfig, role: &str, field: &str) -> anyhow::Result<Opt
     )) {
         return Ok(Some(value));
     }
+
     let role_value = config
         .get_string(&format!("{role}.{field}"))?
         .filter(|value| !value.is_empty());

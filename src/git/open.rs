@@ -73,6 +73,7 @@ impl Repository {
                 linked: None,
             });
         }
+
         // Open the main repository too: libgit2 looks for the `shallow` file in the wrong folder of a linked work tree.
         Ok(Self {
             raw: open_git_folder(&common)?,
@@ -180,6 +181,7 @@ fn refuse_unsupported(path: &Path) -> anyhow::Result<()> {
             .get_string(key)
             .is_ok_and(|text| text.eq_ignore_ascii_case(value))
     };
+
     if is_set_to("extensions.objectformat", "sha256") {
         let hint = "git init --object-format=sha1 -b \"$(git branch --show-current)\" ../sha1 && git fast-export --all | git -C ../sha1 fast-import";
         let hint = Hint::RepositoryScript(hint.to_owned());
@@ -189,6 +191,7 @@ fn refuse_unsupported(path: &Path) -> anyhow::Result<()> {
                 .into(),
         );
     }
+
     if is_set_to("extensions.refstorage", "reftable") {
         let message =
             "the repository stores its branches as a reftable, but leeward reads only files";
@@ -200,6 +203,7 @@ fn refuse_unsupported(path: &Path) -> anyhow::Result<()> {
             )
             .into());
     }
+
     match promisor_remote(&config).map_err(git_error)? {
         Some(remote) => Err(partial_clone_error(&config, &remote).into()),
         None => Ok(()),
@@ -216,6 +220,7 @@ fn promisor_remote(config: &Config) -> Result<Option<String>, git2::Error> {
             .strip_prefix("remote.")
             .and_then(|name| name.strip_suffix(".promisor"))
             .unwrap_or(name);
+
         if entry
             .value()
             .is_ok_and(|value| Config::parse_bool(value).unwrap_or(true))
@@ -223,6 +228,7 @@ fn promisor_remote(config: &Config) -> Result<Option<String>, git2::Error> {
             return Ok(Some(name.to_owned()));
         }
     }
+
     Ok(config.get_string("extensions.partialclone").ok())
 }
 
@@ -240,6 +246,7 @@ fn partial_clone_error(config: &Config, remote: &str) -> Failure {
             .operand(remote)
             .to_string(),
     ];
+
     for key in keys.iter().filter(|key| config.get_string(key).is_ok()) {
         commands.push(
             SuggestedCommand::git("config")
@@ -247,6 +254,7 @@ fn partial_clone_error(config: &Config, remote: &str) -> Failure {
                 .to_string(),
         );
     }
+
     refused(format!(
         "the repository is a partial clone: some objects are only at `{remote}`"
     ))

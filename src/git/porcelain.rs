@@ -32,6 +32,7 @@ fn parse_line(line: &str, reference: &str) -> Option<RefStatus> {
     if names.rsplit_once(':')?.1 != reference {
         return None;
     }
+
     Some(match flag {
         " " | "*" | "-" => RefStatus::Updated,
         "=" => RefStatus::UpToDate,
@@ -63,6 +64,7 @@ mod tests {
                 name,
             )
         };
+
         assert_eq!(parse("*", "[new reference]"), RefStatus::Updated);
         assert_eq!(parse(" ", "1..2"), RefStatus::Updated);
         assert_eq!(parse("=", "[up to date]"), RefStatus::UpToDate);
@@ -74,6 +76,7 @@ mod tests {
             parse("!", "[rejected] (stale info)"),
             RefStatus::Rejected("stale info".to_owned())
         );
+
         let nested = "[remote rejected] (cannot lock ref 'x': is at 1 (2))";
         assert_eq!(
             parse("!", nested),

@@ -122,6 +122,7 @@ impl Repository {
                     .hint(hints::rename_branch(draft.branch))
                     .into());
             }
+
             Ok((self.plan_on_base(base, changes)?, local))
         })
     }
@@ -139,6 +140,7 @@ impl Repository {
         if !matches!(plan.outcome, BranchUpdate::AlreadyProposed(_)) {
             self.refuse_checked_out(draft.branch)?;
         }
+
         Ok(PreparedCommit {
             tree: Tree::new(&self.raw, plan.tree),
             outcome: plan.outcome,
@@ -184,6 +186,7 @@ impl Repository {
         if history.last_with_trailer.is_none() {
             return Err(foreign_branch_error(draft).into());
         }
+
         if !self.was_planned_on(base.id(), &history)? {
             // In a shallow clone, the planned commit may be an ancestor beyond the boundary.
             return Err(if self.raw.is_shallow() {
@@ -192,6 +195,7 @@ impl Repository {
                 other_base_error(draft).into()
             });
         }
+
         let is_up_to_date = self.has_changes(tip, changes)?;
         let ancestor = self
             .merge_base_id(base.id(), tip.id())?
@@ -203,6 +207,7 @@ impl Repository {
                 Err(self.unrelated_history_error(draft))
             };
         };
+
         let trees = MergeTrees {
             ancestor: self.read_commit(ancestor)?.tree_id(),
             base: base.tree_id(),
@@ -211,6 +216,7 @@ impl Repository {
         if is_up_to_date && !self.has_stale_files(trees, &history, changes)? {
             return self.plan_unchanged(tip, trees, &history, changes);
         }
+
         self.refuse_edited(trees, &history, changes)?;
         self.plan_update(base, tip, trees, &history, changes)
     }
@@ -227,6 +233,7 @@ impl Repository {
         if user_changes.is_empty() {
             return Ok(already_proposed(tip));
         }
+
         let all_changes = changes
             .iter()
             .chain(&user_changes)
@@ -255,6 +262,7 @@ impl Repository {
             .map(|(path, item)| (path.clone(), *item))
             .collect();
         let tree = self.write_tree(trees.base, &all_changes)?;
+
         if !self.history_contains(tip.id(), base.id())? {
             let outcome = BranchUpdate::Merge {
                 tip: Commit::from_raw(tip),
@@ -267,12 +275,14 @@ impl Repository {
                 user_changes,
             });
         }
+
         if tree == tip.tree_id() {
             return Ok(CommitPlan {
                 user_changes,
                 ..already_proposed(tip)
             });
         }
+
         Ok(CommitPlan {
             outcome: BranchUpdate::FastForward {
                 tip: Commit::from_raw(tip),
@@ -299,10 +309,12 @@ impl Repository {
                 }
                 _ => false,
             };
+
             if !is_same {
                 return Ok(false);
             }
         }
+
         Ok(true)
     }
 
@@ -325,6 +337,7 @@ impl Repository {
                 return Ok(true);
             }
         }
+
         Ok(false)
     }
 
@@ -336,6 +349,7 @@ impl Repository {
             );
             return refused(message).hint(hints::fetch_full_history()).into();
         }
+
         refused(format!(
             "branch `{}` and the base have no commit in common",
             draft.branch

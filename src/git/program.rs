@@ -76,6 +76,7 @@ impl GitProgram {
         let Some(path) = found else {
             return Err(external("program `git` is not in PATH").hint(hint).into());
         };
+
         let program = Self {
             path,
             search_path: env::join_paths(&folders).unwrap_or_default(),
@@ -84,6 +85,7 @@ impl GitProgram {
             variables: no_prompt_variables(&repository.config()?)?,
             timeout,
         };
+
         let version_text = program.run_local(&["version"])?;
         match parse_version(&version_text) {
             Some(version) if version < MIN_VERSION => {
@@ -111,6 +113,7 @@ impl GitProgram {
             .push((format!("GIT_CONFIG_KEY_{count}"), key.to_owned()));
         self.variables
             .push((format!("GIT_CONFIG_VALUE_{count}"), value.to_owned()));
+
         self.variables
             .push(("GIT_CONFIG_COUNT".to_owned(), (count + 1).to_string()));
     }
@@ -121,12 +124,14 @@ impl GitProgram {
         if result.exit == ExitReason::Success {
             return Ok(result.stdout);
         }
+
         let reason = result
             .stderr
             .lines()
             .next()
             .unwrap_or("it gave no reason")
             .to_owned();
+
         Err(external(
             reason
                 .trim_start_matches("error: ")
@@ -170,6 +175,7 @@ impl GitProgram {
         for name in REMOVED_VARIABLES {
             command.env_remove(name);
         }
+
         command.env("PATH", &self.search_path);
         command
     }
@@ -206,11 +212,13 @@ fn no_prompt_variables(config: &GitConfig) -> anyhow::Result<Vec<(String, String
     if env_variable("SSH_ASKPASS_REQUIRE").is_none() {
         variables.extend([("SSH_ASKPASS_REQUIRE", "force"), ("SSH_ASKPASS", "false")]);
     }
+
     let has_ssh_command =
         env_variable("GIT_SSH_COMMAND").is_some() || env_variable("GIT_SSH").is_some();
     if !has_ssh_command && config.get_string("core.sshcommand")?.is_none() {
         variables.push(("GIT_SSH_COMMAND", "ssh -oBatchMode=yes"));
     }
+
     Ok(variables
         .into_iter()
         .map(|(name, value)| (name.to_owned(), value.to_owned()))

@@ -67,6 +67,7 @@ impl Remote<'_> {
         {
             check_branch_name(branch)?;
         }
+
         let mut first_inputs: Option<BTreeMap<String, String>> = None;
         let mut last = None;
         let max_attempts = destination.max_attempts.max(1);
@@ -81,9 +82,11 @@ impl Remote<'_> {
                 }
                 candidate => candidate?,
             };
+
             let Some(candidate) = candidate else {
                 return Ok(None);
             };
+
             if let Some(first_inputs) = &first_inputs
                 && let Some(name) = changed_input(first_inputs, &candidate.inputs)
             {
@@ -93,6 +96,7 @@ impl Remote<'_> {
                 );
                 return Err(refused(message).hint("run the command again").into());
             }
+
             first_inputs = first_inputs.or(Some(candidate.inputs));
             let push = match fetched {
                 Err(error) => PushOutcome::from_error(error),
@@ -107,15 +111,18 @@ impl Remote<'_> {
                     max_attempts,
                 )?,
             };
+
             let is_race = matches!(push, PushOutcome::Moved { .. });
             last = Some((candidate.commit, push, attempt + 1));
             if !is_race {
                 break;
             }
         }
+
         let Some((commit, push, attempts)) = last else {
             return Ok(None);
         };
+
         self.finish_publication(destination.branch, commit, push, attempts)
             .map(Some)
     }
@@ -134,12 +141,14 @@ impl Remote<'_> {
         } else {
             Attempt::Last
         };
+
         match tip {
             Some(tip) if !self.repository.history_contains(id, tip)? => {
                 if attempt == 0 {
                     // The branch may have moved between reading it and making the commit.
                     return Ok(PushOutcome::Moved { to: None });
                 }
+
                 let message = format!(
                     "branch `{branch}` on `{}` has commits that the proposal does not include",
                     self.name
@@ -169,12 +178,14 @@ impl Remote<'_> {
                 self.repository.sync_local_branch(branch, commit.oid()?)?;
             }
         }
+
         if let PushOutcome::Moved { to } = &mut push {
             *to = RemoteError::catch(self.tip(branch))?
                 .ok()
                 .flatten()
                 .map(|id| id.to_string());
         }
+
         let failure = self.push_failure(&push, branch, &commit);
         Ok(Publication {
             commit,
@@ -238,6 +249,7 @@ mod tests {
                 .collect()
         };
         let before = inputs(&[("a", "1"), ("b", "2")]);
+
         assert_eq!(
             changed_input(&before, &inputs(&[("a", "1"), ("b", "2")])),
             None

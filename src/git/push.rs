@@ -66,12 +66,14 @@ impl Remote<'_> {
         if expected == commit {
             return Ok(PushOutcome::AlreadyThere);
         }
+
         if let (Some(commit), Some(expected)) = (commit, expected) {
             anyhow::ensure!(
                 self.repository.history_contains(commit, expected)?,
                 "internal error: the push would write over `{expected}`"
             );
         }
+
         let name = format!("refs/heads/{branch}");
         let id_or_empty = |id: Option<Oid>| id.map(|id| id.to_string()).unwrap_or_default();
         let lease = format!("--force-with-lease={name}:{}", id_or_empty(expected));
@@ -85,6 +87,7 @@ impl Remote<'_> {
             &self.push_remote,
             &refspec,
         ])?;
+
         Ok(match parse_ref_status(&result.stdout, &name) {
             RefStatus::Updated => PushOutcome::Pushed,
             RefStatus::UpToDate => PushOutcome::AlreadyThere,
@@ -98,6 +101,7 @@ impl Remote<'_> {
                 {
                     return Ok(PushOutcome::Moved { to: None });
                 }
+
                 PushOutcome::Refused {
                     reason: PushRejection::from_messages(&reason, &messages),
                     messages,
@@ -123,6 +127,7 @@ impl Remote<'_> {
         ) {
             return Ok(PushOutcome::from_error(error));
         }
+
         sleep(retry_delay(1));
         Ok(match RemoteError::catch(self.tip(branch))? {
             Ok(tip) if tip == commit => PushOutcome::Pushed,
@@ -172,6 +177,7 @@ impl Remote<'_> {
                 .operand(remote)
         };
         let manual_push = git("push").operand(format!("{}:refs/heads/{branch}", commit.id));
+
         Some(match push {
             PushOutcome::Pushed | PushOutcome::AlreadyThere => return None,
             PushOutcome::Moved { to } => {

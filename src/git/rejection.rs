@@ -192,6 +192,7 @@ mod tests {
                 "{message}"
             );
         }
+
         assert_eq!(
             PushRejection::from_messages("shallow update not allowed", &[]),
             PushRejection::Shallow
@@ -211,6 +212,7 @@ mod tests {
                 ["error: 'refs/heads/x' exists; cannot create 'refs/heads/x/y'".to_owned()];
             assert!(!is_race(race, &messages), "{race}");
         }
+
         for refusal in [
             "pre-receive hook declined",
             "protected branch hook declined",

@@ -142,6 +142,7 @@ impl Repository {
         if remote_name != name {
             program.set_config(&format!("remote.{remote_name}.url"), url);
         }
+
         Ok(Remote {
             repository: self,
             program,
@@ -158,6 +159,7 @@ impl Repository {
         let Ok(name) = self.remote_name(None) else {
             return Ok(None);
         };
+
         let context = || format!("failed to read the address of remote `{name}`");
         let remote = self
             .raw
@@ -169,6 +171,7 @@ impl Repository {
             .map_err(git_error)
             .with_context(context)?
             .or(remote.url().ok());
+
         Ok(url.map(|url| without_user(url).into_owned()))
     }
 
@@ -178,6 +181,7 @@ impl Repository {
             if names.iter().any(|known| known == name) {
                 return Ok(name.to_owned());
             }
+
             let message = format!("there is no remote `{}`", name.escape_debug());
             return Err(match closest_name(name, names.iter().map(String::as_str))
                 .or(names.first().map(String::as_str))
@@ -192,6 +196,7 @@ impl Repository {
             }
             .into());
         }
+
         let hint = || match names.first() {
             Some(first) => Hint::flag("--remote", first),
             None => SuggestedCommand::git("remote")
@@ -200,12 +205,14 @@ impl Repository {
                 .operand(placeholder("URL"))
                 .into(),
         };
+
         let chosen = self
             .default_remote()
             .map_err(|error| match error.downcast::<Failure>() {
                 Ok(failure) => failure.hint(hint()).into(),
                 Err(error) => error,
             })?;
+
         match chosen {
             Some(name) => Ok(name),
             None if names.is_empty() => {
@@ -274,6 +281,7 @@ impl Remote<'_> {
                 ));
             }
         }
+
         Ok(RemoteRefs { refs, head })
     }
 
@@ -301,6 +309,7 @@ impl Remote<'_> {
                 messages,
             };
         }
+
         let text = result.stderr.to_lowercase();
         RemoteError {
             kind: classify(&text, &ERROR_PHRASES).unwrap_or(RemoteErrorKind::Broken),
@@ -316,6 +325,7 @@ impl Remote<'_> {
         let is_informative = |line: &&str| {
             !line.is_empty() && !line.starts_with("hint:") && !line.chars().all(|c| c == '=')
         };
+
         lines
             .filter(is_informative)
             .take(MAX_MESSAGE_LINES)
@@ -340,6 +350,7 @@ fn credentials<'a>(
         };
         secrets.extend([secret.to_owned(), percent_decode(secret)]);
     }
+
     secrets.retain(|secret| secret != "git");
     let headers = config.headers()?;
     secrets.extend(
@@ -348,6 +359,7 @@ fn credentials<'a>(
             .flat_map(|header| header.split_whitespace().skip(1))
             .map(str::to_owned),
     );
+
     secrets.extend(FORGE_TOKENS.iter().filter_map(|name| env_variable(name)));
     Ok(secrets)
 }

@@ -81,11 +81,13 @@ impl Repository {
                     .into(),
                 Err(error) => error,
             });
+
         let mut head =
             head.with_context(|| format!("failed to resolve revision `{}`", name.escape_debug()))?;
         if let (None, Some(branch)) = (rev, self.head_branch()?) {
             head.name = branch;
         }
+
         Ok(head)
     }
 
@@ -106,6 +108,7 @@ impl Repository {
         let Ok(Some(remote)) = self.default_remote() else {
             return local;
         };
+
         self.base_from_reference(&format!("refs/remotes/{remote}/{rev}"))?
             .map_or(local, Ok)
     }
@@ -129,6 +132,7 @@ impl Repository {
                 }
                 _ => git_error(error),
             })?;
+
         Ok(Base {
             commit: Commit::from_raw(&commit),
             name: rev.to_owned(),
@@ -189,6 +193,7 @@ impl Repository {
                     .into());
             }
         };
+
         let is_mirror = self.raw.is_bare()
             && self
                 .reference_names(&format!("refs/remotes/{chosen}/*"))?
@@ -208,6 +213,7 @@ impl Repository {
             .map(|name| String::from_utf8_lossy(name).into_owned())
             .collect();
         names.sort();
+
         Ok(names)
     }
 
@@ -257,6 +263,7 @@ impl Repository {
         {
             return Ok(base);
         }
+
         let [main, master] =
             ["main", "master"].map(|name| self.base_from_reference(&format!("{prefix}{name}")));
         match (main?, master?) {
@@ -296,6 +303,7 @@ impl Repository {
                 .xor(master?)
                 .ok_or_else(|| refused(message).hint(hints::choose_base()).into());
         };
+
         let base = self.base_from_reference(&format!("refs/heads/{branch}"))?;
         base.ok_or_else(|| {
             refused(format!("branch `{branch}` has no commit yet"))
@@ -309,6 +317,7 @@ impl Repository {
         let Some(reference) = self.reference(name)? else {
             return Ok(None);
         };
+
         let commit = reference
             .peel_to_commit()
             .map_err(git_error)
@@ -316,6 +325,7 @@ impl Repository {
         let short = name
             .trim_start_matches("refs/heads/")
             .trim_start_matches("refs/remotes/");
+
         Ok(Some(Base {
             commit: Commit::from_raw(&commit),
             name: short.to_owned(),

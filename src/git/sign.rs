@@ -51,6 +51,7 @@ impl Repository {
             ));
             return Err(failure).context("failed to sign the commit");
         }
+
         let tree = prepared.tree.top.to_string();
         let mut command = GitProgram::find(self, LOCAL_TIMEOUT)?.command(&[
             "commit-tree",
@@ -59,9 +60,11 @@ impl Repository {
             message,
             &tree,
         ]);
+
         for parent in &prepared.parents {
             command.args(["-p", &parent.to_string()]);
         }
+
         for (role, signature) in [("AUTHOR", author), ("COMMITTER", committer)] {
             command.env(
                 format!("GIT_{role}_NAME"),
@@ -71,15 +74,18 @@ impl Repository {
                 format!("GIT_{role}_EMAIL"),
                 &*String::from_utf8_lossy(signature.email_bytes()),
             );
+
             command.env(
                 format!("GIT_{role}_DATE"),
                 format!("@{} +0000", signature.when().seconds()),
             );
         }
+
         // The signing program has no need for forge tokens.
         for name in FORGE_TOKENS {
             command.env_remove(name);
         }
+
         let _call = tracing::info_span!("sign the commit");
         let output = command.output().context("failed to run `git`")?;
         if output.status.success() {
@@ -87,6 +93,7 @@ impl Repository {
                 Oid::from_str(String::from_utf8_lossy(&output.stdout).trim()).map_err(git_error)?,
             );
         }
+
         let stderr = String::from_utf8_lossy(&output.stderr)
             .lines()
             .collect::<Vec<_>>()

@@ -33,18 +33,21 @@ impl Repository {
         let (Some(ancestor), Some(ours), Some(theirs)) = (ancestor, ours, theirs) else {
             return Ok(FileMerge::Conflict);
         };
+
         if [ancestor, ours, theirs]
             .iter()
             .any(|item| item.file_type() != REGULAR_FILE)
         {
             return Ok(FileMerge::Conflict);
         }
+
         let mode = if ours.mode == ancestor.mode {
             theirs.mode
         } else {
             ours.mode
         };
         let text = self.merge_text(ancestor, ours, theirs).map_err(git_error);
+
         match text.with_context(|| format!("failed to merge `{path}`"))? {
             Some(bytes) => Ok(FileMerge::Clean(Some(TreeItem {
                 id: self.write_blob(path, &bytes)?,
@@ -70,6 +73,7 @@ impl Repository {
         {
             return Ok(None);
         }
+
         let mut inputs = [
             MergeFileInput::new(),
             MergeFileInput::new(),
@@ -78,12 +82,14 @@ impl Repository {
         for (input, blob) in inputs.iter_mut().zip([&ancestor, &ours, &theirs]) {
             input.content(blob.content());
         }
+
         let result = git2::merge_file(
             &inputs[0],
             &inputs[1],
             &inputs[2],
             Some(&mut MergeFileOptions::new()),
         )?;
+
         Ok(result.is_automergeable().then(|| result.content().to_vec()))
     }
 }

@@ -37,6 +37,7 @@ impl Repository {
         if before == tip {
             return Ok(());
         }
+
         match self
             .raw
             .reference_matching(name, tip, true, before, "leeward: pushed")
@@ -68,6 +69,7 @@ impl Repository {
         let Some(local) = reference.target().filter(|local| *local != published) else {
             return Ok(());
         };
+
         let can_move = self.history_contains(published, local)?
             || self.has_only_leeward_commits(local, &[published], incident_from_branch(branch))?
             || self.has_dropped_commits(branch, local, published)?;
@@ -75,6 +77,7 @@ impl Repository {
             // A failure is harmless, because the next run builds on the published commit anyway.
             drop(self.move_branch(branch, Some(local), published, "leeward: as published"));
         }
+
         Ok(())
     }
 
@@ -101,6 +104,7 @@ impl Repository {
                 return Ok(true);
             }
         }
+
         Ok(false)
     }
 
@@ -120,6 +124,7 @@ impl Repository {
             {
                 continue;
             }
+
             let log = self
                 .raw
                 .reflog(&name)
@@ -130,6 +135,7 @@ impl Repository {
                     .flat_map(|entry| [entry.id_old(), entry.id_new()]),
             );
         }
+
         tips.retain(|id| self.raw.find_commit(*id).is_ok());
         Ok(tips)
     }

@@ -112,6 +112,7 @@ impl<'repo> Tree<'repo> {
                 entries.push((path, entry));
             }
         }
+
         Ok(())
     }
 
@@ -134,6 +135,7 @@ impl<'repo> Tree<'repo> {
             current = next;
             walked = join_path(&walked, name);
         }
+
         Ok(Some(current))
     }
 
@@ -210,6 +212,7 @@ impl Files for Tree<'_> {
                 reason: reason.to_owned(),
             })
         };
+
         match self.find_item(path)? {
             None => error("no such file"),
             Some(item) => match item.file_type() {
@@ -232,6 +235,7 @@ impl Files for Tree<'_> {
         if !item.is_folder() {
             return Err(error("it is not a folder"));
         }
+
         let mut names = Vec::new();
         for entry in &*self.read_folder(item.id, path)? {
             let name = String::from_utf8_lossy(entry.name_bytes()).into_owned();
@@ -239,6 +243,7 @@ impl Files for Tree<'_> {
                 self.describe_entry(TreeItem::from_entry(&entry), &join_path(path, &name))?;
             names.push((name, entry));
         }
+
         names.sort_by(|a, b| a.0.cmp(&b.0));
         Ok(names)
     }

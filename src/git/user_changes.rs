@@ -48,6 +48,7 @@ impl Repository {
         let ancestor = Tree::new(&self.raw, trees.ancestor);
         let base = Tree::new(&self.raw, trees.base);
         let tip = Tree::new(&self.raw, trees.tip);
+
         for (commit, path) in history.user_edits() {
             let before = match (
                 history.generated_paths.contains(path),
@@ -57,12 +58,14 @@ impl Repository {
                 (false, true) => &ancestor,
                 (false, false) => continue,
             };
+
             let name = path_text(path);
             let in_base = base.find_item(&name)?;
             let on_branch = tip.find_item(&name)?;
             if before.find_item(&name)? == on_branch {
                 continue;
             }
+
             let planned = changes.get(path).copied().unwrap_or(in_base);
             if self.merge_file(&name, ancestor.find_item(&name)?, in_base, on_branch)?
                 != FileMerge::Clean(planned)
@@ -70,6 +73,7 @@ impl Repository {
                 return Err(edited_file_error(commit, &name).into());
             }
         }
+
         Ok(())
     }
 
@@ -89,6 +93,7 @@ impl Repository {
             if planned.contains_key(&path) || history.generated_paths.contains(&path) {
                 continue;
             }
+
             let name = path_text(&path);
             let in_base = base.find_item(&name)?;
             if planned
@@ -99,6 +104,7 @@ impl Repository {
                     conflict_error(history, &path, "leeward: revert it on the branch").into(),
                 );
             }
+
             match self.merge_file(&name, change.before, in_base, change.after)? {
                 FileMerge::Clean(item) if item == in_base => {}
                 FileMerge::Clean(item) => {
@@ -109,6 +115,7 @@ impl Repository {
                 }
             }
         }
+
         self.refuse_path_conflicts(trees, history, &user_changes)?;
         Ok(user_changes)
     }
@@ -126,6 +133,7 @@ impl Repository {
             .map(|(path, _)| (path.clone(), None))
             .collect();
         let remaining = Tree::new(&self.raw, self.write_tree(trees.base, &deletions)?);
+
         for path in user_changes
             .iter()
             .filter(|(_, item)| item.is_some())
@@ -135,6 +143,7 @@ impl Repository {
                 return Err(conflict_error(history, path, BASE_CONFLICT).into());
             }
         }
+
         Ok(())
     }
 }
@@ -161,6 +170,7 @@ fn conflict_error(history: &BranchHistory, path: &TreePath, other: &str) -> Fail
         "{subject} changes `{}`, and so does {other}",
         path_text(path)
     );
+
     match commit {
         Some(commit) => {
             refused(message).hint(SuggestedCommand::git("show").operand(commit.short()))

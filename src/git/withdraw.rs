@@ -56,6 +56,7 @@ impl Repository {
             self.delete_local_branch(branch, local)
                 .with_context(|| format!("failed to remove branch `{branch}`"))?;
         }
+
         Ok(BranchDeletion {
             local_tip: local,
             remote_tip,
@@ -78,25 +79,30 @@ impl Repository {
         if self.history_contains(base, tip)? {
             return Ok(None);
         }
+
         for commit in self.walk_commits(tip, &[base])? {
             let commit = commit?;
             if is_unmodified_leeward_commit(&commit, incident_from_branch(branch)) {
                 continue;
             }
+
             if self.is_shallow() && self.merge_base_id(base, tip)?.is_none() {
                 let message = format!(
                     "this shallow clone does not have the commit where `{branch}` left the base"
                 );
                 return Err(refused(message).hint(hints::fetch_full_history()).into());
             }
+
             let commit = Commit::from_raw(&commit);
             let message = format!(
                 "somebody else made commit {} `{}` on `{branch}`",
                 commit.short(),
                 commit.summary
             );
+
             return Err(refused(message).hint(rename_hint).into());
         }
+
         Ok(Some(Commit::from_raw(&self.read_commit(tip)?)))
     }
 
@@ -134,15 +140,18 @@ impl Remote<'_> {
                     ));
                 }
             };
+
             let Some(id) = tip else {
                 return Ok((None, None));
             };
+
             let Some(commit) =
                 self.repository
                     .deletable_tip(branch, id, base, self.rename_hint(branch, id))?
             else {
                 return Ok((None, None));
             };
+
             match self.push(
                 None,
                 branch,
@@ -162,6 +171,7 @@ impl Remote<'_> {
                 push => return Ok((None, self.deletion_error(&push, branch, tip))),
             }
         }
+
         let message = format!(
             "gave up: `{branch}` on `{}` kept changing; nothing was removed",
             self.name
@@ -196,6 +206,7 @@ impl Remote<'_> {
                     // The lease protects commits that are pushed before the user runs this command.
                     command = command.switch(&format!("--force-with-lease={branch}:{tip}"));
                 }
+
                 (
                     messages,
                     Hint::from(
@@ -212,6 +223,7 @@ impl Remote<'_> {
                 return None;
             }
         };
+
         let message = format!(
             "`{branch}` may still be on `{}`: {}",
             self.name,

@@ -36,6 +36,7 @@ impl Repository {
             };
             changes.insert(path.as_str().as_bytes().to_vec(), item);
         }
+
         Ok(changes)
     }
 
@@ -86,6 +87,7 @@ pub(super) fn writable_file_mode(tree: &Tree<'_>, path: &str) -> anyhow::Result<
             }
         }
     }
+
     match tree.find_item(path)? {
         Some(item) if item.is_folder() || matches!(item.file_type(), LINK | SUBMODULE) => {
             Err(refused(format!(
@@ -140,6 +142,7 @@ fn write_folder(
             None => set_entry(&mut builder, path, *item)?,
         }
     }
+
     for (name, subfolder_changes) in by_subfolder {
         let old = builder
             .get(name)?
@@ -154,6 +157,7 @@ fn write_folder(
             )?;
         }
     }
+
     if builder.is_empty() {
         Ok(None)
     } else {

@@ -130,12 +130,14 @@ pub(super) fn connect(access: &KubeOptions, runtime: &Runtime) -> anyhow::Result
         },
         Some(paths) => resolve_context(&kubeconfig::read(&paths)?, access, runtime)?,
     };
+
     let context_name = context
         .as_ref()
         .map_or("the cluster this runs in".to_owned(), |name| {
             format!("context `{name}`")
         });
     let uri = &config.cluster_url;
+
     let (Some(scheme), Some(host)) = (uri.scheme_str(), uri.host()) else {
         return Err(refused(format!(
             "the server of {context_name} is not a URL with a scheme and a host"
@@ -143,6 +145,7 @@ pub(super) fn connect(access: &KubeOptions, runtime: &Runtime) -> anyhow::Result
         .hint("server: https://HOST:PORT")
         .into());
     };
+
     let server = format!(
         "{scheme}://{host}{}",
         uri.port_u16()
@@ -173,6 +176,7 @@ fn kubeconfig_paths(access: &KubeOptions) -> anyhow::Result<Option<Vec<PathBuf>>
     if let Some(path) = &access.kubeconfig {
         return Ok(Some(vec![path.clone()]));
     }
+
     let listed = std::env::var_os("KUBECONFIG").unwrap_or_default();
     let listed: Vec<PathBuf> = std::env::split_paths(&listed)
         .filter(|path| !path.as_os_str().is_empty())
@@ -180,6 +184,7 @@ fn kubeconfig_paths(access: &KubeOptions) -> anyhow::Result<Option<Vec<PathBuf>>
     if !listed.is_empty() {
         return Ok(Some(listed));
     }
+
     let default_path = std::env::home_dir()
         .map(|home| home.join(".kube/config"))
         .filter(|path| path.exists());
@@ -189,6 +194,7 @@ fn kubeconfig_paths(access: &KubeOptions) -> anyhow::Result<Option<Vec<PathBuf>>
             .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
             .into());
     }
+
     Ok(default_path.map(|path| vec![path]))
 }
 
@@ -220,6 +226,7 @@ fn resolve_context(
             loaded.file_names
         )
     };
+
     let options = KubeConfigOptions {
         context: Some(name.clone()),
         ..KubeConfigOptions::default()
@@ -234,6 +241,7 @@ fn resolve_context(
     if !has_proxy {
         config.proxy_url = proxy::from_environment(&config.cluster_url).with_context(failed)?;
     }
+
     normalize_token(&mut config).with_context(failed)?;
     Ok(ResolvedConfig {
         config,
@@ -256,6 +264,7 @@ fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
     if http::HeaderValue::from_str(token.trim()).is_err() {
         return Err(config_error::invalid_header_value().into());
     }
+
     Ok(())
 }
 
@@ -269,6 +278,7 @@ fn build_client(
     let _span = plugin.map(|plugin| tracing::info_span!("credential plugin", %plugin));
     let (sender, receiver) = mpsc::channel();
     let handle = runtime.handle().clone();
+
     // `kube` waits for the plugin without a timeout, so it runs on a thread that can be abandoned.
     std::thread::spawn(move || {
         let _context = handle.enter();
@@ -276,6 +286,7 @@ fn build_client(
         // After a timeout, the receiver is gone.
         drop(sender.send(client));
     });
+
     match receiver.recv_timeout(access.deadline) {
         Ok(client) => {
             client.map_err(|error| config_error::from_client_error(&error, plugin).into())
@@ -290,6 +301,7 @@ fn build_client(
                 "credential plugin {plugin_name}gave no credentials within {} s",
                 access.deadline.as_secs_f64()
             );
+
             Err(external(message)
                 .hint(Hint::flag(
                     "--timeout",

@@ -55,6 +55,7 @@ pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
         let Some(namespace) = &address.namespace else {
             continue;
         };
+
         let entry = by_namespace.entry((&address.all_namespaces_path, namespace));
         let batch = entry.or_insert_with(|| ReadBatch {
             path: address.collection_path().to_owned(),
@@ -62,6 +63,7 @@ pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
         });
         batch.wanted.insert((namespace, &wanted.id.name), object);
     }
+
     let mut batches: Vec<ReadBatch<'a>> = Vec::new();
     let mut cluster_wide: BTreeMap<&str, ReadBatch<'a>> = BTreeMap::new();
     for ((kind, _), batch) in by_namespace {
@@ -75,6 +77,7 @@ pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
             combined.wanted.extend(batch.wanted);
         }
     }
+
     batches.extend(
         cluster_wide
             .into_values()
@@ -106,14 +109,17 @@ async fn read_batch(transport: &Transport, batch: &ReadBatch<'_>) -> Vec<(Object
                 .filter_map(|item| match_item(item, batch)),
         );
         let missing = batch.wanted.len().saturating_sub(found.len());
+
         if page.continue_token.is_empty()
             || missing == 0
             || page.remaining > PAGE_SIZE + missing * MAX_ITEMS_PER_WANTED_OBJECT
         {
             break;
         }
+
         continue_token = page.continue_token;
     }
+
     found
 }
 
@@ -139,6 +145,7 @@ async fn fetch_page(
             &address.label("list", &wanted.id, Redactor::default()),
         )
         .await;
+
     listing::parse_page(response, &wanted.id.kind, &wanted.id.api_version()).ok()
 }
 

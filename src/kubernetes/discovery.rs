@@ -65,6 +65,7 @@ impl DiscoveryCache {
                 .get(version)
                 .is_some_and(Result::is_ok)
         });
+
         let reads = versions.into_iter().map(|version| async move {
             let kinds = fetch_kinds(transport, &version).await;
             (version, kinds)
@@ -123,6 +124,7 @@ fn parse_kinds(
             format!("the answer is not a list of the kinds of `{version}`"),
         ));
     };
+
     let parse_resource = |resource: &Value| {
         let plural = resource["name"]
             .as_str()
@@ -133,6 +135,7 @@ fn parse_kinds(
         } else {
             ResourceScope::Cluster
         };
+
         Some((
             resource["kind"].as_str()?.to_owned(),
             ServedResource {
@@ -142,6 +145,7 @@ fn parse_kinds(
             },
         ))
     };
+
     Ok(resources.iter().filter_map(parse_resource).collect())
 }
 
@@ -164,6 +168,7 @@ async fn confirm_not_served(
         let mut versions = entry["versions"].as_array().into_iter().flatten();
         entry == version || versions.any(|listed| listed["groupVersion"] == version)
     };
+
     match list[field].as_array().filter(|_| list["kind"] == kind) {
         Some(entries) if !entries.iter().any(is_served) => Ok(()),
         _ => {
@@ -199,6 +204,7 @@ async fn fetch_openapi_document(
         ),
         None => format!("/openapi/v3/api/{}", encode_segment(version)),
     };
+
     let missing = format!("the API server publishes no schema of `{version}`");
     let document = transport.get(&path).await.into_value(&missing)?;
     if document["openapi"]
@@ -207,6 +213,7 @@ async fn fetch_openapi_document(
     {
         return Ok(document);
     }
+
     Err(RequestError::new(
         ErrorReason::CannotTell,
         format!("the schema of `{version}` is not an OpenAPI v3 document"),

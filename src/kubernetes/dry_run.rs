@@ -48,6 +48,7 @@ pub(super) async fn apply_all(
             .map(|request| locate_and_apply(client, request)),
     )
     .await;
+
     let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) = outcomes
         .into_iter()
         .partition(|outcome| outcome.needs_discovery);
@@ -81,6 +82,7 @@ async fn locate_and_apply<'a>(
         .hint("apply its CustomResourceDefinition first"),
         Err(error) => error,
     };
+
     DryRunOutcome {
         request,
         result: Err(error),
@@ -104,6 +106,7 @@ async fn apply<'a>(
         "application/apply-patch+yaml",
         &apply_body(request, address),
     );
+
     let label = address.label("patch", &request.id, Redactor::for_request(&request.object));
     let unexplained_404 = |error| DryRunOutcome {
         request,
@@ -133,6 +136,7 @@ async fn apply<'a>(
             }
         }
     };
+
     DryRunOutcome {
         request,
         result,
@@ -153,11 +157,13 @@ fn apply_body(request: &DryRunRequest, address: &ObjectAddress) -> Value {
         ] {
             metadata.remove(field);
         }
+
         match &address.namespace {
             Some(namespace) => metadata.insert("namespace".to_owned(), namespace.as_str().into()),
             None => metadata.remove("namespace"),
         };
     }
+
     object
 }
 

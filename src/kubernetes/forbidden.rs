@@ -23,6 +23,7 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
     let Some(denied) = RBAC_DENIAL.captures(&status.message) else {
         return explain_other_denial(status, server_message, label);
     };
+
     let capture = |index: usize| denied.get(index).map_or("", |capture| capture.as_str());
     let user = capture(1);
     let verb = capture(2);
@@ -34,6 +35,7 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
         )
         .hint("log in again, then: kubectl auth whoami");
     }
+
     let is_name_char = |c: char| c.is_ascii_alphanumeric() || ":._@/+=-#|".contains(c);
     let user = if user.len() <= 253 && user.chars().all(is_name_char) {
         user
@@ -57,6 +59,7 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
     } else {
         "user"
     };
+
     RequestError::new(
         ErrorReason::Forbidden,
         format!("{subject_kind} `{user}` may not `{verb}` `{resource}`{scope}"),
@@ -77,6 +80,7 @@ fn explain_other_denial(
         "exceeded quota",
         "is being terminated",
     ];
+
     if ["create", "patch"].contains(verb)
         && admission_phrases
             .iter()
@@ -87,6 +91,7 @@ fn explain_other_denial(
             format!("an admission rule rejects the object{server_message}"),
         );
     }
+
     let scope = label
         .namespace
         .as_ref()

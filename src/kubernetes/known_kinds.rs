@@ -57,6 +57,7 @@ pub(super) fn resource(id: &ObjectId) -> Option<ServedResource> {
     } else {
         ResourceScope::Cluster
     };
+
     (is_namespaced || is_listed_in(&CLUSTER_SCOPED)).then_some(ServedResource {
         plural,
         scope,

@@ -32,6 +32,7 @@ pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
         .iter()
         .filter(|path| paths.len() == 1 || path.exists())
         .collect();
+
     if existing.is_empty() {
         let message = format!(
             "none of {} exists",
@@ -41,6 +42,7 @@ pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
             .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
             .into());
     }
+
     let mut content = Kubeconfig::default();
     for path in &existing {
         let merged = read_file(path).and_then(|next| {
@@ -51,6 +53,7 @@ pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
         content =
             merged.with_context(|| format!("failed to read kubeconfig `{}`", path.display()))?;
     }
+
     Ok(LoadedKubeconfig {
         content,
         file_names: names(&existing),
@@ -66,6 +69,7 @@ fn read_file(path: &Path) -> Result<Kubeconfig, Failure> {
             .hint(Hint::flag("--kubeconfig", placeholder("FILE"))),
         error => config_error::from_kubeconfig_error(&error),
     })?;
+
     content
         .auth_infos
         .iter_mut()
@@ -86,10 +90,12 @@ fn hide_forge_tokens(user: &mut AuthInfo) {
         let dropped = FORGE_TOKENS
             .into_iter()
             .filter(|name| !explicit.iter().any(|explicit| *explicit == name));
+
         exec.drop_env
             .get_or_insert_default()
             .extend(dropped.map(str::to_owned));
     }
+
     if let Some(provider) = &mut user.auth_provider {
         let dropped = provider
             .config
@@ -139,10 +145,12 @@ impl LoadedKubeconfig {
                 &format!("context `{name}` uses cluster `{cluster_name}`, which it does not have"),
             )
         })?;
+
         if cluster.server.as_deref().unwrap_or_default().is_empty() {
             return Err(refused(format!("cluster `{cluster_name}` has no `server`"))
                 .hint("server: https://HOST:PORT"));
         }
+
         let plugin = match context.user.as_deref().filter(|user| !user.is_empty()) {
             None => None,
             Some(user) => {
@@ -155,12 +163,14 @@ impl LoadedKubeconfig {
                             &format!("context `{name}` uses user `{user}`, which it does not have"),
                         )
                     })?;
+
                 entry
                     .auth_info
                     .as_ref()
                     .and_then(|user| user.exec.as_ref()?.command.clone())
             }
         };
+
         let has_proxy = cluster
             .proxy_url
             .as_deref()
@@ -184,6 +194,7 @@ impl LoadedKubeconfig {
             return refused(format!("{message}; it has no contexts"))
                 .hint(Hint::flag("--kubeconfig", placeholder("FILE")));
         }
+
         let mut others = names.iter().copied().filter(|other| *other != name);
         let hint = match closest_name(name, others.clone()).or(others.next()) {
             Some(other) => Hint::flag("--context", other),
@@ -214,6 +225,7 @@ mod tests {
             .into_iter()
             .filter_map(|user| user.auth_info)
             .collect();
+
         let others: Vec<&str> = FORGE_TOKENS
             .into_iter()
             .filter(|name| *name != "GITLAB_TOKEN")
@@ -222,6 +234,7 @@ mod tests {
             users[0].exec.as_ref().unwrap().drop_env.as_ref().unwrap(),
             &others
         );
+
         let dropped = users[1].auth_provider.as_ref().unwrap().config["cmd-drop-env"].clone();
         assert_eq!(dropped, format!("PYTHONPATH {}", FORGE_TOKENS.join(" ")));
     }

@@ -71,6 +71,7 @@ impl ListRequest {
             namespace,
             ..
         } = self.clone();
+
         ObjectId {
             group,
             version,
@@ -141,6 +142,7 @@ async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> 
             "Secrets are never listed: each is asked for by its name",
         ));
     }
+
     let ServedResource {
         plural,
         scope,
@@ -150,6 +152,7 @@ async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> 
         Ok(None) => return failed(locate::not_served(id)),
         Err(error) => return failed(error),
     };
+
     let namespace = request
         .namespace
         .clone()
@@ -200,6 +203,7 @@ async fn fetch_all_pages(
                 "{path}?limit={PAGE_SIZE}{selectors}{continuation}"
             )))
             .await?;
+
         // A continue token expires after a few minutes. The list then has to start again.
         if response.code == 410 && !continue_token.is_empty() && attempts < MAX_ATTEMPTS {
             objects.clear();
@@ -207,6 +211,7 @@ async fn fetch_all_pages(
             attempts += 1;
             continue;
         }
+
         let page = parse_page(response::classify(&response, label), kind, &version)?;
         for item in page.items {
             objects.push(complete_item(item, request, &version).ok_or_else(|| not_a_list(kind))?);
@@ -214,6 +219,7 @@ async fn fetch_all_pages(
         if page.continue_token.is_empty() {
             return Ok(objects);
         }
+
         continue_token = page.continue_token;
     }
 }
@@ -233,6 +239,7 @@ pub(super) fn parse_page(
         ApiResponse::Error(error) => return Err(error),
         ApiResponse::Value(value) => value,
     };
+
     let is_list = value["kind"] == format!("{kind}List").as_str() && value["apiVersion"] == version;
     // Mutable indexing would panic if the response is not an object. An empty list may have `items: null`.
     let items = match value.get_mut("items").map(Value::take).unwrap_or_default() {
@@ -245,6 +252,7 @@ pub(super) fn parse_page(
         .as_u64()
         .and_then(|remaining| usize::try_from(remaining).ok())
         .unwrap_or(0);
+
     Ok(ListPage {
         items,
         continue_token: metadata["continue"].as_str().unwrap_or_default().to_owned(),

@@ -73,12 +73,14 @@ impl ObjectAddress {
             let message = "the answer is another object than the requested one";
             return Err(RequestError::new(ErrorReason::CannotTell, message));
         }
+
         if detail == ReadDetail::Whole {
             return Ok(value);
         }
         if let Some(Value::String(applied)) = value.pointer_mut(LAST_APPLIED) {
             *applied = mask_secret_values(applied);
         }
+
         Ok(json!({"apiVersion": id.api_version(), "kind": id.kind, "metadata": value["metadata"]}))
     }
 }
@@ -88,11 +90,13 @@ fn mask_secret_values(applied: &str) -> String {
     let Ok(Value::Object(mut object)) = serde_json::from_str(applied) else {
         return String::new();
     };
+
     for field in ["data", "stringData"] {
         if let Some(Value::Object(values)) = object.get_mut(field) {
             values.values_mut().for_each(|value| *value = "***".into());
         }
     }
+
     // A nested last-applied annotation could contain the values again.
     if let Some(annotations) = object
         .get_mut("metadata")
@@ -100,6 +104,7 @@ fn mask_secret_values(applied: &str) -> String {
     {
         *annotations = Value::Object(Map::new());
     }
+
     Value::Object(object).to_string()
 }
 
@@ -115,12 +120,14 @@ pub(super) fn object(
         let message = "the object has no `apiVersion`, `kind` or `metadata.name`";
         return Err(RequestError::new(ErrorReason::Rejected, message));
     }
+
     if [".", ".."].contains(&id.name.as_str()) {
         return Err(RequestError::new(
             ErrorReason::Rejected,
             format!("`{}` is not a valid object name", id.name),
         ));
     }
+
     let Some(ServedResource {
         plural,
         scope,
@@ -129,6 +136,7 @@ pub(super) fn object(
     else {
         return Ok(None);
     };
+
     let namespace = id
         .namespace
         .clone()
@@ -137,12 +145,14 @@ pub(super) fn object(
         let error = RequestError::new(ErrorReason::CannotTell, "its namespace is not known");
         return Err(error.hint("`metadata.namespace` in Git"));
     }
+
     let path = format!(
         "{}/{}",
         collection_path(id, &plural, namespace.as_deref()),
         encode_segment(&id.name)
     );
     let all_namespaces_path = collection_path(id, &plural, None);
+
     Ok(Some(ObjectAddress {
         resource: resource(id, &plural),
         namespace,
@@ -173,6 +183,7 @@ pub(super) fn collection_path(id: &ObjectId, plural: &str, namespace: Option<&st
     let namespace_path = namespace
         .map(|name| format!("/namespaces/{}", encode_segment(name)))
         .unwrap_or_default();
+
     format!(
         "{group_path}/{}{namespace_path}/{}",
         encode_segment(&id.version),

@@ -63,6 +63,7 @@ impl LogRequest {
             "{path}?container={}{previous}{tail}",
             encode_segment(container)
         );
+
         ApiRequest {
             accept: ACCEPT,
             ..ApiRequest::get(path)
@@ -87,6 +88,7 @@ pub(super) async fn stream_all(
             .await
         })
     });
+
     stream::iter(reads).buffered(MAX_IN_FLIGHT).collect().await
 }
 
@@ -128,6 +130,7 @@ fn to_error(response: &RawResponse, request: &LogRequest) -> RequestError {
         Some(request.namespace.clone()),
     );
     let no_log = |message: String| RequestError::new(ErrorReason::Absent, message);
+
     match response::classify(response, &label) {
         ApiResponse::NotFound(_) => no_log(format!(
             "pod `{}/{}` is gone",

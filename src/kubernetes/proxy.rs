@@ -20,6 +20,7 @@ pub(super) fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
     let Some(proxy) = names.into_iter().find_map(non_empty_variable) else {
         return Ok(None);
     };
+
     let no_proxy = ["NO_PROXY", "no_proxy"]
         .into_iter()
         .find_map(non_empty_variable)
@@ -27,6 +28,7 @@ pub(super) fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
     if bypasses_proxy(server, &no_proxy) {
         return Ok(None);
     }
+
     let url = if proxy.contains("://") {
         proxy
     } else {
@@ -36,6 +38,7 @@ pub(super) fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
         refused(format!("`{}` is not a URL", names[0]))
             .hint(format!("{}=http://HOST:PORT", names[0]))
     };
+
     url.parse().map(Some).map_err(invalid_url)
 }
 
@@ -77,6 +80,7 @@ fn bypasses_proxy(server: &Uri, no_proxy: &str) -> bool {
         .all("http://proxy")
         .no(no_proxy.join(","))
         .build();
+
     is_loopback || matcher.intercept(server).is_none()
 }
 

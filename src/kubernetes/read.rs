@@ -61,6 +61,7 @@ pub(super) async fn read_all(
         };
         results.insert(outcome.wanted.id.clone(), result);
     }
+
     results
 }
 
@@ -107,6 +108,7 @@ async fn read_once<'a>(client: &KubeClient, requests: &'a [ReadRequest]) -> Vec<
             None => missed.push(object),
         }
     }
+
     outcomes.extend(read_by_name(transport, missed).await);
     outcomes
 }
@@ -154,6 +156,7 @@ async fn retry_after_discovery<'a>(
             _ => outcomes.push(previous),
         }
     }
+
     outcomes.extend(read_by_name(&client.transport, retries).await);
     outcomes
 }
@@ -196,6 +199,7 @@ async fn get<'a>(transport: &Transport, object: ObjectToRead<'a>) -> ReadOutcome
             (unread(error), is_forbidden)
         }
     };
+
     let needs_discovery = needs_discovery && address.is_assumed;
     ReadOutcome {
         wanted,
@@ -233,12 +237,14 @@ pub(super) fn classify_not_found(
     if details.kind == plural && details.name == id.name && details.group == id.group {
         return Ok(Absence::Object);
     }
+
     if details.kind == "namespaces"
         && details.group.is_empty()
         && Some(&details.name) == address.namespace.as_ref()
     {
         return Ok(Absence::Namespace);
     }
+
     Err(RequestError::new(
         ErrorReason::CannotTell,
         "the API server reports that something else is missing, not the object",
@@ -260,6 +266,7 @@ async fn missing_namespaces(
             matches!(response, ApiResponse::NotFound(details) if details.kind == "namespaces" && details.name == *name);
         is_missing.then(|| name.clone())
     });
+
     run_concurrently(lookups)
         .await
         .into_iter()

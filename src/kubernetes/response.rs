@@ -86,6 +86,7 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
         None
     };
     let status = value.as_ref().and_then(parse_status);
+
     match (response.code, value, status) {
         (200 | 201, Some(value), None) => ApiResponse::Value(value),
         (
@@ -176,6 +177,7 @@ fn unexpected_response(code: u16, media_type: &str) -> RequestError {
         }
         _ => format!("the answer ({code}) is `{media_type}`, so it is not from an API server"),
     };
+
     RequestError::new(ErrorReason::CannotTell, message)
         .hint("`server` and `proxy-url` of the cluster in the kubeconfig")
 }
@@ -198,6 +200,7 @@ fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
             label.redactor.single_line(&cause.field, MAX_MESSAGE_CHARS)
         )
     };
+
     let owners: Vec<String> = causes(status)
         .filter(|cause| cause.reason == "FieldManagerConflict")
         .map(describe_owner)
@@ -209,6 +212,7 @@ fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
             owners.join(", ")
         ),
     };
+
     RequestError::new(ErrorReason::Conflict, message)
 }
 
@@ -228,6 +232,7 @@ fn rejected(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
     let fields: Vec<String> = fields
         .filter(|field| !field.is_empty() && field != "<nil>")
         .collect();
+
     if fields.is_empty() {
         error
     } else {

@@ -26,6 +26,7 @@ pub(super) fn from_kube_error(error: &Error, server: &str) -> SendError {
             is_transient: false,
         };
     }
+
     let (cause, message) =
         http_client::classify_connection_error(error, server, "is not in the kubeconfig");
     let mut error = RequestError::new(ErrorReason::Unreachable, message);
@@ -33,6 +34,7 @@ pub(super) fn from_kube_error(error: &Error, server: &str) -> SendError {
         error = error
             .hint("`certificate-authority-data` and `server` of the cluster in the kubeconfig");
     }
+
     SendError {
         error,
         is_transient: matches!(

@@ -158,6 +158,7 @@ impl Transport {
         if now >= self.deadline {
             return Err(self.timeout_error());
         }
+
         let request_deadline = now
             .checked_add(self.request_timeout)
             .map_or(self.deadline, |end| end.min(self.deadline));
@@ -185,6 +186,7 @@ impl Transport {
             };
             let _wait = tracing::info_span!("wait before the API server is asked again");
             sleep(backoff).await;
+
             retries += 1;
         }
     }
@@ -208,17 +210,20 @@ impl Transport {
                         error: RequestError::new(ErrorReason::CannotTell, message),
                         is_transient: false,
                     };
+
                     if error.is::<LengthLimitError>() {
                         too_large
                     } else {
                         send_error::connection_lost(&self.server)
                     }
                 })?;
+
             return Ok(RawResponse {
                 body: body.to_bytes().into(),
                 ..head
             });
         }
+
         let mut has_delivered = false;
         while let Some(frame) = body.frame().await {
             let connection_lost = |_| SendError {
@@ -234,6 +239,7 @@ impl Transport {
                 has_delivered = true;
             }
         }
+
         Ok(head)
     }
 
@@ -257,6 +263,7 @@ impl Transport {
                 .header("content-type", *media_type)
                 .body(Body::from(body.clone())),
         };
+
         let http_request = http_request.map_err(|error| {
             let message = format!("cannot create a request for `{}`: {error}", request.path);
             SendError {
@@ -285,6 +292,7 @@ impl Transport {
             .map(Duration::from_secs);
         let code = response.status().as_u16();
         let media_type = media_type.to_ascii_lowercase();
+
         Ok((
             RawResponse {
                 code,
@@ -305,6 +313,7 @@ impl Transport {
             let longer = Hint::flag("--timeout", 2 * self.time_limit.as_secs().max(1));
             return RequestError::new(ErrorReason::TimedOut, message).hint(longer);
         }
+
         let message = format!(
             "`{}` did not answer completely within {} s",
             self.server,

@@ -50,6 +50,7 @@ pub(super) async fn wait_for_change(
         let address = locate::object(client, &watched.id).ok()??;
         let name = encode_segment(&watched.id.name);
         let seconds = max_wait.as_secs() + 1;
+
         // No `resourceVersion` is sent, because that of an object that rarely changes may have expired.
         let query =
             format!("watch=true&fieldSelector=metadata.name%3D{name}&timeoutSeconds={seconds}");
@@ -63,12 +64,14 @@ pub(super) async fn wait_for_change(
             &watched.version,
         ))
     });
+
     let mut watches: FuturesUnordered<_> = watches.collect();
     let first_change = async {
         if watches.next().await.is_none() {
             pending::<()>().await;
         }
     };
+
     // A timeout is not an error: the caller reads again in either case.
     drop(timeout(max_wait, first_change).await);
 }
@@ -92,6 +95,7 @@ async fn wait_for_event(transport: &Transport, request: ApiRequest, version: &st
             }
         }
     }
+
     pending::<()>().await;
 }
 

@@ -45,6 +45,7 @@ pub(super) async fn create(
     {
         return Ok(CreateOutcome::AlreadyExists);
     }
+
     match response::classify(
         &response,
         &address.label("create", id, Redactor::for_request(object)),
@@ -79,6 +80,7 @@ pub(super) async fn annotate(
         allows_retry: false,
         ..ApiRequest::with_body("PATCH", path, "application/merge-patch+json", &patch)
     };
+
     match client
         .transport
         .execute(&request, &address.label("patch", id, Redactor::default()))

@@ -73,6 +73,7 @@ impl<'a> MinioAdmin<'a> {
                 .expect("the path is a constant");
             S3Request::unsigned(RequestKind::Liveness, Method::GET, url)
         };
+
         match admin.send(health)?.status {
             200 => Ok(admin),
             status @ 500.. => Err(RequestError::new(
@@ -105,6 +106,7 @@ impl<'a> MinioAdmin<'a> {
         if let Some(expires) = expires {
             account["expiration"] = json!(expires);
         }
+
         self.call(Method::PUT, "add-service-account", &[], Some(&account))?
             .into_body()
             .map(drop)
@@ -193,6 +195,7 @@ impl<'a> MinioAdmin<'a> {
             None,
         )?)?;
         let active_keys = read_active_keys(&listing, self.now).ok_or_else(unreadable_response)?;
+
         if active_keys
             .iter()
             .any(|key| key.expose_secret() == new_key.expose_secret())
@@ -202,6 +205,7 @@ impl<'a> MinioAdmin<'a> {
             return Err(RequestError::new(ErrorReason::Rejected, message)
                 .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         }
+
         Ok(Account::User { active_keys })
     }
 
@@ -228,6 +232,7 @@ impl<'a> MinioAdmin<'a> {
         if let Some(policy) = policy {
             change["newPolicy"] = policy.clone();
         }
+
         self.call(
             Method::POST,
             "update-service-account",
@@ -301,6 +306,7 @@ impl<'a> MinioAdmin<'a> {
             .transpose()
             .map_err(setup_error)?
             .unwrap_or_default();
+
         self.send(|signer| {
             let mut url: Url = signer
                 .base
@@ -312,6 +318,7 @@ impl<'a> MinioAdmin<'a> {
                     .filter(|query| !query.is_empty())
                     .map(String::as_str),
             );
+
             signer.sign(S3Request {
                 body,
                 ..S3Request::unsigned(RequestKind::Admin, method, url)
@@ -334,6 +341,7 @@ impl<'a> MinioAdmin<'a> {
             MAX_RESPONSE_BYTES,
         ))
         .map_err(setup_error)?;
+
         let reply = exchange.response.map_err(|reason| {
             RequestError::new(
                 ErrorReason::Unreachable,
@@ -343,6 +351,7 @@ impl<'a> MinioAdmin<'a> {
                 ),
             )
         })?;
+
         let json_code = || {
             Some(
                 serde_json::from_slice::<Value>(&body).ok()?["Code"]
@@ -351,6 +360,7 @@ impl<'a> MinioAdmin<'a> {
             )
         };
         let code = reply.code.or_else(json_code).unwrap_or_default();
+
         Ok(AdminResponse {
             status: reply.status,
             code,
@@ -369,6 +379,7 @@ impl AdminResponse {
         };
         let error =
             |reason, message: &str| Err(RequestError::new(reason, format!("{message} ({code})")));
+
         match (self.status, code.as_str()) {
             (200..=299, _) => Ok(self.body),
             (_, "InvalidAccessKeyId" | "SignatureDoesNotMatch") => error(
@@ -411,6 +422,7 @@ pub fn is_access_key_rejected(
         origin: String::new(),
         is_from_environment: false,
     };
+
     let client = build_client(location).map_err(setup_error)?;
     let signer = RequestSigner::new(location, Some(&keys), now).map_err(setup_error)?;
     let request = signer.sign(S3Request::unsigned(
@@ -420,6 +432,7 @@ pub fn is_access_key_rejected(
     ));
     let exchange: Exchange =
         block_on(send(&client, request, Instant::now() + timeout)).map_err(setup_error)?;
+
     match exchange
         .response
         .map(|response| response.code.unwrap_or_default())
@@ -479,12 +492,14 @@ fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>
             && expiration
                 .is_none_or(|expiration| expiration <= Timestamp::UNIX_EPOCH || expiration > now)
     };
+
     let name = |account: &Value| {
         account
             .as_str()
             .or(account["accessKey"].as_str())
             .map(SecretString::from)
     };
+
     accounts
         .as_array()?
         .iter()

@@ -43,6 +43,7 @@ impl BodyCipher {
                 argon2
                     .hash_password_into_with_memory(secret.as_bytes(), salt, &mut key, &mut memory)
                     .ok()?;
+
                 if header[SALT_LEN] == 0 {
                     &AES_256_GCM
                 } else {
@@ -63,6 +64,7 @@ impl BodyCipher {
             }
             _ => return None,
         };
+
         let key = LessSafeKey::new(
             UnboundKey::new(algorithm, &key).expect("the key is as long as the cipher's"),
         );
@@ -76,6 +78,7 @@ impl BodyCipher {
             .seal_in_place_separate_tag(cipher.block_nonce(0), Aad::empty(), &mut [])
             .ok()?;
         cipher.initial_tag.copy_from_slice(tag.as_ref());
+
         Some(cipher)
     }
 
@@ -118,6 +121,7 @@ fn encrypt_with_header(secret: &str, plaintext: &[u8], header: &[u8; HEADER_LEN]
             .expect("a block is short enough");
         body.extend(block);
     }
+
     body
 }
 
@@ -140,6 +144,7 @@ pub(super) fn decrypt(secret: &str, body: &[u8]) -> Option<Vec<u8>> {
                 .ok()?,
         );
     }
+
     Some(plaintext)
 }
 
@@ -170,6 +175,7 @@ mod tests {
         };
         let short = "6465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f80818283000001020304050607\
                      bd16e3fd40ba4a4ce45935ef522724b8fd00ab031bdb95f742c32176290568";
+
         assert_eq!(encrypted(br#"{"status":"ok"}"#), from_hex(short));
         // The first length ends in a partial block. The second fills exactly two blocks.
         for (length, digest) in [
@@ -228,6 +234,7 @@ mod tests {
                 Some(&br#"{"status":"ok"}"#[..])
             );
         }
+
         assert_eq!(decrypt(SECRET, &[3; HEADER_LEN]), None);
     }
 }

@@ -69,6 +69,7 @@ impl CertificateInfo {
             Timestamp::from_second(time.to_unix_duration().as_secs().try_into().ok()?).ok()
         };
         let validity = certificate.validity();
+
         Some(Self {
             subject: display_name(certificate.subject()),
             issuer: display_name(certificate.issuer()),
@@ -91,6 +92,7 @@ impl CertificateInfo {
         } else {
             format!("signed by {issuer}")
         };
+
         format!(
             "certificate of {subject}, {signed}, for {}, from {from} until {until}",
             self.name_list()
@@ -106,18 +108,21 @@ impl CertificateInfo {
                 self.until
             ));
         }
+
         if now < self.from {
             problems.push(format!(
                 "certificate is not yet valid: it is good from {}",
                 self.from
             ));
         }
+
         if !self.names.iter().any(|name| matches_host(name, host)) {
             problems.push(format!(
                 "certificate is not valid for name {host}: it is for {}",
                 self.name_list()
             ));
         }
+
         problems
     }
 
@@ -213,6 +218,7 @@ mod tests {
         let line = CertificateInfo::from_der(der.der()).unwrap().describe();
         let expected = "certificate of CN=minio  [31m, signed by itself, for minio.a.example, 10.0.0.1, ::1, \
                     from 2026-01-01T00:00:00Z until 2027-01-01T00:00:00Z";
+
         assert_eq!(line, expected);
         assert_eq!(CertificateInfo::from_der(b"no certificate"), None);
     }
@@ -222,6 +228,7 @@ mod tests {
         let line = "certificate of CN=minio, signed by CN=ours, for *.a.example, 10.0.0.1, \
                     from 2026-11-22T00:00:00Z until 2026-11-23T00:00:00Z";
         assert_eq!(certificate().describe(), line);
+
         let problems = |host: &str, now: &str| certificate().problems(host, now.parse().unwrap());
         assert_eq!(problems("minio.a.example", "2026-11-22T10:00:00Z"), [""; 0]);
         assert_eq!(problems("10.0.0.1", "2026-11-22T10:00:00Z"), [""; 0]);

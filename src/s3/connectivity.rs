@@ -43,6 +43,7 @@ pub(super) async fn check(
         Ok(Err(error)) => format!("failed to resolve: {error}"),
         Err(_) => "failed to resolve in time".to_owned(),
     };
+
     // A cluster-internal name may still resolve for the pods.
     if is_cluster_internal(endpoint.authority()) {
         recorder.log.push_line(format!(
@@ -53,6 +54,7 @@ pub(super) async fn check(
         recorder.log.push_line(format!("name: {url}: {reason}"));
         recorder.add_summary("the name has no address, so nothing more was asked");
     }
+
     false
 }
 
@@ -89,20 +91,24 @@ async fn connect(
             }
             Err(errors) => errors,
         };
+
         if attempt == MAX_ATTEMPTS
             || !errors.iter().all(is_refused)
             || time_left(deadline) <= RETRY_DELAY
         {
             break errors;
         }
+
         sleep(RETRY_DELAY).await;
         attempt += 1;
     };
+
     for (address, error) in &errors {
         recorder
             .log
             .push_line(format!("connection: {url} ({}): {error}", address.ip()));
     }
+
     let summary = match errors.first() {
         Some(error) if is_refused(error) => format!("connection refused, {attempt} times"),
         Some((_, error)) if error.kind() == ErrorKind::TimedOut => {
@@ -111,6 +117,7 @@ async fn connect(
         _ => "no connection".to_owned(),
     };
     recorder.add_summary(format!("{summary}, so nothing more was asked"));
+
     false
 }
 
@@ -128,6 +135,7 @@ async fn connect_to_any(
                 .unwrap_or_else(timed_out),
         )
     };
+
     let mut attempts: FuturesUnordered<_> =
         addresses.iter().take(MAX_ADDRESSES).map(attempt).collect();
     let mut errors = Vec::new();
@@ -137,6 +145,7 @@ async fn connect_to_any(
             Err(error) => errors.push((address, error)),
         }
     }
+
     Err(errors)
 }
 
@@ -154,6 +163,7 @@ mod tests {
         ] {
             assert!(is_cluster_internal(name), "{name}");
         }
+
         for name in [
             "minio.a.example:9000",
             "10.0.0.1:9000",

@@ -38,6 +38,7 @@ impl S3Credentials {
                 .map(SecretString::from)
         };
         let [access, secret, token] = VARIABLES.map(&mut non_empty);
+
         Some(Self {
             access: access?,
             secret: secret?,
@@ -116,6 +117,7 @@ mod tests {
             exposed(&S3Credentials::from_secret(&secret, "s").unwrap()),
             ("a", "b", None)
         );
+
         let lacking =
             json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "aws_secret_access_key": "Yg=="}});
         let message = S3Credentials::from_secret(&lacking, "Secret `pxc/keys`").unwrap_err();

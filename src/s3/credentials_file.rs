@@ -59,6 +59,7 @@ impl Profile {
             // PowerShell: `$Env:NAME`.
             name => name.strip_prefix("env").unwrap_or(name),
         };
+
         self.values.insert(name.to_owned(), value.into());
     }
 
@@ -107,6 +108,7 @@ pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<[String; 3]
         if profiles.is_empty() {
             return Err(no_keys_error(text));
         }
+
         let names: Vec<_> = profiles
             .iter()
             .take(9)
@@ -117,8 +119,10 @@ pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<[String; 3]
             profiles.len(),
             names.join(", ")
         );
+
         return Err(refused(message).hint("export AWS_PROFILE=NAME"));
     };
+
     require_literals(keys)?;
 
     // Values copied from a Secret's `data` are base64, and the file may give no other sign of that.
@@ -144,6 +148,7 @@ fn no_keys_error(text: &str) -> Failure {
         let hint = "aws configure export-credentials --format env > FILE";
         return refused("it says how the aws CLI gets keys, but has none").hint(hint);
     }
+
     let hint = "write AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=… on a line each";
     refused("it has no access key with a secret key").hint(hint)
 }
@@ -183,6 +188,7 @@ fn parse_json_or_yaml(text: &str) -> Vec<Profile> {
     for document in &documents {
         collect_profiles("", document, &mut profiles);
     }
+
     profiles
 }
 
@@ -205,6 +211,7 @@ fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
                     _ => {}
                 }
             }
+
             profiles.push(profile);
         }
         _ => {}
@@ -221,6 +228,7 @@ fn parse_csv(text: &str) -> Vec<Profile> {
     let mut rows = text.lines().map(cells);
     let header: Vec<String> = rows.next().unwrap_or_default();
     let mut profiles = Vec::new();
+
     for (line_number, row) in (2..).zip(rows) {
         let mut profile = Profile::new(&format!("line {line_number}"));
         for (name, value) in header.iter().zip(row) {
@@ -228,6 +236,7 @@ fn parse_csv(text: &str) -> Vec<Profile> {
         }
         profiles.push(profile);
     }
+
     profiles
 }
 
@@ -248,6 +257,7 @@ fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
             ));
             continue;
         }
+
         let is_section = profiles.len() > 1;
         let profile = profiles.last_mut().expect("the list starts with one entry");
         let is_setting = |(name, value): &(&str, &str)| {
@@ -257,6 +267,7 @@ fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
             profile.add(name, ini_value(value.trim()));
             continue;
         }
+
         for words in split_shell_commands(line) {
             match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
                 // fish and csh.
@@ -273,6 +284,7 @@ fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
             }
         }
     }
+
     profiles
 }
 
@@ -301,6 +313,7 @@ fn ini_value(value: &str) -> &str {
             .min()
             .unwrap_or(value.len())
     };
+
     quoted.unwrap_or_else(|| {
         if value.starts_with(['#', ';']) {
             ""
@@ -340,6 +353,7 @@ fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
             _ => word.get_or_insert_default().push(c),
         }
     }
+
     commands
         .last_mut()
         .expect("the list starts with one entry")
@@ -378,9 +392,11 @@ mod tests {
             "kind: Secret\nstringData: {AWS_ACCESS_KEY_ID: a1, AWS_SECRET_ACCESS_KEY: b=c, AWS_SESSION_TOKEN: t$}",
             "kind: Secret\ndata: {AWS_ACCESS_KEY_ID: YTE=, AWS_SECRET_ACCESS_KEY: Yj1j, AWS_SESSION_TOKEN: dCQ=}",
         ];
+
         for form in forms {
             assert_eq!(read(form), "a1 b=c t$", "{form}");
         }
+
         assert_eq!(read("MINIO_ROOT_USER=a\nMINIO_ROOT_PASSWORD=b\n"), "a b");
         // Two pairs are never mixed.
         assert_eq!(
@@ -389,6 +405,7 @@ mod tests {
             ),
             "a b"
         );
+
         // The last assignment counts, as in a shell.
         assert_eq!(
             read(
@@ -420,6 +437,7 @@ mod tests {
                     serde_json::json!(non_literal.trim_matches(['"', '\'']))
                 ),
             ];
+
             for file in files {
                 assert_eq!(
                     read(&file),
@@ -428,6 +446,7 @@ mod tests {
                 );
             }
         }
+
         for (file, part) in [
             ("Access Key: 1e10\nSecret Key: sesame\n", "access"),
             (
@@ -457,6 +476,7 @@ mod tests {
                 "{file}"
             );
         }
+
         let sso = "[profile a]\nsso_start_url = https://a.example\n";
         assert_eq!(read(sso), "it says how the aws CLI gets keys, but has none");
         for file in [
@@ -478,6 +498,7 @@ mod tests {
         let listed = r#"{"alias": "a", "accessKey": "1", "secretKey": "2"}
             {"alias": "default", "accessKey": "3", "secretKey": "4"}"#;
         assert_eq!(read(listed), "3 4");
+
         let two = "[a]\naws_access_key_id=1\naws_secret_access_key=2\n[b]\naws_access_key_id=3\naws_secret_access_key=4\n";
         assert_eq!(
             read(two),

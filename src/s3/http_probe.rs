@@ -127,6 +127,7 @@ fn record_certificate(
     let Some(certificate) = certificate else {
         return;
     };
+
     recorder
         .log
         .push_finding(ProbeFinding::Context, &certificate.describe());
@@ -142,6 +143,7 @@ fn record_certificate(
                 .push_line(format!("tls: {}: {problem}", location.endpoint.url()));
         }
     }
+
     recorder.add_summary(format!("certificate until {}", certificate.expiry_date()));
 }
 
@@ -159,6 +161,7 @@ fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut Pr
         for exchange in exchanges {
             recorder.log.add_result(&exchange.to_result(location));
         }
+
         if first.is_not_s3 {
             recorder
                 .log
@@ -167,6 +170,7 @@ fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut Pr
         } else {
             recorder.log.push_finding(ProbeFinding::Responds, "");
         }
+
         let status = |kind| {
             exchanges
                 .iter()
@@ -183,13 +187,16 @@ fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut Pr
                 _ => "no MinIO, or it does not say".to_owned(),
             },
         );
+
         if exchanges.iter().any(Exchange::is_server_error) {
             recorder.log.push_finding(ProbeFinding::ServerErrors, "");
         }
     }
+
     if has_unanswered {
         recorder.log.push_finding(ProbeFinding::Unanswered, "");
     }
+
     let answered = exchanges
         .iter()
         .filter(|exchange| exchange.response.is_ok());
@@ -211,6 +218,7 @@ fn record_clock_skew(
     else {
         return;
     };
+
     let is_skewed = ahead.abs() > MAX_CLOCK_SKEW_SECONDS;
     let is_accepted = exchanges.iter().any(Exchange::is_signature_accepted);
     let direction = if ahead > 0 { "ahead of" } else { "behind" };
@@ -224,6 +232,7 @@ fn record_clock_skew(
         ""
     };
     recorder.add_summary(format!("clock {ahead:+} s{remark}"));
+
     if is_skewed && is_accepted {
         recorder.log.push_finding(
             ProbeFinding::Note,
@@ -255,6 +264,7 @@ fn record_conclusion(
                     .log
                     .push_finding(ProbeFinding::ReadsWork, "; no write was tried"),
             }
+
             recorder.add_summary(format!("keys {}", keys.origin));
             if request.test_object.is_none() {
                 recorder.add_summary("no write tried");
@@ -275,6 +285,7 @@ fn record_conclusion(
             recorder.add_summary(format!("{reason}, no right tried"));
         }
     }
+
     if let Some(fastest) = exchanges
         .iter()
         .filter(|exchange| exchange.response.is_ok())

@@ -55,6 +55,7 @@ pub fn list_objects(
         return Err(RequestError::new(ErrorReason::NotAsked, message)
             .hint(Hint::flag("--ca-file", placeholder("FILE"))));
     }
+
     let setup_error = |failure: Failure| RequestError {
         reason: ErrorReason::Rejected,
         message: failure.message,
@@ -62,6 +63,7 @@ pub fn list_objects(
     };
     let client = build_client(location).map_err(setup_error)?;
     let signer = RequestSigner::new(location, Some(keys), now).map_err(setup_error)?;
+
     block_on(fetch_all_pages(
         &client,
         &signer,
@@ -89,6 +91,7 @@ async fn fetch_all_pages(
             Some(token) => continuation_token = Some(token),
         }
     }
+
     Err(RequestError::new(
         ErrorReason::CannotTell,
         "the storage's list does not end",
@@ -116,6 +119,7 @@ async fn fetch_page(
             ));
         }
     };
+
     if status == 200 {
         let qualifier = if body.len() == MAX_PAGE_BYTES {
             "too large to be"
@@ -128,8 +132,10 @@ async fn fetch_page(
                 format!("the answer is {qualifier} the list of a bucket"),
             )
         };
+
         return parse_page(&String::from_utf8_lossy(&body)).ok_or_else(no_list);
     }
+
     let code = code.unwrap_or_else(|| "no code".to_owned());
     let reason = if status == 403 {
         ErrorReason::Forbidden
@@ -140,6 +146,7 @@ async fn fetch_page(
         reason,
         format!("the storage refuses to list the objects ({status} {code})"),
     );
+
     Err(if status == 403 {
         error.hint("allow `s3:ListBucket` on the bucket and its prefix")
     } else {
@@ -169,6 +176,7 @@ fn parse_page(text: &str) -> Option<ObjectPage> {
             _ => {}
         }
     }
+
     if !reader.remaining().trim().is_empty() {
         return None;
     }
@@ -229,6 +237,7 @@ mod tests {
             key: key.to_owned(),
             size,
         };
+
         assert_eq!(
             parse_page(&text),
             Some(ObjectPage {
@@ -236,6 +245,7 @@ mod tests {
                 continuation_token: None
             })
         );
+
         let more =
             "<IsTruncated>true</IsTruncated><NextContinuationToken>t=</NextContinuationToken>";
         let continuation_token = Some("t=".to_owned());
@@ -285,6 +295,7 @@ mod tests {
         ] {
             assert_eq!(parse_page(text), None, "{text}");
         }
+
         assert_eq!(
             parse_page(&whole.replace("<Size>1</Size>", "<Size>x</Size>")),
             None

@@ -70,6 +70,7 @@ impl S3Location {
         if scheme.is_empty() {
             return Err(invalid_endpoint(EndpointError::NoScheme));
         }
+
         let endpoint =
             Endpoint::parse(&format!("{scheme}://{authority}")).map_err(invalid_endpoint)?;
         let bucket = target::parse_bucket(bucket).map_err(|failure| failure.hint(hint))?;
@@ -92,6 +93,7 @@ impl S3Location {
         if storage.kind() != "s3" {
             return Err(UnsupportedStorage::Kind(storage.kind().to_owned()));
         }
+
         let region = storage
             .string_field("region")
             .unwrap_or(DEFAULT_REGION)
@@ -111,6 +113,7 @@ impl S3Location {
                 AddressingStyle::Host,
             ),
         };
+
         let bucket_path = bucket_path.unwrap_or_default();
         let (bucket, bucket_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
         let invalid_setting = |failure: Failure| UnsupportedStorage::Setting(failure.message);
@@ -124,6 +127,7 @@ impl S3Location {
             .map(String::as_str)
             .filter(|part| !part.is_empty())
             .collect();
+
         Ok(Self {
             endpoint,
             bucket: target::parse_bucket(bucket).map_err(invalid_setting)?,
@@ -154,6 +158,7 @@ impl S3Location {
                 format!("any, since key `{key}` of Secret `{secret}` was not read")
             }
         };
+
         let Self {
             endpoint, region, ..
         } = self;
@@ -179,6 +184,7 @@ fn trust(storage: &Storage) -> TlsTrust {
             .pointer(&format!("/s3/caBundle/{field}"))
             .and_then(serde_json::Value::as_str)
     };
+
     match (ca_bundle_field("name"), ca_bundle_field("key")) {
         _ if !storage.verifies_tls() => TlsTrust::Any,
         (Some(secret), Some(key)) => TlsTrust::UnreadBundle {
@@ -210,11 +216,13 @@ mod tests {
             TlsTrust::System,
         )
         .unwrap();
+
         assert_eq!(location.endpoint.url(), "https://minio.a.example:9000");
         assert_eq!(
             (location.bucket.as_str(), location.prefix.as_str()),
             ("pxc-a", "c1/daily")
         );
+
         for url in [
             "minio:9000/b",
             "https://minio",
@@ -261,12 +269,14 @@ mod tests {
                     value["s3"][name] = field
                 }
             }
+
             S3Location::from_storage(&Storage {
                 name: "a".to_owned(),
                 value,
             })
             .unwrap()
         };
+
         let bundle = json!({"name": "minio-ca", "key": "ca.crt"});
         let unread = TlsTrust::UnreadBundle {
             secret: "minio-ca".to_owned(),
@@ -281,6 +291,7 @@ mod tests {
             minio(json!({"verifyTLS": true, "region": "eu-1"})).region,
             "eu-1"
         );
+
         let amazon = location_for(&json!({"bucket": "b", "region": "eu-central-1"})).unwrap();
         assert_eq!(
             (amazon.endpoint.url(), amazon.style),
@@ -308,12 +319,14 @@ mod tests {
         );
         assert!(!url_error("https://key:sesame@minio").contains("sesame"));
         assert!(refused(json!({"endpointUrl": "https://minio"})).starts_with("bucket is empty"));
+
         let slash = json!({"bucket": "b", "endpointUrl": "https://minio", "prefix": "/c1"});
         assert_eq!(refused(slash), "prefix `/c1` starts with a slash");
         let azure = Storage {
             name: "a".to_owned(),
             value: json!({"type": "azure", "azure": {}}),
         };
+
         assert_eq!(
             S3Location::from_storage(&azure),
             Err(UnsupportedStorage::Kind("azure".to_owned()))

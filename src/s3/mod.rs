@@ -130,8 +130,10 @@ async fn probe_location(
             .log
             .push_finding(ProbeFinding::Context, "keys none"),
     }
+
     if connectivity::check(&request.location.endpoint, deadline, &mut recorder).await {
         http_probe::run(request, deadline, now, &mut recorder).await?;
     }
+
     Ok(recorder.finish())
 }

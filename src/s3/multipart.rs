@@ -44,6 +44,7 @@ pub(super) async fn run(
         .ok()
         .and_then(|response| response.etag.clone());
     exchanges.push(part);
+
     if let Some(etag) = etag {
         exchanges.push(
             send(
@@ -54,6 +55,7 @@ pub(super) async fn run(
             .await,
         );
     }
+
     let is_complete = exchanges.iter().all(Exchange::is_ok);
     let removal = if is_complete {
         signer.delete(key, None)
@@ -61,5 +63,6 @@ pub(super) async fn run(
         signer.abort_upload(key, &upload_id)
     };
     exchanges.push(send(client, removal, deadline).await);
+
     exchanges
 }

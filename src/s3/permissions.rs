@@ -77,6 +77,7 @@ pub fn test_permissions(
         } else {
             location.clone()
         };
+
         let outside = S3Location {
             prefix: String::new(),
             ..outside
@@ -90,6 +91,7 @@ pub fn test_permissions(
             deadline,
         )
         .await;
+
         // The server only reveals that a bucket is missing to a key that may list it.
         report.has_wider_access = match exchange.status() {
             Some(403) => Some(false),
@@ -98,6 +100,7 @@ pub fn test_permissions(
         };
         Ok(report)
     });
+
     block_on(
         iter(tests)
             .buffered(MAX_CONCURRENT_LOCATIONS)
@@ -119,6 +122,7 @@ async fn test_location(
         has_wider_access: None,
         leftover_key: None,
     };
+
     // The listings come first, because a HEAD response has no body that explains an error.
     for request in [
         signer.list_v1(),
@@ -132,6 +136,7 @@ async fn test_location(
             return report;
         }
     }
+
     let put = send(client, signer.put(&key, BODY.to_vec()), deadline).await;
     report.add(&put);
     report.add(&send(client, signer.get(&key), deadline).await);
@@ -157,12 +162,15 @@ async fn test_location(
             )
             .await,
         );
+
         let removal = send(client, signer.abort_upload(&key, &upload_id), deadline).await;
         if !removal.is_ok() {
             report.leftover_key = Some(key);
         }
+
         report.add(&removal);
     }
+
     report
 }
 
@@ -187,6 +195,7 @@ impl PermissionReport {
             }
             Err(reason) => Err(reason.clone()),
         };
+
         self.operations.push(OperationTest {
             operation: exchange.kind.operation(),
             result: response,

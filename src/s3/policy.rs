@@ -28,6 +28,7 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
             .or_default()
             .insert(&location.prefix);
     }
+
     // MinIO limits the size of a policy, so drop prefixes that another prefix covers.
     for prefixes in buckets.values_mut() {
         let all = prefixes.clone();
@@ -40,6 +41,7 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
         };
         prefixes.retain(|prefix| !all.iter().any(|other| is_below(prefix, other)));
     }
+
     let bucket_arn = |name: &str| format!("arn:aws:s3:::{name}");
     let pattern = |prefix: &str| {
         if prefix.is_empty() {
@@ -48,6 +50,7 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
             format!("{prefix}/*")
         }
     };
+
     let allow = |actions: &[&str], resources: Vec<String>| json!({"Effect": "Allow", "Action": actions, "Resource": resources});
     let object_arns = |(name, prefixes): (&&str, &BTreeSet<&str>)| {
         prefixes
@@ -66,6 +69,7 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
             buckets.iter().flat_map(object_arns).collect(),
         ),
     ];
+
     for (name, prefixes) in &buckets {
         let mut list = allow(&["s3:ListBucket"], vec![bucket_arn(name)]);
         if !prefixes.contains("") {
@@ -78,8 +82,10 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
                 statements.push(list_without_prefix);
             }
         }
+
         statements.push(list);
     }
+
     json!({"Version": "2012-10-17", "Statement": statements})
 }
 
@@ -101,6 +107,7 @@ mod tests {
                 .len(),
             5
         );
+
         let policy = backup_policy(&locations, false);
         assert_eq!(
             policy["Statement"],

@@ -66,12 +66,14 @@ impl RequestSigner {
         let secrets = keys
             .into_iter()
             .flat_map(|keys| [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]);
+
         if secrets
             .flatten()
             .any(|text| !is_header_safe(text.expose_secret()))
         {
             return Err(refused("the keys hold a character that no key has"));
         }
+
         let mut bucket = base.clone();
         match location.style {
             AddressingStyle::Path => bucket.set_path(&format!("/{}/", location.bucket)),
@@ -86,6 +88,7 @@ impl RequestSigner {
                     .map_err(|_| invalid_endpoint())?;
             }
         }
+
         let prefix = if location.prefix.is_empty() {
             String::new()
         } else {
@@ -124,6 +127,7 @@ impl RequestSigner {
                 self.bucket.clone(),
             ),
         ];
+
         if self.keys.is_some() {
             requests.push(self.head_bucket());
             let url = self.bucket_url_with(&[
@@ -133,6 +137,7 @@ impl RequestSigner {
             ]);
             requests.push(self.sign(S3Request::unsigned(RequestKind::List, Method::GET, url)));
         }
+
         requests
     }
 
@@ -186,6 +191,7 @@ impl RequestSigner {
                 .map(|version| query(&[("versionId", version)]))
                 .as_deref(),
         );
+
         self.sign(S3Request::unsigned(
             RequestKind::Delete,
             Method::DELETE,
@@ -319,6 +325,7 @@ mod tests {
                     .to_owned(),
             )
         };
+
         redactor(
             &S3Credentials::from_variables(value, "x").unwrap(),
             "5e5a3e0123456789",
@@ -343,6 +350,7 @@ mod tests {
                 "{redacted}"
             );
         }
+
         assert_eq!(
             example_redactor().external_message("100% of a+b", 99),
             "100% of a+b"

@@ -84,6 +84,7 @@ impl RequestKind {
             Self::CreateBucket => ("bucket, made", "CreateBucket", Some("bucket")),
             Self::Admin => ("admin API", "", Some("admin API")),
         };
+
         RequestNames {
             label,
             operation,
@@ -175,6 +176,7 @@ impl Exchange {
                     .to_owned(),
             )
         };
+
         let region = header("x-amz-bucket-region")
             .or_else(|| element_text(&text, "Region"))
             .or_else(region_in_message);
@@ -196,6 +198,7 @@ impl Exchange {
             region: region.filter(|region| target::parse_region(region).is_ok()),
             is_s3: is_s3(status, headers, &text),
         };
+
         Self {
             kind,
             response: Ok(response),
@@ -212,6 +215,7 @@ impl Exchange {
             causes.push(cause.to_string());
             next = cause.source();
         }
+
         causes.dedup();
         let timed_out = || "timeout awaiting response headers".to_owned();
         let reason = error.map_or_else(timed_out, |_| {
@@ -276,6 +280,7 @@ impl Exchange {
             }
             Err(error) => RequestOutcome::TransportError(error),
         };
+
         RequestResult {
             label: self.kind.names().label,
             endpoint: location.endpoint.url(),
@@ -349,9 +354,11 @@ pub(super) fn copy_list_error_to_head(exchanges: &mut [Exchange]) {
     ) else {
         return;
     };
+
     let Ok(list_error) = exchanges[list].response.clone() else {
         return;
     };
+
     if let Ok(head_error) = &mut exchanges[head].response
         && head_error.status == list_error.status
         && head_error.code.is_none()
@@ -435,6 +442,7 @@ mod tests {
             )];
             is_s3(status, &headers.into_iter().collect(), body)
         };
+
         assert_eq!(classify(404, "x-amz-request-id", page), Some(true));
         assert_eq!(
             classify(404, "server", "<Error><Code>NoSuchBucket</Code></Error>"),
@@ -471,6 +479,7 @@ mod tests {
         for code in ["AccessDenied", "Client.NotFound"] {
             assert_eq!(line_for(code), expected_line(code));
         }
+
         let long = "A".repeat(65);
         for code in [
             "X\nprobe: every step was answered as it should be, the marker's too\n",

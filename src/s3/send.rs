@@ -38,6 +38,7 @@ pub(super) fn build_client(location: &S3Location) -> Result<Client, Failure> {
             builder.tls_certs_only(certificates)
         }
     };
+
     builder.build().map_err(|_| {
         external("no certificates of authorities are on this machine, so no server can be trusted")
             .hint(Hint::flag("--ca-file", placeholder("FILE")))
@@ -77,6 +78,7 @@ pub(super) async fn send_and_read(
         body,
         redactor,
     } = request;
+
     let _span = tracing::info_span!("storage", %method, url = %without_query(&url));
     let started = Instant::now();
     let round_trip = async {
@@ -89,18 +91,21 @@ pub(super) async fn send_and_read(
         let status = response.status().as_u16();
         let headers = response.headers().clone();
         let mut body = Vec::new();
+
         while let Some(chunk) = response.chunk().await? {
             body.extend_from_slice(&chunk[..chunk.len().min(max_bytes - body.len())]);
             if body.len() >= max_bytes {
                 break;
             }
         }
+
         let body_start = &body[..body.len().min(MAX_BODY_BYTES)];
         Ok::<_, reqwest::Error>((
             Exchange::from_response(kind, status, &headers, body_start, &redactor),
             body,
         ))
     };
+
     let (exchange, body) = match tokio::time::timeout(time_left(deadline), round_trip).await {
         Ok(Ok(response)) => response,
         Ok(Err(error)) => (
@@ -109,6 +114,7 @@ pub(super) async fn send_and_read(
         ),
         Err(_) => (Exchange::unanswered(kind, None), Vec::new()),
     };
+
     (
         Exchange {
             duration: started.elapsed(),

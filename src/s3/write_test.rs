@@ -40,6 +40,7 @@ pub(super) async fn run(
         recorder.add_exchange(&put, location);
         return vec![put];
     }
+
     let is_written = put.is_ok();
     let has_response = put.response.is_ok();
     let version = put
@@ -48,6 +49,7 @@ pub(super) async fn run(
         .ok()
         .and_then(|put| put.version.clone())
         .filter(|version| version != "null");
+
     let mut exchanges = vec![put];
 
     if has_response {
@@ -65,6 +67,7 @@ pub(super) async fn run(
     for exchange in exchanges.iter().chain([&removal]) {
         recorder.add_exchange(exchange, location);
     }
+
     match remaining_version {
         _ if !removal.is_ok() => record_leftover(
             recorder,
@@ -80,6 +83,7 @@ pub(super) async fn run(
         }
         None => {}
     }
+
     exchanges.push(removal);
     exchanges
 }
@@ -96,6 +100,7 @@ fn check_content(mut get: Exchange, read: &[u8], written: &[u8]) -> Exchange {
     } else {
         read.len().to_string()
     };
+
     if get.is_ok()
         && read != written
         && let Ok(response) = &mut get.response
@@ -105,6 +110,7 @@ fn check_content(mut get: Exchange, read: &[u8], written: &[u8]) -> Exchange {
             "what was read is not what was written: {length} bytes instead of {MARKER_BYTES}, the first {matching_bytes} of them the same"
         );
     }
+
     get
 }
 

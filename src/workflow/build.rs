@@ -64,6 +64,7 @@ fn build_local_folder(request: &BuildRequest<'_>) -> anyhow::Result<BuildReport>
         .iter()
         .map(|note| restore_leading_slashes(note, &root))
         .collect();
+
     Ok(BuildReport {
         yaml: built.text,
         notes,
@@ -87,6 +88,7 @@ fn resolve_folder(dir: &Path) -> anyhow::Result<RepoPath> {
             SuggestedCommand::leeward(Subcommand::Build).operand(existing_parent(dir).display());
         return Err(refused("it is not a folder").hint(build_parent).into());
     }
+
     Ok(RepoPath::parse(
         to_utf8(&canonical)?.trim_start_matches('/'),
     )?)
@@ -121,6 +123,7 @@ fn with_absolute_paths(error: &anyhow::Error, root: &RepoPath) -> anyhow::Error 
         message,
         hint: hint_of(error).cloned(),
     };
+
     causes
         .into_iter()
         .rev()
@@ -136,6 +139,7 @@ fn restore_leading_slashes(text: &str, root: &RepoPath) -> String {
         _ => root.to_string(),
     };
     let mut result = String::with_capacity(text.len());
+
     for (index, c) in text.char_indices() {
         let is_inside_path = result.ends_with(|c: char| c.is_alphanumeric() || "/._-".contains(c));
         if !is_inside_path && !root.as_str().is_empty() && text[index..].starts_with(&prefix) {
@@ -143,6 +147,7 @@ fn restore_leading_slashes(text: &str, root: &RepoPath) -> String {
         }
         result.push(c);
     }
+
     result
 }
 

@@ -33,6 +33,7 @@ pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<
                 .into());
         }
     };
+
     // The namespace `-` means that Git does not specify one.
     let selector = selector.map(|name| name.strip_prefix("-/").unwrap_or(name));
     if let Some((namespace, name)) = selector.and_then(|selector| selector.split_once('/')) {
@@ -59,6 +60,7 @@ pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<
         ([], None) => "there is no cluster".to_owned(),
         (several, _) => format!("several clusters match{}", describe_clusters(several)),
     };
+
     Err(refused(message).hint(cluster_hint()).into())
 }
 
@@ -86,6 +88,7 @@ pub(crate) fn read(
         }
         Some(ReadResult::Absent(_)) | None => return Ok(None),
     };
+
     let backups = lists
         .remove(0)
         .map_err(to_failure)
@@ -121,6 +124,7 @@ fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestErro
             .unwrap_or_default()
             .to_owned()
     };
+
     let objects = client.list(&listing)?;
     Ok(objects
         .iter()

@@ -21,12 +21,14 @@ pub(crate) fn cluster_names(repository: &Repository) -> anyhow::Result<BTreeSet<
             .filter(|other| other.id.namespaced_name() == short_name)
             .count()
             == 1;
+
         names.insert(if is_unique {
             short_name
         } else {
             cluster.id.to_string()
         });
     }
+
     Ok(names)
 }
 

@@ -79,6 +79,7 @@ impl DeclaredClusters {
                 Err(error) => unread.push((root.path.clone(), error)),
             }
         }
+
         let incidents = discovered
             .incidents
             .iter()
@@ -117,6 +118,7 @@ impl DeclaredClusters {
             .filter(|other| other.id.namespaced_name() == id.namespaced_name())
             .count()
             == 1;
+
         if is_unique {
             id.namespaced_name()
         } else {

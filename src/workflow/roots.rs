@@ -39,6 +39,7 @@ pub(crate) fn build_deployed_root(
     if root.kustomization.is_some() {
         return builder.build(files, &root.path, root.restrictor, Extent::Whole);
     }
+
     let mut manifests = Vec::new();
     for file in &root.manifests {
         // A subfolder with a kustomization is a separate root.
@@ -46,5 +47,6 @@ pub(crate) fn build_deployed_root(
             manifests.push(file.clone());
         }
     }
+
     build_manifests(files, root, &manifests, builder)
 }

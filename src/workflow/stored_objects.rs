@@ -53,6 +53,7 @@ impl ObjectLister<'_> {
             UnsupportedStorage::Setting(reason) => RequestError::new(ErrorReason::Rejected, reason),
         })?;
         let secrets = self.read_secrets(storage);
+
         if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
             let ca_secret = secrets.get(secret).and_then(|result| result.as_ref().ok());
             if let Some(pem) = self
@@ -84,6 +85,7 @@ impl ObjectLister<'_> {
             )
             .hint(&self.hint));
         };
+
         list_objects(&location, &keys, path, LIST_TIMEOUT, self.now)
     }
 
@@ -115,8 +117,10 @@ impl ObjectLister<'_> {
                 Some(ReadResult::Unread(error)) => Err(error),
                 None => continue,
             };
+
             secrets.insert(name.to_owned(), result);
         }
+
         secrets
     }
 }
@@ -142,6 +146,7 @@ pub(crate) fn count_backup_objects(objects: &[StoredObject], path: &str) -> Back
             total.bytes += object.size;
         }
     }
+
     total
 }
 
@@ -162,6 +167,7 @@ mod tests {
             ("p/c1-x-full/ibdata1.00000000000000000001", 7),
             ("p/c1-x-fuller/other", 5),
         ];
+
         let counted = count_backup_objects(&objects.map(stored), "p/c1-x-full");
         assert_eq!(
             counted,

@@ -241,6 +241,7 @@ impl Withdrawal<'_> {
         else {
             return Ok(None);
         };
+
         if deleted.remote_tip.is_some() && self.was_merged_since_fetch(&result.pull.state)? {
             let message = format!("the pull request of `{branch}` was merged in the meantime");
             return Err(refused(message)

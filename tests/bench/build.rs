@@ -72,6 +72,7 @@ impl BuildProgram {
                 command.args(["--load-restrictor", "LoadRestrictionsNone"]);
             }
         }
+
         command
     }
 
@@ -90,6 +91,7 @@ impl BuildProgram {
             .stdin(Stdio::null())
             .spawn()
             .ok()?;
+
         let used = child.wait4().ok()?;
         let cpu = used.rusage.utime + used.rusage.stime;
         used.status.success().then(|| BuildMeasurement {
@@ -121,6 +123,7 @@ fn find_builders() -> Vec<BuildProgram> {
         }
         _ => println!("left out: kustomize 5.6.0, which does not build here"),
     }
+
     let kubectl = BuildProgram {
         name: "kubectl kustomize",
         program: "kubectl".into(),
@@ -137,6 +140,7 @@ fn find_builders() -> Vec<BuildProgram> {
     } else {
         println!("left out: kubectl, which is not in `PATH`");
     }
+
     all
 }
 
@@ -152,6 +156,7 @@ fn main() {
         };
         return run_as_child(folder, root, restrictor);
     }
+
     let builders = find_builders();
     let selected: Vec<&String> = arguments[1..]
         .iter()
@@ -164,6 +169,7 @@ fn main() {
     if is_wanted("corpus") {
         bench_corpus(&builders);
     }
+
     if is_wanted("growth") {
         bench_growth(&builders);
     }
@@ -194,6 +200,7 @@ fn bench_small_root(builders: &[BuildProgram]) {
             runs.extend(builder.measure(&folder, "", Restrictor::RootOnly));
         }
     }
+
     println!("one small root, whole process, median of 25:");
     let medians: Vec<Option<BuildMeasurement>> = runs.iter_mut().map(|runs| median(runs)).collect();
     for (builder, measurement) in builders.iter().zip(&medians) {
@@ -219,6 +226,7 @@ fn bench_corpus(builders: &[BuildProgram]) {
         );
         return;
     }
+
     let files = DiskTree(folder.clone());
     let mut roots = Vec::new();
     for entry in CorpusRoot::read_all(&folder) {
@@ -232,6 +240,7 @@ fn bench_corpus(builders: &[BuildProgram]) {
             roots.push((root, restrictor));
         }
     }
+
     // Take evenly spaced roots, so that the sample is spread over all repositories.
     let step = (roots.len() / CORPUS_SAMPLE).max(1);
     let roots: Vec<_> = roots
@@ -250,6 +259,7 @@ fn bench_corpus(builders: &[BuildProgram]) {
         };
         drop(build(&files, root, &options, &cache));
     }
+
     let baseline = BuildMeasurement {
         wall: started.elapsed(),
         cpu: cpu_time().saturating_sub(before),
@@ -257,6 +267,7 @@ fn bench_corpus(builders: &[BuildProgram]) {
     };
     println!("{} roots of the corpus:", roots.len());
     print_row("built-in, one process", baseline, baseline);
+
     for builder in builders {
         let runs: Vec<BuildMeasurement> = roots
             .iter()
@@ -270,6 +281,7 @@ fn bench_corpus(builders: &[BuildProgram]) {
             BuildMeasurement { wall, cpu, memory },
             baseline,
         );
+
         if runs.len() < roots.len() {
             println!("    {} of them fail", roots.len() - runs.len());
         }
@@ -307,6 +319,7 @@ fn bench_growth(builders: &[BuildProgram]) {
             &Cache::new(),
         )
         .expect("it builds");
+
         let cpu = cpu_time().saturating_sub(before);
         let micros_per_object =
             cpu.as_secs_f64() * 1e6 / f64::from(u32::try_from(built.objects.len()).unwrap_or(1));
@@ -317,10 +330,12 @@ fn bench_growth(builders: &[BuildProgram]) {
         if count > 1000 {
             continue;
         }
+
         let folder = tempfile::tempdir().expect("a temporary folder");
         for (path, bytes) in files {
             std::fs::write(folder.path().join(path), bytes).expect("a file can be written");
         }
+
         let measurements: Vec<Option<BuildMeasurement>> = builders
             .iter()
             .map(|builder| builder.measure(folder.path(), "", Restrictor::RootOnly))
@@ -347,11 +362,13 @@ fn generate_root(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
             format!("apiVersion: v1\nkind: Service\nmetadata: {{name: svc{index}}}\nspec: {{selector: {{app: a}}}}\n---\n"),
         ]);
     }
+
     for index in 0..count / 5 {
         generators.extend([format!(
             "- {{name: map{index}, literals: [key=value{index}]}}\n"
         )]);
     }
+
     let kustomization = format!(
         "resources: [objects.yaml]\nnamespace: ns\nnamePrefix: p-\ncommonLabels: {{team: a}}\n\
          images: [{{name: nginx, newTag: \"2\"}}]\npatches:\n- target: {{kind: Service}}\n  \

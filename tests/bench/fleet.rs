@@ -36,6 +36,7 @@ pub(super) fn bench_plan_all(program: &str) {
             &[&["plan", "--all"], &OUTAGE[..]].concat(),
             runs,
         );
+
         print_row(
             &format!("leeward plan, {clusters} clusters"),
             plan,
@@ -53,6 +54,7 @@ pub(super) fn bench_status(program: &str) {
     let template = render_template(&repo, program);
     let mut baseline = None;
     let mut committed = 0;
+
     for count in [20, 100, 500] {
         commit_incidents(&repo, &template, committed..count);
         committed = count;
@@ -83,6 +85,7 @@ fn generate_repo(clusters: usize) -> (TempDir, PathBuf) {
             &std::fs::read_to_string(examples.join(file)).unwrap(),
         );
     }
+
     for number in 0..clusters {
         let root = root_folder(number);
         let name = format!("shop{number:04}");
@@ -98,6 +101,7 @@ fn generate_repo(clusters: usize) -> (TempDir, PathBuf) {
             )
             .unwrap();
         }
+
         let kustomization = format!(
             "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nnamespace: {name}\nresources:\n- ../../../../base/pxc\n\
              - users.yaml\npatches:\n- target:\n    kind: PerconaXtraDBCluster\n  patch: |-\n{patch}"
@@ -108,8 +112,10 @@ fn generate_repo(clusters: usize) -> (TempDir, PathBuf) {
              name: vault\n    kind: ClusterSecretStore\n  dataFrom:\n  - extract:\n      key: {name}/mysql\n"
         );
         write(&repo.join(&root).join("users.yaml"), &users);
+
         super::write_flux_kustomization(&repo, &name, &root);
     }
+
     commit_all(&repo);
     (temp_dir, repo)
 }
@@ -123,6 +129,7 @@ fn render_template(repo: &Path, program: &str) -> Vec<(String, String)> {
         .arg(&out)
         .args(OUTAGE)
         .current_dir(repo);
+
     assert!(
         command
             .env("LEEWARD_NOW", "2026-11-22T10:00:00Z")
@@ -139,6 +146,7 @@ fn render_template(repo: &Path, program: &str) -> Vec<(String, String)> {
     let paths = names
         .into_iter()
         .chain([format!("{root}/kustomization.yaml")]);
+
     paths
         .map(|path| {
             (
@@ -163,6 +171,7 @@ fn commit_incidents(repo: &Path, template: &[(String, String)], clusters: std::o
         if second == clusters.start * 60 {
             commits += "from refs/heads/main^0\n";
         }
+
         for (path, text) in files {
             write!(
                 commits,
@@ -172,6 +181,7 @@ fn commit_incidents(repo: &Path, template: &[(String, String)], clusters: std::o
             .unwrap();
         }
     };
+
     for number in clusters.clone() {
         let id = format!("minio-{number:03}-1122");
         let for_cluster = |text: &String| {
@@ -189,6 +199,7 @@ fn commit_incidents(repo: &Path, template: &[(String, String)], clusters: std::o
             &format!("move backups\n\nLeeward-Incident: {id}\n"),
             &files,
         );
+
         for offset in 1..=UNRELATED_COMMITS {
             add_commit(
                 number * 60 + offset,
@@ -197,6 +208,7 @@ fn commit_incidents(repo: &Path, template: &[(String, String)], clusters: std::o
             );
         }
     }
+
     git::run_with_input(repo, &["fast-import", "--quiet"], commits.as_bytes());
     git::run(repo, &["repack", "-q", "-a", "-d"]);
 }

@@ -55,6 +55,7 @@ impl Measurement {
             all.sort_by(|a, b| a.partial_cmp(b).unwrap());
             all[all.len() / 2]
         }
+
         Self {
             wall: median(runs, |run| run.wall),
             cpu: median(runs, |run| run.cpu),
@@ -103,6 +104,7 @@ fn bench_one_cluster(program: &str) {
         ],
         RUNS,
     );
+
     println!(
         "{} files, {ROOTS} kustomizations; median of {RUNS} runs",
         ROOTS * (MANIFESTS + 2)
@@ -134,6 +136,7 @@ fn print_row(name: &str, measurement: Measurement, baseline: Measurement) {
     let cpu = time(measurement.cpu, baseline.cpu);
     let memory_mib = measurement.memory / 1024.0;
     let memory_ratio = measurement.memory / baseline.memory;
+
     println!(
         "{name:<34} wall {wall}   cpu {cpu}   peak {memory_mib:>4.0} MiB {memory_ratio:>5.2}x"
     );
@@ -157,6 +160,7 @@ fn measure_once(repo: &Path, program: &str, args: &[&str]) -> Measurement {
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .stdin(Stdio::null());
+
     let child = command
         .spawn()
         .unwrap_or_else(|error| panic!("{program}: {error}"));
@@ -187,9 +191,11 @@ fn generate_repo() -> (TempDir, PathBuf) {
             &std::fs::read_to_string(examples.join(file)).unwrap(),
         );
     }
+
     for number in 0..ROOTS {
         write_root(&repo, number);
     }
+
     commit_all(&repo);
     (temp_dir, repo)
 }
@@ -216,15 +222,18 @@ fn write_root(repo: &Path, number: usize) {
                 ]
             })
             .collect();
+
         let text = format!(
             "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: app{number}-{manifest}\ndata:\n{data}"
         );
         write(&repo.join(format!("{path}/cm{manifest}.yaml")), &text);
         resources.extend(["- cm", &manifest.to_string(), ".yaml\n"]);
     }
+
     if number.is_multiple_of(100) {
         resources += "- ../../../base/pxc\n";
     }
+
     let text = format!(
         "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nnamespace: ns{number}\nresources:\n{resources}"
     );

@@ -82,6 +82,7 @@ impl CorpusResults {
             self.supported(),
             self.identical
         );
+
         for (outcome, names) in [
             ("differs", &self.different),
             ("fails", &self.failed),
@@ -91,6 +92,7 @@ impl CorpusResults {
                 println!("  {outcome}: {name}");
             }
         }
+
         let mut features: Vec<_> = self.unsupported.iter().collect();
         features.sort_by_key(|(_, names)| std::cmp::Reverse(names.len()));
         for (field, names) in features {
@@ -119,6 +121,7 @@ fn builds_real_kustomizations_byte_for_byte() {
     let mut results = CorpusResults::default();
     let start = Instant::now();
     let mut build_time = Duration::ZERO;
+
     for root in CorpusRoot::read_all(&folder) {
         let build_start = Instant::now();
         let (result, _) = build_as(
@@ -136,12 +139,14 @@ fn builds_real_kustomizations_byte_for_byte() {
             result.map(|built| built.text),
         );
     }
+
     results.print("real");
     println!(
         "  {:.2} s in builds, {:.2} s in all",
         build_time.as_secs_f64(),
         start.elapsed().as_secs_f64()
     );
+
     assert!(results.different.is_empty(), "silent differences");
     assert!(
         results.percent_identical() >= 99.5,
@@ -183,6 +188,7 @@ fn builds_the_cases_of_kustomize_itself() {
         }
         run_case(case, &name, &metadata, &cache, &mut results);
     }
+
     results.print("krusty");
     assert!(results.different.is_empty(), "silent differences");
     assert!(results.percent_identical() >= 97.0, "less than 97 % right");
@@ -213,11 +219,13 @@ fn matches_the_output_of_each_kustomize_version() {
             {
                 continue;
             }
+
             let result = build_as(version, &memory, "", &Options::default(), &Cache::new());
             let name = format!("{} {number}", case.file_name().display());
             results.record(&name, expected.as_deref(), result.0.map(|built| built.text));
         }
     }
+
     results.print("newer");
     assert_eq!(
         (results.identical, results.unsupported.len()),
@@ -266,6 +274,7 @@ fn run_case(
             }
         }
     }
+
     let expected = std::fs::read_to_string(case.join("expected.yaml"))
         .ok()
         .filter(|_| metadata["expect"] == "ok");
@@ -279,6 +288,7 @@ fn find_cases(folder: &Path, cases: &mut Vec<PathBuf>) {
         cases.push(folder.to_owned());
         return;
     }
+
     for entry in std::fs::read_dir(folder)
         .expect("the corpus is readable")
         .flatten()

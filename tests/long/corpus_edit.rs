@@ -34,6 +34,7 @@ fn nearly_all_kustomizations_can_be_edited_and_restored() {
                     .push(path),
             }
         }
+
         println!("{}: {accepted} of {} accepted", item.key(), files.len());
         for (reason, paths) in refusals {
             println!(
@@ -42,6 +43,7 @@ fn nearly_all_kustomizations_can_be_edited_and_restored() {
                 paths[0].display()
             );
         }
+
         assert!(
             accepted * 100 >= files.len() * 95,
             "fewer than 95 % accepted"
@@ -59,6 +61,7 @@ fn two_entries_can_be_removed_in_either_order() {
         let Ok(only_first) = insert_item(bytes, &first) else {
             continue;
         };
+
         let both = insert_item(&only_first, &second).unwrap();
         let only_second = remove_item(&both, &first.path).unwrap().unwrap();
         assert!(
@@ -90,6 +93,7 @@ fn assert_correct_edit(path: &Path, before: &[u8], after: &[u8], item: &Kustomiz
         .iter_all_changes()
         .filter(|change| change.tag() == ChangeTag::Delete)
         .count();
+
     // A last line without a line break gets one, which the diff counts as a deletion.
     // The same happens when the patch goes between the brackets of a flow-style list.
     let is_flow_list =
@@ -125,6 +129,7 @@ fn with_item(mut value: Value, item: &KustomizationItem) -> Value {
             ("patches", json!({ "path": item.path, "target": target }))
         }
     };
+
     let fields = value.as_object_mut().unwrap();
     let list = fields.entry(name).or_insert(json!(null));
     let mut elements = list.as_array().cloned().unwrap_or_default();
@@ -166,6 +171,7 @@ fn patch_entry() -> KustomizationItem {
         name: "^db-main$".to_owned(),
         namespace: None,
     };
+
     KustomizationItem {
         path: "recovery/minio-a-1122/backup-patch.yaml".to_owned(),
         target: Some(target),
@@ -191,6 +197,7 @@ fn read_kustomizations() -> Vec<(PathBuf, Vec<u8>)> {
             }
         }
     }
+
     files.sort();
     files
 }

@@ -60,6 +60,7 @@ fn load_fixtures() -> Vec<BTreeMap<String, Vec<u8>>> {
         .map(|entry| entry.path())
         .collect();
     cases.sort();
+
     cases
         .iter()
         .filter(|case| case.is_dir())
@@ -125,6 +126,7 @@ fn arbitrary_bytes_give_a_result_or_an_error() {
         successes += usize::from(build(&Memory(files), root, &Options::default(), &cache).is_ok());
         slowest = slowest.max(cpu_time().saturating_sub(start));
     }
+
     println!(
         "{count} builds of mutated files, {successes} with a result, the slowest took {slowest:?}, peak {} kB",
         peak_kilobytes()
@@ -194,14 +196,17 @@ fn build_outcome(kustomization: &str, file: &str) -> String {
         ),
         ("base/f".to_owned(), file.as_bytes().to_vec()),
     ]);
+
     for index in 0..200 {
         let text = format!("namePrefix: p{index}-\nresources: [../base]");
         files.insert(format!("b{index}/kustomization.yaml"), text.into_bytes());
     }
+
     let start = cpu_time();
     let built = build(&Memory(files), "", &Options::default(), &Cache::new());
     let elapsed = cpu_time().saturating_sub(start);
     assert!(elapsed < Duration::from_secs(20), "it took {elapsed:?}");
+
     built.map_or_else(
         |error| format!("{error:?}"),
         |built| format!("{} objects", built.objects.len()),
@@ -237,6 +242,7 @@ fn oversized_input_is_stopped_by_a_limit() {
         "patches:\n- target: {{kind: A}}\n  patch: |\n    {}",
         many_alias_bombs(1).replace('\n', "\n    ")
     );
+
     for (kustomization, file, expected) in [
         (
             "resources: [f]".to_owned(),
@@ -318,6 +324,7 @@ fn oversized_input_is_stopped_by_a_limit() {
     ] {
         assert_eq!(build_outcome(&kustomization, &file), expected, "{kustomization:.200}");
     }
+
     assert!(
         peak_kilobytes() < 1_500_000,
         "memory is not bounded: {} kB",
@@ -340,6 +347,7 @@ fn a_long_file_is_refused() {
     )];
     let error = build(&Memory(files.into()), "", &options, &Cache::new())
         .expect_err("the file is too long");
+
     assert_eq!(
         error.to_string(),
         "`kustomization.yaml` passes the limit of 10 bytes in one file"

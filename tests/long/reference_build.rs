@@ -48,6 +48,7 @@ fn run_kustomize(repo: &TestRepo, tree: &str, root: &str) -> BuildResult {
         .current_dir(checkout.path())
         .status()
         .unwrap();
+
     assert!(tar.success());
 
     let run = |program, subcommand| {
@@ -77,6 +78,7 @@ pub(crate) fn object_key(object: &Value) -> String {
             .and_then(Value::as_str)
             .unwrap_or("-")
     };
+
     format!(
         "{} {}/{}",
         text("/kind"),

@@ -57,6 +57,7 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
         .get(&["pxc", "db", "-n", &env.pxc.namespace])
         .unwrap();
     let pitr = &live["spec"]["backup"]["pitr"];
+
     assert_eq!(
         (&pitr["enabled"], &pitr["storageName"]),
         (&json!(true), &json!("minio-b-binlogs")),
@@ -81,6 +82,7 @@ fn assert_restore_starts(env: &FailoverEnv<'_>) {
         &file,
     ])
     .assert_passed();
+
     env.pxc
         .operator
         .kubernetes
@@ -96,6 +98,7 @@ fn assert_restore_starts(env: &FailoverEnv<'_>) {
                 .all(|restore| restore["status"]["state"] != "Failed"),
             "{restores:?}"
         );
+
         let jobs = env.pxc.list("/apis/batch/v1", "jobs")?;
         let is_restore_job =
             |job: &&Value| object_name(job).starts_with("restore-job-restore-new-");
@@ -104,6 +107,7 @@ fn assert_restore_starts(env: &FailoverEnv<'_>) {
             .cloned()
             .ok_or_else(|| format!("{}", json!(restores)))
     });
+
     let job = job.unwrap();
     let variables = job["spec"]["template"]["spec"]["containers"][0]["env"]
         .as_array()
@@ -115,6 +119,7 @@ fn assert_restore_starts(env: &FailoverEnv<'_>) {
             .unwrap()["value"]
             .clone()
     };
+
     assert!(
         value("S3_BUCKET_URL")
             .as_str()

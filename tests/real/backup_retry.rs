@@ -25,6 +25,7 @@ pub(crate) fn a_backup_is_retried_once_and_then_fails(testbed: &Testbed) {
             other => Err(format!("{other:?}")),
         }
     });
+
     logs.unwrap();
 
     operator.terminate_pod(&first, PodExit::Failed).unwrap();
@@ -37,6 +38,7 @@ pub(crate) fn a_backup_is_retried_once_and_then_fails(testbed: &Testbed) {
     let failed = operator
         .wait_for_backup(namespace, "one", "Failed")
         .unwrap();
+
     // The status gives no reason. Only the pod logs do.
     assert_eq!(failed["status"]["error"], Value::Null);
 }

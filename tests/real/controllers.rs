@@ -41,6 +41,7 @@ pub(crate) fn flux_applies_valid_folders_and_reports_a_broken_one(testbed: &Test
     for folder in folders {
         cluster.create_namespace(folder).unwrap();
     }
+
     let mut files: FileTree = folders
         .iter()
         .flat_map(|folder| config_map(folder, folder, "one"))
@@ -70,6 +71,7 @@ pub(crate) fn flux_applies_valid_folders_and_reports_a_broken_one(testbed: &Test
             r#"{"data":{"key":"hand"}}"#,
         ])
         .unwrap();
+
     flux.reconcile(&repository, &first).unwrap();
     assert_eq!(live_value(testbed, "flux-a"), "one");
 
@@ -91,6 +93,7 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
     for folder in folders {
         cluster.create_namespace(folder).unwrap();
     }
+
     let files: FileTree = folders
         .iter()
         .flat_map(|folder| config_map(folder, folder, "one"))
@@ -111,6 +114,7 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
         ArgoSyncPolicy::Manual,
     )
     .unwrap();
+
     argo.deploy_folders(
         &repository,
         &folders[2..],
@@ -119,6 +123,7 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
     )
     .unwrap();
     let synced = argo.sync(&repository, &first).unwrap();
+
     assert_eq!(
         synced,
         folders.map(|folder| (folder.to_owned(), Ok(()))).into()
@@ -148,12 +153,14 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
             ])
             .unwrap();
     }
+
     let healed = wait_until(Duration::from_secs(30), || {
         match live_value(testbed, folders[2]).as_str() {
             "one" => Ok(()),
             other => Err(other.to_owned()),
         }
     });
+
     assert_eq!(
         (healed, live_value(testbed, folders[0]).as_str()),
         (Ok(()), "hand")
@@ -175,6 +182,7 @@ pub(crate) fn argo_cd_diffs_a_local_checkout(testbed: &Testbed) {
         ArgoSyncPolicy::Manual,
     )
     .unwrap();
+
     argo.sync(&repository, &first).unwrap();
 
     // `argocd-server` may see the sync a moment later.
@@ -197,6 +205,7 @@ pub(crate) fn argo_cd_diffs_a_local_checkout(testbed: &Testbed) {
         .lines()
         .filter(|line| line.starts_with(['<', '>']))
         .collect();
+
     assert_eq!(changed, ["<   key: one", ">   key: two"]);
 }
 
@@ -216,9 +225,11 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
         };
         folders.into_iter().flat_map(folder_files).collect()
     };
+
     for folder in folders {
         cluster.create_namespace(folder).unwrap();
     }
+
     let before = repository.push(&files(3), "before").unwrap();
     testbed
         .flux()
@@ -233,6 +244,7 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
             ArgoSyncPolicy::Manual,
         )
         .unwrap();
+
     testbed
         .argo()
         .deploy_folders(
@@ -242,6 +254,7 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
             ArgoSyncPolicy::Manual,
         )
         .unwrap();
+
     testbed.flux().reconcile(&repository, &before).unwrap();
     testbed.argo().sync(&repository, &before).unwrap();
 
@@ -261,6 +274,7 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
             ])
             .unwrap();
     }
+
     let after = repository.push(&files(5), "after").unwrap();
     testbed.flux().reconcile(&repository, &after).unwrap();
     testbed.argo().sync(&repository, &after).unwrap();
@@ -269,5 +283,6 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
         assert_eq!(live["spec"]["pxc"]["size"], 5);
         live["spec"]["backup"]["storages"].get("second").is_some()
     });
+
     assert_eq!(is_kept, [false, true, true]);
 }

@@ -34,6 +34,7 @@ fn backup(day: &str, old: &S3Server) -> Value {
     if !verifies_tls {
         s3["caBundle"].take();
     }
+
     json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
         "metadata": {"name": format!("b{day}"), "namespace": NAMESPACE, "finalizers": ["percona.com/delete-backup"]},
@@ -61,6 +62,7 @@ fn upload_backups(old: &S3Server) {
         std::fs::create_dir_all(file.parent().unwrap()).unwrap();
         std::fs::write(file, bytes).unwrap();
     };
+
     for day in ["20", "21", "22"] {
         let name = backup_prefix(day);
         for (suffix, bytes) in [
@@ -78,6 +80,7 @@ fn upload_backups(old: &S3Server) {
             write(&format!("{name}{suffix}"), &bytes);
         }
     }
+
     for key in [
         "binlog_1763800000_a",
         "binlog_1763800000_a-gtid-set",
@@ -85,6 +88,7 @@ fn upload_backups(old: &S3Server) {
     ] {
         write(key, key.as_bytes());
     }
+
     old.create_bucket("pxc-a").unwrap();
     old.mc(&["mirror", &folder.display().to_string(), "it/pxc-a/c1"])
         .unwrap();
@@ -124,6 +128,7 @@ fn create_cluster(cluster: &ControlPlane, old: &S3Server, new: &S3Server, ca: &s
         "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "new"}],
         "pitr": {"enabled": true, "storageName": "new-binlogs"},
     });
+
     cluster.create_namespace(NAMESPACE).unwrap();
     let secrets = [
         secret("old-keys", keys(READER)),
@@ -135,6 +140,7 @@ fn create_cluster(cluster: &ControlPlane, old: &S3Server, new: &S3Server, ca: &s
     {
         cluster.apply(&object).unwrap();
     }
+
     for day in ["20", "21", "22"] {
         pxc_objects::create_backup(cluster, &backup(day, old));
     }
@@ -150,6 +156,7 @@ pub(crate) fn run_copy_script(testbed: &Testbed, folder: &Path) -> Output {
             .display()
             .to_string()
     });
+
     let path = [folders.join(":"), search_path()].join(":");
     let mut sh = testbed.command("sh");
     sh.args(["-x", "copy.sh"])
@@ -158,12 +165,14 @@ pub(crate) fn run_copy_script(testbed: &Testbed, folder: &Path) -> Output {
         .env("KUBECONFIG", testbed.kubernetes().kubeconfig());
     let output = sh.output().unwrap();
     let messages = format!("{output:?}");
+
     assert!(
         [ROOT_SECRET, READER[1]]
             .iter()
             .all(|key| !messages.contains(key)),
         "{messages}"
     );
+
     output
 }
 
@@ -184,6 +193,7 @@ fn assert_copies_match(old: &S3Server, new: &S3Server, copies: &str, name: &str)
         .map(|(key, _)| key["c1/".len()..].to_owned())
         .filter(|key| !key.contains("fuller"));
     let keys: Vec<String> = keys.collect();
+
     assert_eq!(keys, list_copies(new, copies, name));
     for key in &keys {
         let from = format!("it/pxc-a/c1/{key}");
@@ -194,6 +204,7 @@ fn assert_copies_match(old: &S3Server, new: &S3Server, copies: &str, name: &str)
             "{key}"
         );
     }
+
     keys.len()
 }
 
@@ -211,6 +222,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
             ..S3Options::default()
         },
     );
+
     let new = testbed.start_s3(
         "copied-new",
         S3Options {
@@ -240,6 +252,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
             "-o=jsonpath={.metadata.uid}",
         ])
         .unwrap();
+
     let copies = format!("c1/copies/copied/c1/{uid}/old");
     let kubeconfig = cluster.kubeconfig().display().to_string();
     let flags = [
@@ -251,6 +264,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         "--copy-to",
         "new",
     ];
+
     let printed = testbed.leeward(&folder).args(flags).output().unwrap();
     assert_eq!(printed.status.code(), Some(0), "{printed:?}");
     std::fs::write(folder.join("copy.sh"), &printed.stdout).unwrap();
@@ -266,6 +280,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
             "--wait=false",
         ])
         .unwrap();
+
     let first = run_copy_script(testbed, &folder);
     assert_eq!(first.status.code(), Some(1), "{first:?}");
     for (day, is_complete) in [("20", true), ("21", false), ("22", false)] {
@@ -292,11 +307,13 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         messages.contains("b22 is being deleted") && messages.contains("\n1 not copied"),
         "{second:?}"
     );
+
     for (day, count) in [("20", 5), ("21", 6)] {
         assert_eq!(
             assert_copies_match(&old, &new, &copies, &backup_prefix(day)),
             count
         );
+
         let restore = folder
             .join(format!("restores/copied/c1/{uid}/b{day}.yaml"))
             .display()
@@ -311,6 +328,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
             ])
             .unwrap();
     }
+
     assert_eq!(
         list_copies(&new, &copies, "binlog_"),
         ["binlog_1763800000_a", "binlog_1763800000_a-gtid-set"]
@@ -320,6 +338,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         [],
         "the collector's location"
     );
+
     cluster
         .kubectl(&[
             "patch",

@@ -66,6 +66,7 @@ fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> 
         .args(line.split(' '))
         .output()
         .unwrap();
+
     assert!(printed.status.success(), "{printed:?}");
     std::fs::write(folder.join("copy.sh"), printed.stdout).unwrap();
     let copied = run_copy_script(testbed, folder);
@@ -80,6 +81,7 @@ fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> 
             "-o=jsonpath={.metadata.uid}",
         ])
         .unwrap();
+
     kubernetes
         .kubectl(&["delete", "pxc/db", "pxc-backup/old", "-n", NAMESPACE])
         .unwrap();
@@ -114,6 +116,7 @@ pub(crate) fn each_restore_reads_the_data_of_its_own_cluster(testbed: &Testbed) 
             &restores.join("binlogs-old.yaml"),
             "/pitr/backupSource/s3/bucket",
         );
+
         for object in [
             format!("it/{backup}/ibdata1.0"),
             format!("it/{binlogs}/binlog_1"),

@@ -122,6 +122,7 @@ fn assert_clusters(testbed: &Testbed, namespaces: &[&str], storage: &str, size: 
                 Err(spec.to_string())
             }
         });
+
         assert_eq!(result, Ok(()), "{namespace}");
     }
 }
@@ -225,6 +226,7 @@ pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(
             ArgoSyncPolicy::SelfHealed,
         )
     };
+
     let parents = ["running", "suspended"].map(create);
     let [mut unset, mut explicit] = namespaces.map(create);
     explicit["metadata"]["annotations"][skip] = "false".into();
@@ -239,6 +241,7 @@ pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(
     );
     let first = repository.push(&files, "first").unwrap();
     testbed.argo().deploy(&parents).unwrap();
+
     assert_clusters(testbed, &namespaces, "minio", 3);
     testbed.argo().sync(&repository, &first).unwrap();
 

@@ -99,6 +99,7 @@ fn create_trials(
             }
             Ok(()) => queued_trial(test, &mut general_queue, Arc::clone(testbed)),
         };
+
         trials.push(trial);
     }
 

@@ -57,6 +57,7 @@ fn start_sealed_secrets(
         ])?,
     )
     .unwrap();
+
     std::fs::copy(cluster.ca_file(), files.join("ca.crt")).unwrap();
 
     let port = free_port();
@@ -82,6 +83,7 @@ fn start_sealed_secrets(
             Err(certificate.clone())
         }
     })?;
+
     Ok((controller, certificate))
 }
 
@@ -106,6 +108,7 @@ fn run_shell(testbed: &Testbed, folder: &Path, line: &str) -> String {
         .output()
         .unwrap();
     let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+
     assert!(output.status.success(), "{line}: {printed}");
     printed
 }
@@ -125,6 +128,7 @@ fn prepare_repository(
         ),
         (format!("{SEALED}/sealed-secrets.pem"), certificate),
     ]);
+
     for namespace in NAMESPACES {
         testbed.kubernetes().create_namespace(namespace).unwrap();
         let mut object = pxc_objects::sample_cluster(namespace);
@@ -137,11 +141,13 @@ fn prepare_repository(
             &["cluster.yaml", "keys.yaml"]
         };
         files.insert(format!("{namespace}/cluster.yaml"), object.to_string());
+
         files.insert(
             format!("{namespace}/kustomization.yaml"),
             json!({"resources": resources}).to_string(),
         );
     }
+
     files
 }
 
@@ -187,6 +193,7 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
             "three clusters",
         )
         .unwrap();
+
     for (namespace, store) in [
         (
             SOPS,
@@ -207,6 +214,7 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
         );
         run_shell(testbed, work_tree, &format!("{create} | {store}"));
     }
+
     let push_and_reconcile = |message: &str| {
         let commit = repository.push(&FileTree::new(), message).unwrap();
         let applied = flux.reconcile(&repository, &commit).unwrap();
@@ -230,6 +238,7 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
             "--credentials",
         ])
         .arg(&new_key_file);
+
     let output = leeward
         .env("MINIO_ROOT_USER", ROOT_USER)
         .env("MINIO_ROOT_PASSWORD", ROOT_SECRET)
@@ -237,6 +246,7 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
         .unwrap();
     let mut all_output =
         String::from_utf8_lossy(&[output.stdout.clone(), output.stderr].concat()).into_owned();
+
     assert!(output.status.success(), "{all_output}");
 
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -245,6 +255,7 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
         .iter()
         .map(|delivery| [&delivery["namespace"], &delivery["kept_by"]])
         .collect();
+
     assert_eq!(
         managers,
         [
@@ -253,12 +264,14 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
             [SOPS, "sops"]
         ]
     );
+
     for command in deliveries
         .iter()
         .flat_map(|delivery| delivery["commands"].as_array().unwrap())
     {
         all_output += &run_shell(testbed, work_tree, command.as_str().unwrap());
     }
+
     push_and_reconcile("the new keys");
 
     let text = std::fs::read_to_string(&new_key_file).unwrap();
@@ -270,6 +283,7 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
     wait_for_key(cluster, value("AWS_ACCESS_KEY_ID"));
     all_output += &repository.git(&["log", "-p", "--all"]).unwrap();
     let secret = value("AWS_SECRET_ACCESS_KEY");
+
     assert!(
         !all_output.contains(secret) && !all_output.contains(&STANDARD.encode(secret)),
         "a secret is shown"
@@ -370,6 +384,7 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
         write(&format!("{name}/{file}"), &content.to_string());
         let rules =
             format!("--age $(age-keygen -y ../{name}.age) --encrypted-regex '{encrypted_regex}'");
+
         run_shell(
             testbed,
             &work_tree,
@@ -398,6 +413,7 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
         "--format",
         "json",
     ];
+
     let output = testbed.leeward(&work_tree).args(command).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -416,6 +432,7 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
             .find(|delivery| delivery["root"] == name)
             .unwrap();
         let private_key = format!("export SOPS_AGE_KEY_FILE=../{name}.age;");
+
         for command in delivery["commands"].as_array().unwrap() {
             let setup = if name == "bare" { "" } else { &private_key };
             run_shell(

@@ -65,6 +65,7 @@ impl KeyEnv {
             "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "minio-a"}],
             "pitr": {"enabled": true, "storageName": "minio-a-binlogs"},
         });
+
         cluster
     }
 
@@ -95,6 +96,7 @@ impl KeyEnv {
             "--admin-credentials",
             "../admin.env",
         ];
+
         let output = command
             .current_dir(&self.folder)
             .args(base_args)
@@ -104,6 +106,7 @@ impl KeyEnv {
         let printed = [output.stdout, output.stderr]
             .map(|text| String::from_utf8(text).unwrap())
             .concat();
+
         for secret in [ROOT_SECRET, OLD_KEY[1]]
             .map(str::to_owned)
             .into_iter()
@@ -111,6 +114,7 @@ impl KeyEnv {
         {
             assert!(!printed.contains(&secret), "{printed}");
         }
+
         (output.status.code(), printed)
     }
 
@@ -132,6 +136,7 @@ impl KeyEnv {
             .lines()
             .map(|line| serde_json::from_str::<Value>(line).unwrap());
         let keys = users.flat_map(|user| user["svcaccs"].as_array().cloned().unwrap_or_default());
+
         keys.map(|key| key["accessKey"].as_str().unwrap().to_owned())
             .filter(|key| key.starts_with("leeward"))
             .collect()
@@ -154,6 +159,7 @@ fn files_containing(folder: &Path, text: &str) -> Vec<PathBuf> {
             }
         }
     }
+
     found
 }
 
@@ -169,12 +175,14 @@ fn assert_key_can_back_up(minio: &S3Server, access: &str, secret: &str) {
             .status
             .success()
     };
+
     for object in ["db-full/ibdata1.00000000000000000000", "db-full.md5"] {
         assert!(
             succeeds(&format!("pipe it/pxc-a/c1/{object}"))
                 && succeeds(&format!("cat it/pxc-a/c1/{object}"))
         );
     }
+
     assert!(!succeeds("pipe it/pxc-a/c2/x") && !succeeds("ls it/pxc-a/c2/"));
     assert!(
         succeeds("rm --recursive --force it/pxc-a/c1/")
@@ -207,6 +215,7 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
             &[extra_args, "--kubeconfig", &kubeconfig],
         )
     };
+
     let run_live = |extra_args: &str| run("../new.env", extra_args);
 
     minio
@@ -220,17 +229,20 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
         "--kubeconfig",
         &kubeconfig,
     ];
+
     let output = testbed
         .leeward(&env.folder)
         .args(diagnose)
         .output()
         .unwrap();
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+
     assert!(
         printed.contains("AccessKeyUnknown: ")
             && printed.contains("`leeward key --credentials FILE`"),
         "{output:?}"
     );
+
     minio
         .mc(&["admin", "user", "enable", "it", OLD_KEY[0]])
         .unwrap();
@@ -240,6 +252,7 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
         code == Some(0) && printed.contains("Made a key and wrote it to ../new.env"),
         "{printed}"
     );
+
     let (code, printed) = env.run_key(
         testbed.command(env!("CARGO_BIN_EXE_leeward")),
         "../new.env",
@@ -249,6 +262,7 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
         code == Some(0) && printed.contains("The key in ../new.env works"),
         "{printed}"
     );
+
     let allowed = printed
         .lines()
         .filter(|line| line.ends_with("  allowed"))
@@ -269,10 +283,12 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
         code == Some(3) && printed.contains("Secret `keyed/keys` still has the old key"),
         "{printed}"
     );
+
     let access = env.created_keys().pop_first().unwrap();
     let new_secret = env.read_secret_key("../new.env").unwrap();
     apply_secret(&access, &new_secret);
     assert_key_can_back_up(minio, &access, &new_secret);
+
     let old_key_works = || {
         minio
             .client(OLD_KEY[0], OLD_KEY[1])
@@ -283,6 +299,7 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
             .status
             .success()
     };
+
     assert!(old_key_works(), "nothing was disabled yet");
     let (code, printed) = run_live("--revoke");
     assert!(
@@ -291,6 +308,7 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
         "{printed}"
     );
     assert!(!old_key_works());
+
     let (code, printed) = run_live("--revoke");
     assert!(
         code == Some(0) && printed.contains("The old key was disabled already"),
@@ -306,10 +324,12 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
         .unwrap();
     apply_secret(&next, &env.read_secret_key("../next.env").unwrap());
     let (code, printed) = run("../next.env", "--revoke");
+
     assert!(
         code == Some(0) && printed.contains("Disabled the old key"),
         "{printed}"
     );
+
     let account = minio
         .mc(&["admin", "user", "svcacct", "info", "it", &access, "--json"])
         .unwrap();
@@ -330,6 +350,7 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
         std::fs::write(env.sibling_path("by-hand.env"), text).unwrap();
         run("../by-hand.env", "--revoke")
     };
+
     minio
         .create_user("older", "made-by-hand-2", "readwrite")
         .unwrap();
@@ -340,6 +361,7 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
             "{printed}"
         );
     }
+
     // The root user cannot be disabled.
     let (code, printed) = revoke_with_manual_key(ROOT_USER);
     assert!(
@@ -409,6 +431,7 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
             child[1],
         ])
         .unwrap();
+
     assert!(succeeds(OLD_KEY, &["pipe", earlier]) && succeeds(OLD_KEY, &["pipe", copy]));
 
     let manifest = env
@@ -479,6 +502,7 @@ pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testb
     let leeward = || testbed.command(env!("CARGO_BIN_EXE_leeward"));
     let mut runs = 0;
     let mut reported = String::new();
+
     for delivers_last_request in [false, true] {
         for step in 1.. {
             *proxy.plan.lock().unwrap() = CrashPlan {
@@ -501,11 +525,13 @@ pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testb
                 runs,
                 "{file}: one key for each file"
             );
+
             if code == Some(0) {
                 break;
             }
         }
     }
+
     assert!(runs > 8, "{runs}");
 
     // leeward must have reported each probe object that it left behind.

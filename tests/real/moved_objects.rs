@@ -61,6 +61,7 @@ fn owners(repository: &GiteaRepo<'_>, case: &str, is_after: bool) -> Vec<Value> 
         }
         _ => {}
     }
+
     vec![source, destination]
 }
 
@@ -77,10 +78,12 @@ fn tree(repository: &GiteaRepo<'_>, is_after: bool) -> FileTree {
         if case != "whole" {
             tree.extend(folder_files(case, without_object, None));
         }
+
         for (index, owner) in owners(repository, case, is_after).iter().enumerate() {
             tree.insert(format!("owners/{case}-{index}.json"), owner.to_string());
         }
     }
+
     tree
 }
 
@@ -112,6 +115,7 @@ fn predicted_actions(
             .or_default()
             .extend(actions.map(|action| action.as_str().unwrap().to_owned()));
     }
+
     by_case
 }
 
@@ -147,6 +151,7 @@ pub(crate) fn predicts_whether_flux_keeps_or_recreates_a_moved_object(testbed: &
     for (case, _) in CASES {
         cluster.create_namespace(&namespace(case)).unwrap();
     }
+
     let repository = testbed.gitea().create_repository("moved").unwrap();
     let kustomizations = |is_after| {
         CASES
@@ -186,6 +191,7 @@ pub(crate) fn predicts_whether_flux_keeps_or_recreates_a_moved_object(testbed: &
         &repository,
         &repository.git(&["rev-parse", "origin/main"]).unwrap(),
     );
+
     for ((case, actions), (uid, _)) in CASES.iter().zip(before) {
         let (new_uid, value) = read_moved_object(testbed, case);
         assert_eq!(value, "new", "{case}");

@@ -94,6 +94,7 @@ impl TwoSiteIncident<'_> {
                 &format!("leeward/outage/{stage}"),
             ])
             .unwrap();
+
         self.repository
             .git(&["push", "-q", "origin", "main"])
             .unwrap();
@@ -140,6 +141,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
             us.backup_spec()["storages"][storage]
         );
     }
+
     incident.run(3, "verify --cluster us:shop/db --context eu --test-backup");
     let verdict = incident.run(1, "verify --cluster us:shop/db --timeout 0");
     assert_eq!(

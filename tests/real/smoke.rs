@@ -78,10 +78,12 @@ pub(crate) fn gitea_accepts_a_push_and_merges_a_pull_request(testbed: &Testbed) 
             None,
         )
         .unwrap();
+
     assert_eq!(
         (&pull["merged"], &pull["head"]["sha"]),
         (&json!(true), &json!(head))
     );
+
     repository.git(&["fetch", "-q", "origin"]).unwrap();
     assert_eq!(
         repository
@@ -109,6 +111,7 @@ pub(crate) fn minio_enforces_policies_and_keeps_objects_across_a_restart(testbed
             .status
             .success()
     };
+
     assert!(put("writer", "it/pxc/c1/second"));
     assert!(!put("writer", "it/pxc/c2/third"));
     assert!(!put("nobody", "it/pxc/c1/x"));
@@ -119,6 +122,7 @@ pub(crate) fn minio_enforces_policies_and_keeps_objects_across_a_restart(testbed
         objects,
         [("c1/first".to_owned(), 3), ("c1/second".to_owned(), 0)]
     );
+
     minio.remove("pxc", "c1/first").unwrap();
     assert_eq!(
         minio.objects("pxc", "").unwrap(),

@@ -27,6 +27,7 @@ pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Co
     let [step] = action["runs"]["steps"].as_array().unwrap().as_slice() else {
         panic!("expected one step: {action}")
     };
+
     bash.args(["-eo", "pipefail", "-c", step["run"].as_str().unwrap()]);
     for (variable, expression) in step["env"].as_object().unwrap() {
         let expression = expression.as_str().unwrap();
@@ -35,6 +36,7 @@ pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Co
             .and_then(|rest| rest.strip_suffix(" }}"));
         bash.env(variable, input.map_or(expression, input_value));
     }
+
     bash
 }
 

@@ -8,6 +8,7 @@ pub(crate) fn remove(value: &mut Value, path: &str) {
         drop(value.as_object_mut().and_then(|fields| fields.remove(path)));
         return;
     };
+
     match parent.strip_suffix("[]") {
         Some(list) => value[list]
             .as_array_mut()

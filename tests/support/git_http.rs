@@ -34,6 +34,7 @@ pub(crate) fn serve(root: &Path, request: &Request) -> Response {
             ("HTTP_CONTENT_ENCODING", header("content-encoding")),
             ("GIT_PROTOCOL", header("git-protocol")),
         ]);
+
     let output = git::output_with_input(&mut backend, &request.body);
 
     let mut buffer = [httparse::EMPTY_HEADER; 16];

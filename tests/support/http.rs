@@ -161,6 +161,7 @@ impl Response {
         else {
             panic!("{self:?} has no headers")
         };
+
         let mut lines = vec![format!("HTTP/1.1 {status} X")];
         lines.extend(
             headers

@@ -37,6 +37,7 @@ pub(crate) fn load_tree(folder: &Path) -> Memory {
                 .insert(name, fs::read(entry.path()).expect("the file is readable"));
         }
     }
+
     tree
 }
 

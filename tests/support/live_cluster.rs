@@ -67,6 +67,7 @@ impl ContainerLog {
                 "/api/v1/namespaces/{namespace}/pods/{pod}/log?container={container}{query}&tailLines=20000"
             )
         };
+
         [
             url("pxc", ""),
             url("pxc", "&previous=true"),
@@ -136,6 +137,7 @@ pub(crate) fn scheduled_backup(name: &str, storage: &str, created: &str, state: 
         status["completed"] = created.replace(":00:", ":07:").into();
         status["latestRestorableTime"] = created.replace(":00:", ":30:").into();
     }
+
     json!({
         "apiVersion": "pxc.percona.com/v1",
         "kind": "PerconaXtraDBClusterBackup",
@@ -257,6 +259,7 @@ impl LiveCluster {
                 },
             },
         });
+
         let mut being_deleted = scheduled_backup(
             "cron-cluster1-minio-a-20261115300-372f8",
             "minio-a",
@@ -415,6 +418,7 @@ impl LiveCluster {
         for log in &self.logs {
             routes.extend(log.urls().map(|url| (url, plain_text(200, &log.text))));
         }
+
         routes.extend(discovery_routes());
 
         FakeKubeApi::with_routes(routes)

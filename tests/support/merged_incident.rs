@@ -116,6 +116,7 @@ impl IncidentFixture {
         let run = self.repo.leeward_with_env(&args, &[("LEEWARD_NOW", now)]);
         let mask_address =
             |text: &str| text.replace(&format!("127.0.0.1:{}", self.api.port), "SERVER");
+
         Run {
             code: run.code,
             stdout: mask_address(&run.stdout),
@@ -154,9 +155,11 @@ pub(crate) fn applied_cluster(repo: &TestRepo, revision: &str) -> Value {
             "kustomize.toolkit.fluxcd.io/namespace": "flux-system",
         },
     });
+
     for (name, value) in metadata.as_object().unwrap() {
         object["metadata"][name.as_str()] = value.clone();
     }
+
     object["status"] = json!({"state": "ready", "observedGeneration": 2});
     object
 }
@@ -171,6 +174,7 @@ pub(crate) fn flux_kustomization(revision: &str) -> Value {
         "message": format!("Applied revision: {applied_revision}"),
         "lastTransitionTime": "2026-11-22T10:14:07Z",
     });
+
     json!({
         "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
         "kind": "Kustomization",

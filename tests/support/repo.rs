@@ -88,11 +88,13 @@ impl TestRepo {
             path,
             extra_env: BTreeMap::new(),
         };
+
         // Without the sample hooks, the repository is quicker to create and to copy.
         repo.git(&["init", "-q", "--template=", "-b", "main"]);
         for directory in [".git/hooks", ".git/info"] {
             fs::create_dir(repo.path.join(directory)).unwrap();
         }
+
         // Otherwise every commit and merge starts `git maintenance`.
         repo.append(".git/config", "[maintenance]\n\tauto = false\n");
         repo
@@ -142,6 +144,7 @@ impl TestRepo {
             ]
             .concat(),
         );
+
         clone
     }
 

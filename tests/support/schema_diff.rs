@@ -23,6 +23,7 @@ pub(crate) fn first_schema_difference(
             node.shape.map,
             node.client_merge.clone(),
         );
+
         (
             node.shape.value_type,
             flags,
@@ -30,6 +31,7 @@ pub(crate) fn first_schema_difference(
             node.default.clone(),
         )
     };
+
     let field_names = |node: &SchemaNode| {
         node.fields()
             .map(|(name, _)| name.to_owned())
@@ -44,6 +46,7 @@ pub(crate) fn first_schema_difference(
             field_names(right)
         ));
     }
+
     let fields = left
         .fields()
         .map(|(name, field)| (format!("{path}.{name}"), Some(field), right.child(name)));
@@ -51,6 +54,7 @@ pub(crate) fn first_schema_difference(
         (format!("{path}[]"), left.item(), right.item()),
         (format!("{path}{{}}"), left.values(), right.values()),
     ];
+
     fields
         .chain(elements)
         .find_map(|(path, left, right)| match (left, right) {

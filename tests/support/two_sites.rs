@@ -76,6 +76,7 @@ impl TwoSites {
                 &format!("targets:\n  {name}: {target}\n"),
             );
         }
+
         self.repo.commit("Add targets");
     }
 
@@ -130,6 +131,7 @@ impl TwoSites {
             self.repo.fast_forward(branch);
             self.repo.git(&["branch", "-q", "-d", branch]);
         }
+
         run.stdout
     }
 
@@ -173,6 +175,7 @@ pub(crate) fn files(contexts: &str) -> BTreeMap<String, String> {
             "resources:\n  - ../base\n".to_owned(),
         ),
     ];
+
     files.map(|(path, text)| (path.to_owned(), text)).into()
 }
 

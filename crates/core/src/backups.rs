@@ -108,6 +108,7 @@ pub fn list_retained(
         } else {
             schedule.and_then(|schedule| Cron::parse(&schedule.cron))
         };
+
         retained.push(RetainedBackup {
             estimated_deletion: runs_left
                 .and_then(|runs| time_after_runs(runs, cron.as_ref(), now)),
@@ -118,6 +119,7 @@ pub fn list_retained(
             runs_left,
         });
     }
+
     Ok(retained)
 }
 
@@ -134,9 +136,11 @@ pub fn recorded_storage(backup: &BackupObject, spec: &BackupSpec) -> Storage {
         storage.value["type"] = "s3".into();
         storage.value["s3"] = backup.s3.clone();
     }
+
     if let Some(verifies_tls) = backup.verifies_tls {
         storage.value["verifyTLS"] = verifies_tls.into();
     }
+
     storage
 }
 
@@ -167,10 +171,12 @@ fn classify(
     let (Some(count), _) = schedule.retention() else {
         return (RetentionReason::NoLimit, None);
     };
+
     let is_selected = |backup: &BackupObject| prunes_legacy || !backup.has_legacy_labels;
     if !is_selected(backup) {
         return (RetentionReason::LegacyLabels, None);
     }
+
     let newer = cluster_backups
         .iter()
         .filter(|other| {
@@ -181,6 +187,7 @@ fn classify(
         .skip_while(|other| other.meta.name != backup.meta.name)
         .skip(1)
         .count();
+
     (
         RetentionReason::Retention,
         Some(count.saturating_sub(newer as u64)),
@@ -209,6 +216,7 @@ fn required_secrets(backup: &BackupObject, spec: &BackupSpec) -> Vec<String> {
     let names = [&s3["credentialsSecret"], &s3["caBundle"]["name"]]
         .into_iter()
         .filter_map(|name| name.as_str());
+
     names
         .filter(|name| !name.is_empty())
         .map(str::to_owned)
@@ -304,6 +312,7 @@ mod tests {
             failed,
             deleting,
         ];
+
         let retained = retained_in(&cluster(), &backups);
         let actual = retained.iter().map(|entry| {
             (
@@ -313,6 +322,7 @@ mod tests {
                 entry.estimated_deletion.map(|time| time.to_string()),
             )
         });
+
         let day = |day: &str| Some(format!("2026-11-{day}T03:00:00Z"));
         let expected = [
             ("d0", RetentionReason::Deleting, None, None),
@@ -320,6 +330,7 @@ mod tests {
             ("d2", RetentionReason::Failed, None, None),
             ("d3", RetentionReason::Retention, Some(2), day("24")),
         ];
+
         assert_eq!(actual.collect::<Vec<_>>(), expected);
         assert_eq!(
             retained
@@ -348,6 +359,7 @@ mod tests {
                 .as_deref(),
             Some("2026-11-22T10:00:00Z")
         );
+
         let mut paused = cluster();
         paused["spec"]["pause"] = json!(true);
         assert_eq!(retained_in(&paused, &backups)[1].estimated_deletion, None);
@@ -363,6 +375,7 @@ mod tests {
             backup("all", 20, Some("all")),
             running,
         ];
+
         let retained = retained_in(&cluster(), &backups);
         let kept: Vec<RetentionReason> = retained.iter().map(|entry| entry.reason).collect();
         assert_eq!(
@@ -393,6 +406,7 @@ mod tests {
         let mut others = backup("other", 21, None);
         others["spec"]["pxcCluster"] = json!("c2");
         let retained = retained_in(&cluster(), &[backup("old", 20, None), starting, others]);
+
         assert_eq!(
             retained
                 .iter()

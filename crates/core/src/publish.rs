@@ -230,6 +230,7 @@ impl DeliveryRequest<'_> {
                 )),
             ),
         };
+
         self.to_delivery(kept_by, Some(&source.file), steps)
     }
 
@@ -255,6 +256,7 @@ impl DeliveryRequest<'_> {
             }
             _ => return None,
         };
+
         if (self.exists)(&file) {
             return Some(self.to_delivery(
                 kept_by,

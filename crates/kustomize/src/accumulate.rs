@@ -99,6 +99,7 @@ impl Accumulator<'_> {
         if self.folders.get() > limit {
             return Err(over_limit(format!("{limit} kustomizations")).in_file(root));
         }
+
         let mut found = Vec::new();
         for name in FILE_NAMES {
             let resolved = self
@@ -112,6 +113,7 @@ impl Accumulator<'_> {
                 Some(Err(error)) => return Err(error),
             }
         }
+
         let [loaded] = found.as_slice() else {
             let count = if found.is_empty() {
                 "no"
@@ -120,6 +122,7 @@ impl Accumulator<'_> {
             };
             return Err(invalid(format!("there is {count} kustomization file")).in_file(root));
         };
+
         let kustomization = self.cache.kustomization(loaded, &self.budget)?;
         let root = root.to_owned();
         let file = loaded.path.clone();
@@ -140,6 +143,7 @@ impl Accumulator<'_> {
         for path in kustomization.resources.iter().chain(&kustomization.bases) {
             self.add_resource(target, path, accumulated)?;
         }
+
         self.merge_configuration(target, accumulated)?;
         for generator in &kustomization.config_map_generator {
             self.generate(target, "ConfigMap", generator, &mut accumulated.collection)?;
@@ -147,15 +151,18 @@ impl Accumulator<'_> {
         for generator in &kustomization.secret_generator {
             self.generate(target, "Secret", generator, &mut accumulated.collection)?;
         }
+
         self.run_generator_plugins(target, &mut accumulated.collection)?;
         for path in &kustomization.components {
             self.add_folder(target, path, true, accumulated)?;
         }
+
         let configuration = accumulated.configuration();
         self.transform(target, &mut accumulated.collection, &configuration)?;
         if target.extent == Extent::Whole {
             self.run_transformer_plugins(target, &mut accumulated.collection)?;
         }
+
         variable::bind_to_objects(&mut accumulated.collection, &kustomization.vars)?;
         variable::merge(&mut accumulated.variables, &kustomization.vars)
     }
@@ -174,9 +181,11 @@ impl Accumulator<'_> {
                 .and_then(|data| from_files.merged(&TransformerConfig::read(&data)?, &self.budget))
                 .map_err(|error| error.in_file(&loaded.path))?;
         }
+
         if !target.kustomization.configurations.is_empty() {
             combined = Arc::new(combined.merged(&from_files, &self.budget)?);
         }
+
         accumulated.merge_configuration(&combined, &self.budget)
     }
 
@@ -194,6 +203,7 @@ impl Accumulator<'_> {
         } else {
             None
         };
+
         match resolved {
             Some(resolved) if matches!(resolved.entry, Entry::File { .. }) => {
                 self.add_file(target, resolved, accumulated)
@@ -216,6 +226,7 @@ impl Accumulator<'_> {
             ..Object::new(node.clone(), loaded.path.clone())
         };
         let objects = resources.nodes.iter().map(object).collect();
+
         accumulated
             .collection
             .append(objects, self.options.limits.objects)
@@ -233,6 +244,7 @@ impl Accumulator<'_> {
         if is_always_remote(path) {
             return Err(remote(path));
         }
+
         // Wrong indentation can join two list entries into one path: `../a - ../b`.
         let has_inner_dots = |part: &str| part != ".." && part.contains("..");
         if path.split('/').any(has_inner_dots)
@@ -242,6 +254,7 @@ impl Accumulator<'_> {
         {
             return Err(invalid(format!("`{path}` has `..` inside a name")));
         }
+
         let resolved = self.loader.find(&target.root, path)?;
         let root =
             match resolved.filter(|resolved| resolved.entry == Entry::Folder && !path.is_empty()) {
@@ -250,6 +263,7 @@ impl Accumulator<'_> {
                 None => return Err(invalid(format!("`{path}` is neither a file nor a folder"))),
             };
         let limit = self.options.limits.includes;
+
         if target
             .chain
             .iter()
@@ -259,9 +273,11 @@ impl Accumulator<'_> {
                 "cycle: `{root}` contains a folder it is reached through"
             )));
         }
+
         if target.chain.len() >= limit {
             return Err(over_limit(format!("{limit} bases inside each other")));
         }
+
         let child = self.load_target(&root, &target.chain)?;
         if child.kustomization.is_component() != is_component {
             let wanted = if is_component {
@@ -271,6 +287,7 @@ impl Accumulator<'_> {
             };
             return Err(invalid(format!("expected {wanted} in `{root}`")));
         }
+
         let run = |accumulated: &mut Accumulated| {
             self.run(&child, accumulated)
                 .map_err(|error| error.in_file(&child.file))
@@ -280,11 +297,13 @@ impl Accumulator<'_> {
             run(&mut base)?;
             return accumulated.add_base(base, &self.budget);
         }
+
         run(accumulated)?;
         // kustomize merges a component's result into an empty accumulator, which repeats these two steps.
         if let Some(known) = accumulated.configuration.take() {
             accumulated.merge_configuration(&known, &self.budget)?;
         }
+
         accumulated.collection.check_unique()
     }
 }

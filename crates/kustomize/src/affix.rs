@@ -17,6 +17,7 @@ pub(super) fn add_affix(
     if text.is_empty() {
         return Ok(());
     }
+
     for object in &mut collection.objects {
         let original = object.original_id().gvk;
         let is_service =
@@ -24,11 +25,13 @@ pub(super) fn add_affix(
         if is_service || matches!(&*original.kind, "CustomResourceDefinition" | "Namespace") {
             continue;
         }
+
         for spec in specs.iter().filter(|spec| spec.applies_to(&original)) {
             if *spec.path == ["metadata", "name"] {
                 object.append_to_annotation(if is_prefix { PREFIXES } else { SUFFIXES }, text)?;
                 object.store_previous_id()?;
             }
+
             let gvk = object.gvk();
             spec.apply(
                 &gvk,
@@ -46,5 +49,6 @@ pub(super) fn add_affix(
             )?;
         }
     }
+
     Ok(())
 }

@@ -66,6 +66,7 @@ fn get_or_parse<T>(
     let Some(id) = loaded.id else {
         return parse(&loaded.bytes, budget).map(Arc::new);
     };
+
     // A poisoned lock is safe to use, because each entry is inserted in one step.
     let cached = table
         .lock()
@@ -76,6 +77,7 @@ fn get_or_parse<T>(
         budget.take(cost)?;
         return cached;
     }
+
     let before = budget.used();
     let parsed = parse(&loaded.bytes, budget).map(Arc::new);
     // Limit errors are not cached, because another build may have enough budget left.
@@ -86,5 +88,6 @@ fn get_or_parse<T>(
             .unwrap_or_else(PoisonError::into_inner)
             .insert(id, (parsed.clone(), cost));
     }
+
     parsed
 }

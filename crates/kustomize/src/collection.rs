@@ -39,6 +39,7 @@ impl ObjectCollection {
         if self.objects.len() + objects.len() > limit {
             return Err(over_limit(format!("{limit} objects")));
         }
+
         for object in objects {
             let id = object.id();
             if self
@@ -49,6 +50,7 @@ impl ObjectCollection {
             }
             self.push(object);
         }
+
         Ok(())
     }
 

@@ -108,6 +108,7 @@ impl TransformerConfig {
         for list in configuration.spec_lists_mut() {
             list.iter().try_for_each(FieldSpec::check)?;
         }
+
         for spec in configuration
             .name_reference
             .iter()
@@ -125,6 +126,7 @@ impl TransformerConfig {
                 )));
             }
         }
+
         configuration.sort();
         Ok(configuration)
     }
@@ -156,6 +158,7 @@ impl TransformerConfig {
         {
             field_spec::merge(list, incoming)?;
         }
+
         for reference in incoming.name_reference {
             match merged
                 .name_reference
@@ -168,6 +171,7 @@ impl TransformerConfig {
                 None => merged.name_reference.push(reference),
             }
         }
+
         merged.sort();
         Ok(merged)
     }

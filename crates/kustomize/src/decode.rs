@@ -54,6 +54,7 @@ impl<'de> GoDecoder<'de> {
             self.field_path,
             type_name(self.value)
         );
+
         // Go also accepts null inside a list or a map of strings, so kustomize would not fail here.
         if self.value.is_null() {
             unsupported(message)
@@ -82,6 +83,7 @@ impl<'de> GoDecoder<'de> {
             format!(" in `{}`", self.field_path)
         };
         let message = format!("unknown field `{key}`{field_path}");
+
         if key.is_ascii() {
             invalid(message)
         } else {
@@ -151,17 +153,21 @@ impl<'de> Deserializer<'de> for GoDecoder<'de> {
                     .iter()
                     .find(|name| name.eq_ignore_ascii_case(key))
             });
+
             let Some(name) = name else {
                 if self.is_lenient && key.is_ascii() {
                     continue;
                 }
                 return Err(self.unknown_field_error(key));
             };
+
             if fields.iter().any(|(seen, _)| seen == name) {
                 return Err(unsupported(format!("two spellings of `{name}`")));
             }
+
             fields.push((name, self.child(name, value)));
         }
+
         fields.retain(|(_, field)| !field.value.is_null());
         visitor.visit_map(MapDeserializer::new(fields.into_iter()))
     }

@@ -14,6 +14,7 @@ pub(super) fn decode_text(bytes: &[u8]) -> Result<String> {
         // kustomize misses the separator in UTF-16 and drops every document but the first.
         return Err(unsupported("several documents in UTF-16"));
     }
+
     check_characters(&text)?;
     if text.starts_with('%') || text.contains("\n%") {
         return Err(unsupported("a YAML directive"));
@@ -21,6 +22,7 @@ pub(super) fn decode_text(bytes: &[u8]) -> Result<String> {
     if text.contains('\t') && text.lines().any(has_tab_after_dash) {
         return Err(unsupported("a tab after `-`"));
     }
+
     Ok(text)
 }
 
@@ -38,6 +40,7 @@ fn check_characters(text: &str) -> Result<()> {
     {
         return Ok(());
     }
+
     for character in text.chars() {
         match character {
             '\t' | '\n' | ' '..='~' => {}
@@ -50,6 +53,7 @@ fn check_characters(text: &str) -> Result<()> {
             _ => {}
         }
     }
+
     Ok(())
 }
 
@@ -66,15 +70,18 @@ pub(super) fn split(text: &str) -> Result<Vec<&str>> {
         let Some(line_end) = text[line_start..].find('\n').map(|end| end + line_start) else {
             break;
         };
+
         let rest = text[line_start..line_end].trim();
         if !rest.is_empty() && !rest.starts_with('#') {
             return Err(invalid(format!("invalid document separator `---{rest}`")));
         }
+
         // The line break before the separator belongs to the document, because it may end a block scalar.
         documents.push(&text[start..=index]);
         start = line_end + 1;
         search_from = start;
     }
+
     documents.push(&text[start..]);
     Ok(documents)
 }

@@ -37,6 +37,7 @@ pub(super) fn emit_document(node: &Node) -> Result<String> {
     emitter.write_node(node, RoundTrip::Block, false)?;
     emitter.indent = 0;
     emitter.write_indent();
+
     Ok(emitter.out)
 }
 
@@ -68,6 +69,7 @@ impl Emitter {
             }
             Node::Map(map) => self.write_map(map, round_trip.inside(map.is_flow))?,
         }
+
         Ok(())
     }
 
@@ -79,6 +81,7 @@ impl Emitter {
             .map(|(key, value)| Ok((key_text(key, round_trip)?, value)));
         let mut sorted: Vec<_> = entries.collect::<Result<_>>()?;
         sorted.sort_by(|left, right| key_order::compare(&left.0, &right.0));
+
         for (key, value) in sorted {
             self.write_indent();
             if key.len() > 128 || key.contains('\r') {
@@ -88,6 +91,7 @@ impl Emitter {
             self.write_indicator(":", false, false);
             self.write_node(value, round_trip, true)?;
         }
+
         self.indent = outer;
         Ok(())
     }
@@ -100,12 +104,14 @@ impl Emitter {
         } else {
             preferred_form(text, Dialect::V2)
         };
+
         match choose_form(text, preferred, is_simple_key) {
             ScalarForm::Plain => self.write_inline(text, "", !is_simple_key),
             ScalarForm::SingleQuoted => self.write_inline(text, "'", !is_simple_key),
             ScalarForm::DoubleQuoted => self.write_inline(text, "\"", !is_simple_key),
             ScalarForm::Literal => self.write_literal(text),
         }
+
         self.indent = outer;
     }
 
@@ -118,6 +124,7 @@ impl Emitter {
         if quote.is_empty() && (self.column + text.len() < BEST_WIDTH || !text.contains(' ')) {
             return self.put(text);
         }
+
         let mut after_space = true;
         let mut chars = text.chars().peekable();
         while let Some(character) = chars.next() {
@@ -128,6 +135,7 @@ impl Emitter {
                 && next.is_some()
                 && self.column > BEST_WIDTH;
             after_space = character == ' ' && !escapes_all;
+
             if is_double
                 && (escapes_all
                     || !is_printable(character)
@@ -146,6 +154,7 @@ impl Emitter {
                 self.put(character.encode_utf8(&mut [0; 4]));
             }
         }
+
         self.write_indicator(quote, false, false);
     }
 
@@ -154,11 +163,13 @@ impl Emitter {
         if text.starts_with([' ', '\n']) {
             self.put("2");
         }
+
         if !text.ends_with('\n') {
             self.put("-");
         } else if text == "\n" || text.ends_with("\n\n") {
             self.put("+");
         }
+
         for line in text.split('\n') {
             self.put_break();
             self.after_whitespace = true;
@@ -191,9 +202,11 @@ impl Emitter {
         {
             self.put_break();
         }
+
         while self.column < indent {
             self.put(" ");
         }
+
         self.after_whitespace = true;
         self.in_indentation = true;
     }

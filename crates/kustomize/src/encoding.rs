@@ -45,6 +45,7 @@ pub fn encoded_like(file: &[u8], text: &str) -> Vec<u8> {
     let Some((order, _)) = detect_utf16(file) else {
         return text.as_bytes().to_vec();
     };
+
     let bytes = |code_unit: u16| {
         if order == ByteOrder::Little {
             code_unit.to_le_bytes()
@@ -52,6 +53,7 @@ pub fn encoded_like(file: &[u8], text: &str) -> Vec<u8> {
             code_unit.to_be_bytes()
         }
     };
+
     std::iter::once(0xFEFF)
         .chain(text.encode_utf16())
         .flat_map(bytes)
@@ -109,6 +111,7 @@ mod tests {
             with_mark(b"\xFF\xFE", &little),
             with_mark(b"\xFE\xFF", &big),
         ];
+
         (accepted, [little, big, latin])
     }
 
@@ -119,12 +122,14 @@ mod tests {
             assert_eq!(text(bytes).unwrap(), "a: é\n", "{bytes:x?}");
             assert_eq!(text(&encoded_like(bytes, "b: ü")).unwrap(), "b: ü");
         }
+
         for bytes in &refused {
             assert!(
                 text(bytes).is_err() && likely_text(bytes).starts_with("a: "),
                 "{bytes:x?}"
             );
         }
+
         assert!(text(b"\xFF\xFEa").is_err());
         assert_eq!(text(b"").unwrap(), "");
     }

@@ -45,6 +45,7 @@ impl PathMatcher {
             self.found.push(self.address.clone());
             return Ok(());
         };
+
         if let Some(index) = part
             .parse::<i64>()
             .ok()
@@ -56,22 +57,27 @@ impl PathMatcher {
             if index == list.items.len() {
                 list.items.extend(self.new_node(rest));
             }
+
             if index >= list.items.len() {
                 return Err(invalid(format!(
                     "a field path names the element {index} of {}",
                     list.items.len()
                 )));
             }
+
             return self.visit_child(node, index, rest);
         }
+
         if let Some(element) = parse_element_selector(part) {
             let (name, value) = element?;
             return self.visit_elements(node, name, value, rest);
         }
+
         if part == "*" {
             let count = items(node)?.len();
             return (0..count).try_for_each(|index| self.visit_child(node, index, rest));
         }
+
         self.visit_field(node, part, rest)
     }
 
@@ -104,12 +110,14 @@ impl PathMatcher {
                 .as_ref()
                 .map_or(Ok(()), |_| Err(unsupported("a field created in null")));
         }
+
         let Node::Map(map) = &mut *node else {
             return Err(wrong_kind("a mapping", node));
         };
         if name.is_empty() {
             return Err(invalid("a field path with an empty part"));
         }
+
         let index = if let Some(index) = map.entries.iter().position(|(key, _)| &*key.value == name)
         {
             index
@@ -120,6 +128,7 @@ impl PathMatcher {
             map.push(name, new);
             map.entries.len() - 1
         };
+
         self.visit_child(node, index, rest)
     }
 
@@ -141,9 +150,11 @@ impl PathMatcher {
                 self.visit_child(node, index, rest)?;
             }
         }
+
         if self.found.len() > before || self.new.is_none() {
             return Ok(());
         }
+
         let mut new = Node::Scalar(Scalar::untagged(value));
         if !name.is_empty() {
             new = Node::Map(Map {
@@ -151,14 +162,17 @@ impl PathMatcher {
                 is_flow: false,
             });
         }
+
         if !is_matched(&new, name, &wanted)? {
             return Err(unsupported(format!(
                 "an element created for the pattern `{value}`"
             )));
         }
+
         let Node::List(list) = &mut *node else {
             return Err(wrong_kind("a sequence", node));
         };
+
         list.items.push(new);
         self.visit_child(node, count, rest)
     }
@@ -173,11 +187,13 @@ fn is_matched(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
     }) else {
         return Ok(false);
     };
+
     if let Node::Scalar(scalar) = field {
         let text = &*scalar.value;
         if scalar.style == Style::Plain && is_never_quoted(text) {
             return Ok(wanted.is_match(text));
         }
+
         // We do not know how kustomize would quote the value, so all three ways must give the same result.
         let forms = [
             text.trim().to_owned(),
@@ -188,6 +204,7 @@ fn is_matched(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
         let is_simple = text
             .chars()
             .all(|character| matches!(character, ' '..='~') && !"\"'\\".contains(character));
+
         if is_simple
             && (text.len() < MIN_FOLDED_LENGTH || !text.contains(' '))
             && results == [results[0]; 3]
@@ -195,6 +212,7 @@ fn is_matched(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
             return Ok(results[0]);
         }
     }
+
     Err(unsupported(
         "a field path that matches elements by more than one plain text",
     ))

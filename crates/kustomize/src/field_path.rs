@@ -19,6 +19,7 @@ pub(super) fn split(path: &str) -> Vec<String> {
             out.push(part);
             continue;
         }
+
         let mut joined = part;
         for next in parts.by_ref() {
             joined = format!("{joined}.{next}");
@@ -26,6 +27,7 @@ pub(super) fn split(path: &str) -> Vec<String> {
                 break;
             }
         }
+
         // Brackets without `=` only keep a key with dots together.
         out.push(if joined.contains('=') {
             joined
@@ -33,6 +35,7 @@ pub(super) fn split(path: &str) -> Vec<String> {
             joined.trim_matches(['[', ']']).to_owned()
         });
     }
+
     out
 }
 
@@ -70,6 +73,7 @@ pub(super) fn lookup(node: &Node, path: &[String]) -> Result<Option<NodeAddress>
         found = child;
         address.push(next);
     }
+
     Ok(Some(address))
 }
 

@@ -54,6 +54,7 @@ pub(super) fn split_unescaped(path: &str, separator: char) -> Vec<String> {
             _ => parts.push(part.to_owned()),
         }
     }
+
     parts
 }
 
@@ -71,6 +72,7 @@ pub(super) fn merge(specs: &mut Vec<FieldSpec>, incoming: &[FieldSpec]) -> Resul
             None => specs.push(spec.clone()),
         }
     }
+
     Ok(())
 }
 
@@ -93,12 +95,14 @@ impl FieldSpec {
                 || name == "-"
                 || name.is_empty()
         };
+
         if self.path.iter().any(is_unsupported) {
             return Err(unsupported(format!(
                 "the path `{}` in a field spec",
                 self.path.join("/")
             )));
         }
+
         Ok(())
     }
 
@@ -132,6 +136,7 @@ pub(super) fn descend(
     let Some((part, rest)) = path.split_first() else {
         return set(node);
     };
+
     match node {
         _ if node.is_null() => Ok(()),
         Node::Scalar(_) => Err(invalid(format!(
@@ -159,6 +164,7 @@ fn get_or_create_field<'a>(
     if name.is_empty() {
         return Err(invalid("cannot set or create an empty field name"));
     }
+
     let is_list = name.len() < part.len();
     let create = match create {
         _ if is_list => CreateMode::Nothing,
@@ -166,6 +172,7 @@ fn get_or_create_field<'a>(
         create if is_last_part => create,
         _ => CreateMode::Map,
     };
+
     if map.get(name).is_none() {
         match create {
             CreateMode::Map => map.push(name, Node::empty_map()),
@@ -173,6 +180,7 @@ fn get_or_create_field<'a>(
             CreateMode::Nothing => return Ok(None),
         }
     }
+
     let mut field = map.get_mut(name);
     if let Some(field) = field.as_deref_mut().filter(|field| field.is_null()) {
         match create {
@@ -187,5 +195,6 @@ fn get_or_create_field<'a>(
             CreateMode::Nothing => {}
         }
     }
+
     Ok(field)
 }

@@ -17,6 +17,7 @@ pub(super) fn lookup_or_create_map<'a>(node: &'a mut Node, key: &str) -> Result<
     let Node::Map(map) = node else {
         return Err(wrong_kind("a mapping", node));
     };
+
     let index = map
         .entries
         .iter()
@@ -25,6 +26,7 @@ pub(super) fn lookup_or_create_map<'a>(node: &'a mut Node, key: &str) -> Result<
             map.push(key, Node::empty_map());
             map.entries.len() - 1
         });
+
     match &mut map.entries[index].1 {
         Node::Map(inner) => Ok(inner),
         other => Err(wrong_kind("a mapping", other)),
@@ -64,6 +66,7 @@ pub(super) fn set_annotation(node: &mut Node, key: &str, value: &str) -> Result<
             .as_map_mut()
             .and_then(|map| map.remove("annotations"));
     }
+
     let annotations = lookup_or_create_map(metadata, "annotations")?;
     match annotations.get_mut(key) {
         Some(field @ Node::Scalar(_)) => set_scalar(field, value, Tag::Str)?,
@@ -76,6 +79,7 @@ pub(super) fn set_annotation(node: &mut Node, key: &str, value: &str) -> Result<
             }),
         ),
     }
+
     Ok(())
 }
 
@@ -107,6 +111,7 @@ pub(super) fn string_node(text: &str) -> Node {
         ..Scalar::string(text)
     });
     quote_if_ambiguous(&mut node);
+
     node
 }
 
@@ -126,6 +131,7 @@ fn is_ambiguous(text: &str) -> bool {
     if text.is_empty() || text.contains('\n') {
         return false;
     }
+
     // go-yaml v2 decodes a timestamp as a string unless the destination is a time.
     let is_non_string = |text: &str| {
         !matches!(
@@ -136,6 +142,7 @@ fn is_ambiguous(text: &str) -> bool {
     if is_non_string(text) {
         return true;
     }
+
     let may_have_structure = text.contains([':', '-', '#', '[', '{', '?', '.']);
     may_have_structure
         && match parse::document(
@@ -195,6 +202,7 @@ impl SharedWrites {
         if self.0.is_empty() {
             return;
         }
+
         node.each_scalar(&mut |scalar| {
             if let Some(last) = self
                 .0
@@ -205,6 +213,7 @@ impl SharedWrites {
                 scalar.clone_from(last);
             }
         });
+
         self.0.clear();
     }
 }

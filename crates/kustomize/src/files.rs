@@ -70,6 +70,7 @@ pub fn follow(files: &dyn Files, path: &str, max_links: usize) -> Result<Option<
         entry: Entry::Folder,
         links: Vec::new(),
     };
+
     while let Some(part) = remaining.pop() {
         let outside_error =
             |link: &str| invalid(format!("symbolic link `{link}` leaves the repository"));
@@ -79,6 +80,7 @@ pub fn follow(files: &dyn Files, path: &str, max_links: usize) -> Result<Option<
         if found.entry != Entry::Folder {
             return Ok(None);
         }
+
         if part == ".." {
             let link = found.links.last().map_or(path, String::as_str);
             found.path = parent(&found.path)
@@ -86,6 +88,7 @@ pub fn follow(files: &dyn Files, path: &str, max_links: usize) -> Result<Option<
                 .to_owned();
             continue;
         }
+
         let next = if found.path.is_empty() {
             part
         } else {
@@ -114,6 +117,7 @@ pub fn follow(files: &dyn Files, path: &str, max_links: usize) -> Result<Option<
             }
         }
     }
+
     Ok(Some(found))
 }
 
@@ -200,6 +204,7 @@ impl Files for Patched<'_> {
         if self.base.entry(path)? == Some(Entry::Folder) {
             names.extend(self.base.list(path)?);
         }
+
         for (path, change) in files_under(&self.changes, path) {
             match (change, first_component(path)) {
                 (Some(_), (name, entry)) => drop(names.insert(name, entry)),
@@ -207,6 +212,7 @@ impl Files for Patched<'_> {
                 (None, _) => {}
             }
         }
+
         Ok(names.into_iter().collect())
     }
 

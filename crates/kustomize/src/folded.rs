@@ -10,9 +10,11 @@ pub(super) fn round_trip(text: &str) -> String {
     if !allows_block(text) {
         return text.to_owned();
     }
+
     let is_indented = |line: &str| line.starts_with([' ', '\t']);
     let starts_indented = is_indented(text.trim_start_matches('\n'));
     let mut out = String::new();
+
     // Whether the last line that is not empty began at the base indentation.
     let mut after_unindented = false;
     let mut breaks = 0;
@@ -28,13 +30,16 @@ pub(super) fn round_trip(text: &str) -> String {
                 // A single line break is folded into a space.
                 out.push(' ');
             }
+
             out.extend(std::iter::repeat_n('\n', count));
             out.push_str(content);
             after_unindented = !is_indented(content);
             breaks = 0;
         }
+
         breaks += usize::from(line.ends_with('\n'));
     }
+
     let is_doubled = breaks > 1 && after_unindented && !starts_indented;
     out.extend(std::iter::repeat_n('\n', breaks + usize::from(is_doubled)));
     out

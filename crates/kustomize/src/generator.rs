@@ -76,6 +76,7 @@ impl Accumulator<'_> {
         if generator.name.is_empty() {
             return Err(invalid("a generator has no `name`"));
         }
+
         let mut pairs = generator_data::load_pairs(generator, self.loader, target)?;
         pairs.sort();
         self.budget.take(
@@ -84,6 +85,7 @@ impl Accumulator<'_> {
                 .map(|(key, value)| 2 + string_cost(key) + value.len() / 64)
                 .sum(),
         )?;
+
         add_generated(
             generator.behavior(),
             collection,
@@ -120,6 +122,7 @@ impl Generator {
             );
             map.push("data", Node::empty_map());
         }
+
         if self.options.immutable {
             map.push(
                 "immutable",
@@ -129,6 +132,7 @@ impl Generator {
                 }),
             );
         }
+
         let mut node = Node::Map(map);
         for (key, value) in pairs {
             let (field, text) = match std::str::from_utf8(value) {
@@ -138,11 +142,13 @@ impl Generator {
             };
             lookup_or_create_map(&mut node, field)?.push(key, string_node(&text));
         }
+
         let metadata = lookup_or_create_map(&mut node, "metadata")?;
         metadata.push("name", string_node(&self.name));
         if !self.namespace.is_empty() {
             metadata.push("namespace", string_node(&self.namespace));
         }
+
         if !self.options.labels.is_empty() {
             let quoted = |text: &String| {
                 Node::Scalar(Scalar {
@@ -155,6 +161,7 @@ impl Generator {
                 .labels
                 .iter()
                 .map(|(key, value)| (Scalar::untagged(key), quoted(value)));
+
             metadata.push(
                 "labels",
                 Node::Map(Map {
@@ -163,6 +170,7 @@ impl Generator {
                 }),
             );
         }
+
         let annotations = self
             .options
             .annotations
@@ -172,6 +180,7 @@ impl Generator {
         if !self.options.disable_name_suffix_hash {
             annotations.insert(NEEDS_HASH.into(), ENABLED.into());
         }
+
         annotations.insert(BEHAVIOR.into(), self.behavior().into());
         let mut object = Object::new(node, file.to_owned());
         object.set_metadata_map("annotations", &annotations)?;

@@ -39,6 +39,7 @@ pub(super) fn add_generated(
                 } else {
                     StringMap::default()
                 };
+
                 if !string_data.is_empty()
                     && versions.supports(Version::V5_8_3, "`stringData` of a Secret that is merged")
                 {
@@ -48,12 +49,15 @@ pub(super) fn add_generated(
                             .map(|(key, text)| (key, base64_lines(text.as_bytes()).into())),
                     );
                 }
+
                 merge_data(&mut object, data, "data");
                 merge_data(&mut object, read_data(old, "binaryData"), "binaryData");
             }
+
             if !object.id().equals(&old.id()) {
                 return Err(invalid(format!("`{id}` has become another kind")));
             }
+
             object.variables = std::mem::take(&mut old.variables);
             *old = object;
             Ok(())
@@ -77,6 +81,7 @@ fn inherit_metadata(object: &mut Object, old: &Object) -> Result<()> {
     );
     object.set_metadata_map("annotations", &merged)?;
     object.set_name(old.name())?;
+
     object.set_namespace(old.namespace())
 }
 

@@ -30,13 +30,16 @@ pub(super) fn load_pairs(
         let env = loader.load(root, path)?;
         pairs.extend(parse_env_file(&env.bytes).map_err(|error| error.in_file(&env.path))?);
     }
+
     for (index, text) in generator.literals.iter().enumerate() {
         pairs.push(parse_literal(text, index)?);
     }
+
     for (index, text) in generator.files.iter().enumerate() {
         let (key, path) = parse_file_source(text, index)?;
         pairs.push((key.to_owned(), loader.load(root, path)?.bytes.to_vec()));
     }
+
     check_keys(&pairs)?;
     Ok(pairs)
 }
@@ -51,6 +54,7 @@ fn check_keys(pairs: &[DataPair]) -> Result<()> {
                 index + 1
             )));
         }
+
         if key == "<<"
             || key.is_empty()
             || key.contains('\n')
@@ -62,6 +66,7 @@ fn check_keys(pairs: &[DataPair]) -> Result<()> {
             )));
         }
     }
+
     Ok(())
 }
 
@@ -73,6 +78,7 @@ fn parse_env_file(bytes: &[u8]) -> Result<Vec<DataPair>> {
                 "an env file with a line of more than {MAX_LINE_BYTES} bytes"
             )));
         }
+
         let line = line.strip_suffix(b"\r").unwrap_or(line);
         let text = std::str::from_utf8(line)
             .map_err(|_| invalid(format!("line {} is not UTF-8 text", index + 1)))?;
@@ -83,10 +89,12 @@ fn parse_env_file(bytes: &[u8]) -> Result<Vec<DataPair>> {
         };
         let text = text.trim_start();
         let (key, value) = text.split_once('=').unwrap_or((text, ""));
+
         if !key.is_empty() && !text.starts_with('#') {
             pairs.push((key.to_owned(), value.as_bytes().to_vec()));
         }
     }
+
     Ok(pairs)
 }
 
@@ -108,6 +116,7 @@ fn parse_literal(text: &str, index: usize) -> Result<DataPair> {
             .and_then(|rest| rest.strip_suffix(quote))
     };
     let value = unquote('"').or_else(|| unquote('\'')).unwrap_or(value);
+
     Ok((key.to_owned(), value.as_bytes().to_vec()))
 }
 
@@ -159,6 +168,7 @@ mod tests {
             parse_literal("a=\"", 0).unwrap(),
             ("a".to_owned(), b"\"".to_vec())
         );
+
         let error = parse_literal("hunter2", 1).unwrap_err();
         assert_eq!(
             error,

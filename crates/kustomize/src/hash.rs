@@ -35,6 +35,7 @@ fn compute_suffix(object: &Object) -> Result<String> {
         "Secret" => (&["data", "type"], "stringData"),
         other => return Err(unsupported(format!("a hash suffix for kind `{other}`"))),
     };
+
     // kustomize means to hash the name as well, but looks for it in a field called `metadata/name`.
     let mut content =
         json!({"kind": object.kind(), "name": hashed_value(object.node.get("metadata/name"))?});
@@ -44,6 +45,7 @@ fn compute_suffix(object: &Object) -> Result<String> {
     if let extra @ Value::Object(_) = hashed_value(object.node.get(optional))? {
         content[optional] = extra;
     }
+
     let digest = Sha256::digest(json::escape_like_go(&content.to_string()));
     let nibbles = digest.iter().flat_map(|byte| [byte >> 4, byte & 15]);
     Ok(nibbles
@@ -78,6 +80,7 @@ fn hashed_value(node: Option<&Node>) -> Result<Value> {
                     ));
                 }
             }
+
             Ok(data)
         }
     }

@@ -114,6 +114,7 @@ impl std::fmt::Display for Id {
             self.gvk.kind,
             self.name
         )?;
+
         if self.namespace.is_empty() {
             Ok(())
         } else {

@@ -58,6 +58,7 @@ pub(super) fn set_images(
             && (has_supported_digest
                 || versions.supports(Version::V5_8_3, "an image digest other than `sha256`"))
     };
+
     let mut set = |node: &mut Node| set_image(node, image, &is_match);
     let mut targets: Vec<_> = collection
         .objects
@@ -67,11 +68,13 @@ pub(super) fn set_images(
     for object in &mut targets {
         visit_container_lists(&mut object.node, &mut set)?;
     }
+
     for object in targets {
         let gvk = object.gvk();
         for spec in specs {
             spec.apply(&gvk, &mut object.node, CreateMode::Nothing, &mut set)?;
         }
+
         for (path, since) in IMAGE_VOLUMES {
             let path: Vec<String> = path.split('/').map(str::to_owned).collect();
             if specs.iter().all(|spec| *spec.path != *path) {
@@ -84,6 +87,7 @@ pub(super) fn set_images(
             }
         }
     }
+
     Ok(())
 }
 
@@ -105,6 +109,7 @@ fn visit_container_lists(node: &mut Node, set: FieldSetter<'_>) -> Result<()> {
                         .try_for_each(|item| visit_container(item, set))?;
                 }
             }
+
             Ok(())
         }
     }
@@ -126,6 +131,7 @@ fn set_image(node: &mut Node, image: &ImageEntry, is_match: &dyn Fn(&str) -> boo
     if !is_match(&scalar.value) {
         return Ok(());
     }
+
     let (name, mut tag, mut digest) = split_image(&scalar.value);
     if !image.new_tag.is_empty() || !image.digest.is_empty() {
         tag.clone_from(&image.new_tag);
@@ -134,6 +140,7 @@ fn set_image(node: &mut Node, image: &ImageEntry, is_match: &dyn Fn(&str) -> boo
         tag.push_str(&image.tag_suffix);
         digest.clear();
     }
+
     let mut out = if image.new_name.is_empty() {
         name
     } else {
@@ -145,6 +152,7 @@ fn set_image(node: &mut Node, image: &ImageEntry, is_match: &dyn Fn(&str) -> boo
             out.push_str(&part);
         }
     }
+
     set_scalar(node, &out, Tag::None)
 }
 

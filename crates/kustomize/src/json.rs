@@ -70,6 +70,7 @@ pub(super) fn from_node(node: &Node, round_trip: RoundTrip) -> Result<Value> {
                     from_node(value, round_trip.inside(*is_flow))?,
                 ))
             };
+
             entries
                 .iter()
                 .map(entry)
@@ -84,6 +85,7 @@ pub(super) fn key_text(key: &Scalar, round_trip: RoundTrip) -> Result<Arc<str>> 
     if key.value.contains('\n') {
         return Err(unsupported("a mapping key of several lines"));
     }
+
     let is_string = key.style != Style::Plain || key.tag == Tag::Str || key.value.is_empty();
     match if is_string {
         ResolvedScalar::Str
@@ -108,6 +110,7 @@ pub(super) fn key_text(key: &Scalar, round_trip: RoundTrip) -> Result<Arc<str>> 
             )));
         }
     }
+
     check_characters(&key.value)?;
     Ok(Arc::clone(&key.value))
 }
@@ -134,12 +137,14 @@ pub(super) fn from_scalar(scalar: &Scalar, round_trip: RoundTrip) -> Result<Valu
         (Style::Plain, _) => false,
         _ => true,
     };
+
     let resolved = if is_text && scalar.tag == Tag::Str {
         ResolvedScalar::Str
     } else {
         resolve(text, dialect(round_trip))
     };
     check_tag(scalar, resolved.tag())?;
+
     Ok(
         match if is_text {
             ResolvedScalar::Str
@@ -190,6 +195,7 @@ fn round_trip_block(scalar: &Scalar) -> Result<String> {
         // go-yaml writes such a block without an indentation indicator and then fails to parse it.
         return Err(invalid("a text of several lines begins with a tab"));
     }
+
     Ok(if scalar.style == Style::Folded {
         folded::round_trip(text)
     } else {
@@ -205,12 +211,14 @@ fn check_characters(text: &str) -> Result<()> {
     if text.contains(['\u{85}', '\u{2028}', '\u{2029}']) {
         return Err(unsupported("a Unicode line break in a string"));
     }
+
     if text.contains(|character| matches!(character, '\u{7F}'..='\u{9F}' | '\u{FFFE}' | '\u{FFFF}'))
     {
         return Err(invalid(
             "a string holds a control character that YAML cannot carry",
         ));
     }
+
     Ok(())
 }
 
@@ -243,11 +251,13 @@ fn value_to_node(value: &Value, is_json: bool) -> Node {
             }
             _ => Style::Quoted,
         };
+
         Scalar {
             style,
             ..Scalar::string(text)
         }
     };
+
     match value {
         Value::String(text) => Node::Scalar(string(text)),
         Value::Number(number) if !is_json => {

@@ -40,6 +40,7 @@ impl JsonPatch {
             }
             text => json::read(text.as_bytes(), false, budget)?,
         };
+
         let operations = match value {
             Value::Null => Vec::new(),
             Value::Array(items) => items,
@@ -50,12 +51,14 @@ impl JsonPatch {
                 )));
             }
         };
+
         if operations
             .iter()
             .any(|operation| !operation.is_object() && !operation.is_null())
         {
             return Err(invalid("an operation of a JSON patch must be a map"));
         }
+
         Ok(Self {
             operations,
             is_raw_json,
@@ -78,6 +81,7 @@ impl JsonPatch {
                 Err(over_limit("the size of a patched object"))
             }
         };
+
         let mut document = json::from_node(node, RoundTrip::Block)?;
         for operation in &self.operations {
             self.apply_operation(&mut document, operation)?;
@@ -86,6 +90,7 @@ impl JsonPatch {
                 to_bounded_node(&document)?;
             }
         }
+
         let patched = to_bounded_node(&document)?;
         budget.take_growth(node.size(), patched.size())?;
         Ok(patched)
@@ -100,6 +105,7 @@ impl JsonPatch {
                 .ok_or_else(missing)
         };
         let value = || operation.get("value").cloned().unwrap_or_default();
+
         match operation
             .get("op")
             .and_then(Value::as_str)
@@ -140,6 +146,7 @@ impl JsonPatch {
                 "a JSON patch `test` on a value that JSON may write in several ways",
             ));
         }
+
         let actual = PointerTarget::find(document, path)?
             .get()?
             .cloned()
@@ -147,6 +154,7 @@ impl JsonPatch {
         if wanted == Some(&actual) {
             return Ok(());
         }
+
         Err(invalid(format!("the JSON patch test of `{path}` failed")))
     }
 }
@@ -161,6 +169,7 @@ fn check_depth(text: &str, limit: usize) -> Result<()> {
         }
         Some(*depth)
     });
+
     if depths.max() > Some(limit) {
         Err(over_limit("nested JSON levels"))
     } else {
@@ -191,6 +200,7 @@ impl<'a> PointerTarget<'a> {
         let Some((parent, key)) = path.rsplit_once('/') else {
             return Err(unsupported("a JSON patch of a whole object"));
         };
+
         let container = document.pointer_mut(&parent[parent.find('/').unwrap_or(parent.len())..]);
         let missing = format!("a JSON patch names the missing path `{path}`");
         match container.filter(|container| container.is_object() || container.is_array()) {
@@ -235,6 +245,7 @@ impl<'a> PointerTarget<'a> {
             }
             container => container[self.key.as_str()] = value,
         }
+
         Ok(())
     }
 
@@ -247,6 +258,7 @@ impl<'a> PointerTarget<'a> {
                 self.key
             ))
         };
+
         match &mut *self.container {
             Value::Array(items) => {
                 Ok(items.remove(parse_index(&self.key, items.len()).ok_or_else(missing)?))

@@ -16,11 +16,13 @@ pub(super) fn compare(left: &str, right: &str) -> Ordering {
     {
         return left.cmp(right);
     }
+
     let left: Vec<char> = left.chars().collect();
     let right: Vec<char> = right.chars().collect();
     let Some(index) = left.iter().zip(&right).position(|(a, b)| a != b) else {
         return left.len().cmp(&right.len());
     };
+
     match (is_letter(left[index]), is_letter(right[index])) {
         (true, true) => left[index].cmp(&right[index]),
         (true, false) => Ordering::Greater,
@@ -40,6 +42,7 @@ fn compare_numbers(left: &[char], right: &[char], index: usize) -> Ordering {
     let start = i64::from(has_zero && preceding_digits.any(|digit| *digit != '0'));
     let left_number = read_number(left, index, start);
     let right_number = read_number(right, index, start);
+
     left_number
         .cmp(&right_number)
         .then(left[index].cmp(&right[index]))

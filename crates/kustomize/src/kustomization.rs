@@ -100,6 +100,7 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
             return Err(unsupported(name));
         }
     }
+
     if !data.as_object().is_some_and(|fields| {
         fields
             .iter()
@@ -107,6 +108,7 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
     }) {
         return Err(invalid("kustomization.yaml is empty"));
     }
+
     if kustomization
         .config_map_generator
         .iter()
@@ -114,6 +116,7 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
     {
         return Err(invalid("unknown field `type` in `configMapGenerator`"));
     }
+
     for generator in kustomization
         .config_map_generator
         .iter_mut()
@@ -121,6 +124,7 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
     {
         generator.options.add(&kustomization.generator_options);
     }
+
     kustomization.check_kind()?;
     kustomization
         .patches
@@ -140,6 +144,7 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
         .sort_options
         .as_ref()
         .map_or(Ok(()), SortOptions::check)?;
+
     Ok(kustomization)
 }
 
@@ -170,12 +175,14 @@ impl KustomizationFile {
                 )));
             }
         };
+
         if !self.api_version.is_empty() && self.api_version != version {
             return Err(invalid(format!(
                 "apiVersion `{}` should be `{version}`",
                 self.api_version
             )));
         }
+
         Ok(())
     }
 }

@@ -48,6 +48,7 @@ impl LabelEntry {
                     "unknown field `includeVolumeClaimTemplates` in `labels`",
                 ));
             }
+
             let templates = &configuration.template_labels;
             let (claim_specs, pod_specs): (Vec<_>, Vec<_>) = templates
                 .iter()
@@ -56,12 +57,14 @@ impl LabelEntry {
             if self.include_templates {
                 merge(&mut specs, &pod_specs)?;
             }
+
             // The claims of a StatefulSet cannot change, so newer versions leave them alone.
             let skips_claims = has_claims
                 && versions.supports(Version::V5_8_3, "`includeTemplates` for claim templates");
             if self.include_volume_claim_templates || self.include_templates && !skips_claims {
                 merge(&mut specs, &claim_specs)?;
             }
+
             let path = ["metadata".to_owned(), "labels".to_owned()].into();
             merge(
                 &mut specs,
@@ -72,6 +75,7 @@ impl LabelEntry {
                 }],
             )?;
         }
+
         Ok(specs)
     }
 }
@@ -93,6 +97,7 @@ pub(super) fn add_entries(
                 ..Scalar::string(value)
             };
             let mut shared_writes = SharedWrites::default();
+
             for spec in specs {
                 let is_metadata = spec.path.first().is_some_and(|part| part == "metadata");
                 let mut set = |node: &mut Node| {
@@ -104,11 +109,14 @@ pub(super) fn add_entries(
                     }
                     set_entry(node, key, &entry, &mut shared_writes)
                 };
+
                 spec.apply(&gvk, &mut object.node, CreateMode::Map, &mut set)?;
             }
+
             shared_writes.propagate(&mut object.node);
         }
     }
+
     Ok(())
 }
 
@@ -124,6 +132,7 @@ fn set_entry(
     let Node::Map(map) = node else {
         return Err(wrong_kind("a mapping", node));
     };
+
     if let Some(field) = map.get_mut(key) {
         shared_writes.overwrite(field, Node::Scalar(entry.clone()));
     } else {
@@ -131,5 +140,6 @@ fn set_entry(
         quote_if_ambiguous(&mut node);
         map.push(key, node);
     }
+
     Ok(())
 }

@@ -21,6 +21,7 @@ static REQUIREMENT: LazyLock<Regex> = LazyLock::new(|| {
     let pattern = format!(
         r"^\s*(?:(?<not>!)\s*(?<absent_key>{key})|(?<key>{key})(?:{set}|{value})?)\s*(?:,|$)"
     );
+
     Regex::new(&pattern).expect("the pattern is constant")
 });
 
@@ -43,6 +44,7 @@ impl LabelSelector {
         if rest.ends_with(',') {
             return Err(syntax_error());
         }
+
         let mut requirements = Vec::new();
         while !rest.is_empty() {
             let found = REQUIREMENT.captures(rest).ok_or_else(syntax_error)?;
@@ -53,6 +55,7 @@ impl LabelSelector {
                     .map_or("", |part| part.as_str())
                     .to_owned()
             };
+
             let operator = capture(&["not", "set_operator", "operator"]);
             let values: Vec<String> = capture(&["set", "value"])
                 .split(',')
@@ -61,6 +64,7 @@ impl LabelSelector {
             if matches!(operator.as_str(), ">" | "<") && values[0].parse::<i64>().is_err() {
                 return Err(syntax_error());
             }
+
             requirements.push(LabelRequirement {
                 key: capture(&["absent_key", "key"]),
                 operator,
@@ -68,6 +72,7 @@ impl LabelSelector {
             });
             rest = &rest[found[0].len()..];
         }
+
         Ok(Self(requirements))
     }
 
@@ -85,6 +90,7 @@ impl LabelSelector {
                 let number = value
                     .and_then(|value| value.parse::<i64>().ok())
                     .zip(values[0].parse().ok());
+
                 match operator.as_str() {
                     "" => value.is_some(),
                     "!" => value.is_none(),
@@ -129,6 +135,7 @@ mod tests {
                 "{selector}"
             );
         }
+
         for malformed in [
             "a,",
             ",a",

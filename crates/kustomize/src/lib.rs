@@ -166,6 +166,7 @@ fn run_build(
         last_shared_id: Cell::new(0),
         folders: Cell::new(0),
     };
+
     let target = BuildTarget {
         extent: options.extent,
         ..accumulator.load_target(&root, &[])?
@@ -177,6 +178,7 @@ fn run_build(
     built.map_err(|error| error.in_file(&target.file))?;
     let mut objects = accumulated.collection.objects;
     let text = emit_objects(&mut objects, options.limits.total_bytes)?;
+
     Ok(Built {
         objects,
         text,
@@ -193,6 +195,7 @@ fn finish(
     if target.extent != Extent::Whole {
         return Ok(());
     }
+
     let configuration = accumulated.configuration();
     let collection = &mut accumulated.collection;
     hash::add_suffixes(collection)?;
@@ -203,6 +206,7 @@ fn finish(
         &configuration.var_reference,
         &accumulator.budget,
     )?;
+
     collection
         .objects
         .iter()
@@ -214,6 +218,7 @@ fn finish(
     });
     collection.check_unique()?;
     order::sort(collection, target.kustomization.sort_options.as_ref());
+
     Ok(())
 }
 
@@ -230,5 +235,6 @@ fn emit_objects(objects: &mut [Object], limit: usize) -> Result<String> {
             return Err(over_limit(format!("{limit} bytes of output")).in_file(&object.origin));
         }
     }
+
     Ok(text)
 }

@@ -61,6 +61,7 @@ impl<'a> Loader<'a> {
         let Entry::File { id } = resolved.entry else {
             return Err(invalid("it must resolve to a file").in_file(&resolved.path));
         };
+
         let folder = parent(&resolved.path).unwrap_or("");
         if self.options.restrictor == Restrictor::RootOnly && !is_in_or_below(folder, root) {
             return Err(
@@ -68,9 +69,11 @@ impl<'a> Loader<'a> {
                     .in_file(&resolved.path),
             );
         }
+
         if let Some(size) = self.files.size(&resolved.path)? {
             self.check_size(usize::try_from(size).unwrap_or(usize::MAX), &resolved.path)?;
         }
+
         let bytes = self.files.read(&resolved.path)?;
         self.check_size(bytes.len(), &resolved.path)?;
         self.bytes_read.set(self.bytes_read.get() + bytes.len());
@@ -101,11 +104,13 @@ impl<'a> Loader<'a> {
                 over_limit(format!("{} bytes in one file", limits.file_bytes)).in_file(path),
             );
         }
+
         if self.bytes_read.get().saturating_add(bytes) > limits.total_bytes {
             return Err(
                 over_limit(format!("{} bytes in one build", limits.total_bytes)).in_file(path),
             );
         }
+
         Ok(())
     }
 }
@@ -119,6 +124,7 @@ pub(super) fn join(folder: &str, path: &str) -> Option<String> {
     if path.starts_with('/') {
         return None;
     }
+
     let mut parts: Vec<&str> = folder.split('/').filter(|part| !part.is_empty()).collect();
     for part in path.split('/') {
         match part {
@@ -129,6 +135,7 @@ pub(super) fn join(folder: &str, path: &str) -> Option<String> {
             part => parts.push(part),
         }
     }
+
     Some(parts.join("/"))
 }
 

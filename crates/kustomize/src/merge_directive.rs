@@ -36,10 +36,12 @@ pub(super) fn take_from_list(items: &mut Vec<Node>) -> Result<PatchDirective> {
             item.get(DIRECTIVE_KEY)?.text().to_owned(),
         ))
     });
+
     // If the element has other fields, the directive applies to that element and not to the list.
     let Some((1, name)) = found else {
         return Ok(PatchDirective::Merge);
     };
+
     let directive = parse_directive(&name)?;
     set_element(items, None, &[DIRECTIVE_KEY], &[name]);
     Ok(directive)

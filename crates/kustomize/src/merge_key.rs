@@ -16,10 +16,12 @@ pub(super) fn expand(mut map: Map, dialect: Dialect) -> Result<Map> {
         2.. if dialect == Dialect::V3 => return Err(invalid("duplicate merge key")),
         _ => {}
     }
+
     // In v2, later entries override earlier ones. In v3, the mapping's own keys always override merged ones.
     if dialect == Dialect::V3 {
         map.entries.sort_by_key(|(key, _)| !is_merge(key));
     }
+
     let mut merged = Map {
         entries: Vec::new(),
         is_flow: map.is_flow,
@@ -29,11 +31,13 @@ pub(super) fn expand(mut map: Map, dialect: Dialect) -> Result<Map> {
             set_entry(&mut merged, key, value);
             continue;
         }
+
         let sources = if let Node::List(list) = value {
             list.items
         } else {
             vec![value]
         };
+
         // If several mappings are merged, the first one wins.
         for source in sources.into_iter().rev() {
             let Node::Map(source) = source else {
@@ -46,6 +50,7 @@ pub(super) fn expand(mut map: Map, dialect: Dialect) -> Result<Map> {
             }
         }
     }
+
     Ok(merged)
 }
 

@@ -20,10 +20,12 @@ pub(super) fn merge(
     if keys.is_empty() {
         return merge_scalars(dest, patch);
     }
+
     let mut all_values = collect_key_values(dest, &patch, keys)?;
     if keys.len() > 1 {
         fill_missing_values(&mut all_values);
     }
+
     let mut items = Vec::new();
     let mut last_keys: Vec<&str> = Vec::new();
     for values in &all_values {
@@ -37,11 +39,14 @@ pub(super) fn merge(
             &valid_keys,
             &valid_values,
         )?;
+
         last_keys = valid_keys;
     }
+
     if all_values.is_empty() {
         return Ok(std::mem::take(dest));
     }
+
     append_dest_elements(&mut items, dest, &last_keys);
     Ok(items)
 }
@@ -57,6 +62,7 @@ fn merge_scalars(dest: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Res
         let value = node.text().to_owned();
         set_scalar(node, &value, Tag::None)?;
     }
+
     let mut items: Vec<Node> = Vec::new();
     for node in added.into_iter().chain(std::mem::take(dest)) {
         if node.is_empty() || !matches!(node, Node::Scalar(_)) {
@@ -64,6 +70,7 @@ fn merge_scalars(dest: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Res
                 "a merged list of plain values that holds something else",
             ));
         }
+
         match items
             .iter_mut()
             .find(|existing| existing.text() == node.text())
@@ -72,6 +79,7 @@ fn merge_scalars(dest: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Res
             None => items.push(node),
         }
     }
+
     Ok(items)
 }
 
@@ -101,6 +109,7 @@ fn merge_element(
                 PatchSource::Present(&mut patch_items[index])
             }),
     };
+
     let (mut value, is_dest) = match merger.walk(
         dest_index.map(|index| &mut dest[index]),
         element_patch,
@@ -110,16 +119,19 @@ fn merge_element(
         MergeOutcome::Kept => (dest_index.map(|index| dest[index].clone()), true),
         MergeOutcome::Replaced(node) => (Some(node), false),
     };
+
     let is_removed =
         |node: &Node| node.is_null() || node.as_map().is_some_and(|map| map.entries.is_empty());
     let Some(node) = value.as_mut().filter(|node| !is_removed(node)) else {
         set_element(dest, None, keys, values);
         return Ok(());
     };
+
     add_missing_keys(node, keys, values)?;
     if is_dest && let Some(index) = dest_index {
         add_missing_keys(&mut dest[index], keys, values)?;
     }
+
     set_element(items, Some(node), keys, values);
     Ok(())
 }
@@ -128,6 +140,7 @@ fn add_missing_keys(node: &mut Node, keys: &[&str], values: &[String]) -> Result
     let Node::Map(map) = node else {
         return Err(wrong_kind("a mapping", node));
     };
+
     for (key, value) in keys
         .iter()
         .zip(values)
@@ -137,6 +150,7 @@ fn add_missing_keys(node: &mut Node, keys: &[&str], values: &[String]) -> Result
             set_text(map, key, value);
         }
     }
+
     Ok(())
 }
 
@@ -152,12 +166,14 @@ fn collect_key_values(
     } else {
         &[]
     };
+
     for item in patch_items.iter().chain(dest.iter()) {
         if item.is_empty() || item.as_map().is_none() {
             return Err(unsupported(
                 "a merged list with other elements than mappings",
             ));
         }
+
         let field = |key: &&str| {
             item.get(key)
                 .filter(|field| !field.is_empty())
@@ -165,10 +181,12 @@ fn collect_key_values(
                 .to_owned()
         };
         let values: Vec<String> = keys.iter().map(field).collect();
+
         if !all.contains(&values) {
             all.push(values);
         }
     }
+
     Ok(all)
 }
 
@@ -220,9 +238,11 @@ fn append_dest_elements(items: &mut Vec<Node>, dest: &[Node], keys: &[&str]) {
                 Some(field) => values.push(field.text().to_owned()),
             }
         }
+
         if keys.len() > 1 {
             set_element(items, None, keys, &values);
         }
+
         set_element(items, Some(item), keys, &values);
     }
 }
@@ -243,6 +263,7 @@ pub(super) fn set_element(
             items.push(item);
         }
     }
+
     if !is_found {
         items.extend(element.cloned());
     }

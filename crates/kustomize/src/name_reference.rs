@@ -61,6 +61,7 @@ pub(super) fn update_references(
                     target: reference.target(),
                     role,
                 };
+
                 descend(
                     &mut object.node,
                     &spec.path,
@@ -70,6 +71,7 @@ pub(super) fn update_references(
             }
         }
     }
+
     Ok(())
 }
 
@@ -92,6 +94,7 @@ impl CandidateIndex {
                     .map(str::to_owned)
                     .collect()
             };
+
             let candidate = ReferenceCandidate {
                 id: object.id(),
                 previous,
@@ -103,10 +106,12 @@ impl CandidateIndex {
                     indices.push(position);
                 }
             }
+
             let namespace = candidate.original().effective_namespace().to_owned();
             index.by_origin.entry(namespace).or_default().push(position);
             index.all.push(candidate);
         }
+
         index
     }
 }
@@ -120,6 +125,7 @@ fn service_account_namespaces(object: &Object) -> Result<HashSet<String>> {
     let Some(Node::List(subjects)) = object.node.get("subjects") else {
         return Ok(namespaces);
     };
+
     for subject in &subjects.items {
         let Node::Map(map) = subject else {
             return Err(wrong_kind("a mapping", subject));
@@ -127,16 +133,19 @@ fn service_account_namespaces(object: &Object) -> Result<HashSet<String>> {
         let (Some(namespace), Some(kind)) = (map.get("namespace"), map.get("kind")) else {
             continue;
         };
+
         let is_account = kind.text() == "ServiceAccount";
         if !is_string(kind) || (is_account && !is_string(namespace)) {
             return Err(invalid(
                 "the kind or namespace of a subject is not a string",
             ));
         }
+
         if is_account {
             namespaces.insert(namespace.text().to_owned());
         }
     }
+
     Ok(namespaces)
 }
 
@@ -219,6 +228,7 @@ impl ReferenceResolver<'_> {
         let Some(name) = map.get("name").map(|node| node.text().to_owned()) else {
             return Err(invalid("a name reference leads to a map without `name`"));
         };
+
         let mut candidates = self.find_by_previous_name(&name);
         if let Some(namespace) = map.get("namespace").map(Node::text) {
             // Match by original namespace. If no object started in this namespace, match by current namespace.
@@ -233,6 +243,7 @@ impl ReferenceResolver<'_> {
                 namespace != NO_NAMESPACE && id.effective_namespace() == namespace
             });
         }
+
         let is_equivalent = |a: &Id, b: &Id| a.name == b.name && a.namespace == b.namespace;
         let Some(id) = self.select(&name, candidates, is_equivalent)? else {
             return Ok(());
@@ -240,10 +251,12 @@ impl ReferenceResolver<'_> {
         if *id.name == *name && id.namespace.is_empty() {
             return Ok(());
         }
+
         set_text(map, "name", &id.name);
         if !id.namespace.is_empty() {
             set_text(map, "namespace", &id.namespace);
         }
+
         Ok(())
     }
 
@@ -261,6 +274,7 @@ impl ReferenceResolver<'_> {
         if candidates.len() > 1 {
             candidates.retain(|candidate| same_affixes(candidate, self.referrer, false));
         }
+
         match candidates.as_slice() {
             [] => Ok(None),
             [first, rest @ ..] if rest.iter().all(|other| is_equivalent(&first.id, &other.id)) => {

@@ -34,9 +34,11 @@ fn set_object_namespace(object: &mut Object, namespace: &str, specs: &[FieldSpec
             &mut set,
         )?;
     }
+
     if matches!(&*gvk.kind, "RoleBinding" | "ClusterRoleBinding") {
         update_default_subjects(&mut object.node, namespace)?;
     }
+
     let is_core = object.api_version() == "v1";
     // The spec for `metadata/name` renames a Namespace. It must not apply to a kind of that name in another group.
     for spec in specs
@@ -50,6 +52,7 @@ fn set_object_namespace(object: &mut Object, namespace: &str, specs: &[FieldSpec
             &mut set,
         )?;
     }
+
     Ok(())
 }
 
@@ -71,10 +74,12 @@ fn update_default_subjects(node: &mut Node, namespace: &str) -> Result<()> {
     let Node::List(list) = subjects else {
         return Err(wrong_kind("a sequence", subjects));
     };
+
     for subject in list.items.iter_mut().filter(|subject| !subject.is_null()) {
         let Node::Map(map) = subject else {
             return Err(wrong_kind("a mapping", subject));
         };
+
         match map.get("name") {
             None => continue,
             Some(Node::Scalar(name)) if &*name.value != "default" || name.tag == Tag::Null => {
@@ -83,10 +88,12 @@ fn update_default_subjects(node: &mut Node, namespace: &str) -> Result<()> {
             Some(Node::Scalar(_)) => {}
             Some(other) => return Err(wrong_kind("a scalar", other)),
         }
+
         match map.get_mut("namespace") {
             Some(field) => set_scalar(field, namespace, Tag::Str)?,
             None => map.push("namespace", Node::Scalar(Scalar::string(namespace))),
         }
     }
+
     Ok(())
 }

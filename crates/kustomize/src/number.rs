@@ -12,6 +12,7 @@ pub(super) fn parse_int(text: &str) -> Option<i128> {
         [b'0', _, ..] => (&unsigned[1..], 8),
         _ => (unsigned, 10),
     };
+
     // Only a number without a sign may exceed the range of i64.
     let magnitude = i128::from_str_radix(digits, radix)
         .ok()
@@ -26,6 +27,7 @@ pub(super) fn parse_int(text: &str) -> Option<i128> {
     } else {
         i64::try_from(value).is_ok()
     };
+
     is_in_range.then_some(value)
 }
 

@@ -105,6 +105,7 @@ impl Object {
         {
             metadata.remove("namespace");
         }
+
         Ok(())
     }
 
@@ -212,6 +213,7 @@ impl Object {
                     namespace: namespace.into(),
                     is_cluster_scoped: false,
                 });
+
         previous.chain([self.id()]).collect()
     }
 
@@ -232,6 +234,7 @@ impl Object {
                 "an object whose name or kind is empty or has a comma",
             ));
         }
+
         self.append_to_annotation(PREVIOUS_NAMES, &id.name)?;
         self.append_to_annotation(PREVIOUS_NAMESPACES, id.effective_namespace())?;
         self.append_to_annotation(PREVIOUS_KINDS, &id.gvk.kind)

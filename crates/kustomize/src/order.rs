@@ -63,6 +63,7 @@ pub(super) fn sort(collection: &mut ObjectCollection, options: Option<&SortOptio
     if options.is_some_and(|options| options.order == "fifo") {
         return;
     }
+
     let custom = options.and_then(|options| options.legacy_sort_options.as_ref());
     let custom = custom.map(|order| rank_kinds(&order.order_first, &order.order_last));
     let ranks = custom.as_ref().unwrap_or(&RANKS);
@@ -99,6 +100,7 @@ fn sort_key(ranks: &HashMap<String, i64>, gvk: [&str; 3]) -> (i64, String) {
     } else {
         "~G"
     };
+
     (
         rank,
         format!(

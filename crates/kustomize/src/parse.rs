@@ -64,8 +64,10 @@ pub(super) fn document(
         let reindented =
             reindented.ok_or_else(|| unsupported(format!("YAML that does not parse: {error}")))?;
         text = Cow::Owned(reindented);
+
         last_fixed = Some(index);
     }
+
     Err(unsupported(format!(
         "more than {MAX_REINDENTED} texts in quotes that go on further left than they begin"
     )))
@@ -88,6 +90,7 @@ fn indent_quoted(text: &str, index: usize) -> Option<String> {
     let mut out = text[..=start].to_owned();
     let mut is_escaped = false;
     let mut rest = text[start + 1..].chars();
+
     for character in rest.by_ref() {
         out.push(character);
         if character == '\n' {
@@ -98,6 +101,7 @@ fn indent_quoted(text: &str, index: usize) -> Option<String> {
         }
         is_escaped = quote == '"' && character == '\\' && !is_escaped;
     }
+
     out.push_str(rest.as_str());
     (out.len() > text.len()).then_some(out)
 }
@@ -120,6 +124,7 @@ fn try_parse(
         copied: 0,
         root: None,
     };
+
     let mut parser = Parser::new_from_str(text);
     let chars: Vec<char> = text.chars().collect();
     while let Some(event) = parser.next_event() {
@@ -129,22 +134,26 @@ fn try_parse(
         };
         let start = span.start.index();
         let end = span.end.index();
+
         match event {
             Event::DocumentEnd | Event::StreamEnd => break,
             Event::Scalar(mut value, style, anchor, tag) => {
                 if builder.expects_key() && span.start.line() != span.end.line() {
                     return Err(unsupported("a mapping key of several lines"));
                 }
+
                 if builder.expects_key() && builder.is_flow() && ends_line(&chars[end..]) {
                     return Err(unsupported(
                         "a key in brackets whose colon is not on its line",
                     ));
                 }
+
                 // saphyr adds a line break to a block scalar at the end of a file that lacks one. go-yaml does not.
                 let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
                 if is_block && end >= chars.len() && !text.ends_with('\n') {
                     value = value.strip_suffix('\n').unwrap_or(&value).to_owned().into();
                 }
+
                 budget.take(1 + string_cost(&value))?;
                 let scalar = builder.build_scalar(&value, style, tag)?;
                 builder.attach(Node::Scalar(scalar), anchor)?;
@@ -176,6 +185,7 @@ fn try_parse(
             _ => {}
         }
     }
+
     Ok(Ok(builder.root))
 }
 
@@ -234,6 +244,7 @@ impl TreeBuilder<'_> {
         else {
             return Ok(());
         };
+
         if let Node::Map(map) = node {
             let map = merge_key::expand(map, self.dialect)?;
             if self.is_strict {
@@ -241,6 +252,7 @@ impl TreeBuilder<'_> {
             }
             node = Node::Map(map);
         }
+
         self.attach(node, anchor)
     }
 
@@ -250,10 +262,12 @@ impl TreeBuilder<'_> {
             self.count_copy(node.size())?;
             self.anchors.insert(anchor, node.clone());
         }
+
         let Some(open) = self.open.last_mut() else {
             self.root = Some(node);
             return Ok(());
         };
+
         match (&mut open.node, node) {
             (Node::List(list), node) => list.items.push(node),
             (Node::Map(map), node) if open.key.is_some() => {
@@ -265,6 +279,7 @@ impl TreeBuilder<'_> {
             (_, Node::Scalar(key)) => open.key = Some(key),
             _ => return Err(unsupported("a mapping key that is not a scalar")),
         }
+
         Ok(())
     }
 
@@ -315,6 +330,7 @@ impl TreeBuilder<'_> {
         {
             return Err(unsupported("nothing, or a leading colon, inside brackets"));
         }
+
         let style = match style {
             ScalarStyle::Plain => Style::Plain,
             ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted => Style::Quoted,
@@ -328,6 +344,7 @@ impl TreeBuilder<'_> {
             "<<" => Tag::Merge,
             value => resolve(value, self.dialect).tag(),
         };
+
         Ok(Scalar {
             value: value.into(),
             tag,
@@ -419,6 +436,7 @@ mod tests {
             )
             .unwrap()
             .unwrap();
+
             let mut actual = Vec::new();
             collect_flow_flags(&node, &mut actual);
             assert_eq!(actual, expected, "{text}");

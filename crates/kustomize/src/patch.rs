@@ -73,9 +73,11 @@ impl Accumulator<'_> {
             (false, true) => return Ok((inline.to_owned(), target.file.clone())),
             (true, false) => {}
         }
+
         let loaded = self.loader.load(&target.root, path)?;
         let text =
             documents::decode_text(&loaded.bytes).map_err(|error| error.in_file(&loaded.path))?;
+
         // Keep the byte order mark, because it makes kustomize parse even a JSON patch as YAML.
         let has_mark = loaded.bytes.first().is_some_and(|byte| *byte >= 0xEF);
         Ok((
@@ -118,11 +120,13 @@ impl Accumulator<'_> {
                 "an entry of `patchesJson6902` needs the name of its target",
             ));
         };
+
         let (text, source) = self.patch_text(target, &patch.text, &patch.path)?;
         let json = JsonPatch::read(&text, &self.budget).map_err(|error| error.in_file(&source))?;
         if json.is_empty() {
             return Err(invalid("the patch is empty").in_file(&source));
         }
+
         Ok(Box::new(move |collection| {
             let mut selected = selector.select(collection)?.into_iter();
             let patched = selected.try_for_each(|index| {
@@ -146,9 +150,11 @@ impl Accumulator<'_> {
                 patches.extend(into_objects(resources, &loaded.path));
             }
         }
+
         if patches.is_empty() && !entries.is_empty() {
             return Err(invalid("`patchesStrategicMerge` appears to be empty"));
         }
+
         Ok(Box::new(move |collection| {
             patches.iter().try_for_each(|patch| {
                 let index = collection.find_by_id(&patch.id())?;
@@ -247,6 +253,7 @@ impl Accumulator<'_> {
             let selected = target.select(collection)?;
             return merge_into(collection, &selected, patch, &self.budget);
         }
+
         patches.iter().try_for_each(|patch| {
             // Older versions crash here.
             let has_deleted = collection
@@ -263,6 +270,7 @@ impl Accumulator<'_> {
                     "a patch follows one that deletes an object, in the same entry of `patches`",
                 ));
             }
+
             let index = collection.find_by_id(&patch.original_id())?;
             merge(
                 &mut collection.objects[index],
@@ -325,6 +333,7 @@ fn merge(object: &mut Object, patch: &mut Object, budget: &NodeBudget<'_>) -> Re
             "a comment that may be a schema hint, in a merge",
         ));
     }
+
     let name = object.name().to_owned();
     let namespace = object.namespace().to_owned();
     let kind = object.kind().to_owned();
@@ -333,10 +342,12 @@ fn merge(object: &mut Object, patch: &mut Object, budget: &NodeBudget<'_>) -> Re
     if may_rename || may_change_kind {
         object.store_previous_id()?;
     }
+
     let before = object.node.size();
     if !strategic_merge::apply(&mut object.node, &mut patch.node)? {
         object.node = Node::empty_map();
     }
+
     budget.take_growth(before, object.node.size())?;
     if object.node.is_empty() {
         return Ok(());
@@ -347,6 +358,7 @@ fn merge(object: &mut Object, patch: &mut Object, budget: &NodeBudget<'_>) -> Re
     if !may_rename {
         object.set_name(&name)?;
     }
+
     object.set_namespace(&namespace)
 }
 
@@ -355,6 +367,7 @@ fn adapt_to_target(patch: &mut Object, target: &Object) -> Result<()> {
     for field in ["labels", "annotations"] {
         patch.set_metadata_map(field, &patch.metadata_map(field))?;
     }
+
     let name = patch.name().to_owned();
     let namespace = patch.namespace().to_owned();
     let kind = patch.kind().to_owned();
@@ -364,6 +377,7 @@ fn adapt_to_target(patch: &mut Object, target: &Object) -> Result<()> {
         set_text(map, "apiVersion", &target.gvk().api_version());
         set_text(map, "kind", &kind);
     }
+
     Ok(())
 }
 

@@ -32,6 +32,7 @@ pub(super) fn compile(before: &str, pattern: &str, after: &str) -> Result<Regex>
         .nest_limit(50)
         .build();
     let unsupported_error = || unsupported(format!("the regular expression `{pattern}`"));
+
     built
         .ok()
         .filter(|_| is_portable)
@@ -50,6 +51,7 @@ pub(super) fn full_matcher(pattern: &str) -> Result<impl Fn(&str) -> bool + '_> 
         Some(compile("^(?:", pattern, ")$")?)
     };
     let char_matches = |(pattern, c): (char, char)| pattern == c || pattern == '.' && c != '\n';
+
     Ok(move |text: &str| match &compiled {
         Some(compiled) => compiled.is_match(text),
         None if pattern.is_empty() => !text.contains('\n'),
@@ -74,6 +76,7 @@ mod tests {
         ] {
             assert!(full_matcher(pattern).unwrap()(text), "{pattern}");
         }
+
         for (pattern, text, is_match) in [
             ("", "abc", true),
             ("a.c", "abc", true),
@@ -87,6 +90,7 @@ mod tests {
                 "{pattern} {text}"
             );
         }
+
         for pattern in [
             "(?i)a",
             "a{2}",

@@ -53,9 +53,11 @@ impl Accumulator<'_> {
                 None => paths.push(entry),
             }
         }
+
         for path in paths {
             self.add_resource(target, path, &mut found)?;
         }
+
         let external = found
             .collection
             .objects
@@ -99,8 +101,10 @@ impl Accumulator<'_> {
                     };
                     self.transform(&target, collection, &configuration)
                 });
+
             transformed.map_err(|error| error.in_file(&plugin.origin))?;
         }
+
         Ok(())
     }
 }
@@ -127,6 +131,7 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
         {
             data["patch"] = text;
         }
+
         let patch: PatchEntry = decode_lenient(&data, "")?;
         patch.check()?;
         if kind == "PatchTransformer" {
@@ -134,8 +139,10 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
         } else {
             kustomization.patches_json6902.push(patch);
         }
+
         return Ok((kustomization, configuration));
     }
+
     let fields: TransformerFields = decode_lenient(&data, "")?;
     match plugin.kind() {
         "PatchStrategicMergeTransformer" => {
@@ -157,6 +164,7 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
             if fields.field_specs.is_none() {
                 return Err(invalid("it has no `fieldSpecs`"));
             }
+
             kustomization.name_prefix = if kind.starts_with("Prefix") {
                 fields.prefix
             } else {
@@ -170,12 +178,14 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
         }
         other => return Err(unsupported(format!("the transformer `{other}`"))),
     }
+
     let specs = fields.field_specs.unwrap_or_default();
     specs.iter().try_for_each(FieldSpec::check)?;
     configuration
         .spec_lists_mut()
         .into_iter()
         .for_each(|list| list.clone_from(&specs));
+
     Ok((kustomization, configuration))
 }
 
@@ -193,5 +203,6 @@ fn convert_generator(plugin: &Object) -> Result<(&'static str, Generator)> {
     if generator.namespace.is_empty() {
         plugin.namespace().clone_into(&mut generator.namespace);
     }
+
     Ok((kind, generator))
 }

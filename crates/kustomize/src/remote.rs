@@ -5,6 +5,7 @@ pub fn is_remote(entry: &str) -> bool {
     if entry.contains(|c: char| c.is_whitespace() || c == '{') {
         return false;
     }
+
     is_always_remote(entry)
         || entry.contains("://")
         || entry.contains("?ref=")
@@ -33,6 +34,7 @@ pub(super) fn is_always_remote(path: &str) -> bool {
         && user
             .chars()
             .all(|character| character.is_ascii_alphanumeric() || character == '-');
+
     is_url(path)
         || has_scheme
         || has_user
@@ -68,6 +70,7 @@ mod tests {
         ] {
             assert!(is_remote(remote), "{remote}");
         }
+
         for local in [
             "../base",
             "cr.yaml",

@@ -103,6 +103,7 @@ impl Replacement {
                 .targets
                 .as_ref()
                 .is_some_and(|targets| !targets.is_empty());
+
         match (self.path.is_empty(), has_inline_fields) {
             (false, true) => Err(invalid(
                 "an entry of `replacements` has both `path` and a replacement",
@@ -126,6 +127,7 @@ impl Replacement {
         {
             return Err(invalid("unknown field `sourceValue` in `replacements`"));
         }
+
         let targets = self.targets.as_ref().ok_or_else(incomplete_error)?;
         let source_value = match (&self.source, &self.source_value) {
             (Some(source), None) => source.value(collection)?,
@@ -135,10 +137,12 @@ impl Replacement {
                 return Err(invalid("a replacement has both `source` and `sourceValue`"));
             }
         };
+
         for target in targets {
             if target.reject.iter().any(Option::is_none) {
                 return Err(unsupported("an empty entry of `reject`"));
             }
+
             let select = target
                 .select
                 .as_ref()
@@ -148,6 +152,7 @@ impl Replacement {
                 .rejected()
                 .map(ObjectSelector::patterns)
                 .collect::<Result<Vec<_>>>()?;
+
             for object_index in 0..collection.objects.len() {
                 let object = &collection.objects[object_index];
                 if target.selects(select, &select_patterns, &reject_patterns, object, versions)? {
@@ -155,6 +160,7 @@ impl Replacement {
                 }
             }
         }
+
         Ok(())
     }
 }
@@ -177,12 +183,14 @@ impl ReplacementSource {
                 .any(|id| selector.is_match(id))
         };
         let found: Vec<usize> = (0..collection.objects.len()).filter(is_match).collect();
+
         let [object_index] = found.as_slice() else {
             return Err(invalid(format!(
                 "{} objects are selected as source of a replacement",
                 found.len()
             )));
         };
+
         let path = if self.field_path.is_empty() {
             DEFAULT_PATH
         } else {
@@ -207,6 +215,7 @@ impl ReplacementSource {
         let Node::Scalar(scalar) = node else {
             return Err(not_a_scalar());
         };
+
         let part = usize::try_from(*index)
             .ok()
             .and_then(|position| scalar.value.split(delimiter.as_str()).nth(position));
@@ -258,9 +267,11 @@ impl ReplacementTarget {
                 return Ok(false);
             }
         }
+
         if !select.label_matcher()?(object) {
             return Ok(false);
         }
+
         let ids = ids(object);
         let is_match = |selector: &ObjectSelector| ids.iter().any(|id| selector.is_match(id));
         let by_text = is_match(select) && !self.rejected().any(is_match);
@@ -268,6 +279,7 @@ impl ReplacementTarget {
         let by_pattern = fits(select_patterns) && !reject_patterns.iter().any(fits);
         let uses_patterns = by_text != by_pattern
             && versions.supports(Version::V5_8_1, "patterns in the targets of `replacements`");
+
         Ok(if uses_patterns { by_pattern } else { by_text })
     }
 
@@ -292,6 +304,7 @@ impl ReplacementTarget {
                 Node::List(_) => Node::List(List::default()),
             };
             let new = self.options.create.then_some(new);
+
             if let Some(embedded) = EmbeddedDocument::find(
                 &collection.objects[object_index].node,
                 &split(path),
@@ -309,6 +322,7 @@ impl ReplacementTarget {
                 );
                 continue;
             }
+
             let addresses = find_matches(
                 &mut collection.objects[object_index].node,
                 &split(path),
@@ -319,6 +333,7 @@ impl ReplacementTarget {
                     "the target of a replacement has no field `{path}`"
                 )));
             }
+
             for address in addresses {
                 let value = source_value.value(collection)?.clone();
                 budget.take(value.size())?;
@@ -331,6 +346,7 @@ impl ReplacementTarget {
                 self.write_field(collection, object_index, &address, value, source_value)?;
             }
         }
+
         Ok(())
     }
 
@@ -356,10 +372,12 @@ impl ReplacementTarget {
             };
             new.value = joined.into();
         }
+
         if matches!(target, Node::Scalar(_)) {
             overwrite(&mut collection.objects[object_index], address, value.text());
             return Ok(());
         }
+
         if let SourceValue::Node(source_index, source_address) = source_value
             && *source_index == object_index
             && source_address.len() > address.len()
@@ -370,10 +388,12 @@ impl ReplacementTarget {
                 "a replacement of a list or map that holds its source",
             ));
         }
+
         value.each_scalar(&mut |scalar| scalar.shared_id = 0);
         if let Some(target) = node_at_mut(&mut collection.objects[object_index].node, address) {
             *target = value;
         }
+
         Ok(())
     }
 }
@@ -406,6 +426,7 @@ impl EmbeddedDocument {
             let Some(Node::Scalar(scalar)) = node_at(object, &address) else {
                 continue;
             };
+
             let data = match parse::document(&scalar.value, Dialect::V3, false, budget) {
                 Ok(Some(data @ (Node::Map(_) | Node::List(_)))) => data,
                 Err(error @ BuildError::Limit { .. }) => return Err(error),
@@ -418,6 +439,7 @@ impl EmbeddedDocument {
                 path: path[end..].to_vec(),
             }));
         }
+
         Ok(None)
     }
 
@@ -432,6 +454,7 @@ impl EmbeddedDocument {
         if !self.text.trim_start().starts_with(['{', '[']) {
             return Err(unsupported("a replacement inside YAML that is a text"));
         }
+
         let mut data = self.data.clone();
         let addresses = find_matches(&mut data, &self.path, new)?;
         if addresses.is_empty() {
@@ -440,6 +463,7 @@ impl EmbeddedDocument {
                 self.path.join(".")
             )));
         }
+
         let has_part = !options.delimiter.is_empty()
             && versions.supports(Version::V5_8_3, "a delimiter inside a text");
         for address in addresses {
@@ -452,6 +476,7 @@ impl EmbeddedDocument {
                 _ => return Err(not_a_scalar()),
             }
         }
+
         let data = json::from_node(&data, RoundTrip::Flow)
             .map_err(|_| unsupported("another type inside JSON"))?;
         let is_indented = self.text.contains('\n') && self.text.contains("  ");
@@ -460,6 +485,7 @@ impl EmbeddedDocument {
         } else {
             data.to_string()
         };
+
         Ok(json::escape_like_go(&text))
     }
 }

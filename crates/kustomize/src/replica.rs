@@ -41,6 +41,7 @@ pub(super) fn set_replicas(
             )?;
         }
     }
+
     if is_found {
         Ok(())
     } else {

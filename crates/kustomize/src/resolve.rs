@@ -57,6 +57,7 @@ pub(super) fn resolve(text: &str, dialect: Dialect) -> ResolvedScalar {
     if let Some(keyword) = resolve_keyword(text, dialect) {
         return keyword;
     }
+
     let digits = match first {
         b'.' => text.to_owned(),
         b'+' | b'-' | b'0'..=b'9' => text.replace('_', ""),
@@ -68,6 +69,7 @@ pub(super) fn resolve(text: &str, dialect: Dialect) -> ResolvedScalar {
     if let Some(integer) = number::parse_int(&digits) {
         return ResolvedScalar::Int(integer);
     }
+
     // As in Go, a float that is out of range stays a string.
     match digits.parse::<f64>() {
         Ok(float) if float.is_finite() => ResolvedScalar::Float(float),
@@ -107,6 +109,7 @@ fn parse_time(text: &str) -> Option<String> {
     if text.as_bytes().get(4) != Some(&b'-') {
         return None;
     }
+
     let parts = TIME.captures(text)?;
     let part = |index| parts.get(index).map_or("", |part| part.as_str());
     let number = |index| part(index).parse::<i8>().unwrap_or(0);
@@ -118,6 +121,7 @@ fn parse_time(text: &str) -> Option<String> {
         "" | "Z" | "+00:00" | "-00:00" => "Z",
         zone => zone,
     };
+
     Some(format!("{date}T{clock}{zone}"))
 }
 
@@ -152,6 +156,7 @@ mod tests {
         ] {
             assert_eq!(resolve(text, Dialect::V3), expected, "{text}");
         }
+
         assert_eq!(resolve("yes", Dialect::V2), ResolvedScalar::Bool(true));
         assert_eq!(
             resolve("2001-01-01", Dialect::V3),

@@ -31,6 +31,7 @@ pub(super) fn parse_resource_text(text: &str, budget: &NodeBudget<'_>) -> Result
     if text.contains("internal.config.kubernetes.io/previous") {
         return Err(unsupported("an object with notes of earlier names"));
     }
+
     let documents = documents::split(text)?;
     let mut nodes = Vec::new();
     for document in &documents {
@@ -38,6 +39,7 @@ pub(super) fn parse_resource_text(text: &str, budget: &NodeBudget<'_>) -> Result
             add_document(node, documents.len() == 1, &mut nodes)?;
         }
     }
+
     nodes.iter().try_for_each(check_metadata)?;
     Ok(ParsedResources {
         nodes: flatten_lists(nodes, budget)?,
@@ -70,6 +72,7 @@ fn add_document(mut node: Node, is_only: bool, nodes: &mut Vec<Node>) -> Result<
         _ if node.is_empty() => {}
         _ => nodes.push(node),
     }
+
     Ok(())
 }
 
@@ -83,6 +86,7 @@ pub(super) fn check_metadata(node: &Node) -> Result<()> {
     if kind.is_empty() {
         return Err(invalid("an object has no `kind`"));
     }
+
     if !kind.ends_with("List")
         && text(
             node.get("metadata")
@@ -94,6 +98,7 @@ pub(super) fn check_metadata(node: &Node) -> Result<()> {
             "an object of kind `{kind}` has no `metadata.name`"
         )));
     }
+
     Ok(())
 }
 
@@ -106,6 +111,7 @@ fn flatten_lists(nodes: Vec<Node>, budget: &NodeBudget<'_>) -> Result<Vec<Node>>
             out.push(node);
             continue;
         }
+
         // kustomize converts the items directly to JSON, so their folded blocks do not change.
         match json::from_node(&node, RoundTrip::Skipped)?.get("items") {
             None => out.push(node),
@@ -125,9 +131,11 @@ fn flatten_lists(nodes: Vec<Node>, budget: &NodeBudget<'_>) -> Result<Vec<Node>>
                 )));
             }
         }
+
         if queue.len() + out.len() > budget.limits.objects {
             return Err(over_limit(format!("{} objects", budget.limits.objects)));
         }
     }
+
     Ok(out)
 }

@@ -26,6 +26,7 @@ pub(super) fn preferred_form(text: &str, dialect: Dialect) -> ScalarForm {
     });
     let is_base_60 = || text.contains(':') && BASE_60.is_match(text);
     let is_string = |dialect| resolve(text, dialect) == ResolvedScalar::Str;
+
     // v3 also quotes the booleans of YAML 1.1, such as `yes`.
     let is_plain = text != "<<" && is_string(dialect) && is_string(Dialect::V2) && !is_base_60();
     if is_plain {
@@ -77,6 +78,7 @@ fn has_indicator(text: &str) -> bool {
             .get(index)
             .is_none_or(|byte| b" \t\n\r".contains(byte))
     };
+
     text.starts_with("---")
         || text.starts_with("...")
         || text.starts_with([

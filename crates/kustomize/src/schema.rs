@@ -27,6 +27,7 @@ static TABLE: LazyLock<HashMap<(&str, &str), &str>> = LazyLock::new(|| {
             None => {}
         }
     }
+
     table
 });
 

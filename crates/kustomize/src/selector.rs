@@ -79,6 +79,7 @@ impl ObjectSelector {
                 && patterns.has_kind(&current)
                 && has_labels(object)
         };
+
         Ok((0..collection.objects.len())
             .filter(|index| is_selected(&collection.objects[*index]))
             .collect())

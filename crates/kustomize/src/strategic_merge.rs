@@ -65,6 +65,7 @@ impl Merger {
             .or_else(|| infer_schema(dest.as_deref()?))
             .or_else(|| infer_schema(patch_node?));
         let has_dest = dest.as_ref().is_some_and(|dest| !dest.is_null());
+
         match (dest, patch) {
             (None, PatchSource::Absent | PatchSource::SameNode) => Ok(MergeOutcome::Removed),
             // An explicit `null` survives if the patch does not mention it. An empty value does not.
@@ -107,6 +108,7 @@ impl Merger {
                 if is_patch && take_from_map(map)? == PatchDirective::Delete {
                     return Ok(MergeOutcome::Removed);
                 }
+
                 self.merge_fields(
                     map,
                     if is_patch {
@@ -121,6 +123,7 @@ impl Merger {
                 if is_patch && take_from_list(&mut list.items)? == PatchDirective::Delete {
                     return Ok(MergeOutcome::Removed);
                 }
+
                 let patch = if is_patch {
                     PatchSource::SameNode
                 } else {
@@ -136,6 +139,7 @@ impl Merger {
             }
             _ => {}
         }
+
         Ok(MergeOutcome::Kept)
     }
 
@@ -154,6 +158,7 @@ impl Merger {
                 if dest.entries.is_empty() {
                     dest.is_flow = patch_node.is_flow;
                 }
+
                 match take_from_map(patch_node)? {
                     PatchDirective::Delete => return Ok(MergeOutcome::Removed),
                     PatchDirective::Replace => {
@@ -164,6 +169,7 @@ impl Merger {
                         self.merge_fields(dest, PatchSource::Present(patch_node), schema)?
                     }
                 }
+
                 Ok(MergeOutcome::Kept)
             }
             (Node::List(_), Node::List(list))
@@ -196,6 +202,7 @@ impl Merger {
         let Some(keys) = schema.and_then(MergeSchema::merge_keys) else {
             return Ok(MergeOutcome::Replaced(Node::List(dest.clone())));
         };
+
         let items = merge(
             self,
             &mut dest.items,
@@ -203,6 +210,7 @@ impl Merger {
             schema.and_then(MergeSchema::elements),
             &keys,
         )?;
+
         Ok(MergeOutcome::Replaced(Node::List(List {
             items,
             is_flow: false,
@@ -228,6 +236,7 @@ impl Merger {
         let mut names: Vec<_> = keys.cloned().collect();
         names.sort();
         names.dedup();
+
         for name in names {
             let mut style = Style::Plain;
             let field_patch = match &mut patch {
@@ -243,6 +252,7 @@ impl Merger {
                     }
                 }
             };
+
             let outcome = self.walk(
                 dest.get_mut(&name),
                 field_patch,
@@ -266,6 +276,7 @@ impl Merger {
                 (MergeOutcome::Removed, _) => drop(dest.remove(&name)),
             }
         }
+
         Ok(())
     }
 }

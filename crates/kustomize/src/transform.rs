@@ -31,21 +31,25 @@ impl Accumulator<'_> {
         if *extent == Extent::Accumulated {
             return Ok(());
         }
+
         // All patches are read before the first one runs.
         let mut patches = vec![self.load_merge_patches(target)?];
         for patch in &kustomization.patches {
             patches.push(self.load_patch(target, patch)?);
         }
+
         let mut json_patches = Vec::new();
         if *extent == Extent::Whole {
             for patch in &kustomization.patches_json6902 {
                 json_patches.push(self.load_json_patch(target, patch)?);
             }
         }
+
         apply_patches(&patches, collection)?;
         if *extent != Extent::Whole {
             return Ok(());
         }
+
         self.budget
             .take(count_added_nodes(kustomization).saturating_mul(collection.objects.len()))?;
         set_namespace(collection, &kustomization.namespace, &fields.namespace)?;
@@ -55,6 +59,7 @@ impl Accumulator<'_> {
             &kustomization.name_prefix,
             &fields.name_prefix,
         )?;
+
         add_affix(
             collection,
             false,
@@ -69,6 +74,7 @@ impl Accumulator<'_> {
                     .and_then(|spec| spec.get("volumeClaimTemplates"))
                     .is_some()
         });
+
         for label in &kustomization.labels {
             add_entries(
                 collection,
@@ -77,6 +83,7 @@ impl Accumulator<'_> {
                 &self.last_shared_id,
             )?;
         }
+
         add_entries(
             collection,
             &kustomization.common_labels,
@@ -89,6 +96,7 @@ impl Accumulator<'_> {
             &fields.common_annotations,
             &self.last_shared_id,
         )?;
+
         apply_patches(&json_patches, collection)?;
         for replica in &kustomization.replicas {
             set_replicas(collection, replica, &fields.replicas)?;
@@ -96,6 +104,7 @@ impl Accumulator<'_> {
         for image in kustomization.images.iter().chain(&kustomization.image_tags) {
             set_images(collection, image, &fields.images, self.versions)?;
         }
+
         self.apply_replacements(target, collection)
     }
 
@@ -118,6 +127,7 @@ impl Accumulator<'_> {
                     .map_err(|error| error.in_file(&loaded.path))?,
             );
         }
+
         replacements.iter().try_for_each(|replacement| {
             replacement.apply(collection, &self.budget, self.versions)
         })?;
@@ -147,5 +157,6 @@ fn count_added_nodes(kustomization: &KustomizationFile) -> usize {
         .chain(&kustomization.common_labels)
         .chain(&kustomization.common_annotations);
     let pairs = pairs.map(|(key, value)| 2 + string_cost(key) + string_cost(value));
+
     pairs.chain(names.map(|name| string_cost(name))).sum()
 }

@@ -55,6 +55,7 @@ impl ObjectReference {
         if self.api_version.is_empty() {
             gvk.version = self.version.as_str().into();
         }
+
         let name = self.name.as_str().into();
         let namespace = self.namespace.as_str().into();
         Id {
@@ -92,6 +93,7 @@ pub(super) fn bind_to_objects(
                 id.namespace.is_empty() || id.effective_namespace() == other.effective_namespace();
             is_in_namespace && id.name == other.name && id.gvk == other.gvk
         });
+
         match found.as_slice() {
             [] => {}
             [index] => collection.objects[*index]
@@ -105,6 +107,7 @@ pub(super) fn bind_to_objects(
             }
         }
     }
+
     Ok(())
 }
 
@@ -122,6 +125,7 @@ pub(super) fn resolve(
     if values.is_empty() {
         return Ok(());
     }
+
     let expander = Expander { values, budget };
     collection
         .objects
@@ -156,12 +160,14 @@ impl VarEntry {
         let Node::Scalar(scalar) = node else {
             return Ok(None);
         };
+
         let unsupported_number = || {
             unsupported(format!(
                 "the variable `{}` for a number that is not plain",
                 self.name
             ))
         };
+
         Ok(Some(match scalar.tag {
             Tag::Int => (
                 scalar
@@ -195,6 +201,7 @@ fn split_indices(parts: Vec<String>) -> Vec<String> {
             None => out.push(part),
         }
     }
+
     out
 }
 
@@ -217,6 +224,7 @@ impl Expander<'_> {
             )?;
             shared_writes.propagate(&mut object.node);
         }
+
         Ok(())
     }
 
@@ -278,6 +286,7 @@ impl Expander<'_> {
                     .find(|(known, _)| *known == name.as_str())
             });
             let after_dollar = found.get(2).map_or("", |character| character.as_str());
+
             match variable.and_then(|(_, value)| value.as_ref()) {
                 Some((value, tag)) if whole.len() == text.len() => {
                     return Ok((value.clone(), *tag));
@@ -292,6 +301,7 @@ impl Expander<'_> {
                     ));
                 }
             }
+
             if out.len() > self.budget.limits.file_bytes {
                 return Err(over_limit(format!(
                     "{} bytes in one text",
@@ -299,6 +309,7 @@ impl Expander<'_> {
                 )));
             }
         }
+
         out.push_str(&text[end..]);
         Ok((out, Tag::Str))
     }
@@ -326,6 +337,7 @@ mod tests {
             values,
             budget: &budget,
         };
+
         for (text, expected) in [
             ("$(A)", "a"),
             ("$(A)-$(A)", "a-a"),
@@ -345,6 +357,7 @@ mod tests {
                 "{text}"
             );
         }
+
         assert_eq!(expander.expand_text("$(N)"), Ok(("8".to_owned(), Tag::Int)));
     }
 }

@@ -30,6 +30,7 @@ fn a_value_cannot_inject_a_variable() {
         github_step_summary: None,
         annotations: None,
     };
+
     let step = StepOutputs {
         values: vec![("url", "x\nPATH=/evil\r\u{1b}[2J".to_owned())],
         ..StepOutputs::default()
@@ -41,6 +42,7 @@ fn a_value_cannot_inject_a_variable() {
     finish_step(&args, &["branch", "url"], Ok((output, step))).unwrap();
     let expected =
         "PROPOSAL_BRANCH=\nPROPOSAL_URL=x PATH=/evil  [2J\nPROPOSAL_EXIT_MEANING=differences\n";
+
     assert_eq!(std::fs::read_to_string(path).unwrap(), expected);
 }
 
@@ -74,6 +76,7 @@ fn annotates_failures_warnings_and_notes_once_each() {
     let expected = "::error title=leeward::`h` is down%0Ahint: curl h\n\
                 ::warning title=retention-frozen::backups stay\n\
                 ::notice title=leeward::closed by a person\n";
+
     assert_eq!(format_annotations(&Ok((output, step))), expected);
     let refused =
         anyhow::Error::new(refused("no storage `x`").hint("--storage y")).context("failed to plan");

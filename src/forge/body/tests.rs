@@ -69,6 +69,7 @@ fn new_content_replaces_only_the_generated_section() {
     );
     let edit = plan_edit("title", &text, &spec("new title", "new body"), &marker());
     assert_eq!(edit.title.as_deref(), Some("new title"));
+
     let expected = format!(
         "Before.\n{}\nAfter.",
         new_description(&spec("new title", "new body"), &marker())
@@ -81,12 +82,14 @@ fn title_changed_by_a_user_is_never_overwritten() {
     let text = new_description(&spec("title", "body"), &marker());
     let once = plan_edit("theirs", &text, &spec("new title", "new body"), &marker());
     assert_eq!(once.title, None);
+
     let twice = plan_edit(
         "theirs",
         &once.body.unwrap(),
         &spec("newer title", "newer body"),
         &marker(),
     );
+
     assert_eq!(twice.title, None);
     assert_eq!(
         plan_edit(
@@ -132,6 +135,7 @@ fn requests_reviews_only_when_the_reviewers_change() {
     };
     let text = new_description(&spec("title", "body"), &marker());
     let update = plan_edit("title", &text, &with_reviewer, &marker());
+
     assert!(update.reviewers_changed);
     assert_eq!(
         plan_edit("title", &update.body.unwrap(), &with_reviewer, &marker()),

@@ -36,6 +36,7 @@ fn creates_missing_updates_changed_and_deletes_surplus_comments() {
         comment(3, "bot", &part(2, 3, "two")),
         comment(4, "bot", &part(3, 3, "three")),
     ];
+
     assert_eq!(
         plan(
             &existing,
@@ -87,6 +88,7 @@ fn ignores_comments_of_other_users_and_other_kinds() {
         ),
         comment(4, "bot", "<!-- leeward:preview part=x of=1 -->"),
     ];
+
     assert_eq!(
         plan(&existing, &[part(1, 1, "one")]),
         [CommentStep::Create(part(1, 1, "one"))]

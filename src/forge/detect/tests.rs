@@ -167,6 +167,7 @@ fn ci_variables_identify_self_hosted_forges() {
     let port = [("GITEA_SERVER_URL", "https://code.acme.example:3000/git/")];
     let plain_http = [("GITEA_SERVER_URL", "http://code.acme.example")];
     let ssh = "git@code.acme.example:o/r.git";
+
     for (url, requested_kind, variables, expected) in [
         (
             ssh,

@@ -14,6 +14,7 @@ fn parse_error(code: u16, media_type: &str, body: &str) -> (ApiErrorKind, String
         total: 0,
         body: body.into(),
     };
+
     let redactor = Redactor::new(["c4nary-c4nary"]);
     let error = parse_response(&response, "`GET /x` on `h`", &redactor).unwrap_err();
     (error.kind, error.failure.message)
@@ -79,6 +80,7 @@ fn error_message_is_one_line_without_tokens_or_control_characters() {
             format!("`GET /x` on `h` returned 422{line}")
         );
     }
+
     assert_eq!(
         parse_error(502, "text/html", "<html><title>Bad c4nary-c4nary</title>").1,
         "`GET /x` on `h` returned 502: Bad ***"

@@ -14,6 +14,7 @@ fn chosen_variable(
             .map(|(name, value)| (*name, (*value).to_owned())),
     );
     let project = Project::detect(url, requested_kind, &environment).unwrap();
+
     match Token::choose(&project, &environment) {
         Ok(token) => token.variable,
         Err(failure) => format!(
@@ -114,6 +115,7 @@ fn token_for_a_configured_host_is_not_used_for_another() {
             "{name}"
         );
     }
+
     let variables = [
         ("GITEA_SERVER_URL", "https://git.acme.example"),
         ("GITEA_TOKEN", "f"),
@@ -149,6 +151,7 @@ fn debug_output_hides_tokens() {
     ]);
     let project = Project::detect("git@github.com:o/r", None, &environment).unwrap();
     let token = Token::choose(&project, &environment).unwrap();
+
     assert_eq!(format!("{token:?}"), "Token(GH_TOKEN)");
     assert_eq!(
         format!("{environment:?}"),

@@ -64,6 +64,7 @@ pub(super) fn plan_copies(
         .as_deref()
         .and_then(|name| spec.storages.get(name))
         .and_then(Storage::location);
+
     if binlog_location.is_some_and(|location| format!("{location}/").starts_with(&copies_location))
     {
         return Err(unusable(format!(
@@ -80,6 +81,7 @@ pub(super) fn plan_copies(
         .as_ref()
         .map(std::path::absolute)
         .transpose()?;
+
     let copies = CopyScript {
         cluster: format!("{namespace}/{cluster_name}"),
         target: target_name.to_owned(),
@@ -94,6 +96,7 @@ pub(super) fn plan_copies(
         backups: Vec::new(),
         binlogs: Vec::new(),
     };
+
     let mut planner = CopyPlanner {
         namespace,
         cluster_name,
@@ -103,11 +106,13 @@ pub(super) fn plan_copies(
         server: live.client.describe(),
         copies,
     };
+
     for entry in retained {
         if planner.is_source(&request.storages, &recorded_storage(&entry.backup, spec)) {
             planner.add_backup(entry, spec)?;
         }
     }
+
     for storage in spec
         .storages
         .values()
@@ -117,6 +122,7 @@ pub(super) fn plan_copies(
             planner.add_binlogs(storage, spec)?;
         }
     }
+
     if planner.copies.backups.is_empty() && planner.copies.binlogs.is_empty() {
         let reason = planner
             .copies
@@ -124,12 +130,14 @@ pub(super) fn plan_copies(
             .first()
             .map(|reason| format!(": {reason}"))
             .unwrap_or_default();
+
         return Err(refused(format!(
             "there is nothing to copy to `{target_name}`{reason}"
         ))
         .hint(Hint::flag("--storage", placeholder("NAME")))
         .into());
     }
+
     Ok(planner.copies)
 }
 
@@ -196,6 +204,7 @@ impl CopyPlanner<'_> {
                 .push(format!("Backup `{name}` is {state}"));
             return Ok(());
         }
+
         let remote = self.add_remote(&recorded_storage(backup, spec));
         match (remote, split_destination(&backup.destination)) {
             (Ok(remote), Ok((from, object_prefix))) => self.copies.backups.push(BackupCopy {
@@ -219,6 +228,7 @@ impl CopyPlanner<'_> {
                 .left_out
                 .push(format!("Backup `{name}`: {reason}")),
         }
+
         Ok(())
     }
 
@@ -232,6 +242,7 @@ impl CopyPlanner<'_> {
             self.copies.left_out.push(message);
             return Ok(());
         }
+
         match self.add_remote(storage) {
             Ok(remote) => {
                 let from = storage_folder(storage);
@@ -250,6 +261,7 @@ impl CopyPlanner<'_> {
                 .left_out
                 .push(format!("binlogs on `{}`: {reason}", storage.name)),
         }
+
         Ok(())
     }
 
@@ -303,6 +315,7 @@ impl CopyPlanner<'_> {
             .unwrap_or_default();
         s3.retain(|field, value| field != "prefix" && !value.is_null() && value != "");
         s3.insert("bucket".to_owned(), folder.into());
+
         RestoreSource {
             server: self.server.clone(),
             verifies_tls: self.target.verifies_tls(),
@@ -327,6 +340,7 @@ fn rclone_remote(name: &str, storage: &Storage) -> Result<RcloneRemote, String> 
         }
         TlsTrust::System | TlsTrust::Bundle(_) | TlsTrust::Any => None,
     };
+
     Ok(RcloneRemote {
         name: name.to_owned(),
         provider: if location.style == AddressingStyle::Host {

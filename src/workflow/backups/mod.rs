@@ -59,6 +59,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         name,
         ..
     } = &live;
+
     let (state, backups) = cluster_lookup::read(client, namespace, name)?
         .ok_or_else(|| cluster_lookup::not_found_error(client, namespace, name))?;
     let spec = state.backup()?;
@@ -73,6 +74,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         operator.map(Version::parse).transpose()?,
         now,
     )?;
+
     if !request.storages.is_empty() {
         check_storage_names(&request.storages, &spec, &retained)?;
         retained.retain(|entry| request.storages.contains(&entry.backup.storage));
@@ -120,6 +122,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
             .collect(),
         script,
     };
+
     let failure = sizes.errors.into_values().next().map(|error| Failure {
         hint: error.hint,
         ..external(format!(
@@ -127,6 +130,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
             error.message
         ))
     });
+
     Ok(BackupsOutcome {
         report,
         notes,
@@ -206,6 +210,7 @@ fn measure_sizes(
             }
         }
     }
+
     sizes
 }
 
@@ -246,6 +251,7 @@ fn suggest_copy(
     } else {
         live.client.context()
     };
+
     Some(
         command
             .flag(

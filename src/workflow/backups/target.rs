@@ -34,6 +34,7 @@ pub(super) fn find(
             Err(not_s3().into())
         };
     }
+
     // Outside a repository, only the cluster's storages are available.
     let config = if Repository::is_inside_repository(&options.path) {
         let repository = Repository::open(&options.path)?;
@@ -42,6 +43,7 @@ pub(super) fn find(
     } else {
         Config::default()
     };
+
     match find_configured_target(&config, live, target_name)? {
         Some(Target::S3(target)) => {
             let path = join_bucket(&target.bucket, &target.prefix);
@@ -65,6 +67,7 @@ pub(super) fn find(
             );
             let suggestion =
                 closest_name(target_name, known.iter().copied()).or(known.first().copied());
+
             Err(refused(message)
                 .hint(Hint::flag(
                     "--copy-to",
@@ -104,6 +107,7 @@ fn find_configured_target(
         .iter()
         .filter(|(key, entry)| matches_cluster(key) && entry.targets.contains_key(target_name));
     let mut overrides = overrides.map(|(key, entry)| (key, &entry.targets[target_name]));
+
     let Some((first, entry)) = overrides.next() else {
         return config
             .targets
@@ -111,11 +115,13 @@ fn find_configured_target(
             .map(|entry| entry.to_target(target_name, TargetSyntax::Fields))
             .transpose();
     };
+
     if let Some((other, _)) = overrides.find(|(_, other)| *other != entry) {
         let message = format!(
             "leeward.yaml has two different targets `{target_name}` for this cluster: `{first}` and `{other}`"
         );
         return Err(refused(message).hint(Hint::flag("--copy-to", placeholder("NAME"))));
     }
+
     entry.to_target(target_name, TargetSyntax::Fields).map(Some)
 }

@@ -70,6 +70,7 @@ impl BundleWriter {
             Vec::new()
         };
         created.push(folder.join("logs"));
+
         Ok(Self {
             folder: folder.to_owned(),
             logs: Vec::new(),
@@ -110,6 +111,7 @@ impl BundleWriter {
         if let Some(snapshot) = snapshot {
             write(OBJECTS_FILE, serde_json::to_string_pretty(snapshot)?)?;
         }
+
         let objects = snapshot.map(|_| OBJECTS_FILE.to_owned());
         let logs = std::mem::take(&mut self.logs);
         let index = BundleIndex {
@@ -119,6 +121,7 @@ impl BundleWriter {
             objects,
             logs,
         };
+
         write(INDEX_FILE, serde_json::to_string_pretty(&index)?)?;
         self.created.clear();
         Ok(())
@@ -166,6 +169,7 @@ pub(super) fn open(
         let path = resolve_file(folder, &log.file).with_context(context)?;
         inputs.push(LogInput::from_bundle(log.name, path, log.origin));
     }
+
     let snapshot = index
         .objects
         .map(|file| read_json(folder, &file, MAX_OBJECTS_BYTES))
@@ -192,8 +196,10 @@ fn read_index(folder: &Path) -> Result<BundleIndex, Failure> {
         );
         let message =
             format!("`{INDEX_FILE}` is {found}, not `Evidence` of version `1` or `{VERSION}`");
+
         return Err(refused(message).hint(evidence_hint()));
     }
+
     let invalid_json = |error: serde_json::Error| {
         refused(format!("`{INDEX_FILE}`: {error}")).hint(evidence_hint())
     };
@@ -222,6 +228,7 @@ fn resolve_file(folder: &Path, file: &str) -> Result<PathBuf, Failure> {
     };
     let path = RepoPath::parse(file).map_err(outside)?;
     let mut resolved = folder.to_owned();
+
     for part in path.as_str().split('/') {
         resolved.push(part);
         let is_link =
@@ -230,8 +237,10 @@ fn resolve_file(folder: &Path, file: &str) -> Result<PathBuf, Failure> {
             return Err(refused(format!("`{file}` is a link")).hint(evidence_hint()));
         }
     }
+
     if !resolved.is_file() {
         return Err(refused(format!("it has no file `{file}`")).hint(evidence_hint()));
     }
+
     Ok(resolved)
 }

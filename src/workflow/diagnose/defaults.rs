@@ -47,6 +47,7 @@ pub(super) fn complete_subject(
         declared,
     };
     let needs_target = diagnosis.leading.cause.remedy().action() == Some(Action::Failover);
+
     if needs_target
         && subject.target.is_none()
         && let Some(cluster) = clusters.first()
@@ -58,6 +59,7 @@ pub(super) fn complete_subject(
             &mut advice,
         );
     }
+
     if subject.storage.is_none()
         && let Some(endpoint) = &diagnosis.leading.endpoint
         && let Some(incident) = history.find_ongoing_outage(endpoint, None)
@@ -67,6 +69,7 @@ pub(super) fn complete_subject(
             incident.id
         ));
     }
+
     advice
 }
 
@@ -85,6 +88,7 @@ fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<
             .filter_map(|cluster| cluster.backup.storages.get(name))
             .any(is_failed)
     });
+
     if names.len() == 1 { names.pop() } else { None }
 }
 
@@ -107,6 +111,7 @@ fn list_s3_targets<'a>(
         let Some(incident) = history.find_ongoing_outage(endpoint, bucket) else {
             return true;
         };
+
         notes.push(format!(
             "`{name}` is not proposed: incident `{}` moved backups away from it, \
              and no successful write there is known since",
@@ -131,6 +136,7 @@ fn list_s3_targets<'a>(
             names.push(name);
         }
     }
+
     if !names.is_empty() {
         return names;
     }
@@ -185,6 +191,7 @@ fn choose_target(
         ),
         _ => format!("backups could move to: `{}`", s3_targets.join("`, `")),
     };
+
     advice.notes.push(note);
     None
 }
@@ -230,6 +237,7 @@ impl OutageHistory<'_> {
                 .filter_map(|cluster| cluster.backup.storages.get(name));
             storages.any(|storage| storage.endpoint() == endpoint)
         };
+
         let was_written = |probed: &&ProbeSummary| {
             probed.cause == Cause::Healthy && probed.confidence == Confidence::Certain
         };
@@ -246,6 +254,7 @@ impl OutageHistory<'_> {
         let Some((observed, opened)) = self.observed.zip(opened.parse::<Timestamp>().ok()) else {
             return false;
         };
+
         let mut succeeded = observed
             .backups
             .iter()

@@ -57,6 +57,7 @@ pub(super) fn collect(
         observed = Some(Observed::from_snapshot(&live.snapshot));
         snapshot = Some(live.snapshot);
     }
+
     if let Some(observed) = &observed {
         check_storage_exists(observed, subject)?;
     }
@@ -75,6 +76,7 @@ pub(super) fn collect(
                 timeout: Duration::from_secs(seconds_left),
                 ..request.probe.clone()
             };
+
             probe::probe_live_cluster(observed, git, &secrets, &logs, &options, subject, now)?
         }
         (ProbeScope::Auto, _) if request.has_files() => Vec::new(),
@@ -82,18 +84,21 @@ pub(super) fn collect(
             probe::probe_declared_cluster(git, &logs, &request.probe, subject, now)?
         }
     };
+
     let target_region = probes.iter().find_map(LogInput::target_region);
     logs.extend(scan_logs(&probes, None, bundle.as_mut())?);
 
     if request.is_stdin_implied && logs.iter().all(|log| log.bytes == 0) {
         return Err(usage("stdin is empty").hint(diagnose_log_file()).into());
     }
+
     let evidence = Evidence {
         logs,
         observed,
         storage: subject.storage.clone(),
         endpoints: Vec::new(),
     };
+
     Ok(CollectedEvidence {
         evidence,
         snapshot,
@@ -143,6 +148,7 @@ fn open_bundles(
                 .into(),
         );
     }
+
     Ok((inputs, snapshots.pop()))
 }
 

@@ -62,6 +62,7 @@ impl LogInput {
             } else {
                 LogReader::File(path.clone())
             };
+
             Self {
                 name,
                 reader,
@@ -69,6 +70,7 @@ impl LogInput {
                 may_be_pasted: true,
             }
         });
+
         Ok(inputs.collect())
     }
 
@@ -143,6 +145,7 @@ impl LogInput {
             }
             return Ok(scan_probe(&self.name, &masked));
         }
+
         let context = self
             .origin
             .as_ref()
@@ -152,6 +155,7 @@ impl LogInput {
         if self.may_be_pasted {
             sink = sink.with_paste_cleanup();
         }
+
         self.read(|block| {
             sink.feed(block);
             Ok(())
@@ -166,11 +170,13 @@ fn open(path: &Path) -> anyhow::Result<File> {
             .hint(Hint::flag("--log", placeholder("FILE")))
             .into());
     }
+
     if path.is_dir() {
         return Err(refused("it is a folder")
             .hint(Hint::flag("--log", placeholder("FILE")))
             .into());
     }
+
     Ok(File::open(path)?)
 }
 
@@ -191,6 +197,7 @@ fn for_each_block(
         if length == 0 {
             return Ok(());
         }
+
         let compression = COMPRESSION_FORMATS
             .iter()
             .find(|(magic, _)| block[..length].starts_with(magic));
@@ -202,6 +209,7 @@ fn for_each_block(
             );
             return Err(refused("it is compressed").hint(hint).into());
         }
+
         is_first = false;
         consume(&block[..length])?;
     }

@@ -21,6 +21,7 @@ pub(super) fn diagnose_with_git(
         .observed
         .as_ref()
         .is_some_and(|observed| observed.backup_spec.is_some());
+
     // Saved evidence has to give the same result on a machine without the repository.
     let uses_bundle = !request.bundles.is_empty() || request.save_to.is_some();
     if !blames_storage || has_live_storages || uses_bundle || request.logs.is_empty() {

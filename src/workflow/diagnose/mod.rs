@@ -79,6 +79,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
         &diagnosis,
         evidence.observed.as_ref(),
     );
+
     if let Some(bundle) = bundle {
         bundle.finish(
             DiagnosisSubject {
@@ -105,10 +106,12 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     if report.clock.is_empty() && request.save_to.is_none() {
         report.clock = declared_risk_clock(request, &git, cluster, &subject, now);
     }
+
     report.adapt_to_targets(advice.remedy, advice.notes);
     if let Some(region) = target_region {
         report.set_target_result(region);
     }
+
     if let Some(message) = advice.already_recovered {
         report.mark_already_recovered(
             message,
@@ -189,6 +192,7 @@ fn live_risk_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockRepor
     let (Some(observed), Some(site)) = (&evidence.observed, &diagnosis.context) else {
         return Vec::new();
     };
+
     let failed = if site.since.is_some() {
         site.storages.as_slice()
     } else {

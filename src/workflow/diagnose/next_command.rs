@@ -158,6 +158,7 @@ pub(super) fn choose(
             None => {}
         }
     }
+
     command_for_cause(leading.cause, subject, follow_ups)
 }
 
@@ -178,6 +179,7 @@ fn command_for_cause(
     for name in &subject.clusters {
         plan = plan.flag("--cluster", cluster_argument(name));
     }
+
     plan = plan.flag(
         "--storage",
         ArgumentValue::known_or(subject.storage.as_ref(), "STORAGE"),
@@ -189,6 +191,7 @@ fn command_for_cause(
             ArgumentValue::known_or(subject.target.as_ref(), "TARGET"),
         ),
     };
+
     Some(follow_ups.repository.apply_to(plan))
 }
 
@@ -214,6 +217,7 @@ fn kubectl_backup_logs(cluster: &Cluster) -> Option<SuggestedCommand> {
         .switch("--all-containers")
         .switch("--prefix")
         .flag("--tail", -1);
+
     Some(command)
 }
 

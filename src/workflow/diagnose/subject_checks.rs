@@ -24,6 +24,7 @@ pub(super) fn check_names(
     if !needs_git || !request.bundles.is_empty() {
         return Vec::new();
     }
+
     match git.declared() {
         Ok(declared) if declared.clusters.is_empty() => Vec::new(),
         Ok(declared) => drop_unknown_names(declared, subject),
@@ -47,6 +48,7 @@ fn drop_unknown_names(declared: &DeclaredClusters, subject: &mut DiagnosisSubjec
         .iter()
         .map(|cluster| declared.display_name(&cluster.id))
         .collect();
+
     for name in &mut subject.clusters {
         if declared.select(std::slice::from_ref(name)).is_empty() {
             notes.push(format!(
@@ -57,12 +59,14 @@ fn drop_unknown_names(declared: &DeclaredClusters, subject: &mut DiagnosisSubjec
             CLUSTER_PLACEHOLDER.clone_into(name);
         }
     }
+
     let clusters = declared.select(&subject.clusters);
     let has_storage = |name: &String| {
         clusters
             .iter()
             .any(|cluster| cluster.backup.storages.contains_key(name))
     };
+
     if let Some(name) = subject
         .storage
         .take_if(|name| !clusters.is_empty() && !has_storage(name))
@@ -74,12 +78,14 @@ fn drop_unknown_names(declared: &DeclaredClusters, subject: &mut DiagnosisSubjec
             .collect();
         storage_names.sort_unstable();
         storage_names.dedup();
+
         notes.push(format!(
             "Git has no storage `{}`: there are `{}`",
             name.escape_debug(),
             storage_names.join("`, `")
         ));
     }
+
     notes
 }
 
@@ -95,6 +101,7 @@ pub(super) fn drop_mismatched_storage(
     if request.live.is_some() || !request.bundles.is_empty() || request.subject.storage.is_none() {
         return None;
     }
+
     let clusters = git.declared().ok()?.select(&subject.clusters);
     let storages = || {
         clusters
@@ -116,6 +123,7 @@ pub(super) fn drop_mismatched_storage(
                 .iter()
                 .any(|cite| cite.text.contains(host))
     };
+
     let is_unrelated = |name: &mut String| {
         !storages()
             .filter(|storage| storage.name == *name)
@@ -125,6 +133,7 @@ pub(super) fn drop_mismatched_storage(
         .storage
         .take_if(|name| !failed.is_empty() && is_unrelated(name))?;
     let failed = failed.into_iter().collect::<Vec<_>>().join("`, `");
+
     Some(format!(
         "the evidence is about storage `{failed}`, not about `{}`",
         name.escape_debug()
@@ -145,6 +154,7 @@ pub(super) fn describe_probe_fallback(
     if !is_unread || matches!(request.probe.scope, ProbeScope::Off | ProbeScope::Url(_)) {
         return None;
     }
+
     match git
         .declared()
         .and_then(|declared| Ok(declared.select_one(&subject.clusters)?))

@@ -93,6 +93,7 @@ pub(super) fn find_missing_include(
     let mut patch_paths = patches.filter_map(|patch| patch["path"].as_str());
     let is_included =
         parsed.includes().any(refers_to_overlay) || patch_paths.any(refers_to_overlay);
+
     Ok(if is_included {
         None
     } else {

@@ -235,6 +235,7 @@ impl ProposalSearch<'_> {
         else {
             return Ok(None);
         };
+
         let overlays = self.read_overlays(&commit)?;
         let latest = overlays
             .iter()

@@ -88,6 +88,7 @@ impl ProposalQuery {
             ))
             .hint(self.suggest(Subcommand::Status)),
         };
+
         Err(failure.into())
     }
 

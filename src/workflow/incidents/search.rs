@@ -99,6 +99,7 @@ impl<'a> IncidentSearch<'a> {
                 format!("in {}{}", self.base.name, merge_suffix(&history)?),
             ),
         };
+
         let mut record = IncidentRecord::new(incident.clone(), folder.clone(), state, message);
 
         let proposed = match self.latest_proposals.get(&RecordKey::new(incident)) {
@@ -114,6 +115,7 @@ impl<'a> IncidentSearch<'a> {
                 staleness_suffix(branch)
             ));
         }
+
         record.proposed = proposed;
 
         if incident.stage == Stage::Protect
@@ -242,6 +244,7 @@ impl<'a> IncidentSearch<'a> {
             let Ok(path) = RepoPath::parse(&file.path) else {
                 continue;
             };
+
             let folder = path.parent();
             let key = RecordKey::new(&incident);
             if known.contains(&key)
@@ -259,6 +262,7 @@ impl<'a> IncidentSearch<'a> {
                     describe_commit(&file.commit)
                 ),
             };
+
             records.insert(
                 key,
                 IncidentRecord::new(incident, folder, IncidentGitState::TakenOut, message),
@@ -280,6 +284,7 @@ impl<'a> IncidentSearch<'a> {
                 let Some(incident) = Incident::from_bytes(&file.bytes) else {
                     continue;
                 };
+
                 let folder = file.path.parent();
                 let key = RecordKey::new(&incident);
                 let belongs_to_branch = incident_id_of(branch) == Some(incident.id.as_str())

@@ -99,6 +99,7 @@ impl KeyContext<'_> {
                     error.message
                 )),
             }
+
             return Ok(notes);
         }
 
@@ -129,6 +130,7 @@ impl KeyContext<'_> {
                 ));
                 break;
             }
+
             let paths: Vec<String> = missing.iter().map(S3Location::path).collect();
             notes.push(format!(
                 "added `{}` to the policy of the key",
@@ -164,6 +166,7 @@ impl KeyContext<'_> {
             }
             is_needed
         });
+
         warnings
     }
 
@@ -198,6 +201,7 @@ impl KeyContext<'_> {
             self.request.timeout,
             self.now,
         )?;
+
         Ok(folders
             .into_iter()
             .zip(results)

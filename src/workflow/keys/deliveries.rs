@@ -32,6 +32,7 @@ impl KeyContext<'_> {
             .as_ref()
             .map(std::path::absolute)
             .transpose()?;
+
         let kubeconfig = kubeconfig.as_ref().map(|file| file.to_string_lossy());
 
         let ids = self.scope.clusters.iter().map(|scoped| &scoped.cluster.id);
@@ -68,6 +69,7 @@ impl KeyContext<'_> {
                 model_source: model_source.as_deref(),
                 exists: &|file| git.paths.contains(file.as_str()),
             };
+
             let mut delivery = secret_request.plan_delivery(&git.sources.find(id, secret));
 
             if let Some(conflict) = self.scope.conflicts.get(&SecretRef {
@@ -76,6 +78,7 @@ impl KeyContext<'_> {
             }) {
                 delivery.withhold(conflict.clone());
             }
+
             if has_several_roots
                 && secret_request.context == KubeContext::Current
                 && delivery.kept_by == SecretManagement::Cluster
@@ -84,6 +87,7 @@ impl KeyContext<'_> {
                     .note
                     .get_or_insert_with(|| format!("run this in the context of {}", id.root));
             }
+
             deliveries.push(delivery);
         }
 
@@ -105,6 +109,7 @@ impl KeyContext<'_> {
         if git.count_deployments(id) != Some(1) {
             return KubeContext::Unknown;
         }
+
         match self
             .live
             .found

@@ -122,6 +122,7 @@ impl ExtraFolders {
                     name: storage.name,
                     value: json!({"type": "s3", "s3": s3}),
                 };
+
                 self.add(
                     scope,
                     backup_location(&folder).map(|location| vec![location]),
@@ -205,6 +206,7 @@ fn recorded_storage(backup: &BackupObject, cluster: &DeployedCluster) -> Option<
             .filter(|_| backup.cluster == cluster.state.meta.name)
             .cloned();
     }
+
     Some(Storage {
         name: backup.storage.clone(),
         value: json!({"type": "s3", "s3": backup.s3}),

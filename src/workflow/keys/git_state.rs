@@ -66,6 +66,7 @@ impl GitState {
                     .collect(),
             )
         };
+
         let sources = SecretSources::read(&SecretTree {
             files: &tree,
             paths: &paths,

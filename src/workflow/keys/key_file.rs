@@ -99,6 +99,7 @@ pub(super) fn read_old_keys(path: &Path) -> anyhow::Result<Vec<SecretString>> {
     )
     .with_context(|| format!("failed to read credentials `{}`", path.display()))?;
     let old: Vec<SecretString> = text.lines().filter_map(parse_old_key).collect();
+
     if old.is_empty() {
         let message = format!("`{}` does not say which key is the old one", path.display());
         return Err(refused(message)
@@ -108,6 +109,7 @@ pub(super) fn read_old_keys(path: &Path) -> anyhow::Result<Vec<SecretString>> {
             ))
             .into());
     }
+
     Ok(old)
 }
 
@@ -143,6 +145,7 @@ pub(super) fn generate(
             .hint(Hint::flag("--credentials", safe_path.display()))
             .into());
     }
+
     // MinIO accepts up to 20 characters for an access key and 40 for a secret key.
     let mut random = [0; 38];
     getrandom::fill(&mut random).map_err(|error| external(format!("no random bytes: {error}")))?;

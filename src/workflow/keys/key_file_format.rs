@@ -59,5 +59,6 @@ pub(super) fn check(file: &Path, keys: &S3Credentials) -> Result<(), String> {
             }
         }
     }
+
     Ok(())
 }

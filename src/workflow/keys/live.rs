@@ -89,6 +89,7 @@ impl LiveClusters {
                 }
             }
         }
+
         Ok(reader.live)
     }
 

@@ -92,6 +92,7 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
         admin_keys,
         now,
     };
+
     match request.action {
         KeyAction::Provide => context.provide_key(new_key, git.as_ref()),
         KeyAction::Revoke => Ok(KeyOutcome {
@@ -111,6 +112,7 @@ impl KeyContext<'_> {
             )
             .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         };
+
         MinioAdmin::connect(
             &self.scope.locations[0],
             keys,

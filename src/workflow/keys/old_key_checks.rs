@@ -70,6 +70,7 @@ impl KeyContext<'_> {
                 );
             }
         }
+
         Ok(checked)
     }
 
@@ -92,6 +93,7 @@ impl KeyContext<'_> {
                 )));
             }
         }
+
         Ok(())
     }
 
@@ -132,6 +134,7 @@ impl KeyContext<'_> {
                 failure.hint("put a new key into that Secret too")
             });
         }
+
         Ok(())
     }
 
@@ -190,6 +193,7 @@ impl KeyContext<'_> {
                     && container.is_running
                     && container.started_at < secret_changed_at
             });
+
         if !is_outdated {
             return Ok(());
         }

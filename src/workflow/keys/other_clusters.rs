@@ -65,6 +65,7 @@ pub(super) fn find_other_clusters(
             SecretReach::Namespace(cluster.id.namespace.clone())
         });
     }
+
     for root in &inventory.discovery.roots {
         for owner in &root.other_owners {
             let installed = Root {
@@ -90,5 +91,6 @@ pub(super) fn find_other_clusters(
             reach: SecretReach::Namespace(namespace),
         });
     }
+
     other_clusters
 }

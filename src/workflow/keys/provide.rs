@@ -41,6 +41,7 @@ impl KeyContext<'_> {
         {
             notes.push(format!("the key may miss a folder: {reason}"));
         }
+
         if Repository::work_tree_that_would_add(path).is_some() {
             notes.push(format!(
                 "git does not ignore `{}`: its key could be committed",
@@ -57,12 +58,14 @@ impl KeyContext<'_> {
                 is_created = true;
                 tests = self.test_key(&keys)?;
             }
+
             if self.request.is_for_target()
                 && tests.iter().any(|test| test.has_code(MISSING_BUCKET))
             {
                 self.create_buckets(admin_keys)?;
                 tests = self.test_key(&keys)?;
             }
+
             if key_file::is_generated(&keys) {
                 notes.extend(self.repair_policy(&keys, &mut tests)?);
             }
@@ -104,6 +107,7 @@ impl KeyContext<'_> {
                 .chain([&new_key.access])
                 .any(|known| secrets::is_same_key(known, key))
         };
+
         let missing: Vec<_> = self
             .current
             .keys
@@ -120,6 +124,7 @@ impl KeyContext<'_> {
         } else {
             Ok(())
         };
+
         result.map_err(|reason| {
             format!(
                 "the old key was not written to `{}`: {reason}",
@@ -142,6 +147,7 @@ impl KeyContext<'_> {
                 .hint(Hint::flag("--admin-credentials", placeholder("FILE")))
                 .into());
         }
+
         // Check that the server has an admin API before anything is written.
         self.connect_admin()
             .map_err(|error| self.storage_failure(error))?;
@@ -160,6 +166,7 @@ impl KeyContext<'_> {
                 drop(std::fs::remove_file(path));
                 return self.storage_failure(error);
             }
+
             let message = format!(
                 "{}; the storage may have the key of `{}`",
                 error.message,
@@ -167,6 +174,7 @@ impl KeyContext<'_> {
             );
             external(message).hint(self.provide_command())
         })?;
+
         Ok(keys)
     }
 

@@ -48,6 +48,7 @@ impl KeyContext<'_> {
             .iter()
             .filter(|scoped| scoped.has_collector())
             .collect();
+
         let only_restarts = !request.is_for_target() && expiry.is_none();
         if only_restarts && with_collector.is_empty() {
             return None;
@@ -64,6 +65,7 @@ impl KeyContext<'_> {
                 .flag("--storage", placeholder("STORAGE"))
                 .flag("--credentials-secret", placeholder("NAME")),
         };
+
         command = command.optional_flag("--key-expires", expiry);
 
         let cluster_names: Vec<&String> =
@@ -78,9 +80,11 @@ impl KeyContext<'_> {
             } else {
                 request.clusters.iter().collect()
             };
+
         for name in cluster_names {
             command = command.flag("--cluster", name);
         }
+
         Some(command)
     }
 }

@@ -92,9 +92,11 @@ impl KeyContext<'_> {
                 .clone()
                 .without(&["--read-secrets"])
                 .switch("--read-secrets");
+
             let hint = SuggestedCommand::leeward(Subcommand::Key).append(&flags);
             return Err(refused(message).hint(hint).into());
         }
+
         Ok(KeyReport {
             warnings,
             ..self.build_report(false, &tests)
@@ -126,6 +128,7 @@ impl KeyContext<'_> {
                             .any(|key| secrets::is_same_key(key, active_key))
                     })
                     .count();
+
                 if others > 0 {
                     let message = format!(
                         "the old key is a MinIO user, and {others} of its access keys would stop with it"
@@ -134,6 +137,7 @@ impl KeyContext<'_> {
                         .hint("replace and disable them first: mc admin accesskey ls ALIAS USER"));
                 }
             }
+
             accounts.push((key, account));
         }
 

@@ -115,6 +115,7 @@ impl KeyScope {
                 }
             }
         }
+
         Ok(())
     }
 
@@ -136,6 +137,7 @@ impl KeyScope {
             && self
                 .secrets()
                 .any(|(cluster, _)| other.reach.includes(cluster));
+
         if !storages.is_empty() && !is_checked {
             self.unchecked.push(format!(
                 "{name} uses the same endpoint, and leeward cannot check it"

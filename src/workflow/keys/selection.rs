@@ -81,9 +81,11 @@ fn apply_connection_settings(
             location.endpoint = endpoint.clone();
             location.style = AddressingStyle::Path;
         }
+
         if let Some(pem) = &ca_pem {
             location.trust = TlsTrust::Bundle(pem.clone());
         }
+
         if location.uses_tls()
             && let TlsTrust::UnreadBundle { secret, key } = &location.trust
         {
@@ -95,6 +97,7 @@ fn apply_connection_settings(
                 .into());
         }
     }
+
     Ok(())
 }
 
@@ -129,10 +132,12 @@ fn scope_of_storage(
             return Err(refused(message).hint(Hint::flag("--storage", first)));
         }
     };
+
     let has_storage = |cluster: &&&Cluster| cluster.backup.storages.contains_key(&name);
     let Some(first) = clusters.iter().find(has_storage) else {
         return Err(unknown_storage(&name, &clusters));
     };
+
     let endpoint = storage_endpoint(first, &name);
     if let Some(other) = clusters
         .iter()
@@ -146,6 +151,7 @@ fn scope_of_storage(
         );
         return Err(refused(message).hint(Hint::flag("--cluster", first_name)));
     }
+
     let mut scope = KeyScope {
         name,
         endpoint: endpoint.unwrap_or_default(),
@@ -158,6 +164,7 @@ fn scope_of_storage(
                 scope.add_location(location);
             }
         }
+
         if !storages.is_empty() {
             scope.clusters.push(ScopedCluster {
                 cluster: cluster.clone(),
@@ -166,6 +173,7 @@ fn scope_of_storage(
             });
         }
     }
+
     Ok(scope)
 }
 
@@ -208,12 +216,14 @@ fn scope_of_target(
         let Some((_, entry)) = targets.iter().find(|(name, _)| *name == target_name) else {
             continue;
         };
+
         let Target::S3(target) = entry.to_target(target_name, TargetSyntax::Fields)? else {
             return Err(refused(format!(
                 "target `{target_name}` is not on S3, so it has no key"
             ))
             .hint(Hint::flag("--to", placeholder("NAME"))));
         };
+
         let storage = target_storage(target_name, &target, "");
         scope.endpoint = storage.endpoint();
         scope.add_location(backup_location(&storage)?);
@@ -223,6 +233,7 @@ fn scope_of_target(
             storages: vec![storage],
         });
     }
+
     let servers: BTreeSet<_> = scope
         .locations
         .iter()
@@ -233,6 +244,7 @@ fn scope_of_target(
             format!("leeward.yaml has `{target_name}` on different servers for different clusters");
         return Err(refused(message).hint(Hint::flag("--cluster", placeholder("NAMESPACE/NAME"))));
     }
+
     if scope.locations.is_empty() {
         let message = format!(
             "leeward.yaml has no target `{}`",
@@ -245,8 +257,10 @@ fn scope_of_target(
                 .flag("--endpoint", placeholder("URL"))
                 .flag("--bucket", placeholder("NAME")),
         };
+
         return Err(refused(message).hint(flags));
     }
+
     Ok(scope)
 }
 
@@ -263,6 +277,7 @@ fn unknown_storage(name: &str, clusters: &[&Cluster]) -> Failure {
         name.escape_debug(),
         names.join("`, `")
     );
+
     refused(message).hint(Hint::flag(
         "--storage",
         ArgumentValue::known_or(closest_name(name, names), "NAME"),

@@ -41,6 +41,7 @@ pub(super) fn find_groups<'a>(
                 .filter_map(|storage| SecretReader::new(git, cluster, storage)),
         );
     }
+
     let selected_count = readers.len();
     for cluster in &git.declared.clusters {
         readers.extend(
@@ -94,12 +95,15 @@ pub(super) fn find_groups<'a>(
                     .or_default()
                     .extract_if(.., is_linked),
             );
+
             group.push(reader);
         }
+
         if !group.is_empty() {
             groups.push(group);
         }
     }
+
     groups
 }
 

@@ -13,6 +13,7 @@ impl KeyContext<'_> {
                 abbreviate_list(&self.scope.added_clusters)
             ));
         }
+
         for endpoint in &self.extra_folders.other_endpoints {
             warnings.push(format!(
                 "Backups on {endpoint} use the same Secret, and the key was not tested there"
@@ -37,6 +38,7 @@ impl KeyContext<'_> {
                 self.request.key_file.display()
             ));
         }
+
         warnings
     }
 

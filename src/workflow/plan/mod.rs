@@ -75,6 +75,7 @@ pub fn run(
             controller_context: controller_context.as_deref(),
             propose: propose.clone().optional_flag("--incident", generated_id),
         };
+
         report.direct = recovery.direct_script(repository, &options)?;
     }
 

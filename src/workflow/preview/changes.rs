@@ -86,6 +86,7 @@ impl<'a> DiscoveredChanges<'a> {
         if let Some(tip) = &revisions.newer_base {
             findings.extend(check_newer_base(repository, revisions, tip, &all_inputs)?);
         }
+
         Ok(Self {
             repository,
             revisions,
@@ -113,6 +114,7 @@ impl<'a> DiscoveredChanges<'a> {
                     in_base: true,
                     in_head: true,
                 };
+
                 prefetch.objects.extend(preview::controller_objects_to_read(
                     &empty_root,
                     Some(&owner.manifest),
@@ -120,6 +122,7 @@ impl<'a> DiscoveredChanges<'a> {
                 ));
             }
         }
+
         if self.head.mentions_cluster_kind(
             self.repository,
             &self.revisions.head,
@@ -131,6 +134,7 @@ impl<'a> DiscoveredChanges<'a> {
         ) {
             prefetch.api_versions.push(format!("{PXC_GROUP}/v1"));
         }
+
         prefetch
     }
 
@@ -144,6 +148,7 @@ impl<'a> DiscoveredChanges<'a> {
             changed_roots,
             ..
         } = &self;
+
         let base_builder = builder.fork();
         let ((base_builder, base_results), head_results) = run_in_parallel(
             repository,
@@ -153,6 +158,7 @@ impl<'a> DiscoveredChanges<'a> {
             },
             || head.build(repository, &revisions.head, changed_roots, builder),
         )?;
+
         builder.merge_fork(base_builder);
 
         let mut changes = BuiltChanges::default();
@@ -172,6 +178,7 @@ impl<'a> DiscoveredChanges<'a> {
                     changes
                         .findings
                         .extend(compare_owners(path, &base.roots, &head.roots));
+
                     changes.changed.extend(ChangedRoot::per_owner(
                         base.roots.get(path),
                         head.roots.get(path),
@@ -181,6 +188,7 @@ impl<'a> DiscoveredChanges<'a> {
                 (Err(error), _) | (_, Err(error)) => changes.add_build_error(path, &error),
             }
         }
+
         changes.findings.extend(self.findings);
         Ok(changes)
     }
@@ -206,6 +214,7 @@ impl BuiltChanges {
             hint: hint.clone(),
             ..finding
         });
+
         self.failure.get_or_insert(Failure {
             kind: kind_of(error),
             message: format!("`{path}` could not be built: {reason}"),
@@ -251,10 +260,12 @@ fn check_newer_base(
         .iter()
         .filter_map(|path| RepoPath::parse(path).ok())
         .collect();
+
     // A path that cannot be parsed might be an input.
     if valid_paths.len() == newer_paths.len() && !is_touched(inputs, &valid_paths) {
         return Ok(None);
     }
+
     let message = format!(
         "`{}` has newer commits than `{}`, in files that are deployed: merging gives another result than shown",
         tip.name, revisions.head.name

@@ -44,6 +44,7 @@ impl LiveFiles {
             let read = files.add_path(path);
             read.with_context(|| format!("failed to read live objects from `{}`", path.display()))?;
         }
+
         Ok(files)
     }
 
@@ -73,11 +74,14 @@ impl LiveFiles {
                         .into(),
                 );
             }
+
             return self.add_text(&decode_text(&bytes, live_flag_hint())?);
         }
+
         if !path.is_dir() {
             return self.add_text(&read_text(path, MAX_FILE_BYTES, live_flag_hint())?);
         }
+
         let entries = std::fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
         let mut files = entries.collect::<std::io::Result<Vec<PathBuf>>>()?;
         // Read only regular files: a named pipe would block forever.
@@ -89,18 +93,21 @@ impl LiveFiles {
             };
             file.is_file() && file.extension().is_some_and(is_known)
         });
+
         files.sort();
         if files.is_empty() {
             return Err(refused("no YAML or JSON file in the folder")
                 .hint(export_hint())
                 .into());
         }
+
         for file in files {
             let read = read_text(&file, MAX_FILE_BYTES, export_hint())
                 .map_err(anyhow::Error::from)
                 .and_then(|text| self.add_text(&text));
             read.with_context(|| format!("failed to read file `{}`", file.display()))?;
         }
+
         Ok(())
     }
 
@@ -129,12 +136,14 @@ impl LiveFiles {
             };
             return items.into_iter().try_for_each(|item| self.add_object(item));
         }
+
         let Object { id, value } = Object::new(value);
         if id.kind.is_empty() || id.name.is_empty() {
             return Err(refused("it has an entry without `kind` or `metadata.name`")
                 .hint(export_hint())
                 .into());
         }
+
         let key = id.owned_key();
         if self.objects.get(&key).is_some_and(|other| {
             without_resource_version(other) != without_resource_version(&value)
@@ -143,6 +152,7 @@ impl LiveFiles {
                 .hint(live_flag_hint())
                 .into());
         }
+
         self.objects.insert(key, value);
         Ok(())
     }
@@ -195,6 +205,7 @@ fn not_in_files_error(id: &ObjectId) -> RequestError {
             .switch("--show-managed-fields")
             .into()
     });
+
     error
 }
 
@@ -221,6 +232,7 @@ mod tests {
                 name.to_owned(),
             )
         };
+
         let one = key("ConfigMap", "one");
         let two = key("ConfigMap", "two");
         let object = |name: &str| {
@@ -229,6 +241,7 @@ mod tests {
         let expected = Ok(vec![one, two]);
         let first = object("one");
         let second = object("two");
+
         assert_eq!(
             read_keys(&format!("---\n{first}\n---\n{second}\n---\n")),
             expected
@@ -239,6 +252,7 @@ mod tests {
             )),
             expected
         );
+
         let json = |name: &str| {
             format!(r#"{{"kind":"ConfigMap","metadata":{{"name":"{name}","namespace":"a"}}}}"#)
         };
@@ -246,6 +260,7 @@ mod tests {
             read_keys(&format!("{}\n{}", json("one"), json("two"))),
             expected
         );
+
         let list = format!(
             r#"{{"kind":"ConfigMapList","items":[{},{}]}}"#,
             json("one"),
@@ -264,6 +279,7 @@ mod tests {
             .add_text("{apiVersion: pxc.percona.com/v1, kind: PerconaXtraDBCluster, metadata: {name: a, namespace: b}}")
             .unwrap();
         let id = ObjectId::namespaced(PXC_GROUP, "v1-11-0", "PerconaXtraDBCluster", "b", "a");
+
         assert_eq!(
             files.reading(&id).found().unwrap()["apiVersion"],
             "pxc.percona.com/v1-11-0"
@@ -277,6 +293,7 @@ mod tests {
             read_keys("a: 1"),
             Err("it has an entry without `kind` or `metadata.name`".to_owned())
         );
+
         let twice = "{kind: A, metadata: {name: x}}\n---\n{kind: A, metadata: {name: x}, spec: 1}";
         assert_eq!(
             read_keys(twice),

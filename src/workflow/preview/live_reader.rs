@@ -54,6 +54,7 @@ impl LiveReader {
         if let LiveSource::Cluster(_) = reader.source {
             reader.read_missing(prefetch.objects, &prefetch.api_versions);
         }
+
         Ok(reader)
     }
 
@@ -76,6 +77,7 @@ impl LiveReader {
                 .collect(),
             &[],
         );
+
         let mut findings =
             remove_roots_of_other_clusters(&mut changed, &self.live, &self.source.describe())?;
 
@@ -88,6 +90,7 @@ impl LiveReader {
                 .or_else(|| declared_operator_version(&changed)),
             merge_target,
         };
+
         let controllers: Vec<RootController> = changed
             .iter()
             .map(|change| root_controller(change, &self.live, self.options.controller))
@@ -105,6 +108,7 @@ impl LiveReader {
         if self.options.server_dry_run {
             live.dry_runs = self.dry_runs(&changed, &controllers, &live);
         }
+
         let applied: Vec<(&RootChange, &RootController)> = changed
             .iter()
             .map(|change| &change.built)
@@ -114,6 +118,7 @@ impl LiveReader {
         let roots = parallel_map(&applied, |(built, controller)| {
             preview_among(built, controller, &live, &options, &shared)
         });
+
         // The process exits soon, and freeing all these JSON values would take a tenth of its run time.
         std::mem::forget(shared);
         std::mem::forget((changed, controllers, live));
@@ -128,6 +133,7 @@ impl LiveReader {
             .collect();
         let ids: Vec<ObjectId> = ids.into_iter().collect();
         let mut scopes = self.source.scopes(&ids);
+
         // The scope of a well-known kind is assumed at first. Read again if this API server disagrees.
         for _ in 0..2 {
             assign_namespaces(changed, &scopes);
@@ -140,6 +146,7 @@ impl LiveReader {
             if confirmed_scopes == scopes {
                 return;
             }
+
             scopes = confirmed_scopes;
         }
     }
@@ -209,6 +216,7 @@ impl LiveReader {
                 }
             }));
         }
+
         self.source.dry_runs(&requests)
     }
 }
@@ -241,6 +249,7 @@ fn assign_namespaces(
             )
         })
         .collect();
+
     for change in changed {
         let before = change.owner_before.clone();
         let after = owner_manifest(change).cloned();
@@ -252,6 +261,7 @@ fn assign_namespaces(
                 .copied()
                 .flatten(),
         };
+
         let built = &mut change.built;
         built.before =
             preview::resolve_namespaces(std::mem::take(&mut built.before), before.as_ref(), &scope);
@@ -274,6 +284,7 @@ fn api_versions_to_read(changed: &[ChangedRoot]) -> Vec<String> {
             )
         })
         .collect();
+
     let unknown = kinds
         .into_values()
         .filter(|id| !id.group.is_empty() && KindSchema::embedded(id, None).is_none());
@@ -318,6 +329,7 @@ fn root_controller(
         .as_ref()
         .filter(|_| changed.was_deployed);
     let after = owner_manifest(changed).filter(|_| changed.is_deployed);
+
     preview::find_controller(&owners, live, &changed.built, forced).with_git_owners(before, after)
 }
 

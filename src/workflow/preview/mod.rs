@@ -111,6 +111,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
             addresses,
         },
     );
+
     let previews = match reader_thread {
         Some(thread) => {
             let reader = thread
@@ -141,6 +142,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
         next: None,
         is_partial: failure.is_some(),
     };
+
     Ok(PreviewOutcome {
         report,
         failure,

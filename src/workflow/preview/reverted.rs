@@ -35,6 +35,7 @@ pub(super) fn find_harmful_reverts(
         let Some(cluster) = find_cluster_in_head(incident, changed) else {
             continue;
         };
+
         if let Some(harm) = describe_revert_effects(incident, &cluster.backup, *keeps_earlier_stage)
         {
             harmful.push(HarmfulRevert {
@@ -45,6 +46,7 @@ pub(super) fn find_harmful_reverts(
             });
         }
     }
+
     Ok(revert_warnings(&harmful))
 }
 
@@ -59,6 +61,7 @@ fn find_reverted_incidents(
         let Some(before) = read_incident(repository, &revisions.base, path)? else {
             continue;
         };
+
         let after = read_incident(repository, &revisions.head, path)?;
         let is_reverted = after
             .as_ref()
@@ -70,6 +73,7 @@ fn find_reverted_incidents(
             });
         }
     }
+
     Ok(reverted)
 }
 

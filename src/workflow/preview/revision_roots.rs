@@ -43,6 +43,7 @@ impl RevisionRoots {
             inputs.insert(root.path.clone(), find_inputs(&tree, &root));
             roots.insert(root.path.clone(), root);
         }
+
         let files = paths.into_iter().map(|(path, _)| path).collect();
         Ok(Self {
             roots,
@@ -82,6 +83,7 @@ impl RevisionRoots {
                 let Some(nested) = self.roots.remove(subfolder) else {
                     continue;
                 };
+
                 let mut others = nested
                     .owners()
                     .filter(|owner| !plain.owners().any(|plain_owner| plain_owner == *owner))
@@ -102,6 +104,7 @@ impl RevisionRoots {
             }
             self.converted.insert(path.clone());
         }
+
         Ok(())
     }
 
@@ -131,6 +134,7 @@ impl RevisionRoots {
                 self.roots.insert(root.path.clone(), root);
             }
         }
+
         Ok(())
     }
 
@@ -161,6 +165,7 @@ impl RevisionRoots {
         let Ok(tree) = repository.tree(&revision.commit) else {
             return false;
         };
+
         let mentions_kind = |file: &RepoPath| {
             let bytes = tree.read(file.as_str()).unwrap_or_default();
             memmem::find(&bytes, PXC_KIND.as_bytes()).is_some()
@@ -192,6 +197,7 @@ impl RevisionRoots {
                 .map(|built| built.object)
                 .collect()
         };
+
         let build_root = |path: &RepoPath| match self.roots.get(path) {
             Some(root) if self.converted.contains(path) => {
                 let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
@@ -200,6 +206,7 @@ impl RevisionRoots {
             Some(root) => build_deployed_root(&tree, root, builder).map(into_objects),
             None => Ok(Vec::new()),
         };
+
         Ok(paths.iter().map(build_root).collect())
     }
 }

@@ -35,6 +35,7 @@ pub(super) fn resolve_revisions(
             newer_base: None,
         });
     }
+
     let merge_base = merge_base.ok_or_else(|| {
         let message = format!(
             "`{}` and `{}` have no commit in common",
@@ -46,9 +47,11 @@ pub(super) fn resolve_revisions(
         }
         refused(message).hint(Hint::flag("--base", placeholder("REV")))
     })?;
+
     if merge_base == head.commit && tip.name == head.name && repository.remotes()?.is_empty() {
         return Err(same_branch_error(repository, &head.name).into());
     }
+
     if merge_base == head.commit {
         let message = format!(
             "`{}` has no changes that `{}` does not have",
@@ -58,6 +61,7 @@ pub(super) fn resolve_revisions(
             .hint(Hint::flag("--head", placeholder("BRANCH")))
             .into());
     }
+
     let newer_base = (tip.commit != merge_base).then(|| tip.clone());
     Ok(Revisions {
         base: Base {

@@ -155,6 +155,7 @@ impl<'a> SitePreviewer<'a> {
                 kept.push(root);
                 Finding::warn("site-ambiguous", message)
             };
+
             self.previews.findings.push(Finding { hint, ..finding });
         }
 

@@ -133,6 +133,7 @@ fn scope_in_files(files: &LiveFiles, id: &ObjectId) -> ResourceScope {
             }),
             ReadResult::Found(_)
         );
+
     if is_cluster_scoped {
         ResourceScope::Cluster
     } else {

@@ -52,6 +52,7 @@ pub(super) fn commit_recovery(
     let Some(proven) = &recovery.proven else {
         return Ok(None);
     };
+
     let branch = proposal_branch(recovery);
     if proven.changes.is_empty() {
         let proposal = describe_proposal(
@@ -64,6 +65,7 @@ pub(super) fn commit_recovery(
             commit: None,
         }));
     }
+
     let incident = recovery.plan.incident.as_str();
     let draft = CommitRequest {
         base: &recovery.base.commit,
@@ -76,11 +78,13 @@ pub(super) fn commit_recovery(
         CommitMode::Direct => repository.prepare_on_base(&draft),
     };
     let prepared = prepared.with_context(|| format!("failed to prepare `{branch}`"))?;
+
     match prepared.outcome() {
         BranchUpdate::AlreadyProposed(commit) => {
             if prepared.has_user_changes() {
                 recovery.prove_branch(prepared.files(), commit, true)?;
             }
+
             let proposal = describe_proposal(
                 "already proposed:",
                 commit,
@@ -97,9 +101,11 @@ pub(super) fn commit_recovery(
             {
                 check_pull_request_base(remote, push, &branch, &recovery.base.name)?;
             }
+
             if let BranchUpdate::FastForward { tip } | BranchUpdate::Merge { tip, .. } = outcome {
                 recovery.prove_again(prepared.files(), tip, request)?;
             }
+
             let commit = repository.commit(prepared, &commit_message(recovery), now, signing)?;
             let proposal = describe_proposal("committed", &commit, &branch);
             Ok(Some(CommittedRecovery {

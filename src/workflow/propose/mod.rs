@@ -100,6 +100,7 @@ fn publish(
         has_moved_branch,
         mut failure,
     } = push_recovery(repository, &remote, &request, push, signing, now)?;
+
     request.repository.base = requested_base;
 
     let mut report = build_report(&recovery, &request);
@@ -121,6 +122,7 @@ fn publish(
             report: &report,
             has_moved_branch,
         };
+
         match update.apply(proposal, &mut notes) {
             Ok(state) => {
                 awaits_review = matches!(

@@ -74,6 +74,7 @@ impl PullRequestUpdate<'_> {
                 open_another: self.has_moved_branch,
             },
         )?;
+
         if let PullRequestState::Merged { commit } = &updated.pull.state
             && self.is_reverted(commit.as_deref(), base)?
         {
@@ -173,6 +174,7 @@ impl PullRequestUpdate<'_> {
                 ..LiveOptions::default()
             },
         };
+
         Ok(Some(
             preview::run(self.repository, &preview_request)?.report,
         ))
@@ -191,6 +193,7 @@ fn collect_notes(updated: &PullRequestOutcome) -> Vec<String> {
         )),
         _ => None,
     };
+
     let warnings = updated.warnings.iter().map(|failure| match &failure.hint {
         Some(hint) => format!("{} ({hint})", failure.message),
         None => failure.message.clone(),

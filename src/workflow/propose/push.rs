@@ -114,6 +114,7 @@ pub(super) fn push_recovery(
     let failure = published
         .and_then(|published| published.failure)
         .or_else(|| plan_refusal(&recovery, request));
+
     Ok(PushResult {
         recovery,
         proposal,

@@ -95,6 +95,7 @@ pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, Stri
             names.push(name);
         }
     }
+
     let name = match names.as_slice() {
         [] => return Ok(None),
         [name] => *name,
@@ -106,6 +107,7 @@ pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, Stri
             );
         }
     };
+
     let bytes = tree.read(name)?;
     let text = encoding::text(&bytes)
         .map_err(|problem| refused(format!("it is {problem}")).hint("save it as UTF-8"));
@@ -149,6 +151,7 @@ fn find_work_tree_config(repository: &Repository) -> Option<(&'static str, PathB
     let is_in_current_dir = relative
         .canonicalize()
         .is_ok_and(|relative| path.canonicalize().is_ok_and(|path| relative == path));
+
     Some((
         name,
         if is_in_current_dir {

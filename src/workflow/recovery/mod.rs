@@ -173,6 +173,7 @@ pub fn recover(
             request,
             &builder,
         )?;
+
         proven = Some(result);
     }
 
@@ -202,6 +203,7 @@ pub fn recover(
         .map(|selected_cluster| state.display_name(&selected_cluster.id))
         .collect();
     let roots = keep_planned_roots(state.roots, &plan);
+
     Ok(Recovery {
         heads,
         remotes: tree.remote_addresses()?,

@@ -22,6 +22,7 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(
     for chunk in chunks {
         jobs.push((repository.reopen_for_thread()?, builder.fork(), chunk));
     }
+
     let work = |repository: &Repository, builder: &Builder, chunk: &[T]| {
         Ok::<_, anyhow::Error>(work(&repository.tree(&base.commit)?, builder, chunk))
     };
@@ -37,12 +38,15 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(
         let thread_results = threads
             .into_iter()
             .map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
+
         (first_results, thread_results.collect::<Vec<_>>())
     });
+
     let mut results = first_results?;
     for (thread_builder, chunk_results) in thread_results {
         builder.merge_fork(thread_builder);
         results.extend(chunk_results?);
     }
+
     Ok(results)
 }

@@ -72,6 +72,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         ),
         None => (Vec::new(), BuildProof::NotTried),
     };
+
     let mut report = PlanReport {
         incident: recovery.plan.incident.to_string(),
         action: recovery.plan.action,
@@ -99,6 +100,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         direct: Vec::new(),
         refusal: None,
     };
+
     let cluster_findings = report
         .clusters
         .iter_mut()
@@ -109,6 +111,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
     {
         *hint = request.repository.apply_to_hint(hint.clone());
     }
+
     report
 }
 
@@ -133,6 +136,7 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
             &name,
         )
     });
+
     let unplanned = IncidentState {
         action: recovery.plan.action,
         stage: recovery.plan.stage,
@@ -216,6 +220,7 @@ fn describe_files(proven: &Proven) -> Vec<FileLine> {
             what: description,
         }
     };
+
     proven.changes.iter().map(describe_file).collect()
 }
 
@@ -250,6 +255,7 @@ pub fn plan_refusal(recovery: &Recovery, request: &RecoveryRequest) -> Option<Fa
     } else {
         Some(request.propose_command_for(accepted).into())
     };
+
     Some(Failure {
         hint,
         ..refused(message)

@@ -77,6 +77,7 @@ pub fn observe(
             .or_default()
             .push(id);
     }
+
     // A mistake in the flags is reported even if no cluster depends on them.
     if flags.context.is_some() || (ids.is_empty() && flags.is_explicit()) {
         by_context.entry(flags.context.clone()).or_default();
@@ -95,6 +96,7 @@ pub fn observe(
                 if !ids.is_empty() || is_selected {
                     observations.servers.push(client.describe());
                 }
+
                 observations.clusters.extend(
                     SiteReader {
                         fleet,
@@ -164,6 +166,7 @@ impl SiteReader<'_> {
                 &lists[namespace],
             )
         };
+
         ids.iter()
             .map(|&id| (id.clone(), observe_one(id)))
             .collect()

@@ -38,6 +38,7 @@ pub(super) fn check_additions(
         }
         findings.extend(check_shared_location(incident, cluster, roots));
     }
+
     findings
 }
 

@@ -73,6 +73,7 @@ pub(super) fn check_reverts(records: &mut [IncidentRecord], roots: &BuiltRoots) 
         let Some(cluster) = roots.cluster(&incident) else {
             continue;
         };
+
         let keeps_earlier_stage = record.state != IncidentGitState::TakenOut;
         let Some(harm) =
             verify::describe_revert_effects(&incident, &cluster.backup, keeps_earlier_stage)

@@ -51,6 +51,7 @@ pub(super) fn retain_requested(
                 .flatten()
                 .any(|cluster| cluster.id.matches_selector(name))
         };
+
         if let Some(name) = names_without_incident.iter().find(|name| !exists(name)) {
             let error = unknown_cluster_error(name, &roots, records);
             if roots.errors.is_empty() {
@@ -127,6 +128,7 @@ fn unknown_cluster_error(name: &str, roots: &BuiltRoots, records: &[IncidentReco
             .filter_map(|record| record.incident.as_ref())
             .map(|incident| incident.cluster.to_selector()),
     );
+
     let known: Vec<&str> = known.iter().map(String::as_str).collect();
 
     match closest_cluster_name(name, &known) {

@@ -51,6 +51,7 @@ impl StatusSources<'_> {
                 None
             },
         };
+
         let live = self.live_line(record, &commands)?;
         let confirmed_backup = live
             .as_ref()
@@ -125,6 +126,7 @@ impl StatusSources<'_> {
         let Some(mut line) = self.live.report_line(incident, &self.roots, &limits) else {
             return Ok(None);
         };
+
         if !line.old_backups.is_empty() {
             let cluster = self.roots.cluster_display_name(incident);
             line.old_backups_shown_by = Some(commands.list_backups(&cluster).to_string());
@@ -183,6 +185,7 @@ impl StatusSources<'_> {
             live: live_backups,
             ..ClockFacts::from_git(self.now, &spec, binlog_expiry)
         };
+
         Some(ClockReport::new(
             &clock::compute(&inputs),
             &self.roots.cluster_display_name(incident),

@@ -37,6 +37,7 @@ pub(super) fn find_incomplete(
             proposed.insert((&proposal.name, folder), created);
         }
     }
+
     if merged.is_empty() && proposed.is_empty() {
         return Ok(Vec::new());
     }
@@ -61,5 +62,6 @@ pub(super) fn find_incomplete(
             );
         }
     }
+
     Ok(findings)
 }

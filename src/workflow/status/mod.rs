@@ -82,6 +82,7 @@ pub(crate) fn read_status(
         &request.repository,
         now,
     )?);
+
     findings.extend(kustomizations::find_incomplete(
         &repository,
         &base,
@@ -121,6 +122,7 @@ pub(crate) fn read_status(
         pull_requests.failure.clone(),
         live.failure(),
     ];
+
     // The highest exit code wins, and among equals the first failure.
     let failure = failures
         .into_iter()
@@ -138,6 +140,7 @@ pub(crate) fn read_status(
         pull_requests,
         live,
     };
+
     let incidents = records
         .iter()
         .map(|record| sources.incident_line(record))

@@ -106,6 +106,7 @@ fn suggest_diagnosis(clusters: &[Cluster], request: &StatusRequest) -> Vec<Hint>
         let command = request
             .repository
             .apply_to(diagnose.clone().flag("--cluster", name));
+
         hints.push(Hint::from(command).redacted(redact::url_credentials));
     }
 

@@ -93,6 +93,7 @@ impl PullRequests {
                     .as_ref()
                     .map(|incident| (&record.id, incident.stage)),
             );
+
             stages.extend(
                 record
                     .proposed
@@ -100,6 +101,7 @@ impl PullRequests {
                     .map(|branch| (&record.id, branch.stage)),
             );
         }
+
         stages.sort_by_key(|&(id, stage)| (id, stage.position()));
         stages.dedup();
 
@@ -136,6 +138,7 @@ impl PullRequests {
             let Some(branch) = &mut record.proposed else {
                 continue;
             };
+
             let Some(PullRequest {
                 number,
                 state: PullRequestState::Closed,
@@ -144,6 +147,7 @@ impl PullRequests {
             else {
                 continue;
             };
+
             branch.is_pull_request_closed = true;
 
             if matches!(

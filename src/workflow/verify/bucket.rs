@@ -89,6 +89,7 @@ impl BucketAccess {
             hint: Hint::flag("--secrets", "values"),
             now,
         };
+
         lister.list(storage, prefix)
     }
 }

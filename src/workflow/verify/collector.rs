@@ -71,6 +71,7 @@ pub(super) fn read_newest_pod(
         .is_some_and(|(exit_code, _)| *exit_code != 0);
     let crash = has_crashed
         .then(|| reader.read_crash(pod, COLLECTOR_CONTAINER, ContainerInstance::Previous));
+
     CollectorPod::Up {
         uptime: uptime,
         previous_failure: crash.map(to_collector_failure),

@@ -44,6 +44,7 @@ pub(super) fn read_controller_and_cluster(
     for id in &controllers {
         reader.watch_cached(id);
     }
+
     reader.watch_cached(&desired.object_id());
 
     cluster.found().map(ClusterState::from_value)

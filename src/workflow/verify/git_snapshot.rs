@@ -245,6 +245,7 @@ fn build_desired_cluster(
         in_base: true,
         in_head: true,
     };
+
     Ok(DesiredCluster {
         root,
         deployed,

@@ -61,6 +61,7 @@ fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<R
         Outcome::Failed => request.backup.name().is_some(),
         Outcome::Passed => false,
     };
+
     test_backup_can_help.then_some(Rerun::TakeTestBackup)
 }
 
@@ -104,6 +105,7 @@ fn propose_next_stage(
         Some(id) => (BackupEvidence::OnOriginalStorage, id),
         None => (BackupEvidence::OnCurrentStorage, &incident.id),
     };
+
     let state = IncidentState::new(incident, desired.cluster.backup.pitr.enabled);
     let step = lifecycle::next_step(state, Rollout::Merged(evidence));
     let (stage, incident_id) = match step {

@@ -136,6 +136,7 @@ fn ensure_replaceable(file: &Path, kind: OutputKind) -> anyhow::Result<()> {
     } else {
         return Ok(());
     };
+
     Err(refused(reason).hint(kind.hint()).into())
 }
 

@@ -142,6 +142,7 @@ impl Poll<'_> {
             .get_or_insert_with(|| operator::read_schemas(reader.client));
         let comparison = desired.compare_with_live(&reader.cache, schemas)?;
         let lacks_fields = matches!(&comparison, SpecComparison::Compared { drifted: missing, .. } if !missing.is_empty());
+
         // Missing fields may still arrive if the controller is behind the base.
         let is_up_to_date =
             || !commits.is_empty() && commits.keys().all(|id| self.git.builds_like_base(id));
@@ -201,6 +202,7 @@ impl Poll<'_> {
                 history.followed_backup.as_deref(),
             )
         });
+
         let own_backup = tracker.as_ref().ok().and_then(BackupTracker::existing_name);
         let criteria = change.proof_criteria();
         let proving_backup = backups
@@ -228,6 +230,7 @@ impl Poll<'_> {
             backups,
             own_backup,
         ));
+
         checks.extend(self.check_collector(reader, grace_end, history));
 
         let may_create_backup = result.verdict.can_continue();
@@ -238,6 +241,7 @@ impl Poll<'_> {
                 error.clone(),
             )),
         };
+
         if let Some(followed) = followed {
             self.check_backup(reader, &followed, history, result);
         }
@@ -285,6 +289,7 @@ impl Poll<'_> {
             (ReadResult::Absent(_), _) => CollectorDeployment::Absent,
             (ReadResult::Unread(error), _) => CollectorDeployment::Unread(error),
         };
+
         let check = verify::check_collector(&name, expected, &actual);
 
         if let ExpectedCollector::UploadsTo(storage) = expected

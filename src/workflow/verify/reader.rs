@@ -87,6 +87,7 @@ impl<'a> PollReader<'a> {
             .iter()
             .map(PodState::from_value)
             .collect();
+
         pods.sort_by_key(|pod| Reverse(pod.meta.created));
         Ok(pods)
     }

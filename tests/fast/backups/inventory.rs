@@ -62,6 +62,7 @@ fn cluster() -> Value {
             },
         })
     };
+
     json!({
         "apiVersion": "pxc.percona.com/v1",
         "kind": "PerconaXtraDBCluster",
@@ -100,6 +101,7 @@ fn run_backups(repo: &TestRepo, backups: &[Value], flags: &[&str]) -> (Run, Fake
         flags,
     ]
     .concat();
+
     let run = repo.leeward(&args);
     (run, api)
 }
@@ -130,6 +132,7 @@ d2      old      Failed     1 d 7 h   -     you delete it: failed
 d3      old      Succeeded  7 h       -     about 2026-11-24, by retention of daily
 Next: leeward backups --cluster pxc/c1 --storage old --copy-to new --kubeconfig ../kubeconfig
 ";
+
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
         (0, expected, "")
@@ -152,6 +155,7 @@ fn sizes_come_from_the_storage_or_are_not_known() {
         "metadata": {"namespace": "pxc", "name": "old-keys"},
         "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l", "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
     });
+
     for (code, exit_code, bytes) in [(200, 0, json!(2048)), (403, 4, Value::Null)] {
         let storage = FakeS3::always(Response::new(code, bucket_listing("d1-full/part")));
         let mut backup = backup("d1", 20, None);
@@ -162,6 +166,7 @@ fn sizes_come_from_the_storage_or_are_not_known() {
             &["--read-secrets", "--format", "json"],
         );
         let report = run.json();
+
         assert_eq!(run.code, exit_code, "{run:?}");
         assert_eq!(report["backups"][0]["bytes"], bytes, "{run:?}");
         assert_eq!(
@@ -186,6 +191,7 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
         &[sample_backups(), vec![hostile, secret]].concat(),
         &["--copy-to", "new"],
     );
+
     assert_eq!(run.code, 0, "{run:?}");
 
     for text in [
@@ -206,6 +212,7 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
         for name in ["kubectl", "rclone"] {
             write_script(&file(name), STUB_PROGRAM);
         }
+
         std::fs::write(file("copy.sh"), &run.stdout).unwrap();
         let mut sh = repo.command("sh");
         let path = format!(
@@ -220,6 +227,7 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
             .env("UID_SEEN", uid);
         let output = sh.env("CALLS", file("calls")).output().unwrap();
         let calls = std::fs::read_to_string(file("calls")).unwrap();
+
         assert!(
             !file("pwned").exists() && !format!("{output:?}{calls}").contains("sesame"),
             "{output:?}"
@@ -296,6 +304,7 @@ fn an_unusable_source_or_target_is_refused_with_a_hint() {
             "{run:?}"
         );
     }
+
     let without_context = repo.leeward(&["backups", "--copy-to", "new"]);
     assert_eq!(without_context.code, 2, "{without_context:?}");
     assert!(

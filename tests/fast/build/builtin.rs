@@ -42,6 +42,7 @@ fn builds_every_fixture_as_kustomize_does() {
             (Err(_), Err(_)) => case.join("expected-failure").is_file(),
             _ => false,
         };
+
         if !matches_kustomize {
             failures.push(format!(
                 "{}: {:?}",
@@ -50,6 +51,7 @@ fn builds_every_fixture_as_kustomize_does() {
             ));
         }
     }
+
     assert!(count >= 60, "only {count} fixtures");
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
@@ -62,6 +64,7 @@ fn reads_outside_the_root_without_the_restrictor() {
     };
     let built =
         build_case(&fixtures().join("fails-outside"), &options).expect("the restrictor is off");
+
     assert!(built.text.contains("name: cfg"));
     assert_eq!(
         built.files_read.into_iter().collect::<Vec<_>>(),
@@ -80,6 +83,7 @@ fn a_partial_build_stops_at_the_requested_extent() {
             .expect("the case builds")
             .text
     };
+
     assert!(!build_until(Extent::Accumulated).contains("renamed"));
     assert_eq!(build_until(Extent::Patched).matches("renamed").count(), 1);
     assert_eq!(build_until(Extent::Whole).matches("renamed").count(), 2);

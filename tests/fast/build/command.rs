@@ -77,6 +77,7 @@ fn a_build_by_the_external_program_is_noted_on_stderr() {
         .join("rare")
         .display()
         .to_string();
+
     let note = format!(
         "note: built by kustomize v5.6.0, since unsupported: `{folder}/kustomization.yaml` uses `buildMetadata`, which the built-in builder does not support\n"
     );
@@ -165,6 +166,7 @@ fn a_plan_warns_of_a_version_that_leeward_does_not_know() {
         "--builder",
         "binary",
     ];
+
     for subcommand in ["plan", "propose"] {
         let run = leeward(&repo, &bin, &[&[subcommand][..], &args].concat());
         let report: serde_json::Value = serde_json::from_str(&run.stdout).unwrap();
@@ -174,6 +176,7 @@ fn a_plan_warns_of_a_version_that_leeward_does_not_know() {
             .iter()
             .find(|finding| finding["id"] == "builder-version")
             .unwrap();
+
         let message = "built by kustomize v3.8.1, but leeward knows only the output of 5.5 to 5.8";
         assert_eq!(
             (&finding["level"], &finding["fact"]),
@@ -198,6 +201,7 @@ fn a_branch_with_manual_commits_costs_only_one_more_build() {
             log.display()
         ),
     );
+
     let bin = repo.temp_dir().join("bin").display().to_string();
     let args = [
         "--cluster",
@@ -209,6 +213,7 @@ fn a_branch_with_manual_commits_costs_only_one_more_build() {
         "--builder",
         "binary",
     ];
+
     let count_builds = |subcommand: &str, extra_args: &[&str]| {
         fs::write(&log, "").unwrap();
         let run = leeward(
@@ -216,13 +221,16 @@ fn a_branch_with_manual_commits_costs_only_one_more_build() {
             &bin,
             &[&[subcommand, "--details"][..], &args, extra_args].concat(),
         );
+
         assert_eq!(run.code, 0, "{run:?}");
         assert!(
             run.stdout.contains("built by kustomize v5.6.0\n"),
             "{run:?}"
         );
+
         fs::read_to_string(&log).unwrap().lines().count()
     };
+
     let plan_builds = count_builds("plan", &[]);
     assert_eq!(count_builds("propose", &[]), plan_builds);
 
@@ -313,6 +321,7 @@ fn folders_that_cannot_be_built_are_refused_by_name() {
             }
         );
     }
+
     let non_utf8 = repo.path().join(std::ffi::OsStr::from_bytes(b"odd\xff"));
     fs::create_dir(&non_utf8).unwrap();
     for args in [&["build"][..], &["build", "--base", "HEAD"]] {
@@ -323,6 +332,7 @@ fn folders_that_cannot_be_built_are_refused_by_name() {
                 .args(args)
                 .arg(std::ffi::OsStr::from_bytes(b"odd\xff")),
         );
+
         assert_eq!(run.code, 3, "{run:?}");
         assert!(
             run.stderr.contains("odd\\xff") && run.stderr.contains("is not UTF-8"),
@@ -355,9 +365,11 @@ fn an_unsupported_format_or_timeout_is_a_usage_error() {
             }
         );
     }
+
     let run = repo.leeward_with_env(&["schema"], &[("LEEWARD_FORMAT", "json")]);
     let failure: serde_json::Value = serde_json::from_str(&run.stdout).unwrap();
     assert_eq!((run.code, &failure["kind"]), (2, &"Failure".into()));
+
     for seconds in ["0", "18446744073709551615"] {
         let run = repo.leeward(&["build", ".", "--timeout", seconds]);
         assert!(run.code == 2 && run.stderr.contains("--timeout"), "{run:?}");

@@ -39,6 +39,7 @@ fn the_error_says_how_the_builders_disagree() {
         comparison_error(&good, "echo 'Error: not today' >&2; exit 1"),
         "failed to build `.`: the two builders differ: only the program fails, not today"
     );
+
     let bad = [
         ("kustomization.yaml", "resources: [x.yaml, x.yaml]\n"),
         ("x.yaml", OBJECT),
@@ -106,6 +107,7 @@ fn both_builders_agree_on_partial_builds() {
              patches: [{patch: \"- {op: add, path: /spec/own, value: 1}\", target: {kind: PerconaXtraDBCluster}}]\n",
         ),
     ]);
+
     let root = RepoPath::parse("prod").expect("a path");
     for extent in [Extent::Accumulated, Extent::Patched, Extent::Whole] {
         let built = builder.build(&files, &root, Restrictor::RootOnly, extent);

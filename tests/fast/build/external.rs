@@ -47,6 +47,7 @@ fn summarize(built: &BuildOutput) -> Vec<String> {
             .collect::<Vec<_>>()
             .join(",")
     };
+
     built
         .objects
         .iter()
@@ -114,12 +115,14 @@ fn files_outside_the_root_load_only_without_the_restrictor() {
         .build(&files, &path("a"), Restrictor::RootOnly, Extent::Whole)
         .unwrap_err();
     assert_eq!(kind_of(&error), FailureKind::Refused);
+
     let text = format!("{error:#}");
     assert!(
         text.starts_with("failed to build `a`: ") && text.contains("b/x.yaml"),
         "{text}"
     );
     assert!(!text.contains("/tmp"), "{text}");
+
     // The files exist only in memory, so there is no `kustomize build` command to suggest.
     assert_eq!(hint_of(&error), None);
 }
@@ -141,6 +144,7 @@ fn a_root_at_the_top_of_the_tree_builds() {
             Extent::Whole,
         )
         .unwrap();
+
     assert_eq!(
         built.text,
         "apiVersion: v1\nkind: A\nmetadata:\n  name: a-x\n"
@@ -161,6 +165,7 @@ fn invalid_or_unsafe_input_is_refused_with_a_clear_error() {
         "a0: &a0 [x, x, x]\n{}",
         (1..12).map(level).collect::<String>()
     );
+
     for (files, expected) in [
         (
             memory_tree(&[("kustomization.yaml", "resources: [\n")]),
@@ -215,6 +220,7 @@ fn invalid_or_unsafe_input_is_refused_with_a_clear_error() {
                 Extent::Whole,
             )
             .unwrap_err();
+
         let text = format!("{error:#}");
         assert!(text.contains(expected), "{expected}: {text}");
         assert_eq!(kind_of(&error), FailureKind::Refused, "{text}");
@@ -280,6 +286,7 @@ fn the_program_sees_no_configuration_and_no_network() {
         .filter_map(|line| line.trim().split_once('='))
         .map(|(name, _)| name)
         .collect();
+
     assert!(
         names.contains(&"GIT_ALLOW_PROTOCOL") && !names.contains(&"CARGO_MANIFEST_DIR"),
         "{names:?}"

@@ -50,6 +50,7 @@ fn refuses_unknown_or_ambiguous_selections() {
             "minio-b",
         ]
     };
+
     repo.assert_refuses(
         &plan_cluster("pxc-c/cluster1"),
         3,
@@ -64,6 +65,7 @@ fn refuses_unknown_or_ambiguous_selections() {
         `clusters/prod-b/pxc:pxc-b/cluster1`\n\
         hint: --cluster clusters/prod-a/pxc:pxc-a/cluster1\n",
     );
+
     repo.assert_refuses(
         &plan_cluster("clusters/nowhere:cluster1"),
         3,
@@ -85,6 +87,7 @@ fn refuses_unknown_or_ambiguous_selections() {
         "error: `--storage` is missing: backups go to `minio-a`, `archive`\n\
         hint: leeward plan --to minio-b --storage minio-a\n",
     );
+
     let exclude_all = [
         "plan",
         "--all",
@@ -95,6 +98,7 @@ fn refuses_unknown_or_ambiguous_selections() {
         "--exclude",
         "pxc-a/cluster1,pxc-b/cluster1",
     ];
+
     repo.assert_refuses(
         &exclude_all,
         3,
@@ -138,6 +142,7 @@ fn refuses_flags_that_contradict_each_other() {
         );
         assert!(run.stderr.contains("error: "), "{args:?}: {run:?}");
     }
+
     assert_eq!(repo.snapshot(), before);
 }
 
@@ -151,6 +156,7 @@ fn variables_set_flags_and_flags_override_them() {
         ("LEEWARD_INCIDENT", "by-variable"),
         ("LEEWARD_FORMAT", "json"),
     ];
+
     let run = repo.leeward_with_env(&["plan"], &variables);
     let plan = run.json();
     assert_eq!(
@@ -169,6 +175,7 @@ fn variables_set_flags_and_flags_override_them() {
         ],
         &variables,
     );
+
     assert!(run.stdout.contains("by-flag, base main"), "{run:?}");
 
     let run = repo.leeward_with_env(&["plan"], &[("LEEWARD_FORMAT", "xml")]);
@@ -194,6 +201,7 @@ fn refuses_an_output_path_that_is_not_an_empty_folder() {
             out,
         ]
     };
+
     repo.assert_refuses(
         &args("flux"),
         3,

@@ -36,6 +36,7 @@ fn completes_names_from_the_repository() {
         "minio-b",
     ])
     .success();
+
     // A name that a shell would run is not offered.
     repo.replace(
         "base/pxc/cluster.yaml",

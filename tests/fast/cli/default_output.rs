@@ -15,6 +15,7 @@ fn transcript(repo: &TestRepo, line: &str) -> String {
     } else {
         "[stderr]\n"
     };
+
     format!(
         "$ leeward {line}\n{}{stderr_label}{}[exit code {}]\n",
         run.stdout, run.stderr, run.code
@@ -64,6 +65,7 @@ fn twelve_clusters_fit_in_25_lines_with_all_warnings() {
     let run = repo.leeward(&PLAN);
     let lines = run.stdout.lines().count();
     assert!(run.code == 0 && lines <= 25, "{lines} lines: {run:?}");
+
     for part in [
         "Move the backups of 12 clusters from minio-a to minio-b",
         " … and 9 more: daily, weekly → ",
@@ -71,6 +73,7 @@ fn twelve_clusters_fit_in_25_lines_with_all_warnings() {
     ] {
         assert!(run.stdout.contains(part), "{part}: {run:?}");
     }
+
     let detailed = repo.leeward_details(&PLAN);
     let warnings = |run: &Run| {
         let ids = run
@@ -79,6 +82,7 @@ fn twelve_clusters_fit_in_25_lines_with_all_warnings() {
             .filter_map(|line| line.strip_prefix("  warning   ")?.split_once(':'));
         ids.map(|(id, _)| id.to_owned()).collect::<BTreeSet<_>>()
     };
+
     assert_eq!(warnings(&run), warnings(&detailed));
     assert!(detailed.stdout.lines().count() > 500);
     for args in [

@@ -145,6 +145,7 @@ fn retargeting_a_buffer_suggests_a_new_failover() {
         &repo.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b"]),
         "\nhint: --storage nas\n",
     );
+
     repo.leeward(&["propose", "--storage", "nas", "--to", "minio-b"])
         .success();
 }
@@ -166,6 +167,7 @@ fn a_target_that_is_only_in_the_work_tree_suggests_the_config_flag() {
         "--to",
         "new-store",
     ];
+
     let end = "target-missing: target `new-store` is in your leeward.yaml, but not in the base: it is not committed or not pushed\nhint: --config leeward.yaml\n";
     assert_error_ends_with(&repo.leeward(&to_new), end);
 
@@ -196,6 +198,7 @@ fn a_git_hint_changes_to_the_directory_of_the_repo_flag() {
         "propose",
         &["--repo", &repo_path, "--storage", "minio-a"],
     );
+
     assert_error_ends_with(
         &run,
         &format!("\nhint: git -C {repo_path} branch -m leeward kept-leeward\n"),

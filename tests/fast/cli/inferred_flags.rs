@@ -58,6 +58,7 @@ fn a_flag_with_one_possible_value_can_be_omitted() {
     );
     repo.commit("one storage");
     let without_flags = run_json(&repo, &["plan"]);
+
     assert_eq!(without_flags["storage"], "minio-a");
     assert_eq!(without_flags["next"], "leeward propose");
     assert_eq!(
@@ -83,11 +84,13 @@ fn prompts_for_missing_flags_on_a_terminal() {
     let repo = TestRepo::gitops();
     repo.append("leeward.yaml", MINIO_C);
     repo.commit("a second target");
+
     // `script` gives leeward a pseudo-terminal.
     let plan_on_terminal = |flags: &str, input: &str| {
         let line = format!("printf '{input}' | script -qec 'leeward plan {flags}' /dev/null");
         Run::from_command(&mut repo.shell_command(&line))
     };
+
     // The first choice, 7, is out of range.
     let run = plan_on_terminal("", "7\\n1\\nminio-c\\n");
     assert!(
@@ -161,6 +164,7 @@ fn a_buffer_needs_a_size_and_keeps_its_name() {
         "--to",
         "secondary",
     ];
+
     assert_eq!(run_json(&repo, &open)["target"], "secondary");
     assert_eq!(run_json(&repo, &sized("2Gi"))["target"], "secondary");
 }

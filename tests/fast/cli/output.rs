@@ -28,6 +28,7 @@ fn repo_with_secrets() -> TestRepo {
             - sesame-eight\n            \
             - \"--header=Authorization: Bearer sesame-nine\"\n"
     );
+
     repo.replace(MANIFEST, options, &with_keys);
     repo.replace(
         MANIFEST,
@@ -42,6 +43,7 @@ fn repo_with_secrets() -> TestRepo {
         bucket: old\n          \
         endpointUrl: https://key:sesame/three@old.example:9000\n",
     );
+
     repo.commit("keys in Git");
     repo
 }
@@ -73,6 +75,7 @@ fn no_format_prints_a_secret() {
             );
         }
     }
+
     let message = repo.git(&["log", "-1", "--format=%B", "leeward/minio-a-1122/protect"]);
     assert!(!message.contains("sesame"), "{message}");
 }
@@ -115,6 +118,7 @@ fn assert_well_formed(markdown: &str) {
             None => columns = None,
         }
     }
+
     assert_eq!(fence, None);
 }
 
@@ -130,6 +134,7 @@ fn markdown_stays_well_formed_with_fences_and_pipes_in_the_input() {
         ```` a | b\n        \
         ```\n",
     );
+
     repo.commit("fences");
 
     let all = [
@@ -141,6 +146,7 @@ fn markdown_stays_well_formed_with_fences_and_pipes_in_the_input() {
         "--format",
         "markdown",
     ];
+
     let reason = "a | b ``` <img> @team\n```\n# heading";
     let run = repo.leeward_details(&[&["plan", "--reason", reason], &all[..]].concat());
     run.assert_clean_exit();
@@ -214,6 +220,7 @@ fn control_characters_from_the_repository_are_escaped() {
         "- name: \"monthly\\u001b[2J\\nproven    forged\"\n",
     );
     repo.commit("forged");
+
     for format in ["text", "markdown", "json"] {
         let run =
             repo.leeward_details(&[&["plan"], &FAILOVER[1..], &["--format", format]].concat());
@@ -228,12 +235,14 @@ fn control_characters_from_the_repository_are_escaped() {
                 .any(|line| line.trim_start().starts_with("proven    forged")),
             "{format}: {run:?}"
         );
+
         let escaped = match format {
             "json" => "u001b[2J",
             _ => "u{1b}[2J",
         };
         assert!(run.stdout.contains(escaped), "{format}: {run:?}");
     }
+
     let run = repo.leeward(&[
         "plan",
         "--cluster",
@@ -243,6 +252,7 @@ fn control_characters_from_the_repository_are_escaped() {
         "--to",
         "minio-b",
     ]);
+
     assert!(
         !run.stderr.contains('\u{1b}') && !run.stderr.contains("\nerror: b"),
         "{run:?}"
@@ -260,6 +270,7 @@ fn next_commands_quote_paths_and_name_the_remote() {
             .trim_start_matches("Next: ")
             .to_owned()
     };
+
     let branch = "leeward/minio-a-1122/protect";
     let run = repo.leeward(&FAILOVER);
     assert_eq!(next(&run), format!("git show {branch}"));
@@ -275,6 +286,7 @@ fn next_commands_quote_paths_and_name_the_remote() {
         ".",
         path_with_space.to_str().unwrap(),
     ]);
+
     let args = [
         &FAILOVER[..],
         &[
@@ -285,6 +297,7 @@ fn next_commands_quote_paths_and_name_the_remote() {
         ],
     ]
     .concat();
+
     let run = repo.leeward(&args);
     assert_eq!(run.code, 0, "{run:?}");
     assert_eq!(
@@ -314,6 +327,7 @@ fn the_next_command_repeats_a_sanitized_reason() {
     ];
     let plan = repo.leeward_details(&[&["plan"], &FAILOVER[1..], &reason].concat());
     let last = plan.stdout.lines().last().unwrap();
+
     assert!(
         last.starts_with("  leeward propose ") && last.contains("--reason 'the disk is full, see "),
         "{plan:?}"
@@ -338,6 +352,7 @@ fn an_error_about_an_overridden_patch_prints_no_secret() {
           - select: {kind: PerconaXtraDBCluster}\n    \
             fieldPaths: [spec.backup.storages.minio-b-daily.s3]\n    \
             options: {create: true}\n";
+
     repo.append(root, patch);
     let options = "        nodeSelector:\n          workload: backup\n";
     let keys = "        containerOptions:\n          env:\n          - name: MY_KEY\n            value: sesame\n";

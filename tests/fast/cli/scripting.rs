@@ -19,6 +19,7 @@ fn usage_errors_are_reported_as_json() {
         );
         failure["error"].as_str().unwrap().to_owned()
     };
+
     assert!(
         usage_error(&["plan", "--colour", "x", "--format", "json"], &[])
             .starts_with("unexpected argument '--colour'")
@@ -34,6 +35,7 @@ fn usage_errors_are_reported_as_json() {
         error,
         "the argument '--all' cannot be used with '--cluster'"
     );
+
     for args in [
         &["--help"][..],
         &["--version"],
@@ -63,6 +65,7 @@ fn a_refused_plan_has_the_error_in_its_json() {
         "--format",
         "json",
     ];
+
     let run = repo.leeward(&all);
     assert_eq!(run.code, 3, "{run:?}");
 
@@ -87,6 +90,7 @@ fn irrelevant_or_overridden_variables_are_ignored() {
     let plan = [&["plan"], &FAILOVER[1..]].concat();
     let expected = repo.leeward(&plan);
     assert_eq!(expected.code, 0, "{expected:?}");
+
     for variables in [
         &[("LEEWARD_BUCKET", "b")][..],
         &[
@@ -117,6 +121,7 @@ fn irrelevant_or_overridden_variables_are_ignored() {
         "--to",
         "c",
     ];
+
     let inline = [&plan[..plan.len() - 2], &inline].concat();
     let run = repo.leeward_with_env(&inline, &[("LEEWARD_SIZE", "1Gi")]);
     assert_eq!(run, repo.leeward(&inline));
@@ -133,11 +138,13 @@ fn irrelevant_or_overridden_variables_are_ignored() {
         ("LEEWARD_ALL", "yes"),
         ("LEEWARD_CLUSTER", "pxc-a/cluster1"),
     ];
+
     assert_eq!(repo.leeward_with_env(&by_variable, &both).code, 2);
     assert_eq!(
         repo.leeward_with_env(&plan, &[("LEEWARD_ALL", "maybe")])
             .code,
         2
     );
+
     repo.leeward_with_env(&["demo"], &both).success();
 }

@@ -38,6 +38,7 @@ fn diagnose_with_endpoints(bytes: &[u8], endpoints: &[&str]) -> Diagnosis {
         .iter()
         .map(|endpoint| (*endpoint).to_owned())
         .collect();
+
     diagnose(&Evidence {
         logs: vec![scanner.finish()],
         endpoints,
@@ -57,6 +58,7 @@ fn confusion_matrix(part: &str) -> ConfusionMatrix {
             .copied()
             .find(|cause| cause.name() == name)
             .unwrap_or_else(|| panic!("no cause `{name}`"));
+
         for excerpt in sorted_entries(&cause) {
             let actual = diagnose_log(&std::fs::read(&excerpt).unwrap())
                 .leading
@@ -70,6 +72,7 @@ fn confusion_matrix(part: &str) -> ConfusionMatrix {
                 .push(excerpt_name);
         }
     }
+
     matrix
 }
 
@@ -83,6 +86,7 @@ fn format_matrix(matrix: &ConfusionMatrix) -> String {
         let wrong: Vec<String> = wrong
             .map(|(cause, names)| format!("{} ← {}", cause.name(), names.join(", ")))
             .collect();
+
         writeln!(
             text,
             "{:<20} {correct:>2} of {total:>2}  {}",
@@ -91,6 +95,7 @@ fn format_matrix(matrix: &ConfusionMatrix) -> String {
         )
         .unwrap();
     }
+
     text
 }
 
@@ -136,6 +141,7 @@ fn at_least_95_percent_of_the_excerpts_get_the_right_cause() {
             correct,
             wrong_side,
         } = accuracy;
+
         println!(
             "{part}: {correct} of {total} exact, {wrong_side} on the wrong side\n{}",
             format_matrix(&matrix)
@@ -159,6 +165,7 @@ fn errors_about_a_host_that_is_not_a_storage_become_notes() {
         let Some(endpoint) = baseline.endpoint.clone() else {
             continue;
         };
+
         assert_eq!(
             diagnose_with_endpoints(&bytes, &[&endpoint, "minio.b.example:9000"]).leading,
             baseline,
@@ -200,6 +207,7 @@ fn word_wrap(line: &str, width: usize) -> Vec<String> {
             last.extend([" ", &word]);
         }
     }
+
     lines.retain(|line| !line.is_empty());
     lines
 }
@@ -215,6 +223,7 @@ fn pasted_variants(log: &str) -> Vec<(&'static str, String)> {
             .collect::<Vec<_>>()
             .join("\n")
     };
+
     let wrapped = |wrap: fn(&str, usize) -> Vec<String>, width| {
         map_lines(&|_, line| wrap(line, width).join("\n"))
     };
@@ -224,6 +233,7 @@ fn pasted_variants(log: &str) -> Vec<(&'static str, String)> {
             .collect::<Vec<_>>()
             .join("\n")
     };
+
     vec![
         ("cut at 80", wrapped(hard_wrap, 80)),
         ("cut at 120", wrapped(hard_wrap, 120)),
@@ -288,6 +298,7 @@ fn a_pasted_log_names_the_same_cause_or_none() {
         if log.contains('\0') {
             continue;
         }
+
         let clean = diagnose_log(log.as_bytes()).leading.cause;
         for (form, text) in pasted_variants(&log) {
             let actual = diagnose_log(text.as_bytes()).leading.cause;
@@ -307,6 +318,7 @@ fn a_pasted_log_names_the_same_cause_or_none() {
             }
         }
     }
+
     println!(
         "{total} pasted logs: {same} name the same cause, {undecided} none, {} another",
         misclassified.len()

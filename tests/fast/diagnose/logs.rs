@@ -40,6 +40,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
         "--storage",
         "minio-a",
     ]);
+
     assert_eq!((run.code, run.stderr.as_str()), (0, ""));
     insta::assert_snapshot!(run.stdout, @r#"
     AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
@@ -137,6 +138,7 @@ fn never_shows_a_secret() {
     );
     let mut repo = repo_with_log(&log);
     repo.enable_details();
+
     for format in ["text", "markdown", "json"] {
         let run = repo.leeward(&["diagnose", "--log", "pod.log", "--format", format]);
         assert!(
@@ -188,6 +190,7 @@ fn a_missing_compressed_or_unreadable_log_is_refused() {
             (3, "", expected)
         );
     }
+
     let run = repo.leeward(&["diagnose"]);
     let expected = "error: there is no evidence\nhint: leeward diagnose --log FILE\n";
     assert_eq!((run.code, run.stderr.as_str()), (2, expected));
@@ -234,6 +237,7 @@ fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
             file.write_all(b"\xff\xfe\n").unwrap();
         }
     }
+
     file.write_all(
         b"261122 03:06:31 xbcloud: S3 error message: Bucket quota exceeded\n261122 03:06:33 xbcloud: Upload failed.\n",
     )
@@ -244,6 +248,7 @@ fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
         &["diagnose", "--log", "pod.log"],
         &[],
     );
+
     assert_eq!(run.code, 0, "{run:?}");
     assert!(run.stdout.starts_with("QuotaExceeded: "), "{run:?}");
     assert!(
@@ -260,6 +265,7 @@ fn a_signature_error_suggests_testing_the_key_before_rotating_it() {
         "An error occurred (SignatureDoesNotMatch) when calling the ListObjectsV2 operation: x\n";
     repo.write("pod.log", refused);
     let run = repo.leeward(&["diagnose", "--log", "pod.log"]);
+
     assert!(
         run.stdout.starts_with("SecretKeyWrong: ")
             && run.stdout.contains("to do     look further: try the key"),

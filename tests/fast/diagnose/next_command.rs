@@ -62,6 +62,7 @@ fn the_next_probe_repeats_the_url_and_flags() {
             "--timeout",
             "60",
         ];
+
         let run = repo.leeward(&[&["diagnose", "--probe", &url], &flags[..]].concat());
         assert_eq!(
             next_command(&run),
@@ -80,6 +81,7 @@ fn the_suggested_plan_repeats_the_repo_flag() {
     repo.write("sub/note", "");
     let repo_path = repo.path().display().to_string();
     let run = repo.leeward(&["diagnose", "--cluster", "db", "--repo", &repo_path]);
+
     assert_eq!(
         next_command(&run),
         format!("leeward plan --cluster pxc/db --storage minio-a --to minio-b --repo {repo_path}")
@@ -104,6 +106,7 @@ fn an_unknown_name_gets_a_note_and_is_not_repeated() {
     let diagnose =
         |flags: &[&str]| repo.leeward(&[&["diagnose", "--log", "pod.log"], flags].concat());
     let run = diagnose(&["--cluster", "nosuch/x"]);
+
     assert_eq!(
         (run.code, run.stderr.as_str()),
         (

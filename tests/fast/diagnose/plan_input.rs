@@ -63,6 +63,7 @@ fn the_cause_and_its_log_line_are_committed_and_survive_a_rerun() {
         ]
         .concat(),
     );
+
     assert!(
         body.stdout
             .contains("  reason    called at 3; diagnosed EndpointUnreachable (certain), "),
@@ -84,6 +85,7 @@ fn secrets_in_an_edited_diagnosis_are_not_committed() {
     let plan =
         repo.leeward(&[&["plan", "--format", "json"], &FAILOVER_FLAGS[..], &reason].concat());
     let run = repo.leeward(&[&["propose"], &FAILOVER_FLAGS[..], &reason].concat());
+
     assert_eq!((run.code, plan.code), (0, 0), "{run:?} {plan:?}");
 
     let branch = "leeward/minio-a-1122/protect";
@@ -118,11 +120,13 @@ fn an_action_that_the_cause_does_not_call_for_is_a_finding() {
             .unwrap()
             .iter()
             .map(level_id_and_hint);
+
         findings
             .filter(|[_, id, _]| id.starts_with("diagnosis"))
             .map(|parts| parts.join(" "))
             .collect::<Vec<_>>()
     };
+
     assert_eq!(findings(&unreachable, &FAILOVER_FLAGS), [""; 0]);
     assert_eq!(
         findings(&unknown_key, &FAILOVER_FLAGS),
@@ -146,6 +150,7 @@ fn an_action_that_the_cause_does_not_call_for_is_a_finding() {
         "--diagnosis",
         "../diagnosis.json",
     ];
+
     assert_eq!(findings(&unknown_key, &rotate), [""; 0]);
     assert_eq!(
         findings(&unreachable, &rotate),
@@ -164,6 +169,7 @@ fn a_file_that_is_not_a_diagnosis_is_refused() {
     };
     let prefix = "error: failed to read diagnosis `../diagnosis.json`\ncaused by: it is ";
     let hint = "\nhint: leeward diagnose --log FILE --format json\n";
+
     assert_eq!(
         error_for("{\"version\": 1, \"kind\": \"Plan\"}"),
         format!("{prefix}`Plan` of version `1`, not `Diagnosis` of version `1`{hint}")

@@ -42,6 +42,7 @@ fn subject_warnings(repo: &TestRepo, flags: &[&str]) -> Vec<[String; 3]> {
         .unwrap()
         .iter()
         .filter(|finding| finding["id"] == "diagnosis-foreign");
+
     findings
         .map(|finding| {
             ["level", "fact", "hint"].map(|field| finding[field].as_str().unwrap().to_owned())
@@ -71,6 +72,7 @@ fn a_diagnosis_of_another_cluster_or_storage_is_a_finding() {
         message("cluster `pxc-b/cluster1`", "pxc-a/cluster1"),
         hint.to_owned(),
     ];
+
     assert_eq!(subject_warnings(&repo, &cluster_a), [expected]);
     assert!(subject_warnings(&repo, &cluster_b).is_empty());
     assert!(subject_warnings(&repo, &["--all", "--storage", "minio-a"]).is_empty());
@@ -87,6 +89,7 @@ fn a_diagnosis_of_another_cluster_or_storage_is_a_finding() {
         message("storage `archive`", "minio-a"),
         hint.to_owned(),
     ];
+
     assert_eq!(subject_warnings(&repo, &cluster_a), [expected]);
 
     save_diagnosis(
@@ -99,6 +102,7 @@ fn a_diagnosis_of_another_cluster_or_storage_is_a_finding() {
             "minio-a-binlogs",
         ],
     );
+
     assert!(subject_warnings(&repo, &cluster_a).is_empty());
 }
 
@@ -150,6 +154,7 @@ fn a_folder_is_refused_as_a_diagnosis() {
         "--diagnosis",
         "..",
     ]);
+
     let expected = "error: failed to read diagnosis `..`\ncaused by: it is a folder\nhint: leeward diagnose --log FILE --format json\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),

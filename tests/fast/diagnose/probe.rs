@@ -262,6 +262,7 @@ fn a_disagreement_between_logs_and_probe_is_reported() {
         ],
         &KEY_VARIABLES,
     );
+
     assert!(
         run.code == 0 && run.stdout.starts_with("EndpointUnreachable: "),
         "{run:?}"
@@ -295,6 +296,7 @@ fn a_disagreement_between_logs_and_probe_is_reported() {
         "--probe",
         &format!("{}/pxc-a", dead_endpoint()),
     ]);
+
     assert!(
         run.stdout.replace("\n            ", " ").contains(
             "the logs show AccessKeyUnknown, the probe from this machine shows EndpointUnreachable: one followed the other"

@@ -23,6 +23,7 @@ fn a_server_or_a_log_cannot_forge_a_probe_result() {
         &["diagnose", "--probe", &storage.probe_url()],
         &KEY_VARIABLES,
     );
+
     assert!(
         run.stdout.starts_with("AccessDenied: ")
             && run.stdout.contains("error occurred (403) when"),
@@ -59,12 +60,14 @@ fn credentials_that_a_proxy_echoes_are_masked() {
         ],
         &variables,
     );
+
     let output = format!(
         "{}{}{}",
         run.stdout,
         run.stderr,
         repo.read("bundle/logs/01.log")
     );
+
     assert!(
         output.contains("***")
             && !output.contains("sesame")
@@ -96,6 +99,7 @@ fn a_clock_skew_that_backups_tolerate_is_not_a_cause() {
         &["diagnose", "--probe", &storage.probe_url()],
         &now("2026-11-22T09:53:00Z"),
     );
+
     assert!(
         run.stdout.starts_with("Healthy: ") && one_line(&run.stdout).contains("clock +420 s"),
         "{run:?}"
@@ -136,6 +140,7 @@ fn rejected_keys_from_the_environment_do_not_justify_a_rotation() {
         ("AWS_SESSION_TOKEN", "sesame-token"),
     ];
     let run = repo.leeward_with_env(&["diagnose", "--cluster", "db"], &variables);
+
     assert_eq!(run.code, 4, "{run:?}");
     assert!(one_line(&run.stdout).contains(
         "leeward does not send the environment's session token over plain http, no right tried"
@@ -164,6 +169,7 @@ fn health_is_certain_only_after_a_write_probe() {
             .concat(),
         )
     };
+
     let run = diagnose(&["--storage", "minio-a"]);
     assert!(
         run.stdout.starts_with(
@@ -233,13 +239,16 @@ fn an_unreachable_storage_that_the_logs_do_not_name_is_not_the_cause() {
             "--format",
             "json",
         ]);
+
         run.json()
     };
+
     for log in ["pod.log", "named.log"] {
         let report = diagnose_json(log);
         assert_eq!(report["cause"], "AccessDenied", "{report}");
         assert_eq!(report["others"], json!([]), "{report}");
     }
+
     repo.write(
         "full.log",
         &format!(
@@ -248,6 +257,7 @@ fn an_unreachable_storage_that_the_logs_do_not_name_is_not_the_cause() {
         ),
     );
     let next = "leeward plan --cluster pxc/db --storage minio-a --to TARGET";
+
     assert_eq!(diagnose_json("full.log")["next"], next);
 }
 
@@ -277,6 +287,7 @@ fn the_write_probe_writes_once_per_selected_location_and_key() {
         ],
         &KEY_VARIABLES,
     );
+
     assert!(
         run.stdout.starts_with(
             "Healthy: the evidence shows no reason why the next backup should fail (certain)\n"
@@ -300,6 +311,7 @@ fn the_write_probe_writes_once_per_selected_location_and_key() {
         "--credentials",
         "minio-b=other.env",
     ];
+
     repo.leeward(&[&["diagnose", "--cluster", "db", "--write-probe"], &keys[..]].concat());
     let mut puts = storage.request_lines();
     puts.retain(|line| line.starts_with("PUT"));
@@ -320,6 +332,7 @@ fn a_write_with_an_unknown_result_is_deleted_and_reported() {
         &["diagnose", "--probe", &storage.probe_url(), "--write-probe"],
         &KEY_VARIABLES,
     );
+
     assert_eq!(storage.count_requests(starts_with("DELETE")), 1, "{run:?}");
 
     let output = one_line(&run.stdout);
@@ -343,6 +356,7 @@ fn an_undeletable_version_of_the_test_object_is_not_a_fault() {
         &["diagnose", "--probe", &storage.probe_url(), "--write-probe"],
         &KEY_VARIABLES,
     );
+
     assert!(
         run.stdout.starts_with(
             "Healthy: the evidence shows no reason why the next backup should fail (certain)\n"
@@ -367,6 +381,7 @@ fn a_storage_that_returns_errors_is_not_suggested_as_a_target() {
         );
         repo.enable_details();
         let run = repo.leeward(&["diagnose", "--cluster", "db"]);
+
         assert!(
             run.stdout
                 .starts_with("EndpointUnreachable: the storage does not answer (likely)\n"),
@@ -382,6 +397,7 @@ fn a_storage_that_returns_errors_is_not_suggested_as_a_target() {
             "{run:?}"
         );
     }
+
     let storage = FakeS3::start();
     let repo = repo_with_storages(
         &json!({"minio-a": storage_spec(&dead_endpoint(), "a"), "minio-b": storage.spec("b")}),

@@ -70,6 +70,7 @@ fn several_targets_are_listed_and_none_is_chosen() {
             s3_target("dead", "minio.a.example")
         ),
     );
+
     let report = diagnose_json(&repo, &["--cluster", "pxc-a/cluster1"]);
     assert_eq!(
         report["next"],
@@ -93,6 +94,7 @@ fn minimal_repo(storages: &str) -> TestRepo {
     );
     repo.write("cluster.yaml", &cluster);
     repo.commit("first");
+
     repo
 }
 
@@ -106,6 +108,7 @@ fn a_volume_is_suggested_if_no_other_s3_storage_is_known() {
             format!("leeward plan --cluster pxc/c1 --storage a --to {to}").into(),
         )
     };
+
     let report = diagnose_json(&repo, &[]);
     assert_eq!(next(&report), plan("local"));
     assert!(
@@ -186,6 +189,7 @@ fn the_risk_clock_from_git_has_schedules_but_no_backup_times() {
         "--format",
         "markdown",
     ];
+
     let run = repo.leeward(&markdown);
     assert!(
         run.stdout.contains("\n  clock     point in time: on\n"),
@@ -206,6 +210,7 @@ fn saved_evidence_gives_the_same_report_outside_the_repository() {
         "--save",
         "../kept",
     ]);
+
     assert_eq!((saved.code, saved.stderr.as_str()), (0, ""), "{saved:?}");
 
     let in_repo = repo.leeward(&["diagnose", "--evidence", "../kept"]);
@@ -227,6 +232,7 @@ fn the_markdown_plan_includes_the_risk_clock_of_the_diagnosis() {
         "--format",
         "json",
     ]);
+
     let text = diagnosis
         .stdout
         .replace("\"daily\"", "\"https://pat:sesame@h|x\"");
@@ -240,6 +246,7 @@ fn the_markdown_plan_includes_the_risk_clock_of_the_diagnosis() {
         "--to",
         "minio-b",
     ];
+
     let markdown = repo.leeward(
         &[
             &plan[..],
@@ -247,6 +254,7 @@ fn the_markdown_plan_includes_the_risk_clock_of_the_diagnosis() {
         ]
         .concat(),
     );
+
     assert!(
         markdown
             .stdout
@@ -321,6 +329,7 @@ fn a_storage_that_the_evidence_is_not_about_is_not_moved() {
         "--storage",
         "archive",
     ]);
+
     let note =
         "note: the evidence is about storage `minio-a`, `minio-a-binlogs`, not about `archive`\n";
     assert_eq!((run.code, run.stderr.as_str()), (0, note), "{run:?}");
@@ -348,6 +357,7 @@ fn the_working_directory_does_not_change_the_cause() {
     std::fs::write(outside.temp_dir().join("pod.log"), &unknown_host_log).unwrap();
     let in_repo = diagnose_json(&inside, &[]);
     let outside_repo = diagnose_json(&outside, &[]);
+
     assert_eq!(in_repo["cause"], outside_repo["cause"]);
     assert_eq!(in_repo["confidence"], outside_repo["confidence"]);
     assert_eq!(in_repo["cause"], "EndpointUnreachable");
@@ -366,6 +376,7 @@ fn the_working_directory_does_not_change_the_cause() {
         "--cluster",
         "pxc-a/cluster1",
     ]);
+
     assert!(
         with_cluster_flag.code == 4 && with_cluster_flag.stdout.starts_with("CannotTell: "),
         "{with_cluster_flag:?}"

@@ -45,6 +45,7 @@ fn evidence_from_an_earlier_release_gives_the_same_report() {
             "--format",
             "json",
         ]);
+
         let expected = std::fs::read_to_string(saved.join("answer.json")).unwrap();
         assert_eq!(
             (run.code, without_prose(&run.stdout)),
@@ -69,6 +70,7 @@ fn a_failed_save_leaves_no_files_that_block_a_retry() {
             "--save",
             folder,
         ]);
+
         assert!(
             run.code == 3 && run.stderr.contains("failed to read log `nosuch.log`"),
             "{run:?}"
@@ -93,6 +95,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
                 .flat_map(u16::to_le_bytes),
         )
         .collect();
+
     std::fs::write(repo.path().join("wide.log"), utf16_log).unwrap();
     let sources = [
         "--log",
@@ -106,6 +109,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
         "--to",
         "minio-b",
     ];
+
     for format in ["text", "markdown", "json"] {
         let bundle = format!("bundle-{format}");
         let args = [
@@ -128,6 +132,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
             let text = String::from_utf8(bytes).unwrap();
             assert!(!text.contains("sesame"), "{}: {text}", path.display());
         }
+
         let copy = repo.leeward(&[
             "diagnose",
             "--format",
@@ -137,8 +142,10 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
             "--save",
             &format!("{bundle}-copy"),
         ]);
+
         assert_eq!(copy, first);
     }
+
     let run = repo.leeward(&["diagnose", "--log", "pod.log", "--save", "bundle-text"]);
     let expected = "error: failed to save the evidence to `bundle-text`\ncaused by: the folder is not empty\nhint: --save DIR\n";
     assert_eq!(
@@ -161,6 +168,7 @@ fn an_index_that_is_invalid_or_points_outside_its_folder_is_refused() {
         assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
         run.stderr
     };
+
     assert!(error_for(&index("../pod.log")).contains("`../pod.log`"));
     assert!(
         error_for(&index("none.log"))

@@ -30,6 +30,7 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
         ],
         &[],
     );
+
     assert_eq!(run.code, 3, "{run:?}");
     assert!(
         run.stderr.contains("failed to read credentials `keys.env`")
@@ -47,6 +48,7 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
         "--save",
         "bundle",
     ]);
+
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
     assert!(
         run.stdout
@@ -63,6 +65,7 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
     ] {
         assert!(output.contains(part), "{part}\n{output}");
     }
+
     let requests = storage.request_lines();
     assert!(
         requests
@@ -100,6 +103,7 @@ fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
         &["diagnose", "--cluster", "pxc/db", "--storage", "minio-a"],
         &KEY_VARIABLES,
     );
+
     assert!(run.stdout.starts_with("SecretKeyWrong: "), "{run:?}");
 
     let next = "Next: leeward diagnose --cluster pxc/db --storage minio-a --credentials FILE\n";
@@ -146,6 +150,7 @@ fn an_endpoint_without_a_scheme_is_a_configuration_error() {
             "caBundle": {"name": "ca", "key": "ca.crt"},
         },
     });
+
     let run = repo_with_storages(&json!({"minio-a": bundle}))
         .leeward_with_env(&["diagnose", "--cluster", "db"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("EndpointUnreachable: "), "{run:?}");
@@ -227,6 +232,7 @@ fn an_invalid_selection_is_refused() {
         assert_eq!((run.code, run.stdout.as_str()), (code, ""), "{run:?}");
         assert!(run.stderr.starts_with(message), "{run:?}");
     }
+
     let run = repo.leeward(&["diagnose", "--log", "x", "--write-probe"]);
     assert!(
         run.code == 2
@@ -252,6 +258,7 @@ fn the_storages_come_from_git_if_the_api_server_is_unreachable() {
         "config.yaml",
         "--probe",
     ];
+
     let run = repo.leeward(&args);
     assert!(
         run.stderr

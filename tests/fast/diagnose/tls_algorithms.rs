@@ -110,6 +110,7 @@ fn the_probe_verifies_each_algorithm() {
                     "--format",
                     "json",
                 ];
+
                 let run = repo.leeward_with_env(&args, &KEY_VARIABLES);
                 let report = run.json();
                 assert_eq!(

@@ -98,6 +98,7 @@ fn one_s3_error_identifies_an_s3_server() {
         .on(starts_with("HEAD"), Response::new(404, ""))
         .on(|_| true, s3_error(404, "NoSuchBucket"));
     let (run, report) = probe_json(&storage.probe_url(), &[]);
+
     assert_eq!(
         ["cause", "confidence"].map(|field| report[field].as_str().unwrap()),
         ["BucketMissing", "certain"],
@@ -121,6 +122,7 @@ fn the_list_error_explains_a_bare_404_and_prevents_the_write_probe() {
                 |request| is_signed(request) && request.method != "PUT",
                 s3_error(404, code),
             );
+
         let (run, report) = probe_json(&storage.probe_url(), &["--as-target"]);
         assert_eq!(report["cause"], json!(cause), "{run:?}");
         assert_eq!(report["others"], json!([]), "{run:?}");
@@ -168,6 +170,7 @@ fn a_web_page_is_not_suggested_as_a_target() {
         &json!({"minio-a": bad_gateway.spec("a"), "minio-b": web_page.spec("b")}),
     );
     let run = repo.leeward(&["diagnose", "--cluster", "db"]);
+
     assert!(
         run.stdout
             .ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to TARGET\n"),

@@ -59,6 +59,7 @@ fn find_documented_yaml(matches: impl Fn(&Value) -> bool) -> Value {
             .into_iter()
             .next()
     });
+
     documents.find(matches).unwrap()
 }
 
@@ -93,6 +94,7 @@ fn the_gitlab_propose_job_passes_its_results_to_later_jobs() {
             "PROPOSAL_BRANCH={BRANCH}\nPROPOSAL_COMMIT={tip}\nPROPOSAL_PULL_REQUEST_URL=https://forge/{number}\n\
              PROPOSAL_PULL_REQUEST_NUMBER={number}\nPROPOSAL_OPERATION={operation}\nPROPOSAL_EXIT_MEANING=done\n"
         );
+
         assert_eq!(
             dotenv.strip_prefix(previous_dotenv.as_str()),
             Some(expected.as_str())
@@ -100,6 +102,7 @@ fn the_gitlab_propose_job_passes_its_results_to_later_jobs() {
 
         previous_dotenv = dotenv;
     }
+
     assert!(
         repo.local
             .read("leeward.md")
@@ -108,6 +111,7 @@ fn the_gitlab_propose_job_passes_its_results_to_later_jobs() {
     assert!(!repo.local.path().join("burnt").exists());
     assert!(repo.forge.only_pull().body.contains(REASON));
     assert_eq!(author_and_committer(&repo), DEFAULT_IDENTITY);
+
     repo.assert_no_file_contains_token();
 }
 
@@ -136,6 +140,7 @@ fn the_gitlab_preview_job_maintains_one_comment() {
             "{run:?}"
         );
     }
+
     assert_eq!(repo.forge.state().comments.len(), 1);
 }
 
@@ -181,6 +186,7 @@ fn the_propose_action_sets_its_outputs() {
         assert_eq!(values, [operation, &number.to_string(), BRANCH, "done"]);
         assert_eq!(repo.forge.only_pull().reviewers, ["ann", "ben"]);
     }
+
     assert_eq!(author_and_committer(&repo), DEFAULT_IDENTITY);
     repo.assert_no_file_contains_token();
 }
@@ -210,6 +216,7 @@ fn the_preview_action_compares_with_the_target_branch() {
             ("cluster", "pxc-a/cluster1"),
             ("token", CANARY),
         ];
+
         let run = run_without_leak(&mut action_command("preview", &inputs, bash));
         assert_eq!(run.code, 0, "{run:?}");
         assert!(
@@ -220,6 +227,7 @@ fn the_preview_action_compares_with_the_target_branch() {
             repo.forge.state().comments
         );
     }
+
     assert_eq!(repo.forge.state().comments.len(), 1);
 }
 
@@ -239,6 +247,7 @@ fn the_token_input_overrides_credentials_of_the_job_and_the_checkout() {
             "!echo username=a; echo password=wrong; false",
         ]);
         let mut bash = runner_shell(&repo, "bash");
+
         for name in [
             "GH_TOKEN",
             "GH_ENTERPRISE_TOKEN",
@@ -282,6 +291,7 @@ fn the_token_input_overrides_credentials_of_the_job_and_the_checkout() {
                 format!("{scheme} {CANARY}")
             );
         }
+
         repo.assert_no_file_contains_token();
     }
 }
@@ -296,6 +306,7 @@ fn the_action_uses_a_configured_git_identity() {
     repo.local
         .git(&["config", "user.email", "robot@example.org"]);
     let (run, _) = run_propose_action(&repo, &[], bash);
+
     assert_eq!(run.code, 0, "{run:?}");
     assert_eq!(
         author_and_committer(&repo),

@@ -26,6 +26,7 @@ fn preview_keeps_one_comment_up_to_date() {
             "--cluster",
             "pxc-a/cluster1",
         ];
+
         let run = repo.leeward(&args, &[]);
         assert_eq!(
             (run.code, run.stderr),
@@ -62,12 +63,14 @@ fn preview_keeps_one_comment_up_to_date() {
             );
             state.add_comment(&number.to_string(), "ann", "looks good");
         });
+
         let rerun = run_in_ci(
             &repo,
             &args,
             endpoints::project_path(repo.forge.kind),
             number,
         );
+
         assert_eq!(
             rerun.stderr,
             format!("note: comments of pull request {number}: updated\n")
@@ -125,6 +128,7 @@ fn ignores_the_pull_request_number_of_another_project() {
             "--cluster",
             "pxc-a/cluster1",
         ];
+
         let run = run_in_ci(&repo, &args, "apps/shop", number + 40);
         assert_eq!(
             (run.code, run.stderr),
@@ -145,6 +149,7 @@ fn the_timeout_flag_limits_the_wait_for_the_forge() {
         repo.forge
             .fail_next(&endpoints::current_user(ForgeKind::GitHub), Response::Stall);
     }
+
     let head = format!("--head={BRANCH}");
     let flags = [
         "preview",
@@ -184,9 +189,11 @@ fn commenting_fails_without_an_open_pull_request() {
             ],
             &[],
         );
+
         assert_eq!(run.code, 4, "{run:?}");
         let expected = "error: failed to comment on the pull request: there is no open pull request of `lonely`\nhint: --pull-request NUMBER\n";
         assert_eq!(run.stderr, expected);
+
         repo.forge.assert_no_writes();
     }
 }
@@ -209,6 +216,7 @@ fn verify_keeps_its_verdict_in_one_comment() {
             "kubeconfig",
             "--comment",
         ];
+
         let run = repo.leeward(&args, &[]);
         assert_eq!(
             (run.code, run.stderr),

@@ -31,6 +31,7 @@ fn creates_updates_and_deletes_only_its_own_comments() {
             updated,
             removed,
         };
+
         for (texts, expected) in [
             (vec!["a", "b", "c"], counts(3, 0, 0)),
             (vec!["a", "b", "c"], counts(0, 0, 0)),
@@ -85,6 +86,7 @@ fn an_oversized_or_unmarked_part_is_never_sent() {
                 "a part of `preview` is without its mark"
             );
         }
+
         assert_eq!(fake.server.request_lines(), Vec::<String>::new());
     }
 }
@@ -102,6 +104,7 @@ fn duplicate_comments_are_deleted_except_the_oldest() {
             .sync_comments(5, "preview", &preview_parts(&["new"]))
             .unwrap();
         let comments = fake.state().comments;
+
         assert_eq!(comments.len(), 1);
         assert_eq!(comments[0].id, first);
         assert_eq!(

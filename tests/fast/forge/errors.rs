@@ -149,6 +149,7 @@ fn each_kind_of_unexpected_response_has_its_own_message() {
             expected
         );
     }
+
     let server = Server::start(|request| {
         json_response(
             200,
@@ -159,6 +160,7 @@ fn each_kind_of_unexpected_response_has_its_own_message() {
             },
         )
     });
+
     assert_eq!(
         expect_error(&connect(ForgeKind::GitHub, &server), server.port).message,
         "`GET /api/v3/repos/o/r/pulls` on `HOST:PORT` returned no list"
@@ -213,6 +215,7 @@ fn retries_while_the_forge_restarts() {
     ] {
         fake.fail_next("GET /api/v1/user", response);
     }
+
     fake.open_or_update(&sample_draft()).unwrap();
     assert_eq!(fake.server.request_lines()[..5], ["GET /api/v1/user"; 5]);
     fake.assert_requests_were_valid();

@@ -24,6 +24,7 @@ fn the_first_run_sends_these_requests_in_order() {
         .sync_comments(result.pull.number, "preview", &preview_parts(&["one"]))
         .unwrap();
     let repo = "/api/v1/repos/o/r";
+
     assert_eq!(
         fake.server.request_lines(),
         [
@@ -58,6 +59,7 @@ fn the_first_run_sends_these_requests_in_order() {
         requests[10].json(),
         json!({"reviewers": ["ann"], "team_reviewers": []})
     );
+
     fake.assert_requests_were_valid();
 }
 
@@ -73,6 +75,7 @@ fn uses_the_oldest_of_two_labels_with_the_same_name_on_a_later_page() {
         .into_iter()
         .find(|request| request.line() == "POST /api/v1/repos/o/r/pulls")
         .unwrap();
+
     assert_eq!(sent.json()["labels"], json!([3]));
 }
 
@@ -87,6 +90,7 @@ fn a_rerun_lists_only_open_pull_requests() {
         });
         state.pulls.splice(0..0, old.collect::<Vec<_>>());
     });
+
     fake.server.clear_requests();
     fake.open_or_update(&sample_draft()).unwrap();
     assert_eq!(

@@ -24,6 +24,7 @@ fn the_first_run_sends_these_requests_in_order() {
         .sync_comments(result.pull.number, "preview", &preview_parts(&["one"]))
         .unwrap();
     let repo = "/api/v3/repos/o/r";
+
     assert_eq!(
         fake.server.request_lines(),
         [
@@ -65,6 +66,7 @@ fn the_first_run_sends_these_requests_in_order() {
         requests[9].json(),
         json!({"body": preview_parts(&["one"])[0]})
     );
+
     fake.assert_requests_were_valid();
 }
 
@@ -91,6 +93,7 @@ fn an_update_sends_only_the_changed_fields() {
     })
     .unwrap();
     let edit = fake.server.requests().pop().unwrap();
+
     assert_eq!(edit.line(), "PATCH /api/v3/repos/o/r/pulls/101");
     assert_eq!(
         edit.json().as_object().unwrap().keys().collect::<Vec<_>>(),
@@ -122,6 +125,7 @@ fn reads_the_pull_request_number_from_ci_variables() {
             .pull_request(&project)
     };
     let merge_ref = ("GITHUB_REF", "refs/pull/12/merge");
+
     assert_eq!(
         pull_number(github, [merge_ref, ("GITHUB_REPOSITORY", "O/r")]),
         Some(12)
@@ -180,6 +184,7 @@ fn the_open_pull_request_of_a_branch_is_found_whoever_opened_it() {
                 .pulls
                 .push(StoredPull::new(7, "ann", "feature/x", "mine"))
         });
+
         assert_eq!(
             fake.client()
                 .find_open_pull("feature/x")

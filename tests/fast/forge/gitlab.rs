@@ -23,6 +23,7 @@ fn the_first_run_sends_these_requests_in_order() {
         .sync_comments(result.pull.number, "preview", &preview_parts(&["one"]))
         .unwrap();
     let merge_requests = "/api/v4/projects/g%2Fs%2Fr/merge_requests";
+
     assert_eq!(
         fake.server.request_lines(),
         [
@@ -53,6 +54,7 @@ fn the_first_run_sends_these_requests_in_order() {
             .iter()
             .all(|request| !request.headers.contains_key("authorization"))
     );
+
     fake.assert_requests_were_valid();
 }
 
@@ -73,6 +75,7 @@ fn quick_actions_are_escaped() {
     client
         .sync_comments(result.pull.number, "preview", &preview_parts(&[text]))
         .unwrap();
+
     assert!(
         fake.only_pull()
             .body
@@ -104,6 +107,7 @@ fn manually_added_reviewers_are_kept() {
         ..sample_draft()
     };
     fake.open_or_update(&with_reviewers).unwrap();
+
     assert_eq!(
         fake.only_pull().reviewers,
         ["1005", "1003"],

@@ -142,10 +142,12 @@ pub(crate) fn run_without_leak(command: &mut Command) -> Run {
         )
     });
     let run = Run::from_output(output);
+
     assert!(
         !contains_token(&run.stdout) && !contains_token(&run.stderr),
         "{run:?}"
     );
+
     run
 }
 

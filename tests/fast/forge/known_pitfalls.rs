@@ -34,6 +34,7 @@ fn merge_proposal(repo: &HostedRepo) {
         "merged",
         &format!("origin/{BRANCH}"),
     ]);
+
     repo.local
         .git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
     repo.forge.merge_latest_pull(&repo.local.rev_parse("HEAD"));
@@ -94,6 +95,7 @@ fn the_same_change_is_committed_only_once() {
         let run = repo.leeward(&args, &[("LEEWARD_NOW", day)]);
         assert_pull(&run, "none", "open");
     }
+
     assert_eq!(
         repo.origin
             .git(&["rev-list", "--count", &format!("main..{BRANCH}")]),
@@ -115,6 +117,7 @@ fn a_fresh_clone_reuses_the_branch_and_the_pull_request() {
             .git(&["for-each-ref", "--format=%(refname:short)", "refs/heads"]),
         format!("{BRANCH}\nmain")
     );
+
     repo.forge.assert_one_pull();
 }
 
@@ -160,6 +163,7 @@ fn a_reverted_squash_is_proposed_again() {
         repo.local
             .git(&["push", "-q", "origin", "HEAD:refs/heads/main"]);
         repo.forge.merge_latest_pull(&commit);
+
         assert_pull(&repo.propose(&["--format=json"]), "none", "merged");
 
         repo.local.git(&["revert", "--no-edit", "HEAD"]);
@@ -312,6 +316,7 @@ fn a_long_preview_is_split_into_well_formed_comments() {
             lines.concat()
         )
     };
+
     let maps: Vec<String> = (0..60).map(config_map).collect();
     repo.local
         .write("clusters/prod-a/pxc/many.yaml", &maps.join("---\n"));
@@ -334,6 +339,7 @@ fn a_long_preview_is_split_into_well_formed_comments() {
         ],
         &[],
     );
+
     assert!(run.stderr.ends_with(": created\n"), "{}", run.stderr);
 
     let comments = repo.forge.state().comments;
@@ -372,6 +378,7 @@ fn a_long_preview_is_split_into_well_formed_comments() {
         ],
         &[],
     );
+
     assert!(run.stderr.ends_with(": updated\n"), "{}", run.stderr);
     assert_eq!(repo.forge.state().comments.len(), 1);
 }

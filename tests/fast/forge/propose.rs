@@ -51,6 +51,7 @@ fn opens_one_pull_request_and_writes_nothing_the_second_time() {
         ] {
             assert!(created.body.contains(part), "{part}: {}", created.body);
         }
+
         let tip = repo.origin.rev_parse(BRANCH);
         let lines = repo.forge.take_writes();
         assert!(
@@ -118,6 +119,7 @@ fn a_rerun_writes_only_the_changes() {
             "--reason",
             "it burns",
         ]);
+
         assert_eq!(with_reason.code, 0, "{with_reason:?}");
 
         let stored = repo.forge.only_pull();
@@ -199,6 +201,7 @@ fn refuses_a_base_that_lacks_the_commit_that_the_branch_starts_from() {
     repo.propose(&[]).success();
     let tip = repo.origin.rev_parse(BRANCH);
     repo.forge.server.clear_requests();
+
     for flags in [
         &["--base", "origin/release"][..],
         &["--base", "release", "--reason", "it burns"],
@@ -212,6 +215,7 @@ fn refuses_a_base_that_lacks_the_commit_that_the_branch_starts_from() {
             (3, "", expected)
         );
     }
+
     assert_eq!(repo.origin.rev_parse(BRANCH), tip);
     repo.forge.assert_no_writes();
 }
@@ -228,6 +232,7 @@ fn opens_a_draft_on_each_forge() {
             ForgeKind::GitLab => "Draft: ",
             ForgeKind::Gitea => "WIP: ",
         };
+
         assert!(
             created.title.starts_with(&format!("{prefix}backup: ")),
             "{}",
@@ -254,6 +259,7 @@ fn finds_its_pull_request_among_several_pages_of_others() {
             });
             state.pulls.extend(others.chain(forks));
         });
+
         repo.forge.server.clear_requests();
 
         let rerun = repo.propose(&["--format=json"]);

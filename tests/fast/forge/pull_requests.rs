@@ -95,6 +95,7 @@ fn an_update_keeps_text_labels_and_reviewers_that_people_added() {
                 pull.body.replace('\n', "\r\n")
             );
         });
+
         fake.server.clear_requests();
         let updated = PullRequestSpec {
             body: "## New\n\nwords".to_owned(),
@@ -120,6 +121,7 @@ fn an_update_keeps_text_labels_and_reviewers_that_people_added() {
             fake.open_or_update(&updated).unwrap().action,
             PullRequestAction::Nothing
         );
+
         fake.assert_no_writes();
     }
 }
@@ -146,6 +148,7 @@ fn a_closed_pull_request_is_reopened_only_on_request() {
             .client()
             .open_or_update(&sample_draft(), &marker(), options)
             .unwrap();
+
         assert_eq!(
             (opened.action, opened.pull.state),
             (PullRequestAction::Reopened, PullRequestState::Open)
@@ -172,6 +175,7 @@ fn a_merged_pull_request_is_reported_with_its_commit_and_replaced_on_request() {
                 }
             )
         );
+
         fake.assert_no_writes();
 
         // The caller asks for a new pull request if the merge was reverted.
@@ -183,6 +187,7 @@ fn a_merged_pull_request_is_reported_with_its_commit_and_replaced_on_request() {
             .client()
             .open_or_update(&sample_draft(), &marker(), options)
             .unwrap();
+
         assert_eq!(
             (other.action, other.pull.state),
             (PullRequestAction::Created, PullRequestState::Open)
@@ -219,12 +224,14 @@ fn prefers_the_open_pull_request_and_then_the_newest_across_pages() {
                 is_fork: true,
                 ..StoredPull::new(300, "bot", BRANCH, &body)
             });
+
             state.pulls.push(StoredPull {
                 merge_commit: Some("0dd".to_owned()),
                 is_open: false,
                 ..StoredPull::new(301, "bot", BRANCH, "")
             });
         });
+
         let found = fake
             .client()
             .find(BRANCH, "main", &marker())
@@ -346,6 +353,7 @@ fn an_oversized_body_is_refused_and_a_long_title_is_shortened() {
             ..sample_draft()
         };
         fake.open_or_update(&long_title).unwrap();
+
         assert_eq!(fake.only_pull().title.chars().count(), 240);
     }
 }

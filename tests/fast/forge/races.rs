@@ -43,9 +43,11 @@ fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
                     .unwrap();
                 usize::from(result.action == PullRequestAction::Created)
             };
+
             let runs: Vec<_> = (0..20).map(|_| scope.spawn(run)).collect();
             runs.into_iter().map(|run| run.join().unwrap()).sum()
         });
+
         assert_eq!(created, 1);
         fake.assert_one_pull();
 
@@ -114,10 +116,12 @@ fn a_run_that_finds_the_pull_request_before_its_labels_writes_nothing() {
             names: follower_draft.labels.clone(),
         });
     });
+
     assert_eq!(
         fake.open_or_update(&follower_draft).unwrap().action,
         PullRequestAction::Nothing
     );
+
     fake.assert_no_writes();
 
     // The run adds the labels if they never appear, because a person removed them or the first run crashed.
@@ -181,10 +185,12 @@ fn a_401_after_successful_requests_is_retried() {
                 error_response(401, "database is closed"),
             );
         }
+
         assert_eq!(
             fake.open_or_update(&sample_draft()).unwrap().action,
             PullRequestAction::Created
         );
+
         fake.assert_one_pull();
     });
 }
@@ -219,6 +225,7 @@ fn after_an_unclear_response_the_client_checks_whether_the_pull_request_exists()
         for _ in 0..3 {
             fake.fail_next(&endpoints::create_pull(fake.kind), Response::Disconnect);
         }
+
         let error = fake.open_or_update(&sample_draft()).unwrap_err();
         let ErrorText { message, .. } = ErrorText::new(&error, fake.server.port);
         assert_eq!(

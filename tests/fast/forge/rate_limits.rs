@@ -50,6 +50,7 @@ fn a_rate_limited_post_is_retried_after_the_wait() {
                 "{:?}",
                 started.elapsed()
             );
+
             fake.assert_one_pull();
         },
     );
@@ -88,6 +89,7 @@ fn retries_of_a_permanent_limit_stop_at_the_timeout() {
         .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
         .unwrap_err();
     assert!(started.elapsed() < Duration::from_secs(3));
+
     let ErrorText { message, hint, .. } = ErrorText::new(&error, server.port);
     assert_eq!(
         message,

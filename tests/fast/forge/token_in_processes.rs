@@ -81,6 +81,7 @@ fn no_program_gets_the_token_in_an_argument_and_only_git_in_its_environment() {
         &[&PROPOSE_PR[..], &["--builder=binary"]].concat(),
         &[("PATH", &path)],
     );
+
     assert_ne!(failed_build.code, 0, "{failed_build:?}");
 
     let log = fs::read_to_string(&log).unwrap();
@@ -133,5 +134,6 @@ fn no_argument_and_no_other_variable_of_any_process_holds_the_token() {
             );
         }
     }
+
     repo.assert_no_file_contains_token();
 }

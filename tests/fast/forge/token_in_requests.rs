@@ -60,6 +60,7 @@ fn the_token_is_in_one_header_of_each_request_and_nowhere_else() {
             .sync_comments(result.pull.number, "preview", &preview_parts(&["one"]))
             .unwrap();
         let requests = fake.server.requests();
+
         assert!(
             requests.iter().any(|request| request.method == "POST"),
             "{requests:?}"
@@ -72,6 +73,7 @@ fn the_token_is_in_one_header_of_each_request_and_nowhere_else() {
                 .filter(|(_, value)| value.contains(CANARY))
                 .map(|(name, _)| name)
                 .collect();
+
             assert_eq!(
                 headers_with_token,
                 [if fake.kind == ForgeKind::GitLab {
@@ -82,6 +84,7 @@ fn the_token_is_in_one_header_of_each_request_and_nowhere_else() {
             );
             assert!(!request.target.contains(CANARY) && !request.text().contains(CANARY));
         }
+
         assert!(!format!("{client:?}{result:?}").contains(CANARY));
         fake.assert_requests_were_valid();
     }
@@ -105,6 +108,7 @@ fn no_redirect_and_no_link_is_followed_to_another_server() {
             "{error:#}"
         );
     }
+
     let link = format!("<{other_url}>; rel=\"next\"");
     let server =
         Server::start(
@@ -114,6 +118,7 @@ fn no_redirect_and_no_link_is_followed_to_another_server() {
                 _ => json_response(200, &json!([])),
             },
         );
+
     assert_eq!(
         connect(ForgeKind::GitHub, &server)
             .find("x", "main", &marker())

@@ -34,6 +34,7 @@ fn closes_the_pull_request_and_writes_nothing_the_second_time() {
                 .pulls
                 .push(StoredPull::new(number + 2, "ann", "another", ""));
         });
+
         repo.forge.server.clear_requests();
         let run = withdraw(&repo);
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
@@ -55,6 +56,7 @@ fn closes_the_pull_request_and_writes_nothing_the_second_time() {
             .filter(|pull| pull.is_open)
             .map(|pull| pull.number)
             .collect();
+
         assert_eq!(open, vec![number + 2]);
         assert_eq!(remote_branch(&repo), "");
         assert_eq!(repo.forge.take_writes().len(), 2);
@@ -92,6 +94,7 @@ fn changes_nothing_if_the_branch_has_a_manual_commit() {
         assert!(run.stderr.starts_with(&message), "{run:?}");
         assert_eq!(repo.origin.rev_parse(BRANCH), manual_commit);
         assert!(repo.forge.only_pull().is_open);
+
         repo.forge.assert_no_writes();
     }
 }
@@ -141,6 +144,7 @@ fn reports_a_partial_withdrawal_and_the_next_run_completes_it() {
                 .starts_with(&format!("error: `{BRANCH}` may still be on `origin`: ")),
             "{run:?}"
         );
+
         let expected = format!(
             "protected branch hook declined\nhint: git push --force-with-lease={BRANCH}:{tip} origin :refs/heads/{BRANCH}\n"
         );

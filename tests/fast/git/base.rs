@@ -70,6 +70,7 @@ fn chooses_among_several_remotes() {
         ]);
         repo.git(&["fetch", "-q", remote]);
     }
+
     assert_fails(
         repo.open().base(None),
         FailureKind::Refused,
@@ -144,6 +145,7 @@ fn resolves_revisions_and_refuses_missing_ones() {
         assert_eq!(base.commit.short(), &first[..7]);
         assert_eq!(base.commit.summary.as_str(), "first");
     }
+
     let hint = Some("--base main");
     for missing in [
         "nope",
@@ -160,6 +162,7 @@ fn resolves_revisions_and_refuses_missing_ones() {
             &[&format!("`{missing}`")],
         );
     }
+
     for invalid in ["", "a b", "..", "main..v1", "\u{7}", "a\n"] {
         assert_fails(
             repository.base(Some(invalid)),
@@ -168,6 +171,7 @@ fn resolves_revisions_and_refuses_missing_ones() {
             &["failed to resolve revision"],
         );
     }
+
     assert_fails(
         repository.base(Some("main:docs")),
         FailureKind::Refused,
@@ -186,6 +190,7 @@ fn an_unreadable_commit_is_not_reported_as_missing() {
         .join(&first[..2])
         .join(&first[2..]);
     std::fs::remove_file(object).unwrap();
+
     assert_fails(
         repo.open().base(Some("main")),
         FailureKind::External,
@@ -216,6 +221,7 @@ fn lists_local_and_remote_leeward_branches_once() {
         .map(|(name, commit)| (name, commit.id))
         .collect();
     let published = clone.rev_parse(&format!("origin/{BRANCH}"));
+
     assert_eq!(
         found,
         [
@@ -239,6 +245,7 @@ fn finds_the_target_branch_and_whether_it_is_the_default() {
             .unwrap();
         (trunk.branch, trunk.is_default)
     };
+
     let main = (Some("main".to_owned()), Some(true));
     for base in [
         None,
@@ -249,6 +256,7 @@ fn finds_the_target_branch_and_whether_it_is_the_default() {
     ] {
         assert_eq!(trunk_for(base), main, "{base:?}");
     }
+
     assert_eq!(
         trunk_for(Some("origin/release/1")),
         (Some("release/1".to_owned()), Some(false))

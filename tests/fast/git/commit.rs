@@ -169,6 +169,7 @@ fn refuses_a_branch_that_is_being_rebased() {
         &format!("refs/heads/{BRANCH}\n"),
     );
     let hint = format!("git -C {} rebase --continue", repo.path().display());
+
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),
         FailureKind::Refused,
@@ -191,6 +192,7 @@ fn requires_the_incident_trailer_in_the_message() {
             incident: INCIDENT,
         })
         .unwrap();
+
     let result = repository.commit(prepared, "no trailer\n", now(), Signing::Never);
     assert_fails(
         result,
@@ -209,6 +211,7 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
     repo.git(&["config", "author.name", "Ann"]);
     repo.git(&["config", "committer.email", "bot@example.org"]);
     run_child(&mut propose_command(&[], &repo.path()));
+
     assert_eq!(
         identities(&repo),
         "Ann <jane@example.org>, Jane Doe <bot@example.org>"
@@ -252,6 +255,7 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
             .env("GIT_CONFIG_KEY_0", "user.email")
             .env("GIT_CONFIG_VALUE_0", "count@example.org"),
     );
+
     assert_eq!(
         identities(&repo),
         "Global <count@example.org>, Global <count@example.org>"

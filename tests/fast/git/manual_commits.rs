@@ -168,6 +168,7 @@ fn refuses_to_take_over_a_file_that_people_changed() {
     let mut with_readme = revised_changes();
     with_readme.extend(file_changes(&[("docs/README.md", Some("ours\n"))]));
     let hint = format!("git show {}", &manual_commit[..7]);
+
     assert_fails(
         propose(&repo.open(), "main", &with_readme),
         FailureKind::Refused,
@@ -242,6 +243,7 @@ fn a_clean_merge_of_the_base_is_not_a_manual_edit() {
         Some("kind: Incident\nstage: other\n"),
     )]));
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
+
     assert!(
         matches!(outcome, BranchUpdate::FastForward { .. }),
         "{outcome:?}"
@@ -250,5 +252,6 @@ fn a_clean_merge_of_the_base_is_not_a_manual_edit() {
         repo.show(BRANCH, KUSTOMIZATION),
         format!("{kustomization}components: [recovery/minio-a]\n")
     );
+
     repo.assert_fsck_passes();
 }

@@ -38,6 +38,7 @@ fn finds_the_proposal_and_its_merge_below_later_commits() {
     let merge = repo.rev_parse("main");
     repo.write("docs/later.md", "x\n");
     repo.commit("later");
+
     assert_eq!(
         commit_and_merge_ids(&repo),
         (Some(proposal.id.clone()), Some(merge))
@@ -82,6 +83,7 @@ fn finds_a_revert_and_the_revert_of_that_revert() {
     let revert = repo.rev_parse("main");
     repo.write("docs/later.md", "x\n");
     repo.commit("later");
+
     match merge_state(&repo.open()) {
         ChangeStatus::Reverted(commit) => {
             assert_eq!(
@@ -91,6 +93,7 @@ fn finds_a_revert_and_the_revert_of_that_revert() {
         }
         other => panic!("{other:?}"),
     }
+
     repo.git(&["revert", "--no-edit", "HEAD~1"]);
     assert_eq!(
         commit_and_merge_ids(&repo),
@@ -107,6 +110,7 @@ fn the_oldest_commit_of_a_shallow_clone_is_not_mistaken_for_the_merge() {
         repo.write("docs/later.md", number);
         repo.commit("later");
     }
+
     let shallow = repo
         .clone_to("shallow", &["--depth", "2"])
         .with_local_settings();

@@ -62,6 +62,7 @@ fn opens_a_subfolder_a_bare_repository_and_linked_work_trees() {
         "work",
         linked.to_str().unwrap(),
     ]);
+
     let linked = repo.sibling("linked");
     let second = linked.commit("second");
     assert_eq!(linked.open().base(None).unwrap().commit.id, second);
@@ -98,6 +99,7 @@ fn works_in_a_shallow_clone_and_a_worktree_of_it() {
         "--detach",
         linked.to_str().unwrap(),
     ]);
+
     let linked = repo.sibling("linked").open();
     let (outcome, _) = propose(&linked, "origin/main", &sample_changes()).unwrap();
     assert!(
@@ -225,6 +227,7 @@ fn refuses_sha256_until_it_is_converted() {
         "--object-format=sha256",
         other.to_str().unwrap(),
     ]);
+
     let other = repo.sibling("other");
     other.write("a", "a\n");
     other.commit("first");
@@ -261,6 +264,7 @@ fn refuses_reftable_and_unknown_extensions() {
         "extensions.refstorage",
     ]);
     repo.git(&["config", "extensions.tomorrow", "true"]);
+
     assert_fails(
         Repository::open(&repo.path()),
         FailureKind::Refused,
@@ -278,10 +282,12 @@ fn refuses_a_repository_of_another_user_as_git_does() {
         .arg(repo.path())
         .status()
         .unwrap();
+
     assert!(
         chown.success(),
         "this test needs root to change the owner of a repository"
     );
+
     let hint = format!(
         "git config --global --add safe.directory {}",
         repo.path().display()

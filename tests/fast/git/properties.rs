@@ -47,6 +47,7 @@ impl History {
                 Event::SquashBranch,
             ]);
         }
+
         random.pick(&events)
     }
 
@@ -118,12 +119,14 @@ impl History {
                 Some("kind: Incident\nstage: other\n"),
             )]));
         }
+
         if random.one_in(4) {
             proposed.extend(file_changes(&[(
                 "clusters/prod/recovery/minio-a/extra.yaml",
                 Some("a: 1\n"),
             )]));
         }
+
         let before = self.repo.work_tree_snapshot();
         let old_tip = self.repo.try_git(&["rev-parse", "--verify", "-q", BRANCH]);
         let (outcome, commit) = propose(&self.repo.open(), "main", &proposed).unwrap();
@@ -153,9 +156,11 @@ impl History {
                 "{path} {outcome:?}"
             );
         }
+
         for (path, text) in &self.notes {
             assert_eq!(self.repo.show(id, path), *text, "{path} {outcome:?}");
         }
+
         if !matches!(outcome, BranchUpdate::AlreadyProposed(_)) {
             for path in self
                 .repo
@@ -184,6 +189,7 @@ fn proposals_keep_all_commits_in_random_histories() {
             notes: BTreeMap::new(),
             step: 0,
         };
+
         for _ in 0..14 {
             history.apply_random_event(&mut random);
             if random.one_in(2) {
@@ -191,7 +197,9 @@ fn proposals_keep_all_commits_in_random_histories() {
                 proposals += 1;
             }
         }
+
         history.repo.assert_fsck_passes();
     }
+
     assert!(proposals > 40, "{proposals}");
 }

@@ -62,6 +62,7 @@ fn starts_with_one_commit_on_the_base() {
         "leeward: recovery: move the backups"
     );
     assert_eq!(before, repo.work_tree_snapshot());
+
     repo.assert_fsck_passes();
 }
 
@@ -93,6 +94,7 @@ fn prepared_files_can_be_read_before_the_commit() {
         changes: &changes,
         incident: INCIDENT,
     };
+
     let prepared = repository.prepare(&draft).unwrap();
     assert_eq!(
         &*prepared.files().read(OVERLAY).unwrap(),
@@ -194,11 +196,13 @@ fn merges_the_base_when_it_moved_and_the_files_differ() {
         &changes_for_kustomization("resources: []\n"),
     )
     .unwrap();
+
     assert_eq!(repo.parents(BRANCH)[0], merge.id);
     assert_eq!(
         changed_paths(&repo, "main", BRANCH),
         [KUSTOMIZATION, OVERLAY]
     );
+
     repo.assert_fsck_passes();
 }
 
@@ -240,6 +244,7 @@ fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
         &file_changes(&[(OVERLAY, Some("three\n"))]),
     )
     .unwrap();
+
     assert_eq!(
         outcome,
         BranchUpdate::FastForward {
@@ -330,6 +335,7 @@ fn refuses_conflicting_and_invalid_branch_names() {
             changes: &sample_changes(),
             incident: INCIDENT,
         };
+
         assert_fails(
             repository.prepare(&draft).map(drop),
             FailureKind::Refused,
@@ -357,6 +363,7 @@ fn keeps_modes_and_refuses_to_write_through_links_and_submodules() {
         "--cacheinfo",
         &format!("160000,{head},sub"),
     ]);
+
     repo.git(&["commit", "-q", "-m", "full"]);
     for (path, message) in [
         (
@@ -379,6 +386,7 @@ fn keeps_modes_and_refuses_to_write_through_links_and_submodules() {
             &[message],
         );
     }
+
     propose(
         &repo.open(),
         "main",
@@ -395,10 +403,12 @@ fn keeps_modes_and_refuses_to_write_through_links_and_submodules() {
         "sub",
         "linked",
     ]);
+
     assert_eq!(
         modes,
         "100755 bin/run\n120000 linked\n100644 new.sh\n160000 sub"
     );
+
     repo.assert_fsck_passes();
 }
 
@@ -417,6 +427,7 @@ fn is_not_disturbed_by_attributes_filters_and_hooks() {
     for key in ["filter.lfs.clean", "filter.lfs.smudge"] {
         repo.git(&["config", key, "false"]);
     }
+
     repo.git(&["config", "filter.lfs.required", "true"]);
     for hook in [
         "pre-commit",
@@ -428,12 +439,14 @@ fn is_not_disturbed_by_attributes_filters_and_hooks() {
         let path = repo.path().join(".git/hooks").join(hook);
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
     }
+
     propose(
         &repo.open(),
         "main",
         &file_changes(&[("a.yaml", Some("$Id$\n")), ("b.bin", Some("raw\n"))]),
     )
     .unwrap();
+
     assert_eq!(repo.show(BRANCH, "a.yaml"), "$Id$\n");
     assert_eq!(repo.show(BRANCH, "b.bin"), "raw\n");
 }

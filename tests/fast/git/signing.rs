@@ -39,6 +39,7 @@ fn enable_ssh_signing(repo: &TestRepo) -> PathBuf {
     ] {
         repo.git(&["config", name, value]);
     }
+
     key
 }
 
@@ -76,6 +77,7 @@ fn signs_with_an_ssh_key_as_configured() {
             key.display()
         ),
     );
+
     repo.git(&["config", "gpg.ssh.program", agent.to_str().unwrap()]);
     propose(&repo.open(), "main", &sample_changes()).unwrap();
     repo.git(&["config", "--unset", "gpg.ssh.program"]);
@@ -101,6 +103,7 @@ fn signing_flags_override_the_git_settings() {
             changes: &changes,
             incident: INCIDENT,
         };
+
         repository
             .commit(repository.prepare(&draft).unwrap(), MESSAGE, now(), signing)
             .unwrap();
@@ -128,6 +131,7 @@ fn signs_with_gpg() {
         "ed25519",
         "sign",
     ];
+
     let keygen = Command::new("gpg")
         .env("GNUPGHOME", home.path())
         .args(args)
@@ -177,6 +181,7 @@ fn a_signing_failure_is_reported_and_creates_no_branch() {
     write_script(&gpg, "echo 'the card is not in' >&2\nexit 2\n");
     repo.git(&["config", "gpg.program", gpg.to_str().unwrap()]);
     let hint = Some("--no-sign");
+
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),
         FailureKind::External,

@@ -24,6 +24,7 @@ fn repo_with_every_entry_type() -> TestRepo {
         "--cacheinfo",
         &format!("160000,{head},vendor/sub"),
     ]);
+
     repo.git(&["commit", "-q", "-m", "full"]);
     repo
 }
@@ -53,9 +54,11 @@ fn shows_files_folders_links_and_submodules() {
     ] {
         assert_eq!(tree.entry(absent).unwrap(), None, "{absent}");
     }
+
     let Some(Entry::File { id: Some(id) }) = tree.entry("bin/run").unwrap() else {
         panic!("no file")
     };
+
     let hex_id = repo.rev_parse("main:bin/run");
     let expected_id = (0..20).map(|n| u8::from_str_radix(&hex_id[2 * n..2 * n + 2], 16).unwrap());
     assert_eq!(id.to_vec(), expected_id.collect::<Vec<_>>());
@@ -97,6 +100,7 @@ fn read_errors_name_the_path() {
             format!("failed to read `{path}`: {reason}")
         );
     }
+
     assert!(
         tree.entry("vendor/sub/kustomization.yaml")
             .unwrap_err()
@@ -116,6 +120,7 @@ fn a_missing_or_corrupt_object_is_an_error_not_an_absent_file() {
             .join(&id[..2])
             .join(&id[2..])
     };
+
     std::fs::remove_file(object_path("main:docs")).unwrap();
     std::fs::remove_file(object_path("main:clusters/prod/cr.yaml")).unwrap();
     Command::new("chmod")
@@ -127,6 +132,7 @@ fn a_missing_or_corrupt_object_is_an_error_not_an_absent_file() {
     let tree = repository
         .tree(&repository.base(Some("main")).unwrap().commit)
         .unwrap();
+
     assert_eq!(tree.entry("docs/README.md").unwrap_err().path, "docs");
     assert_eq!(tree.entry("docs/no").unwrap_err().path, "docs");
     assert_eq!(tree.list("docs").unwrap_err().path, "docs");
@@ -150,6 +156,7 @@ fn a_file_whose_name_is_not_utf8_can_be_read_by_its_listed_name() {
         .tree(&repository.base(Some("odd")).unwrap().commit)
         .unwrap();
     let (path, _) = tree.walk().unwrap().remove(0);
+
     assert_eq!(path, "\u{fffd}.txt");
     assert!(tree.read(&path).is_ok());
 }
@@ -170,6 +177,7 @@ fn lists_the_paths_that_differ_between_two_commits() {
         "docs",
         "docs/README.md",
     ];
+
     assert_eq!(repository.changed_paths(&first, &second).unwrap(), expected);
     assert_eq!(
         repository.changed_paths(&first, &first).unwrap(),
@@ -189,6 +197,7 @@ fn walks_20_000_files_quickly() {
         let body = format!("kind: ConfigMap\nmetadata: {{name: cm-{n}}}\n");
         write!(stream, "M 644 inline {path}\ndata {}\n{body}\n", body.len()).unwrap();
     }
+
     git::run_with_input(&repo.path(), &["fast-import", "--quiet"], stream.as_bytes());
     let repository = repo.open();
     let base = repository.base(None).unwrap().commit;
@@ -214,6 +223,7 @@ fn reports_file_sizes_and_refuses_an_oversized_link() {
         "--cacheinfo",
         &format!("120000,{},long-link", id.trim()),
     ]);
+
     repo.git(&["commit", "-q", "-m", "long"]);
     let repository = repo.open();
     let tree = repository

@@ -118,6 +118,7 @@ fn reports_a_full_disk() {
         .args(["-m", "mount", "-t", "tmpfs", "tmpfs"])
         .arg(&mount)
         .output();
+
     assert!(
         trial.is_ok_and(|output| output.status.success()),
         "this test needs permission to mount a tmpfs"
@@ -134,6 +135,7 @@ fn reports_a_full_disk() {
         &["unshare", "-m", "sh", "-c", &line, "sh"],
         &mount.join("repo"),
     );
+
     assert_write_fails(&mut child, "No space left on device");
 
     let after = repo.sibling("small.after");
@@ -169,6 +171,7 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
         round += 1;
         child.kill().unwrap();
         killed += usize::from(!child.wait().unwrap().success());
+
         assert_eq!(before, repo.work_tree_snapshot());
         repo.assert_fsck_passes();
 
@@ -177,6 +180,7 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
             locked += 1;
             std::fs::remove_file(&lock).unwrap();
         }
+
         let (outcome, commit) = propose(&repo.open(), "main", &sample_changes()).unwrap();
         assert!(
             matches!(
@@ -187,8 +191,10 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
         );
         assert_eq!(commit.id.as_str(), expected.id.as_str());
         assert_eq!(repo.rev_parse(BRANCH).as_str(), expected.id.as_str());
+
         repo.assert_fsck_passes();
     }
+
     assert!(
         killed > 0,
         "every run of {round} ended before it could be killed"

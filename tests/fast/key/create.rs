@@ -105,6 +105,7 @@ fn a_key_is_created_once_and_tested_on_each_run() {
         "--format",
         "json",
     ]);
+
     let report = again.json();
     assert_eq!(report["operation"], "tested", "{again:?}");
     assert_eq!(report["works"], true, "{again:?}");
@@ -261,6 +262,7 @@ fn a_folder_that_fails_to_build_only_adds_a_warning() {
     );
     repo.commit("odd");
     let run = run_key(&repo, &[]);
+
     assert!(
         run.code == 0
             && run
@@ -280,6 +282,7 @@ fn the_report_names_failing_calls_and_excess_permissions() {
     std::fs::write(key_file(&repo), KEY_FILE).unwrap();
     let run = repo.leeward(&["key", "--credentials", "../new.env"]);
     let expected = "The key in ../new.env does not work on minio-a: PutObject is refused in pxc/c1 (AccessDenied) ";
+
     assert!(
         run.code == 1 && one_line(&run.stdout).starts_with(expected),
         "{run:?}"
@@ -310,6 +313,7 @@ fn an_older_minio_gets_the_policy_that_it_needs() {
             deny_bucket_listing(request)
         }
     });
+
     let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
     let target = [
         "--to",
@@ -319,6 +323,7 @@ fn an_older_minio_gets_the_policy_that_it_needs() {
         "--bucket",
         "dr",
     ];
+
     let run = repo.leeward_with_env(
         &[&["key", "--credentials", "../b.env"][..], &target].concat(),
         &ADMIN_VARIABLES,
@@ -343,6 +348,7 @@ fn a_new_storage_gets_its_bucket() {
             deny_bucket_listing(request)
         }
     });
+
     let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
     let target = [
         "--to",
@@ -354,6 +360,7 @@ fn a_new_storage_gets_its_bucket() {
         "--prefix",
         "pxc",
     ];
+
     let run = repo.leeward_with_env(
         &[&["key", "--credentials", "../b.env"][..], &target].concat(),
         &ADMIN_VARIABLES,
@@ -403,6 +410,7 @@ fn a_rotation_is_suggested_only_for_clusters_with_a_binlog_collector() {
     repo.replace("clusters/prod-b/pxc/kustomization.yaml", anchor, patch);
     repo.commit("no binlogs");
     let run = run_key(&repo, &[]);
+
     assert!(
         run.stdout
             .ends_with(" --action rotate --cluster pxc-a/cluster1\n"),
@@ -431,6 +439,7 @@ fn commands_store_nothing_once_the_key_file_is_gone() {
             .stdout
             .is_empty()
     };
+
     assert!(calls_kubectl());
 
     std::fs::remove_file(key_file(&repo)).unwrap();

@@ -14,6 +14,7 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
         "rotate",
         "--key-expires",
     ];
+
     let propose_and_merge = |args: &[&str], branch: &str| {
         let run = repo.leeward(args);
         assert_eq!(run.code, 0, "{run:?}");
@@ -28,6 +29,7 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
         &[&rotate[..], &["2027-03-01"]].concat(),
         "leeward/minio-a-1122/protect",
     );
+
     assert!(!output_at(&["status"], "2027-01-29T10:00:00Z").contains("key-expires"));
 
     let before_expiry = output_at(&["status"], "2027-02-20T10:00:00Z");
@@ -44,6 +46,7 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
         ],
         "leeward/minio-a-1122/cleanup",
     );
+
     let after_expiry = output_at(&[], "2027-03-02T10:00:00Z");
     assert!(
         after_expiry.starts_with("No open incident.")

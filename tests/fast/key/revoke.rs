@@ -147,6 +147,7 @@ impl Rotation {
                 "contexts: [",
                 "contexts: [{name: us, context: {cluster: us, user: u}}, ",
             );
+
         std::fs::write(self.api.kubeconfig_path(), config).unwrap();
         site
     }
@@ -163,6 +164,7 @@ impl Rotation {
             "--details",
             "--kubeconfig",
         ];
+
         let run = self.repo.leeward_with_env(
             &[&command[..], &[kubeconfig.to_str().unwrap()]].concat(),
             &ADMIN_VARIABLES,
@@ -428,6 +430,7 @@ fn one_api_server_does_not_vouch_for_a_folder_that_two_sites_deploy() {
             .repo
             .write(&format!("flux/{site}/db.yaml"), &deployment.to_string());
     }
+
     rotation.repo.commit("deploy twice");
 
     rotation.assert_revoke_refused("`pxc` is deployed 2 times, and leeward found 1");
@@ -453,6 +456,7 @@ fn a_named_site_is_checked_even_if_git_does_not_show_it() {
         "--context",
         "here,us",
     ];
+
     let run = rotation
         .repo
         .leeward_with_env(&command, &[("KUBECONFIG", kubeconfig.to_str().unwrap())]);
@@ -488,8 +492,10 @@ fn a_key_stays_if_git_does_not_show_the_endpoint_of_a_helm_release() {
         rotation
             .repo
             .write("wiki.yaml", &serde_yaml::to_string(&release).unwrap());
+
         rotation.repo.commit("Install a chart");
     };
+
     let on_endpoint = |url: &str| {
         let storage = json!({"type": "s3", "s3": {"bucket": "wiki", "endpointUrl": url}});
         json!({"values": {"backup": {"storages": {"s3": storage}}}})

@@ -173,6 +173,7 @@ impl SitesWithSecrets {
             "--format",
             "json",
         ];
+
         let run = self.repo.leeward(&[&command, flags].concat());
         assert!(
             run.code == 0 && !format!("{run:?}").contains("sesame"),
@@ -197,6 +198,7 @@ impl SitesWithSecrets {
             );
             commands.join("\n")
         };
+
         self.report(&[])["deliveries"]
             .as_array()
             .unwrap()
@@ -443,6 +445,7 @@ fn a_new_secret_is_encrypted_like_the_others_and_overwrites_no_file() {
             &format!("{CONTEXTS}targets: {{dr: {target}}}\n"),
         );
         sites.repo.commit("add a target");
+
         sites
             .repo
             .leeward(&["key", "--to", "dr", "--credentials", "../new key.env"])
@@ -461,6 +464,7 @@ fn kubeseal_uses_the_certificate_or_controller_of_its_own_site() {
     for site in SITES {
         sites.add(site, "keys", &sealed_secret());
     }
+
     sites
         .repo
         .write("flux/us/pub-sealed-secrets.pem", CERTIFICATE);
@@ -485,6 +489,7 @@ fn kubeseal_uses_the_certificate_or_controller_of_its_own_site() {
             "targetNamespace": "tools",
         },
     });
+
     sites.add("infra", "release", &release);
     sites.deploy("eu", "infra", json!({"path": "infra"}));
     assert_contains(
@@ -577,6 +582,7 @@ fn commands_name_the_whole_address() {
             "add secret --project live ",
         ),
     ];
+
     for (spec, provider, address) in cases {
         assert_contains(
             &SitesWithSecrets::with_store(spec, &provider).scripts()[0],
@@ -625,6 +631,7 @@ fn an_uncertain_address_gets_no_command() {
             json!({"aws": {"service": "SecretsManager", "region": "eu-west-3", "role": "arn:other"}}),
         ),
     ];
+
     for (spec, provider) in cases {
         assert_eq!(
             SitesWithSecrets::with_store(spec.clone(), &provider).scripts()[0],
@@ -666,6 +673,7 @@ fn the_key_covers_further_installations_and_helm_releases() {
             json!({"path": "eu", "postBuild": {"substitute": {"SITE": site}}}),
         );
     }
+
     assert_eq!(sites.folders_of_eu(), ["backups/eu", "backups/uk"]);
 
     let release = json!({
@@ -677,6 +685,7 @@ fn the_key_covers_further_installations_and_helm_releases() {
             "values": cluster("second", "helm")["spec"],
         },
     });
+
     sites.add("eu", "release", &release);
     assert_eq!(
         sites.folders_of_eu(),

@@ -74,6 +74,7 @@ fn read_config_maps(routes: Vec<Route>, names: &[String]) -> (BTreeMap<String, R
         .iter()
         .filter(|line| line.contains("/configmaps/"))
         .count();
+
     (results, reads_by_name)
 }
 
@@ -112,6 +113,7 @@ fn objects_that_the_list_does_not_return_are_read_by_name() {
     let continues = json!({"continue": "t+k", "remainingItemCount": 10});
     let secret_list = json!({"kind": "SecretList", "apiVersion": "v1", "metadata": {}, "items": [config_map("m00")]});
     let expired = || failure(410, "Expired", "the token is too old");
+
     for (case, first_page, second_page, reads_by_name) in [
         (
             "whole in two pages",
@@ -208,6 +210,7 @@ fn a_list_item_with_another_identity_is_ignored() {
             &json!({"kind": "ConfigMapList", "apiVersion": "v1", "metadata": {}, "items": items}),
         )
     };
+
     for response in [
         list_with_edited_item("/metadata/namespace", json!("other")),
         list_with_edited_item("/metadata/name", json!("other")),
@@ -247,9 +250,11 @@ fn after_a_failed_list_each_object_gets_its_own_result() {
                 2 => (failure(403, "Forbidden", "no"), Err(ErrorReason::Forbidden)),
                 _ => (Response::json(200, &config_map(name)), Ok(true)),
             };
+
             routes.push((format!("{CONFIG_MAPS_PATH}/{name}"), response));
             expected.insert(name.clone(), exists);
         }
+
         let exists = |result: ReadResult| match result {
             ReadResult::Found(_) => Ok(true),
             ReadResult::Absent(Absence::Object) => Ok(false),
@@ -261,6 +266,7 @@ fn after_a_failed_list_each_object_gets_its_own_result() {
             .into_iter()
             .map(|(name, result)| (name, exists(result)))
             .collect();
+
         assert_eq!(actual, expected);
     }
 }
@@ -286,6 +292,7 @@ fn an_empty_list_alone_does_not_prove_absence() {
             json!({"name": name, "kind": "configmaps"}),
         )
     };
+
     let missing = names
         .iter()
         .map(|name| (format!("{CONFIG_MAPS_PATH}/{name}"), missing(name)));
@@ -314,6 +321,7 @@ fn objects_in_many_namespaces_are_read_with_one_list() {
             "metadata": {"name": "db", "namespace": name},
         })
     };
+
     let items: Vec<Value> = names.iter().map(object).collect();
     let list = json!({
         "kind": "PerconaXtraDBClusterList",
@@ -333,6 +341,7 @@ fn objects_in_many_namespaces_are_read_with_one_list() {
         .iter()
         .map(|name| (id_in_namespace(name), ReadResult::Found(object(name))))
         .collect();
+
     assert_eq!(api.client().read(&requests), expected);
     assert_eq!(
         api.sorted_requests(),
@@ -388,6 +397,7 @@ fn discovery_corrects_a_wrong_built_in_scope() {
     ]);
     let client = api.client();
     let scope = |scopes: BTreeMap<ObjectId, Option<ResourceScope>>| scopes[&pxc_id()];
+
     assert_eq!(
         scope(client.scopes(&[pxc_id()])),
         Some(ResourceScope::Namespaced)
@@ -419,6 +429,7 @@ fn each_kind_is_batched_separately() {
         .collect();
     requests.push(read_request(&pxc_id(), ReadDetail::Whole));
     let results = api.client().read(&requests);
+
     assert_eq!(results.len(), 17);
     assert!(
         results

@@ -103,6 +103,7 @@ fn broken_responses() -> Vec<BrokenResponse> {
         ErrorReason::Unauthorized,
         "the token or certificate is missing, wrong or expired",
     );
+
     cases
 }
 
@@ -160,6 +161,7 @@ fn a_404_that_does_not_name_the_object_does_not_prove_absence() {
         "code": 404,
         "details": {},
     });
+
     let other_name = json!({
         "kind": "Status",
         "apiVersion": "v1",
@@ -170,6 +172,7 @@ fn a_404_that_does_not_name_the_object_does_not_prove_absence() {
     let not_an_api_server =
         "got 404: the configured server does not look like a Kubernetes API server";
     let other_object = "the API server reports that something else is missing, not the object";
+
     for (name, response, message, hint) in [
         ("page", page("text/html"), not_an_api_server, Some(HINT)),
         ("text", page("text/plain"), not_an_api_server, Some(HINT)),
@@ -204,6 +207,7 @@ fn a_404_that_does_not_name_the_object_does_not_prove_absence() {
             message: message.to_owned(),
             hint: hint.map(Into::into),
         };
+
         assert_eq!(
             api.read(&pxc_id(), ReadDetail::Whole),
             ReadResult::Unread(expected),
@@ -220,6 +224,7 @@ fn a_response_with_another_object_is_an_error() {
         object
     };
     let status = json!({"kind": "Status", "apiVersion": "v1", "status": "Success"});
+
     for object in [
         edited_object("/kind", "PerconaXtraDBBackup"),
         edited_object("/apiVersion", "pxc.percona.com/v2"),
@@ -241,6 +246,7 @@ fn a_response_with_another_object_is_an_error() {
         let expected = ReadResult::Unread(RequestError::new(ErrorReason::CannotTell, message));
         assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), expected, "{object}");
     }
+
     let api = healthy_api_with([(PXC_PATH, Response::json(200, &status))]);
     assert!(
         matches!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell)
@@ -358,6 +364,7 @@ fn the_deadline_keeps_finished_reads_and_stops_new_ones() {
         read_request(&slow, ReadDetail::Whole),
         read_request(&pxc_id(), ReadDetail::Whole),
     ]);
+
     assert!(started.elapsed() < Duration::from_secs(5));
 
     let message = "it was not read within the time limit for all reads, 1 s";

@@ -56,6 +56,7 @@ fn an_unusable_kubeconfig_is_refused_with_the_faulty_entry() {
         |field: &str| valid().replace("server: \"http", &format!("{field}, server: \"https"));
     let context_hint = Some("--context here");
     let view_hint = Some("kubectl config view");
+
     for (text, requested_context, message, hint) in [
         (
             "users: [\n - token: t0ken-t0ken\n - {".to_owned(),
@@ -155,6 +156,7 @@ fn an_unusable_kubeconfig_is_refused_with_the_faulty_entry() {
             "{text}"
         );
     }
+
     let missing = KubeOptions {
         kubeconfig: Some(folder.path().join("missing")),
         ..KubeOptions::default()
@@ -178,6 +180,7 @@ fn a_failing_credential_plugin_is_named_but_not_quoted() {
         kubeconfig_for(1, &user.replace("COMMAND", command))
     };
     let whoami = Some("kubectl auth whoami".to_owned());
+
     for (command, message, hint) in [
         (
             "nowhere-to-be-found",
@@ -201,6 +204,7 @@ fn a_failing_credential_plugin_is_named_but_not_quoted() {
             "{command}"
         );
     }
+
     std::fs::write(
         folder.path().join("kubeconfig"),
         exec("/bin/sh, args: [-c, \"exec sleep 5\"]"),
@@ -213,6 +217,7 @@ fn a_failing_credential_plugin_is_named_but_not_quoted() {
     };
     let started = Instant::now();
     let message = "credential plugin `/bin/sh` gave no credentials within 0.5 s".to_owned();
+
     assert_eq!(
         connection_error(folder.path(), &options),
         (
@@ -232,6 +237,7 @@ fn the_token_from_a_credential_plugin_is_sent() {
         "{{exec: {{apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: echo, args: [\"{credential}\"]}}}}"
     );
     std::fs::write(api.kubeconfig_path(), kubeconfig_for(api.port, &user)).unwrap();
+
     assert_eq!(
         api.read(&pxc_id(), ReadDetail::Whole),
         ReadResult::Found(pxc_object())

@@ -23,6 +23,7 @@ fn request() -> DryRunRequest {
         "managedFields": [],
         "generation": 2,
     });
+
     DryRunRequest {
         id: pxc_id(),
         object,
@@ -72,6 +73,7 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
             },
         ],
     });
+
     let fields =
         json!({"causes": [{"reason": "FieldValueInvalid", "message": "m", "field": "spec.size"}]});
     let denied = "perconaxtradbclusters.pxc.percona.com \"c1\" is forbidden: User \"dev\" cannot patch resource \"perconaxtradbclusters\" in API group \"pxc.percona.com\" in the namespace \"pxc\"";
@@ -164,6 +166,7 @@ fn a_dry_run_of_an_unknown_kind_is_rejected() {
     let message = "the API server does not know kind `Nope` of `pxc.percona.com/v1`";
     let expected = RequestError::new(ErrorReason::Rejected, message)
         .hint("apply its CustomResourceDefinition first");
+
     assert_eq!(
         api.client().dry_run(&[request]),
         [(id, Err(expected))].into()
@@ -183,6 +186,7 @@ fn a_missing_or_invalid_schema_is_an_error() {
             Response::json(200, &json!({"swagger": "2.0"})),
         ),
     ]);
+
     let api_versions = ["pxc.percona.com/v1", "v1", "apps/v1"].map(str::to_owned);
     let error = |message: &str| Err(RequestError::new(ErrorReason::CannotTell, message));
     let expected = [
@@ -196,6 +200,7 @@ fn a_missing_or_invalid_schema_is_an_error() {
             error("the schema of `v1` is not an OpenAPI v3 document"),
         ),
     ];
+
     assert_eq!(
         api.client().openapi_documents(&api_versions),
         expected.into()

@@ -126,6 +126,7 @@ pub(super) fn healthy_api_with(
         (THING_PATH.to_owned(), Response::json(200, &thing_object())),
         (PXC_PATH.to_owned(), Response::json(200, &pxc_object())),
     ]);
+
     routes.extend(discovery_routes());
     FakeKubeApi::with_routes(routes)
 }

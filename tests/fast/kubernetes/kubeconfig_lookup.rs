@@ -130,6 +130,7 @@ fn check_each_environment() {
             "{variables:?}"
         );
     }
+
     let empty_home = TempDir::new().unwrap();
     let error = connect_in_child(empty_home.path(), &[("HOME", "DIR"), in_pod]);
     assert!(

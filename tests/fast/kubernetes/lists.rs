@@ -72,6 +72,7 @@ fn all_pages_are_read_and_items_get_their_kind() {
         ),
         (SECOND_PAGE, page(&json!([pod("c")]), "")),
     ]);
+
     assert_eq!(result, Ok(vec![pod("a"), pod("b"), pod("c")]));
     assert_eq!(
         requests,
@@ -203,6 +204,7 @@ fn a_forbidden_list_names_verb_resource_and_namespace() {
         ErrorReason::Forbidden,
         "service account `system:serviceaccount:ops:leeward` may not `list` `pods` in namespace `pxc`",
     );
+
     assert_eq!(
         result,
         Err(expected.hint("grant verb `list` on `pods` in namespace `pxc`"))
@@ -224,6 +226,7 @@ fn a_kind_is_absent_only_if_discovery_confirms_it() {
     ]);
     let message =
         "the API server does not know kind `PerconaXtraDBClusterBackup` of `pxc.percona.com/v1`";
+
     assert_eq!(
         api.client().list(&backup_query()),
         Err(RequestError::new(ErrorReason::Absent, message))
@@ -254,6 +257,7 @@ fn secrets_are_never_listed() {
             ..secrets
         },
     ]);
+
     let refusal = RequestError::new(
         ErrorReason::NotAsked,
         "Secrets are never listed: each is asked for by its name",
@@ -271,6 +275,7 @@ fn concurrent_lists_get_independent_results() {
         ..pod_query()
     };
     let result = client.list_all(&[unserved_query, pod_query()]);
+
     assert_eq!(
         result[0].as_ref().unwrap_err().reason,
         ErrorReason::CannotTell

@@ -159,6 +159,7 @@ fn a_partly_received_log_is_an_error_and_is_not_retried() {
             received[index] += std::str::from_utf8(block).unwrap();
         },
     );
+
     let results: Vec<_> = results
         .into_iter()
         .map(|result| result.map_err(|error| api.mask_error(error)))

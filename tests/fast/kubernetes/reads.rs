@@ -26,6 +26,7 @@ fn a_failed_read_does_not_affect_other_objects() {
             json!({"name": name, "kind": "configmaps"}),
         )
     };
+
     let mut routes = vec![(
         "/apis/broken.io/v1".to_owned(),
         failure(503, "ServiceUnavailable", "x"),
@@ -42,9 +43,11 @@ fn a_failed_read_does_not_affect_other_objects() {
                 Ok(Some(config_map(&name))),
             ),
         };
+
         routes.push((path(&name), response));
         expected.insert(object_id("", "ConfigMap", &name), result);
     }
+
     expected.insert(pxc_id(), Ok(Some(pxc_object())));
     expected.insert(
         object_id("broken.io", "Thing", "t"),
@@ -63,6 +66,7 @@ fn a_failed_read_does_not_affect_other_objects() {
         ReadResult::Absent(other) => panic!("{id}: {other:?}"),
         ReadResult::Unread(error) => (id, Err(error.reason)),
     };
+
     assert_eq!(
         results
             .into_iter()
@@ -83,6 +87,7 @@ fn discovery_is_cached_but_objects_are_not() {
     });
     let api = healthy_api_with(maps);
     let client = api.client();
+
     assert_eq!(
         (client.request_count(), api.requests().len()),
         (0, 0),
@@ -106,6 +111,7 @@ fn discovery_is_cached_but_objects_are_not() {
         &format!("GET {THING_PATH}"),
         &format!("GET {THING_PATH}"),
     ];
+
     assert_eq!(api.sorted_requests(), expected);
     assert_eq!(client.request_count(), expected.len());
 }
@@ -121,6 +127,7 @@ fn failed_discovery_is_not_cached() {
             .remove(&thing_id())
             .unwrap()
     };
+
     assert!(
         matches!(read_thing(), ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell)
     );
@@ -138,6 +145,7 @@ fn maximal_timeouts_do_not_overflow() {
         ..api.client_options()
     })
     .unwrap();
+
     assert_eq!(
         client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]),
         [(pxc_id(), ReadResult::Found(pxc_object()))].into()
@@ -162,6 +170,7 @@ fn an_incomplete_id_is_not_requested() {
         namespace: None,
         ..pxc_id()
     };
+
     for (id, reason) in [
         (with_name(""), ErrorReason::Rejected),
         (with_name(".."), ErrorReason::Rejected),
@@ -180,6 +189,7 @@ fn an_incomplete_id_is_not_requested() {
             "{id}: {result:?}"
         );
     }
+
     let lines = api.sorted_requests();
     assert!(
         lines
@@ -199,6 +209,7 @@ fn a_name_is_percent_encoded_in_the_path() {
         },
         ReadDetail::Whole,
     );
+
     let expected =
         "GET /apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusters/..%2Fc1%3Fx%3Dy%23z";
     assert!(

@@ -21,6 +21,7 @@ fn secret() -> Value {
         "stringData": {"OTHER": PASSWORD},
     });
     let annotations = json!({"kubectl.kubernetes.io/last-applied-configuration": applied.to_string(), "kept": "yes"});
+
     json!({
         "apiVersion": "v1",
         "kind": "Secret",
@@ -52,6 +53,7 @@ fn a_metadata_read_returns_no_secret_value() {
                 },
             },
         });
+
         assert_eq!(
             api.read(&object_id("", "Secret", "s1"), ReadDetail::MetadataOnly),
             ReadResult::Found(expected)
@@ -103,6 +105,7 @@ fn a_server_message_about_a_secret_is_not_quoted() {
                 .values()
                 .collect::<Vec<_>>()
         );
+
         for part in [PASSWORD, PASSWORD_BASE64, "t0ken", "Invalid value"] {
             assert!(!output.contains(part), "{code}: {output}");
         }
@@ -123,6 +126,7 @@ fn a_password_in_a_dry_run_is_masked_in_the_error() {
         manager: "m".to_owned(),
     };
     let expected = "the API server rejects the object: PerconaXtraDBCluster is invalid: spec.password: Invalid value: \"***\": too short";
+
     assert_eq!(
         api.client().dry_run(&[request]),
         [(id, Err(RequestError::new(ErrorReason::Rejected, expected)))].into()

@@ -53,6 +53,7 @@ fn create_never_overwrites_an_existing_object() {
         json!({"name": "c1"}),
     );
     let api = healthy_api_with([(COLLECTION_PATH, conflict)]);
+
     assert_eq!(
         api.client().create(&pxc_id(), &pxc_object()),
         Ok(CreateOutcome::AlreadyExists)
@@ -114,6 +115,7 @@ fn a_refused_write_reports_the_reason() {
             (expected_reason, expected_message)
         );
     }
+
     let api_without_crd = healthy_api_with([
         ("/apis/pxc.percona.com/v1", plain_text(404, "")),
         (
@@ -124,12 +126,14 @@ fn a_refused_write_reports_the_reason() {
             ),
         ),
     ]);
+
     let error = api_without_crd
         .client()
         .create(&pxc_id(), &pxc_object())
         .unwrap_err();
     let message =
         "the API server does not know kind `PerconaXtraDBCluster` of `pxc.percona.com/v1`";
+
     assert_eq!(
         (
             error.reason,
@@ -197,6 +201,7 @@ fn only_a_newer_resource_version_ends_a_watch_early() {
         truncated_headers(),
         Response::Stall,
     ];
+
     std::thread::scope(|scope| {
         for response in responses_without_change {
             scope.spawn(move || {

@@ -14,6 +14,7 @@ fn refuses_a_folder_outside_any_repository() {
         "error: failed to open repository `@/elsewhere`\ncaused by: not inside a git repository\nhint: --repo DIR\n",
     );
     let path = repo.temp_dir().join("nowhere");
+
     repo.assert_refuses(
         &failover_with(&["--repo", path.to_str().unwrap()]),
         3,
@@ -29,6 +30,7 @@ fn refuses_an_unknown_revision() {
         3,
         "error: failed to resolve revision `nope`\ncaused by: no such revision\nhint: --base main\n",
     );
+
     repo.assert_refuses(
         &failover_with(&["--base", "HEAD:leeward.yaml"]),
         3,
@@ -55,6 +57,7 @@ fn refuses_a_tree_without_a_cluster() {
         "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: app}\n",
     );
     repo.commit("no cluster");
+
     repo.assert_refuses(
         &FAILOVER,
         3,
@@ -73,6 +76,7 @@ fn reports_a_missing_git_object() {
             .join(&id[2..]),
     )
     .unwrap();
+
     repo.assert_refuses(
         &FAILOVER,
         4,
@@ -111,6 +115,7 @@ fn refuses_a_root_that_does_not_build() {
         "../../../base/pxc\n  - missing.yaml",
     );
     repo.commit("missing");
+
     repo.assert_refuses(
         &FAILOVER,
         3,
@@ -144,6 +149,7 @@ fn refuses_a_patch_that_does_not_apply() {
             `clusters/prod-b/pxc/kustomization.yaml` is invalid: a JSON patch names the \
             missing path `/spec/backup/nowhere/at/all`\n",
     );
+
     // A broken root that is not selected only causes a warning.
     let run = repo.leeward(&FAILOVER);
     run.assert_clean_exit();
@@ -165,6 +171,7 @@ fn refuses_a_remote_base() {
         "../../../base/pxc\n  - https://github.com/example/base//pxc?ref=v1",
     );
     repo.commit("remote");
+
     repo.assert_refuses(
         &FAILOVER,
         3,
@@ -181,6 +188,7 @@ fn refuses_a_resource_outside_the_repository() {
         "../../../base/pxc\n  - ../../../../outside",
     );
     repo.commit("outside");
+
     repo.assert_refuses(
         &FAILOVER,
         3,

@@ -13,6 +13,7 @@ fn refuses_unknown_storages_and_targets() {
         "error: `--storage` is missing: backups go to `minio-a`, `archive`\n\
         hint: leeward plan --to minio-b --cluster pxc-a/cluster1 --storage minio-a\n",
     );
+
     // These errors concern one cluster, so leeward still prints the report, which may cover others.
     for (flags, stderr) in [
         (
@@ -124,6 +125,7 @@ fn refuses_invalid_endpoints_buckets_and_prefixes() {
             "--credentials-secret",
             "keys",
         ];
+
         let args = [
             &[
                 "plan",
@@ -135,6 +137,7 @@ fn refuses_invalid_endpoints_buckets_and_prefixes() {
             &inline,
         ]
         .concat();
+
         repo.assert_refuses(&args, 3, stderr);
         let run = repo.leeward_details(&args);
         assert!(!(run.stdout + &run.stderr).contains("sesame"));
@@ -157,6 +160,7 @@ fn refuses_invalid_secrets_names_regions_and_sizes() {
         ]
         .concat()
     };
+
     let plan_s3_with = |flags: &[&'static str]| {
         plan_with(&[&["--endpoint", "https://c", "--bucket", "dr"], flags].concat())
     };
@@ -166,6 +170,7 @@ fn refuses_invalid_secrets_names_regions_and_sizes() {
         "error: target `secondary`: Secret `Keys!` is not a name Kubernetes accepts\n\
         hint: --credentials-secret NAME\n",
     );
+
     repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "keys", "--ca-secret", "ca"]),
         3,
@@ -178,12 +183,14 @@ fn refuses_invalid_secrets_names_regions_and_sizes() {
         "error: target `Minio_C`: name `Minio_C` is not a DNS label (lower case letters, digits, \
         inner hyphens)\n",
     );
+
     repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "keys", "--region", "us east"]),
         3,
         "error: target `secondary`: region `us east` is not a region name\n\
         hint: --region us-east-1\n",
     );
+
     repo.assert_refuses(
         &plan_with(&["--size", "lots"]),
         3,
@@ -208,6 +215,7 @@ fn refuses_flags_that_do_not_fit_the_target() {
         ]
         .concat()
     };
+
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--credentials-secret", "keys"]),
         2,
@@ -222,6 +230,7 @@ fn refuses_flags_that_do_not_fit_the_target() {
         caused by: target `minio-b` cannot be used for a buffer\n\
         hint: leave out --action\n",
     );
+
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--operator-version", "latest"]),
         3,

@@ -41,6 +41,7 @@ fn refuses_a_broken_kustomization() {
         expected ',' or ']' at line 2 column 1, while parsing a flow sequence at line 1 column 12\n\
         hint: --cluster clusters/prod-b/pxc:pxc-b/cluster1\n",
     );
+
     repo_with_file(KUSTOMIZATION, "- a list\n").assert_refuses(
         &FAILOVER,
         3,
@@ -49,6 +50,7 @@ fn refuses_a_broken_kustomization() {
         a mapping of fields\n\
         hint: --cluster clusters/prod-b/pxc:pxc-b/cluster1\n",
     );
+
     repo_with_appended(KUSTOMIZATION, "namespace: twice\n").assert_refuses(
         &FAILOVER,
         3,
@@ -124,12 +126,14 @@ fn refuses_a_broken_config() {
         `size`, `accessModes`, `quota` at line 15 column 5\n\
         hint: endpoint: …\n",
     );
+
     repo_with_appended("leeward.yaml", "    quota: 4Ti\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.nas: duplicate entry with key \"quota\" at line 10 column 5\n",
     );
+
     repo_with_appended("leeward.yaml", "cluster: {}\n").assert_refuses(
         &FAILOVER,
         3,
@@ -163,6 +167,7 @@ fn refuses_a_config_with_missing_or_invalid_values() {
         caused by: targets.minio-b.type: unknown variant `ftp`, expected `s3` or `filesystem` at \
         line 2 column 27\n",
     );
+
     repo_with_file(
         "leeward.yaml",
         "version: 1\ntargets: {minio-b: {type: s3, bucket: dr}}\n",
@@ -174,6 +179,7 @@ fn refuses_a_config_with_missing_or_invalid_values() {
         caused by: target `minio-b`: field `endpoint` is missing\n\
         hint: endpoint: …\n",
     );
+
     let with_password = "version: 1\n\
         targets: {minio-b: {type: s3, endpoint: 'https://key:sesame@b', bucket: dr, \
         credentialsSecret: k}}\n";
@@ -198,6 +204,7 @@ fn refuses_a_config_file_that_cannot_be_read() {
         "error: failed to read config `clusters`\ncaused by: it is a folder\nhint: --config FILE\n",
     );
     std::fs::write(repo.path().join("latin.yaml"), b"version: 1 # \xe9\n").unwrap();
+
     repo.assert_refuses(
         &failover_with(&["--config", "latin.yaml"]),
         3,
@@ -215,6 +222,7 @@ fn refuses_a_broken_incident() {
         caused by: did not find expected node content at line 3 column 1, while parsing a flow \
         node\n",
     );
+
     repo_with_file(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\n").assert_refuses(
         &FAILOVER,
         3,
@@ -274,6 +282,7 @@ fn refuses_alias_bombs_within_memory_and_time_limits() {
                 .assert_refuses_through(&LIMITS, &FAILOVER, 3, &stderr);
         }
     }
+
     let manifests = [
         (KUSTOMIZATION, "resources: [../../../base/pxc]\n"),
         (
@@ -281,6 +290,7 @@ fn refuses_alias_bombs_within_memory_and_time_limits() {
             "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n",
         ),
     ];
+
     for (path, header) in manifests {
         for bomb in [wide_alias_bomb(), deep_alias_bomb()] {
             let run = repo_with_file(path, &(header.to_owned() + &bomb)).leeward_through(
@@ -289,6 +299,7 @@ fn refuses_alias_bombs_within_memory_and_time_limits() {
                 &[],
             );
             let expected = format!("`{path}` cannot be read: line ");
+
             assert!(run.code == 3 && run.stderr.contains(&expected), "{run:?}");
             assert!(
                 run.stderr
@@ -315,6 +326,7 @@ fn refuses_files_that_are_too_large_or_too_deep() {
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: line 2: recursion limit exceeded\n",
     );
+
     TestRepo::gitops().assert_refuses_through(
         &LIMITS,
         &failover_with(&["--config", "/dev/zero"]),
@@ -336,6 +348,7 @@ fn a_flow_style_components_list_falls_back_to_a_patch() {
     );
     let run = repo.leeward_details(&FAILOVER);
     run.assert_clean_exit();
+
     assert!(
         run.stdout
             .contains("active by the patch at the end of the root's `patches`"),

@@ -24,6 +24,7 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
             &flux.replace("pxc-b", &name).replace("prod-b", &name),
         );
     }
+
     repo.git(&[
         "rm",
         "-q",
@@ -33,6 +34,7 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
         "flux/pxc-a.yaml",
         "flux/pxc-b.yaml",
     ]);
+
     repo.commit("a fleet");
 
     let run = repo.leeward(&[
@@ -46,6 +48,7 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
         "--format",
         "json",
     ]);
+
     assert_eq!(run.code, 0, "{}", run.stderr);
     assert_eq!(run.stderr.matches("] build ").count(), 3 * CLUSTER_COUNT);
 
@@ -60,12 +63,14 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
             .map(|finding| finding["fact"].as_str().unwrap().to_owned())
             .collect()
     };
+
     let shared: Vec<Vec<String>> = plan["clusters"]
         .as_array()
         .unwrap()
         .iter()
         .map(shared_location_messages)
         .collect();
+
     // Each pair of clusters is reported once. A cluster names at most ten others and summarizes the rest.
     let summary =
         "13 more clusters write to the same place `s3.eu-central-1.amazonaws.com:443/pxc-archive`";
@@ -92,6 +97,7 @@ fn count_builds_for_one_file(cluster_count: usize) -> [usize; 2] {
             .collect::<Vec<_>>()
             .join("---\n"),
     );
+
     repo.commit("Add clusters");
 
     let protect = repo

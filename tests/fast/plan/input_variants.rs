@@ -43,6 +43,7 @@ fn repo_with_variables(post_build: &str) -> TestRepo {
         "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: vars}\ndata: {APP: wiki}\n",
     );
     repo.commit("variables");
+
     repo
 }
 
@@ -103,6 +104,7 @@ fn reports_unset_variables_but_not_those_that_a_secret_may_set() {
             .replace("${APP}-db", "c")
             .replace("${DAILY}", "0 0 * * *"),
     );
+
     repo.replace("flux/pxc-b.yaml", "./clusters/prod-b/pxc", "./clusters/c");
     repo.commit("another cluster");
 
@@ -152,6 +154,7 @@ fn storages_on_one_endpoint_move_together_however_it_is_written() {
             "--to",
             "minio-b",
         ]);
+
         assert_eq!(run.code, 0, "{run:?}");
         assert!(
             !run.stdout.contains("pitr-stays") && run.stdout.contains("+ minio-b-binlogs"),
@@ -183,6 +186,7 @@ fn reads_a_config_with_utf_16_crlf_and_the_yml_extension() {
         "--format",
         "json",
     ];
+
     let with_flag = repo.leeward(&[&plan[..], &["--config", "leeward.yml"]].concat());
     assert_eq!(
         planned_clusters(&with_flag),
@@ -235,6 +239,7 @@ fn refuses_an_argo_cd_directory_source() {
         "--credentials-secret",
         "k",
     ];
+
     for flags in [&[][..], &["--create-kustomization"]] {
         repo.assert_refuses(
             &[&plan[..], flags].concat(),
@@ -245,6 +250,7 @@ fn refuses_an_argo_cd_directory_source() {
             that says only `resources: [\"cr.yaml\",\"more/config.yaml\"]`\n",
         );
     }
+
     repo.replace("argocd/db.yaml", ", directory: {recurse: true}", "");
     repo.write(
         "db/kustomization.yaml",
@@ -252,5 +258,6 @@ fn refuses_an_argo_cd_directory_source() {
     );
     repo.commit("as the hint says");
     let run = repo.leeward(&plan);
+
     run.assert_clean_exit();
 }

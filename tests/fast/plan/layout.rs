@@ -25,6 +25,7 @@ fn repo_with_plain_folder(owner: &str) -> TestRepo {
     if !owner.is_empty() {
         repo.write("flux/pxc-a.yaml", owner);
     }
+
     repo.commit("plain");
     repo
 }
@@ -61,6 +62,7 @@ fn creates_a_kustomization_of_the_deployed_files_only_with_the_flag() {
                  {controller} applies its manifests as they are\nhint: --create-kustomization\n"
             ),
         );
+
         let run = repo.leeward(&failover_with(&["--create-kustomization"]));
         run.assert_clean_exit();
         let kustomization = repo.show(BRANCH, "clusters/prod-a/pxc/kustomization.yaml");
@@ -71,6 +73,7 @@ fn creates_a_kustomization_of_the_deployed_files_only_with_the_flag() {
                 "{kustomization}"
             );
         }
+
         assert!(
             kustomization.contains("recovery/minio-a-1122"),
             "{kustomization}"
@@ -99,6 +102,7 @@ fn a_cluster_that_a_created_kustomization_includes_is_planned_once() {
         "--to",
         "minio-b",
     ];
+
     let run = repo.leeward_details(&[&all[..], &["--incident", "own"]].concat());
     run.assert_clean_exit();
     assert_eq!(run.stdout.matches("cluster-left-out").count(), 1, "{run:?}");
@@ -115,6 +119,7 @@ fn a_cluster_that_a_created_kustomization_includes_is_planned_once() {
         "--confirmed-backup",
         "full-1",
     ];
+
     let run = repo.leeward(&resume);
     run.assert_clean_exit();
 
@@ -155,12 +160,14 @@ fn reads_outside_of_the_root_only_where_the_controller_would() {
         repo.leeward(&failover_with(&["--incident", "argo"])).code,
         3
     );
+
     let loose = repo.leeward(&failover_with(&[
         "--incident",
         "argo",
         "--load-restrictor",
         "none",
     ]));
+
     loose.assert_clean_exit();
 }
 
@@ -181,6 +188,7 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
         "--activation",
         "append",
     ]));
+
     assert!(
         append
             .stdout
@@ -211,6 +219,7 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
         "--activation",
         "component",
     ]));
+
     assert_eq!((forced.code, forced.stdout.as_str()), (3, ""), "{forced:?}");
     assert!(
         forced
@@ -231,6 +240,7 @@ fn names_the_overriding_field_if_no_activation_works() {
         fieldPaths: [spec.backup.schedule.0.storageName]\n";
     repo.append(file, later_step);
     repo.commit("a replacement that wins");
+
     repo.assert_refuses(
         &FAILOVER,
         3,
@@ -257,12 +267,14 @@ fn the_out_flag_writes_the_same_files_as_a_proposal() {
         "--out",
         out.to_str().unwrap(),
     ];
+
     repo.leeward(&args).success();
     assert_eq!(repo.snapshot(), before);
 
     repo.leeward(&FAILOVER);
     let files = files_below(&out);
     assert_eq!(files.len(), 4);
+
     for (path, bytes) in files {
         assert_eq!(
             String::from_utf8(bytes).unwrap(),

@@ -71,6 +71,7 @@ fn create_sites(controller: &str) -> TestRepo {
             &controller.replace("SITE", site),
         );
     }
+
     repo.commit("Add two sites");
     repo
 }
@@ -393,6 +394,7 @@ fn cleanup_removes_a_reformatted_kustomization_with_a_new_entry() {
         "eu/db.yaml",
         &repo.read("eu/db.yaml").replace("backup:8.0", "backup:8.4"),
     );
+
     assert_finding(
         &propose_and_merge(&repo, CLEANUP),
         "kustomization-removed",
@@ -499,6 +501,7 @@ fn preview_changes_no_other_object_when_a_kustomization_comes_or_goes() {
             repo.write("eu/web/kustomization.yaml", "resources: [web.yaml]\n");
             commit_file(&repo, "eu/web/web.yaml", &config_map("web"));
         }
+
         let live = [
             repo.read("eu/db.yaml"),
             config_map("operator"),
@@ -518,6 +521,7 @@ fn preview_changes_no_other_object_when_a_kustomization_comes_or_goes() {
             let [root] = &preview["roots"].as_array().unwrap()[..] else {
                 panic!("{preview:#}")
             };
+
             let mut others = root["objects"]
                 .as_array()
                 .unwrap()
@@ -551,6 +555,7 @@ fn verify_reads_a_plain_folder_at_every_stage() {
         assert_eq!(verdict["kind"], "Verdict", "{output:?}");
         verdict["checks"][0]["outcome"].take()
     };
+
     let protect = format!("{PROTECT} --cluster eu:shop/db");
 
     run_json(&repo, &protect);

@@ -61,6 +61,7 @@ fn broken_roots_are_reported_and_block_only_themselves() {
     ] {
         assert!(run.stdout.contains(expected), "{expected}: {}", run.stdout);
     }
+
     let select_broken_root = [
         "plan",
         "--cluster",
@@ -70,6 +71,7 @@ fn broken_roots_are_reported_and_block_only_themselves() {
         "--to",
         "minio-b",
     ];
+
     let run = repo.leeward(&select_broken_root);
     assert_eq!(run.code, 3, "{run:?}");
     assert!(

@@ -68,6 +68,7 @@ fn all_refuses_a_storage_name_with_different_endpoints() {
         path: /spec/backup/storages/minio-a-binlogs/s3/endpointUrl\n        \
         value: https://minio.z.example:9000\n",
     );
+
     repo.commit("elsewhere");
 
     let run = repo.leeward(&plan_args(&["--all"]));
@@ -91,6 +92,7 @@ fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
         - {op: replace, path: /spec/backup/allowParallel, value: true}\n    \
         target: {kind: PerconaXtraDBCluster}\n",
     );
+
     repo.commit("a patch of the controller");
 
     let before = repo.snapshot();
@@ -104,6 +106,7 @@ fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
         "--reason",
         "disk's gone",
     ]);
+
     assert_eq!(run.code, 3, "{run:?}");
     assert!(
         run.stdout.starts_with("Refused, nothing was changed: ")
@@ -119,11 +122,13 @@ fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
         .unwrap()
         .strip_prefix("hint: leeward ")
         .unwrap();
+
     assert_eq!(
         hint,
         "propose --storage minio-a --to minio-b --reason 'disk'\\''s gone' --cluster \
             clusters/prod-a/pxc:pxc-a/cluster1"
     );
+
     let run = Run::from_command(&mut repo.shell_command(&format!("leeward {hint}")));
     run.assert_clean_exit();
     assert!(
@@ -151,16 +156,19 @@ fn an_unknown_namespace_is_shown_as_a_dash_and_not_written() {
         "--to",
         "minio-b",
     ]);
+
     run.assert_clean_exit();
     assert!(
         run.stdout.contains("\nMove the backups of -/cluster1 from"),
         "{run:?}"
     );
+
     let overlay = repo.show(
         "leeward/minio-a-1122/protect",
         "clusters/prod-a/pxc/recovery/minio-a-1122/kustomization.yaml",
     );
     assert!(!overlay.contains("namespace"), "{overlay}");
+
     let incident = repo.show(
         "leeward/minio-a-1122/protect",
         "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
@@ -178,6 +186,7 @@ fn only_storage_is_refused_while_binlogs_stay_on_the_endpoint() {
             && run.stderr.ends_with("hint: leave out --only-storage\n"),
         "{run:?}"
     );
+
     repo.replace(
         "base/pxc/cluster.yaml",
         "      enabled: true\n      storageName: minio-a-binlogs",
@@ -186,6 +195,7 @@ fn only_storage_is_refused_while_binlogs_stay_on_the_endpoint() {
     repo.commit("no binlogs");
     let run = repo.leeward(&failover_with(&["--only-storage"]));
     run.assert_clean_exit();
+
     assert!(
         run.stdout
             .contains("\nMove the backups of pxc-a/cluster1 from minio-a to"),
@@ -203,6 +213,7 @@ fn the_operator_version_comes_from_the_flag_then_the_config_then_the_manifest() 
             .contains("assuming operator 1.19.0, because of `crVersion`"),
         "{from_manifest:?}"
     );
+
     repo.append(
         "leeward.yaml",
         "clusters:\n  pxc-a/cluster1: {operatorVersion: 1.18.0}\n",
@@ -219,6 +230,7 @@ fn the_operator_version_comes_from_the_flag_then_the_config_then_the_manifest() 
         "--ca-secret",
         "ca/ca.crt",
     ];
+
     let plan_with = |flags: &[&'static str]| {
         repo.leeward(
             &[
@@ -235,6 +247,7 @@ fn the_operator_version_comes_from_the_flag_then_the_config_then_the_manifest() 
             .concat(),
         )
     };
+
     let from_config = plan_with(&[]);
     assert_eq!(from_config.code, 3);
     assert!(
@@ -243,6 +256,7 @@ fn the_operator_version_comes_from_the_flag_then_the_config_then_the_manifest() 
         ),
         "{from_config:?}"
     );
+
     let from_flag = plan_with(&["--operator-version", "1.20.0"]);
     from_flag.assert_clean_exit();
 }
@@ -273,6 +287,7 @@ fn checks_an_existing_target_storage_against_unselected_clusters() {
             "archive",
         ]
     };
+
     let run = repo.leeward(&to_archive("pxc-a/cluster1"));
     assert!(
         run.stdout
@@ -307,6 +322,7 @@ fn another_clusters_target_with_the_same_name_does_not_decide_the_action() {
             "--format",
             "json",
         ]);
+
         assert_eq!(run.success().json()["action"], action);
     }
 }

@@ -26,6 +26,7 @@ fn repo_with_proposal() -> TestRepo {
         "minio-b",
     ])
     .success();
+
     repo.write("../live.yaml", LIVE_OBJECTS);
     repo
 }
@@ -52,9 +53,11 @@ fn objects_and_findings(report: &Value) -> Vec<String> {
             ));
         }
     }
+
     for finding in report["findings"].as_array().into_iter().flatten() {
         lines.push(text(&finding["fact"]));
     }
+
     lines
 }
 
@@ -76,6 +79,7 @@ fn lists_reverted_drift_together_with_the_proposed_changes() {
             "json",
         ],
     );
+
     assert_eq!((run.code, run.stderr.as_str()), (1, ""));
 
     let report = run.json();
@@ -95,6 +99,7 @@ fn lists_reverted_drift_together_with_the_proposed_changes() {
         "spec.backup.storages.temporary",
         "spec.pxc.size",
     ];
+
     assert_eq!(root["path"], "clusters/prod-a/pxc");
     assert_eq!(changed_fields, expected_fields);
     let expected = json!({
@@ -116,6 +121,7 @@ fn an_object_missing_from_the_files_is_reported_as_unknown() {
         .filter(|line| line.starts_with("  trouble"))
         .collect();
     let expected = "  trouble   the files do not have it, but the cluster may";
+
     assert_eq!((run.code, lines), (1, vec![expected]));
     assert!(!run.stdout.contains("no difference"), "{}", run.stdout);
 }
@@ -147,6 +153,7 @@ fn a_comment_only_change_is_no_difference() {
     let is_same = run
         .stdout
         .starts_with("Merging changes nothing, 1 unchanged;");
+
     assert_eq!(run.code, 0, "{}{}", run.stdout, run.stderr);
     assert!(is_same, "{}{}", run.stdout, run.stderr);
 }
@@ -168,12 +175,14 @@ fn warns_if_deployed_files_changed_on_the_base() {
             "json",
         ],
     );
+
     let report = run.json();
     let expected = json!({
         "id": "base-moved", "level": "warn",
         "fact": "`main` has newer commits than `leeward/minio-a-1122/protect`, in files that are deployed: merging gives another result than shown",
         "hint": "leeward propose --incident minio-a-1122",
     });
+
     assert_eq!(run.code, 1);
     assert_eq!(&report["findings"][0], &expected);
 }
@@ -314,6 +323,7 @@ fn moving_a_root_and_updating_its_flux_path_deletes_nothing() {
             )
         })
         .collect();
+
     // The change is the drift, which any merge reverts.
     let expected = vec![
         ("clusters/prod-a/db", "change"),
@@ -396,6 +406,7 @@ fn a_root_is_previewed_for_each_object_that_applies_it() {
             "json",
         ],
     );
+
     let report = run.json();
     let roots = report["roots"].as_array().unwrap().iter();
     let owners: Vec<&str> = roots.map(|root| root["owner"].as_str().unwrap()).collect();
@@ -427,6 +438,7 @@ fn a_merge_changes_nothing_if_flux_follows_a_tag() {
     );
     let warning =
         "`Kustomization flux-system/pxc-a` follows the tag `v1.4.0`: merging into `main` changes";
+
     assert_eq!(run.code, 1, "{}", run.stdout);
     assert!(
         collapse_whitespace(&run.stdout).contains(warning),
@@ -477,6 +489,7 @@ fn refuses_live_files_that_hold_no_objects() {
             (3, "", expected)
         );
     }
+
     let run = repo.leeward(&["preview", "--head", BRANCH, "--live", "../empty"]);
     let expected = format!(
         "error: failed to read live objects from `../empty`\ncaused by: no YAML or JSON file in the folder\n{hint}"
@@ -498,6 +511,7 @@ fn refuses_a_missing_kubeconfig() {
         "--kubeconfig",
         "/nowhere/config",
     ]);
+
     let expected = "error: failed to read kubeconfig `/nowhere/config`\ncaused by: no such file\nhint: --kubeconfig FILE\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
@@ -520,6 +534,7 @@ fn an_unreachable_cluster_is_an_error_not_an_empty_preview() {
         "--timeout",
         "5",
     ]);
+
     let report = run.json();
     let reasons: Vec<&str> = report["roots"]
         .as_array()
@@ -528,6 +543,7 @@ fn an_unreachable_cluster_is_an_error_not_an_empty_preview() {
         .flat_map(|root| root["objects"].as_array().unwrap())
         .map(|object| object["trouble"]["reason"].as_str().unwrap_or("none"))
         .collect();
+
     assert_eq!(
         (run.code, reasons),
         (4, vec!["unreachable", "unreachable"]),
@@ -562,6 +578,7 @@ fn live_files_conflict_with_cluster_flags() {
         "--cluster",
         "pxc-a/cluster1",
     ];
+
     let run = repo.leeward_with_env(&args, &[("LEEWARD_CONTEXT", "a")]);
     assert_eq!((run.code, run.stderr.as_str()), (1, ""));
 }

@@ -170,6 +170,7 @@ fn render_example(example: &Example) -> BTreeMap<PathBuf, Vec<u8>> {
         INITIAL_KUSTOMIZATION,
     );
     repo.commit("first");
+
     for args in example.runs {
         let run = repo.leeward(&[&["propose", "--operator-version", "1.19.1"], *args].concat());
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
@@ -178,6 +179,7 @@ fn render_example(example: &Example) -> BTreeMap<PathBuf, Vec<u8>> {
         } else {
             "protect"
         };
+
         repo.git(&[
             "merge",
             "-q",
@@ -185,6 +187,7 @@ fn render_example(example: &Example) -> BTreeMap<PathBuf, Vec<u8>> {
             &format!("leeward/minio-a-1122/{stage}"),
         ]);
     }
+
     files_below(&repo.path().join(example.folder))
 }
 
@@ -200,12 +203,14 @@ fn the_examples_are_up_to_date() {
                 std::fs::write(folder.join(path), bytes).unwrap();
             }
         }
+
         let as_text = |files: BTreeMap<PathBuf, Vec<u8>>| -> BTreeMap<PathBuf, String> {
             files
                 .into_iter()
                 .map(|(path, bytes)| (path, String::from_utf8(bytes).unwrap()))
                 .collect()
         };
+
         assert_eq!(
             as_text(files_below(&folder)),
             as_text(rendered),

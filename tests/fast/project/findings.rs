@@ -33,6 +33,7 @@ fn find_finding_ids(source: &str) -> Vec<String> {
     let is_id = |word: &&str| {
         word.starts_with(|c: char| c.is_ascii_lowercase()) && !word.contains(['.', ' ', '`'])
     };
+
     matches
         .filter_map(|(offset, prefix)| leading_literal(&source[offset + prefix.len()..]))
         .filter(is_id)
@@ -52,6 +53,7 @@ fn table_keys(page: &str) -> Vec<String> {
             .next()
             .map(str::to_owned)
     };
+
     text.lines().filter_map(row).collect()
 }
 

@@ -26,12 +26,14 @@ fn run_in_image(root: &Path, command: &[&str]) -> Run {
             root.to_str().unwrap(),
         ])
         .args(command);
+
     let run = Run::from_command(&mut unshare);
     let is_refused = run.code == 125 || run.stderr.starts_with("unshare: ");
     assert!(
         !is_refused,
         "this test needs root, with permission to create a mount namespace: {run:?}"
     );
+
     run
 }
 
@@ -83,5 +85,6 @@ fn leeward_works_in_the_image_as_an_unprivileged_user() {
         "WORKDIR /tmp",
         "ENTRYPOINT [\"/usr/bin/leeward\"]",
     ];
+
     assert_eq!(steps, expected);
 }

@@ -41,6 +41,7 @@ fn leeward(args: &[&str]) -> String {
         "{args:?}: {}",
         String::from_utf8_lossy(&output.stderr)
     );
+
     String::from_utf8(output.stdout).unwrap()
 }
 
@@ -50,6 +51,7 @@ fn assert_snapshot(path: &Path, text: &str) {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
+
     let snapshot = std::fs::read_to_string(path).unwrap_or_default();
     assert_eq!(
         snapshot,
@@ -90,21 +92,25 @@ fn schemas_match_their_snapshots_and_describe_every_field() {
         &project_root().join("tests/fixtures/leeward.schema.json"),
         &schema,
     );
+
     let diagnosis = leeward(&["schema", "diagnosis"]);
     assert_snapshot(
         &project_root().join("tests/fixtures/diagnosis.schema.json"),
         &diagnosis,
     );
+
     let verdict = leeward(&["schema", "verdict"]);
     assert_snapshot(
         &project_root().join("tests/fixtures/verdict.schema.json"),
         &verdict,
     );
+
     let status = leeward(&["schema", "status"]);
     assert_snapshot(
         &project_root().join("tests/fixtures/status.schema.json"),
         &status,
     );
+
     for schema in [schema, diagnosis, verdict, status] {
         assert_documented(&serde_json::from_str(&schema).unwrap());
     }
@@ -144,6 +150,7 @@ fn the_documented_configuration_is_valid_and_shows_every_field() {
             .cloned()
             .collect::<Vec<_>>()
     };
+
     let example_json: String = serialized.to_string();
     for field in fields("TargetEntry")
         .into_iter()
@@ -164,6 +171,7 @@ fn each_shell_has_completions_and_the_man_page_lists_the_commands() {
             "{shell}"
         );
     }
+
     let page = leeward(&["man"]);
     for command in [
         "demo",

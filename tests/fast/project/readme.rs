@@ -49,6 +49,7 @@ fn replay_sessions(page: &str) -> String {
     ] {
         std::fs::copy(project_path(from), repo.temp_dir().join(to)).unwrap();
     }
+
     let mut parts = page.split("```console\n");
     let mut out = parts.next().unwrap().to_owned();
     for part in parts {
@@ -59,6 +60,7 @@ fn replay_sessions(page: &str) -> String {
         }
         out.extend(["```", rest]);
     }
+
     out
 }
 
@@ -69,18 +71,21 @@ fn console_blocks_show_the_real_output() {
         .filter(|page| read(page).contains("```console\n"))
         .collect();
     assert!(with_sessions.len() > 1, "{with_sessions:?}");
+
     for page in with_sessions {
         let replayed = replay_sessions(&read(&page));
         // Other tests read the pages concurrently, so do not rewrite an unchanged one.
         if env_var("LEEWARD_UPDATE").is_some() && replayed != read(&page) {
             std::fs::write(&page, &replayed).unwrap();
         }
+
         let documented = read(&page);
         let path = page.display();
         let first_difference = documented
             .lines()
             .zip(replayed.lines())
             .find(|(documented, actual)| documented != actual);
+
         assert_eq!(
             first_difference, None,
             "{path} (documented, actual): update it with LEEWARD_UPDATE=1"
@@ -128,6 +133,7 @@ fn every_link_has_a_target() {
             } else {
                 page.with_file_name(path)
             };
+
             assert!(target.exists(), "{}: `{path}` is not there", page.display());
             if let Some(fragment) = captures.get(2) {
                 let anchors: Vec<_> = headings(&read(&target))
@@ -143,6 +149,7 @@ fn every_link_has_a_target() {
             }
         }
     }
+
     assert!(links > 50, "{links} links");
 }
 
@@ -168,6 +175,7 @@ fn every_section_that_the_code_cites_exists() {
     .unwrap();
     let number = Regex::new(r"\d+(?:\.\d+)*").unwrap();
     let mut cited = 0;
+
     for folder in ["src", "crates/core/src", "tests"] {
         for (file, bytes) in files_below(&project_path(folder))
             .into_iter()
@@ -179,6 +187,7 @@ fn every_section_that_the_code_cites_exists() {
                 if captures.get(1).is_none() && !page.exists() {
                     continue;
                 }
+
                 let headings = headings(&read(&page));
                 for section in number.find_iter(&format!("{}{}", &captures[3], &captures[4])) {
                     cited += 1;
@@ -195,5 +204,6 @@ fn every_section_that_the_code_cites_exists() {
             }
         }
     }
+
     assert!(cited > 50, "{cited} sections");
 }

@@ -55,6 +55,7 @@ fn reports_a_read_only_repository() {
             "--clear-groups",
         ];
     }
+
     sh(&repo, "find .git -type d -exec chmod a-w {} +");
     repo.assert_refuses_through(
         &wrapper,
@@ -64,6 +65,7 @@ fn reports_a_read_only_repository() {
     );
     sh(&repo, "find .git -type d -exec chmod u+w {} +");
     let run = repo.leeward_through(&wrapper, &FAILOVER, &[]);
+
     run.assert_clean_exit();
 }
 
@@ -93,6 +95,7 @@ fn reports_a_full_disk_and_leaves_the_repository_intact() {
             .args(["-m", "mount", "-t", "tmpfs", "tmpfs"])
             .arg(&small),
     );
+
     assert_eq!(
         mount.code, 0,
         "this test needs root, to mount a tmpfs: {mount:?}"
@@ -109,8 +112,10 @@ fn reports_a_full_disk_and_leaves_the_repository_intact() {
          caused by: failed to write the object of `clusters/prod-a/pxc/kustomization.yaml`\n\
          caused by: failed to write out file: No space left on device\n"
     );
+
     let after = repo.temp_dir().join("after");
     let refs = repo.git(&["-C", after.to_str().unwrap(), "for-each-ref"]);
     assert_eq!(refs, before);
+
     repo.git(&["-C", after.to_str().unwrap(), "fsck", "--strict"]);
 }

@@ -58,6 +58,7 @@ fn merge_stage(
                 build_cluster(repo),
             ),
         ];
+
         serve_json(repo, responses);
         args.extend(["--context", "prod-a", "--kubeconfig", "../kubeconfig"]);
     }
@@ -72,6 +73,7 @@ fn merge_stage(
         repo.fast_forward(&branch);
         repo.git(&["branch", "-q", "-d", &branch]);
     }
+
     run
 }
 
@@ -83,6 +85,7 @@ fn backup(storage: &str) -> Value {
         "other"
     };
     let s3 = json!({"bucket": bucket, "endpointUrl": "https://minio.a.example:9000"});
+
     json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup", "metadata": {"name": "cron-1", "namespace": "pxc-a", "creationTimestamp": "2026-11-22T11:00:00Z"},
         "spec": {"pxcCluster": "cluster1", "storageName": storage},
@@ -133,6 +136,7 @@ fn cleanup_adds_a_patch_instead_of_editing_a_shared_manifest() {
         (build_backup_spec(&repo), repo.read("base/pxc/cluster.yaml")),
         (before, base)
     );
+
     let patch = repo.read("clusters/prod-a/pxc/backup-minio-b.yaml");
     assert!(
         patch.starts_with("# Where the backups of pxc-a/cluster1 go,"),
@@ -161,18 +165,21 @@ fn a_later_cleanup_removes_old_storages_once_no_backup_needs_them() {
         let run = clean_up(&repo, live_backups, &remove_storage);
         assert!(run.code == 3 && run.stderr.contains(id), "{run:?}");
     }
+
     let run = clean_up(&repo, Some(&[backup("minio-b-daily")]), &remove_storage);
     run.assert_clean_exit();
     assert!(
         run.stdout.contains("storage   - minio-a\n") && !run.stdout.contains("storage   + "),
         "{run:?}"
     );
+
     let storages: Vec<String> = build_backup_spec(&repo)["storages"]
         .as_object()
         .unwrap()
         .keys()
         .cloned()
         .collect();
+
     assert_eq!(
         storages,
         [
@@ -207,6 +214,7 @@ fn failback_and_cleanup_restore_every_file() {
         .code,
         0
     );
+
     repo.fast_forward("leeward/minio-a-1122/protect");
 
     let refused = merge_stage(&repo, "failback", Some(&[backup("minio-b-daily")]), &[]);
@@ -222,6 +230,7 @@ fn failback_and_cleanup_restore_every_file() {
         (&after["schedule"], &after["pitr"]),
         (&before["schedule"], &before["pitr"])
     );
+
     let status = repo.leeward_details(&["status"]).stdout;
     assert!(
         status.contains("failback") && !status.contains("without effect"),
@@ -233,6 +242,7 @@ fn failback_and_cleanup_restore_every_file() {
         refused.code == 3 && refused.stderr.contains("backups-held"),
         "{refused:?}"
     );
+
     let run = clean_up(&repo, Some(&[backup("minio-a")]), &[]);
     run.assert_clean_exit();
     assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
@@ -262,6 +272,7 @@ fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
         "--incident",
         "outage",
     ];
+
     let cluster = ["--cluster", "pxc-a/cluster1"];
     let run = merge_stage(&repo, "protect", None, &[&failover[..], &cluster].concat());
     run.assert_clean_exit();
@@ -271,6 +282,7 @@ fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
         None,
         &["--incident", "outage", "--confirmed-backup", "full-1"],
     );
+
     run.assert_clean_exit();
 
     let before = build_backup_spec(&repo);
@@ -303,6 +315,7 @@ fn one_failback_undoes_two_consecutive_failovers() {
         repo.fast_forward(&format!("leeward/{to}/protect"));
         repo.git(&["branch", "-q", "-d", &format!("leeward/{to}/protect")]);
     }
+
     let first_incident = ["--incident", "minio-b"];
     let run = merge_stage(
         &repo,
@@ -312,6 +325,7 @@ fn one_failback_undoes_two_consecutive_failovers() {
     );
     run.assert_clean_exit();
     let after = build_backup_spec(&repo);
+
     assert_eq!(
         (&after["schedule"], &after["pitr"]),
         (&before["schedule"], &before["pitr"])
@@ -353,8 +367,10 @@ fn one_failback_undoes_a_buffer_and_a_failover() {
             "refs/heads/leeward",
         ]);
         repo.fast_forward(&branch);
+
         repo.git(&["branch", "-q", "-d", &branch]);
     };
+
     merge_at_hour(
         1,
         &[
@@ -366,6 +382,7 @@ fn one_failback_undoes_a_buffer_and_a_failover() {
             "buffer",
         ],
     );
+
     assert_eq!(build_backup_spec(&repo)["pitr"]["enabled"], false);
 
     merge_at_hour(
@@ -389,6 +406,7 @@ fn one_failback_undoes_a_buffer_and_a_failover() {
             "full-1",
         ],
     );
+
     assert_eq!(
         build_backup_spec(&repo)["pitr"]["storageName"],
         "minio-b-binlogs"
@@ -410,11 +428,13 @@ fn one_failback_undoes_a_buffer_and_a_failover() {
     );
     run.assert_clean_exit();
     let after = build_backup_spec(&repo);
+
     assert_eq!(
         (&after["schedule"], &after["pitr"]),
         (&before["schedule"], &before["pitr"]),
         "binlogs are on S3 already"
     );
+
     let status = repo.leeward_details(&["status"]);
     assert!(
         !status.stdout.contains("nas → minio-b") && !status.stdout.contains("reverted"),
@@ -434,11 +454,13 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
         if is_unshared {
             unshare_base(&repo);
         }
+
         repo.commit("before");
         for (from, to) in [("minio-a", "minio-b"), ("minio-b-daily", "archive")] {
             let args = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", to];
             merge_stage(&repo, "protect", None, &args).success();
         }
+
         let second_incident = ["--incident", "minio-b-daily-1122"];
         let run = merge_stage(
             &repo,
@@ -461,6 +483,7 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
         let run = clean_up(&repo, live_backups, &second_incident);
         run.assert_clean_exit();
         assert!(run.stdout.contains("incident-ends-too"), "{run:?}");
+
         let mut after = build_backup_spec(&repo);
         if live_backups.is_some() {
             let storages: Vec<&String> = after["storages"].as_object().unwrap().keys().collect();
@@ -473,8 +496,10 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
                     "archive-weekly"
                 ]
             );
+
             after["storages"] = before["storages"].clone();
         }
+
         assert_eq!(after, before);
         assert!(!repo.path().join("clusters/prod-a/pxc/recovery").exists());
         assert!(
@@ -499,6 +524,7 @@ fn a_second_cleanup_extends_the_patch_of_the_first() {
         ];
         merge_stage(&repo, "protect", None, &args).success();
     }
+
     let first = ["--incident", "minio-a-1122"];
     merge_stage(
         &repo,
@@ -507,12 +533,14 @@ fn a_second_cleanup_extends_the_patch_of_the_first() {
         &[&first[..], &["--confirmed-backup", "full-1"]].concat(),
     )
     .success();
+
     let before = build_backup_spec(&repo);
     for incident in ["minio-a-1122", "archive-1122"] {
         let run = clean_up(&repo, None, &["--incident", incident]);
         run.assert_clean_exit();
         assert_eq!(build_backup_spec(&repo), before);
     }
+
     let files = repo.git(&["ls-files", "clusters/prod-a/pxc/backup-*"]);
     assert_eq!(files, "clusters/prod-a/pxc/backup-minio-b.yaml");
 }
@@ -527,6 +555,7 @@ fn clusters_of_one_name_in_two_namespaces_are_cleaned_up_together() {
         );
         repo.replace("flux/pxc-a.yaml", "clusters/prod-a/pxc", "clusters/all");
         std::fs::remove_file(repo.path().join("flux/pxc-b.yaml")).unwrap();
+
         if is_unshared {
             for folder in ["clusters/prod-a/pxc", "clusters/prod-b/pxc"] {
                 repo.write(
@@ -540,6 +569,7 @@ fn clusters_of_one_name_in_two_namespaces_are_cleaned_up_together() {
                 );
             }
         }
+
         repo.commit("one root");
 
         merge_stage(
@@ -552,6 +582,7 @@ fn clusters_of_one_name_in_two_namespaces_are_cleaned_up_together() {
         let run = clean_up(&repo, None, &[]);
         run.assert_clean_exit();
         let patches = repo.git(&["ls-files", "clusters/all/backup-*"]);
+
         assert_eq!(
             patches.lines().count(),
             if is_unshared { 0 } else { 2 },
@@ -567,6 +598,7 @@ fn backups_return_to_the_storages_that_schedules_wrote_to() {
         let args = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", to];
         merge_stage(&repo, "protect", None, &args).success();
     }
+
     let failback = [
         "plan",
         "--stage",
@@ -576,6 +608,7 @@ fn backups_return_to_the_storages_that_schedules_wrote_to() {
         "--confirmed-backup",
         "full-1",
     ];
+
     let run = repo.leeward(&failback);
     let headline = "Bring the backups of pxc-a/cluster1 back to minio-b-daily, minio-b-weekly\n";
     assert!(
@@ -618,6 +651,7 @@ fn failback_and_cleanup_of_a_rotation_restore_every_file() {
         "--cluster",
         "pxc-a/cluster1",
     ];
+
     for is_renamed in [true, false] {
         let secret: &[&str] = if is_renamed {
             &["--credentials-secret", "new-keys"]
@@ -625,6 +659,7 @@ fn failback_and_cleanup_of_a_rotation_restore_every_file() {
             &[]
         };
         merge_stage(&repo, "protect", None, &[&rotate, secret].concat()).success();
+
         if is_renamed {
             // No backup can use the old Secret before this is merged.
             let run = merge_stage(&repo, "failback", None, &[]);
@@ -635,6 +670,7 @@ fn failback_and_cleanup_of_a_rotation_restore_every_file() {
                 (&before["storages"], &json!(false))
             );
         }
+
         let refused = merge_stage(&repo, "failback", None, &[]);
         assert!(
             refused.code == 3 && refused.stderr.contains("unconfirmed"),

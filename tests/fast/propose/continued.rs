@@ -77,6 +77,7 @@ fn continues_a_merged_incident() {
         "--confirmed-backup",
         "manual-1",
     ];
+
     let run = run_later(&repo, &resume);
     assert_continued(&run);
     let branch = "leeward/minio-a-1122/resume";
@@ -84,6 +85,7 @@ fn continues_a_merged_incident() {
         branch,
         "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
     );
+
     assert!(
         incident.contains("stage: \"resume\"")
             && incident.contains("confirmed_backup: \"manual-1\""),
@@ -131,6 +133,7 @@ fn numbers_an_incident_whose_id_is_taken() {
         "--to",
         "nas",
     ]);
+
     run.assert_clean_exit();
     assert!(
         run.stdout
@@ -156,6 +159,7 @@ fn a_second_failure_after_failback_opens_a_new_incident() {
         "--confirmed-backup",
         "manual-1",
     ];
+
     repo.leeward(&failback).success();
     repo.fast_forward("leeward/minio-a-1122/failback");
 
@@ -190,6 +194,7 @@ fn the_storage_flag_accepts_the_name_of_a_target() {
             "nas",
         ],
     );
+
     run.assert_clean_exit();
     assert!(
         run.stdout
@@ -214,6 +219,7 @@ fn a_second_cluster_can_resume_only_after_the_first_is_merged() {
         ];
         repo.leeward(&[&["propose", "--cluster", cluster], &proof[..]].concat())
     };
+
     resume("pxc-a/cluster1").success();
     let refused = resume("pxc-b/cluster1");
     assert!(
@@ -267,6 +273,7 @@ fn refuses_an_id_of_another_action() {
         "--incident",
         "minio-a-1122",
     ];
+
     repo_with_proposal().assert_refuses(
         &[&args[..], &["--action", "buffer"]].concat(),
         3,
@@ -345,6 +352,7 @@ fn an_edited_branch_counts_as_proposed_only_if_it_still_matches_the_plan() {
         (3, "", tip.clone()),
         "{run:?}"
     );
+
     let base = repo.rev_parse("main");
     assert!(
         run.stderr
@@ -384,6 +392,7 @@ fn merges_the_base_only_if_it_changed_a_proposed_file() {
         repo.git(&["log", "-1", "--format=%P", BRANCH]),
         format!("{first} {base}")
     );
+
     let merged = repo.show(BRANCH, file);
     assert!(
         merged.contains("# ours") && merged.contains("recovery/minio-a-1122"),
@@ -400,6 +409,7 @@ fn signs_according_to_the_git_config_unless_a_flag_overrides_it() {
             .args(["-q", "-t", "ed25519", "-N", "", "-f"])
             .arg(&key),
     );
+
     assert_eq!(keygen.code, 0, "{keygen:?}");
     for (name, value) in [
         ("gpg.format", "ssh"),
@@ -408,6 +418,7 @@ fn signs_according_to_the_git_config_unless_a_flag_overrides_it() {
     ] {
         repo.git(&["config", name, value]);
     }
+
     let is_signed = |branch: &str| {
         repo.git(&["cat-file", "commit", branch])
             .contains("-----BEGIN SSH SIGNATURE-----")
@@ -417,6 +428,7 @@ fn signs_according_to_the_git_config_unless_a_flag_overrides_it() {
         run.assert_clean_exit();
         assert_eq!(is_signed(&format!("leeward/{incident}/protect")), signed);
     }
+
     repo.git(&["config", "commit.gpgsign", "false"]);
     for (incident, flags, signed) in [("unset", &[][..], false), ("always", &["--sign"], true)] {
         repo.leeward(&[&failover_with(&["--incident", incident])[..], flags].concat())

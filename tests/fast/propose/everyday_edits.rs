@@ -81,6 +81,7 @@ fn cleanup_flags(sites: &TwoSites) -> String {
         ),
         (pxc_path("shop", "perconaxtradbclusters", "db"), cluster),
     ];
+
     format!(
         "--stage cleanup --context prod-a --kubeconfig {}",
         serve_json(&sites.repo, responses).display()
@@ -294,6 +295,7 @@ fn flux_variables_are_kept_or_reported_as_replaced() {
                 // Cleanup can edit the base only if no other site includes it.
                 sites.unshare_base("us");
             }
+
             sites.edit(MANIFEST, "keep: 3", retention);
             sites.edit(MANIFEST, "enabled: true", "enabled: ${PITR}");
             sites.edit(MANIFEST, "storageName: old-binlogs", "storageName: ${LOGS}");

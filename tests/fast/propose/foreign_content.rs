@@ -42,6 +42,7 @@ fn a_proposal_for_one_cluster_does_not_drop_another_from_the_branch() {
             "minio-b",
         ])
     };
+
     propose_for("pxc-a/cluster1").success();
     let before = repo.rev_parse("leeward/minio-a-1122/protect");
 
@@ -81,6 +82,7 @@ fn an_incident_file_in_the_wrong_folder_is_reported_and_ignored() {
         "{}",
         run.stdout
     );
+
     let changed_paths = changed_paths(&repo, "leeward/minio-a-1122/protect");
     assert!(
         !changed_paths.contains("other/") && !changed_paths.contains("docs/"),
@@ -106,6 +108,7 @@ fn user_files_in_the_overlay_folder_are_not_overwritten() {
         "{}",
         run.stderr
     );
+
     let repo = TestRepo::gitops();
     repo.leeward(&ALL).success();
     repo.git(&["merge", "-q", "leeward/minio-a-1122/protect"]);
@@ -124,6 +127,7 @@ fn user_files_in_the_overlay_folder_are_not_overwritten() {
         "--confirmed-backup",
         "b1",
     ];
+
     repo.leeward(&resume).success();
     assert_eq!(
         repo.show(
@@ -168,6 +172,7 @@ fn the_id_of_a_reverted_incident_is_not_reused() {
         "merge",
         "leeward/minio-a-1122/protect",
     ]);
+
     repo.git(&["revert", "-m", "1", "--no-edit", "HEAD"]);
 
     let run = repo.leeward_with_env(&ALL, &[("LEEWARD_NOW", "2026-11-22T20:00:00Z")]);
@@ -219,6 +224,7 @@ fn a_rotation_changes_only_storages_with_the_same_secret() {
         "--credentials-secret",
         "r2",
     ];
+
     let run = repo.leeward_details(&rotate);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(
@@ -249,6 +255,7 @@ fn a_root_without_a_controller_is_reported_and_left_out() {
         run.stdout
     );
     assert!(!changed_paths(&repo, "leeward/minio-a-1122/protect").contains("prod-b"));
+
     let selected = repo.leeward(&[
         "plan",
         "--cluster",
@@ -260,5 +267,6 @@ fn a_root_without_a_controller_is_reported_and_left_out() {
         "--incident",
         "b",
     ]);
+
     assert_eq!(selected.code, 0, "{selected:?}");
 }

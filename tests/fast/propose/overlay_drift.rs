@@ -118,6 +118,7 @@ fn entries_with_a_plain_namespace_are_kept_and_extended() {
     ] {
         sites.propose_and_merge(flags);
     }
+
     assert_eq!(sites.repo.read(KUSTOMIZATION), kustomization);
     assert_eq!(
         build_spec_in(&sites, "shop")["pitr"]["storageName"],
@@ -147,6 +148,7 @@ fn the_next_command_repairs_an_overlay_without_effect() {
             );
         },
     ];
+
     for edit in edits {
         let sites = resume_failover("component");
         let before = build_spec_in(&sites, "shop");
@@ -175,12 +177,14 @@ fn the_repair_of_one_site_does_not_replace_that_of_another() {
             "leeward propose --cluster us:shop/db --incident outage {flags}"
         ));
     }
+
     for site in ["eu", "us"] {
         sites.repo.write(
             &format!("{site}/kustomization.yaml"),
             "resources:\n- ../base\n",
         );
     }
+
     sites.repo.commit("drop the entries");
 
     let repair = |cluster| {
@@ -194,6 +198,7 @@ fn the_repair_of_one_site_does_not_replace_that_of_another() {
             "full-1",
         ])
     };
+
     repair("eu:shop/db").success();
     let refusal = repair("us:shop/db");
     assert!(
@@ -265,6 +270,7 @@ fn old_binlogs_stay_for_a_backup_on_a_storage_that_is_still_in_use() {
         "spec": {"pxcCluster": "db", "storageName": "old"},
         "status": {"state": "Succeeded"},
     });
+
     let cluster = serde_yaml::from_str(&kustomize_build(&sites.repo.path().join("eu"))).unwrap();
     let responses = [
         (
@@ -273,6 +279,7 @@ fn old_binlogs_stay_for_a_backup_on_a_storage_that_is_still_in_use() {
         ),
         (pxc_path("shop", "perconaxtradbclusters", "db"), cluster),
     ];
+
     let kubeconfig = serve_json(&sites.repo, responses);
 
     let output = sites.propose_and_merge(&format!(
@@ -304,6 +311,7 @@ fn a_copied_overlay_is_reported_with_both_roots() {
         finding.contains("overwrite") && finding.contains("delete `ap/recovery/outage`"),
         "{finding}"
     );
+
     let plan = sites
         .repo
         .leeward(&["plan", "--stage", "resume", "--format", "json"]);

@@ -74,6 +74,7 @@ fn schedules_and_binlogs_move_together_after_a_backup_and_keep_their_names() {
             && !run.stdout.contains("daily unchanged"),
         "{run:?}"
     );
+
     repo.fast_forward("leeward/minio-a-1122/resume");
     let moved = build_backup_spec(&repo);
     let expected = "daily→minio-b-daily, weekly→minio-b-weekly, monthly→";

@@ -140,12 +140,14 @@ fn the_local_commit_stays_if_the_remote_is_unreachable() {
     std::fs::remove_dir_all(repo.temp_dir().join("remote.git")).unwrap();
     let run = propose(&repo, &["--push"]);
     assert_eq!(run.code, 4, "{run:?}");
+
     let commit = repo.rev_parse(BRANCH);
     assert!(
         run.stderr
             .contains(&format!("push origin {commit}:refs/heads/{BRANCH}\n")),
         "{run:?}"
     );
+
     let json = propose(&repo, &["--push", "--format", "json"]).json();
     assert!(
         json["refusal"]["error"]
@@ -177,6 +179,7 @@ fn writes_github_outputs_and_a_step_summary() {
         .strip_prefix("branch<<")
         .unwrap()
         .to_owned();
+
     let commit = remote_tip(&repo, BRANCH);
     assert_eq!(
         outputs.replace(&delimiter, "X"),
@@ -267,6 +270,7 @@ fn starts_from_the_default_branch_of_the_remote() {
         "trunk",
         bare.to_str().unwrap(),
     ]);
+
     repo.git(&["remote", "add", "origin", bare.to_str().unwrap()]);
     repo.write("trunk.md", "what is deployed\n");
     repo.commit("trunk");
@@ -277,6 +281,7 @@ fn starts_from_the_default_branch_of_the_remote() {
         "main~1:refs/heads/main",
         "main:refs/heads/trunk",
     ]);
+
     let trunk = repo.rev_parse("main");
 
     let planned = repo.leeward(&[
@@ -289,6 +294,7 @@ fn starts_from_the_default_branch_of_the_remote() {
         "--base",
         "trunk",
     ]);
+
     planned.assert_clean_exit();
 
     let run = propose(&repo, &["--push"]);
@@ -318,6 +324,7 @@ fn refuses_flags_that_do_not_go_together() {
         assert_eq!(run.code, 2, "{run:?}");
         assert!(run.stderr.contains(message), "{run:?}");
     }
+
     let unknown = propose(&repo, &["--push", "--remote", "fork"]);
     assert_eq!(
         (unknown.code, unknown.stdout.as_str()),
@@ -340,6 +347,7 @@ fn plan_suggests_a_pull_request_only_for_a_remote_on_a_forge() {
             .unwrap()
             .to_owned()
     };
+
     let command = "Next: leeward propose --storage minio-a --to minio-b";
     assert_eq!(next(&repo), command);
 
@@ -395,6 +403,7 @@ fn the_github_action_proposes_and_sets_its_outputs() {
         .iter()
         .position(|line| *line == format!("::{stop_token}::"))
         .unwrap();
+
     assert!(
         lines[1..resumed]
             .iter()
@@ -408,6 +417,7 @@ fn the_github_action_proposes_and_sets_its_outputs() {
         lines[resumed + 1],
         format!("::error title=leeward::{message}%0Ahint: {hint}")
     );
+
     let command_name = |line: &&str| line.split("::").nth(1).unwrap_or_default().to_owned();
     let rest: Vec<String> = lines[resumed + 2..].iter().map(command_name).collect();
     assert_eq!(
@@ -424,6 +434,7 @@ fn the_github_action_proposes_and_sets_its_outputs() {
         "operation",
         "exit-meaning",
     ];
+
     let values = names.map(|name| action_output(&outputs, name).unwrap());
     assert_eq!(
         values,

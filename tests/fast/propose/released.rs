@@ -13,12 +13,14 @@ fn repo_from_release() -> TestRepo {
     for file in ["diagnosis.json", "verdict.json"] {
         std::fs::copy(fixtures.join(file), repo.temp_dir().join(file)).unwrap();
     }
+
     repo.git(&[
         "pull",
         "-q",
         fixtures.join("repository.bundle").to_str().unwrap(),
         "main",
     ]);
+
     repo
 }
 
@@ -42,6 +44,7 @@ fn an_old_incident_resumes_with_an_old_verdict() {
         "--verdict",
         "../verdict.json",
     ];
+
     let run = repo.leeward(&args);
     run.assert_clean_exit();
     assert!(
@@ -62,6 +65,7 @@ fn repeating_an_old_proposal_changes_nothing() {
         "--to",
         "minio-b",
     ];
+
     let run = repo.leeward(&args);
     run.assert_clean_exit();
     assert!(run.stdout.contains("in the base already: "), "{run:?}");
@@ -80,6 +84,7 @@ fn plan_accepts_an_old_diagnosis() {
         "--to",
         "minio-b",
     ];
+
     let run = repo.leeward_details(&[&args[..], &["--diagnosis", "../diagnosis.json"]].concat());
     run.assert_clean_exit();
     assert!(run.stdout.contains("EndpointUnreachable"), "{run:?}");

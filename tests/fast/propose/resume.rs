@@ -64,6 +64,7 @@ fn verdict(repo: &TestRepo, patch: &Value) -> String {
         "base": "main", "commit": repo.rev_parse("main"), "live": "context `prod-a`",
         "at": "2026-11-22T10:20:00Z", "opened_at": "2026-11-22T10:00:00Z", "next": null,
     });
+
     merge_json(&mut verdict, patch);
     verdict.to_string()
 }
@@ -88,6 +89,7 @@ fn the_backup_of_a_verdict_is_recorded_in_the_incident() {
     run.assert_clean_exit();
     let expected = "backup-verified: Backup `leeward-minio-a-1122-1` succeeded on `minio-b-daily`, according\n";
     assert!(run.stdout.contains(expected), "{run:?}");
+
     let file = repo.show(
         RESUME_BRANCH,
         "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
@@ -131,6 +133,7 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
     let suffix = "not for `minio-a-1122` (2026-11-22T10:00:00Z)";
     let other = format!("{prefix}is for incident `minio-a-1121` (2026-11-22T10:00:00Z), {suffix}");
     assert_eq!(rejection(&json!({"incident": "minio-a-1121"})), other);
+
     let older = format!("{prefix}is for incident `minio-a-1122` (2025-11-22T10:00:00Z), {suffix}");
     assert_eq!(
         rejection(&json!({"opened_at": "2025-11-22T10:00:00Z"})),
@@ -165,6 +168,7 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
         rejection(&json!({"backup": {"storage": "archive"}})),
         elsewhere
     );
+
     let volume = format!(
         "{prefix}is for Backup `{backup}`, which is at `pvc/x`: only a backup on S3 proves a storage for binlogs"
     );
@@ -172,6 +176,7 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
         rejection(&json!({"backup": {"destination": "pvc/x"}})),
         volume
     );
+
     let misplaced = format!(
         "{prefix}is for Backup `{backup}`, which gives `s3://pxc-a/x` as its location, which is not below \
          `s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/` of `minio-b-daily`"
@@ -191,6 +196,7 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
         ],
     ]
     .concat();
+
     std::fs::write(
         repo.temp_dir().join("verdict.json"),
         verdict(&repo, &json!({})),
@@ -200,6 +206,7 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
         &with_other_backup,
         &[("LEEWARD_NOW", "2026-11-22T10:30:00Z")],
     );
+
     assert!(
         run.stderr
             .contains("is for Backup `leeward-minio-a-1122-1`, not for `other`\n"),
@@ -232,12 +239,14 @@ fn rejects_a_verdict_unless_the_required_checks_passed() {
             );
             continue;
         }
+
         let mut checks = passed_checks();
         checks.retain(|check| check["name"] != name);
         assert_eq!(
             verdict_rejection(&repo, &json!({"checks": checks})),
             format!("{prefix}does not have check `{name}`")
         );
+
         if name == "applied" {
             assert_eq!(
                 resume_with_verdict(&repo, &with_outcome(name, "cannot-tell")).code,
@@ -246,12 +255,14 @@ fn rejects_a_verdict_unless_the_required_checks_passed() {
             );
             continue;
         }
+
         let unknown = format!("{prefix}could not tell check `{name}`: why [2J");
         assert_eq!(
             verdict_rejection(&repo, &with_outcome(name, "cannot-tell")),
             unknown
         );
     }
+
     let inconsistent = format!("{prefix}says `failed`, but its checks say `passed`");
     assert_eq!(
         verdict_rejection(&repo, &json!({"verdict": "failed"})),
@@ -284,6 +295,7 @@ fn a_verdict_must_match_the_merged_overlay() {
     repo.git(&["branch", "-q", "-D", RESUME_BRANCH]);
     let run = repo.leeward(&[&FAILOVER[..], &["--incident", "minio-a-1122"]].concat());
     assert_eq!(run.code, 0, "{run:?}");
+
     repo.git(&[
         "merge",
         "-q",
@@ -300,11 +312,13 @@ fn a_verdict_must_match_the_merged_overlay() {
         verdict_rejection(&repo, &json!({"commit": before})),
         outdated(&before[..7])
     );
+
     let with_change_id = json!({"commit": before, "change": "0a1b2c3d4e5f6071"});
     assert_eq!(
         verdict_rejection(&repo, &with_change_id),
         outdated(&before[..7])
     );
+
     resume_with_verdict(&repo, &json!({})).success();
 
     repo.git(&["checkout", "-q", "--detach", &before]);
@@ -314,6 +328,7 @@ fn a_verdict_must_match_the_merged_overlay() {
         "{prefix}is for commit `{}`, which is not in `main`",
         &unmerged_commit[..7]
     );
+
     assert_eq!(
         verdict_rejection(&repo, &json!({"commit": unmerged_commit})),
         expected
@@ -395,6 +410,7 @@ fn one_confirmed_backup_cannot_resume_several_clusters() {
         "minio-b",
     ])
     .success();
+
     repo.fast_forward("leeward/minio-a-1122/protect");
 
     let message = "Backup `full1` belongs to one cluster, but 2 clusters resume: name one with `--cluster`, or give a verdict for each";
@@ -407,6 +423,7 @@ fn one_confirmed_backup_cannot_resume_several_clusters() {
             repo.leeward(&[&PROPOSE_RESUME[..], &["--confirmed-backup", "full1"], flags].concat());
         assert_eq!((run.code, &run.stderr), (3, &error), "{run:?}");
     }
+
     let run = repo.leeward(
         &[
             &PROPOSE_RESUME[..],
@@ -416,6 +433,7 @@ fn one_confirmed_backup_cannot_resume_several_clusters() {
     );
     run.assert_clean_exit();
     let other = "clusters/prod-b/pxc/recovery/minio-a-1122/incident.yaml";
+
     assert!(
         repo.show(RESUME_BRANCH, other)
             .contains("confirmed_backup: null"),
@@ -473,12 +491,14 @@ fn the_newest_successful_live_backup_is_the_proof() {
             &json!({"metadata": {"creationTimestamp": "2026-11-22T12:00:00Z"}, "status": {"state": "Running"}}),
         ),
     ];
+
     let run = resume_with_backups(&repo, &backups, &["--details"]);
     run.assert_clean_exit();
     let file = repo.show(
         RESUME_BRANCH,
         "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
     );
+
     assert!(file.contains("confirmed_backup: \"newest\""), "{file}");
     let expected =
         "backup-verified: Backup `newest` succeeded on `minio-b-daily`, according to the cluster\n";
@@ -493,6 +513,7 @@ fn rejects_live_backups_that_failed_or_do_not_match() {
     };
     let no_proof = "no Backup succeeded on `minio-b-daily`, `minio-b-weekly` since the change was merged at 2026-11-22T10:00:00Z";
     assert_eq!(rejection(&[], &[]), no_proof);
+
     let invalid = [
         json!({"status": {"state": "Failed"}}),
         json!({"metadata": {"creationTimestamp": "2026-11-22T09:59:59Z"}}),
@@ -502,6 +523,7 @@ fn rejects_live_backups_that_failed_or_do_not_match() {
         json!({"status": {"destination": "pvc/xb-1"}}),
         json!({"status": {"destination": "s3://pxc-a/cluster1-x-full"}}),
     ];
+
     let all: Vec<Value> = invalid.iter().map(|patch| backup("x", patch)).collect();
     assert_eq!(rejection(&all, &[]), no_proof);
 
@@ -567,6 +589,7 @@ fn a_buffer_on_volumes_cannot_resume() {
         "--to",
         "nas",
     ];
+
     repo.leeward(&buffer).success();
     repo.fast_forward("leeward/minio-a-1122/protect");
 

@@ -166,6 +166,7 @@ fn an_edited_overlay_suggests_proposing_again() {
         "eu-north-1",
     );
     repo.commit("tweak");
+
     assert_status(
         &repo,
         "edited",
@@ -207,6 +208,7 @@ fn a_reverted_edit_is_not_reported() {
         repo.commit("merged");
         repo
     };
+
     for repo in [merged_with(&["--ff-only"]), merged_with(&["--squash"])] {
         repo.replace(
             &format!("{OVERLAY}/backup-patch.yaml"),
@@ -238,6 +240,7 @@ fn an_old_proposal_is_abandoned_even_if_an_earlier_stage_is_merged() {
         "--confirmed-backup",
         "manual-1",
     ];
+
     assert_quiet_success(&repo.leeward(&resume));
 
     let later = [("LEEWARD_NOW", "2026-12-19T10:00:00Z")];
@@ -286,6 +289,7 @@ fn a_rotation_that_nothing_includes_has_no_effect() {
         "--action",
         "rotate",
     ];
+
     assert_quiet_success(&repo.leeward(&rotate));
 
     repo.git(&["merge", "-q", "--ff-only", PROTECT_BRANCH]);
@@ -310,6 +314,7 @@ fn a_proposal_is_abandoned_after_a_week_without_changes() {
         &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")],
     );
     let incident = &incidents(&run)[0];
+
     assert_eq!(
         (&incident["standing"], &incident["age_seconds"]),
         (&"abandoned".into(), &691_200.into())
@@ -324,6 +329,7 @@ fn a_proposal_is_abandoned_after_a_week_without_changes() {
         incident["next"],
         "leeward preview --head leeward/minio-a-1122/protect"
     );
+
     let other = TestRepo::empty();
     other.git(&["remote", "add", "origin", repo.path().to_str().unwrap()]);
     other.git(&["fetch", "-q", "origin"]);
@@ -332,6 +338,7 @@ fn a_proposal_is_abandoned_after_a_week_without_changes() {
         &["status", "--format", "json"],
         &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")],
     );
+
     assert_eq!(
         incidents(&run)[0]["next"],
         "leeward preview --head origin/leeward/minio-a-1122/protect"
@@ -370,6 +377,7 @@ fn a_second_failover_supersedes_the_first_incident() {
         "in main since ID",
         "leeward verify --incident minio-b-daily-1123",
     );
+
     assert_eq!(status_rows(&repo, &[], 0), [first, second]);
 
     let run = repo.leeward(&["status", "--format", "json", "--incident", "minio-a-1122"]);
@@ -427,6 +435,7 @@ fn incidents_can_be_filtered_by_cluster_or_id() {
         "error: no incident `nope` in the base or on a branch of leeward (known: `minio-a-1122`, `minio-a-1122-2`)\n\
          hint: --incident minio-a-1122\n",
     );
+
     TestRepo::gitops().assert_refuses(
         &["status", "--incident", "nope"],
         3,
@@ -504,6 +513,7 @@ fn distinguishes_an_unknown_cluster_from_one_without_incidents() {
     repo.commit("broken");
     let run = repo.leeward(&["status", "--cluster", "TYPO"]);
     let message = "error: no cluster `TYPO` in the base or in an incident, but `clusters/prod-b/pxc` does not build: ";
+
     assert!(run.stderr.starts_with(message), "{run:?}");
     assert!(
         run.code == 3

@@ -40,6 +40,7 @@ fn good_and_failed_backups() -> Value {
     let good = json!({"state": "Succeeded", "completed": "2026-11-23T00:04:00Z",
         "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-x-full"});
     let failed = json!({"state": "Failed"});
+
     backup_list(&[
         backup("cron-1", "minio-b-daily", "2026-11-23T00:00:12Z", good),
         backup("cron-2", "minio-b-daily", "2026-11-24T00:00:12Z", failed),
@@ -59,6 +60,7 @@ fn verbose_mode_logs_kubernetes_requests() {
         "--context",
         "prod-a",
     ]);
+
     let line = run
         .stderr
         .lines()
@@ -92,6 +94,7 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
             good_and_failed_backups(),
         ),
     ];
+
     serve_json(&repo, bodies);
     let args = [
         "status",
@@ -100,6 +103,7 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
         "--context",
         "prod-a",
     ];
+
     let run = repo.leeward_with_env(
         &args,
         &[
@@ -107,6 +111,7 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
             ("LEEWARD_DETAILS", "1"),
         ],
     );
+
     assert_quiet_success(&run);
 
     let head = repo.git(&["rev-parse", "--short=7", "HEAD"]);
@@ -150,6 +155,7 @@ fn backups_on_a_storage_that_is_no_longer_used_are_summarized_in_one_line() {
         })
     };
     let backups = backup_list(&[backup("old-1", "minio-a"), backup("new-1", "minio-b-daily")]);
+
     for (pitr, expects_line) in [(false, true), (true, false)] {
         let cluster = json!({
             "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "cluster1", "namespace": "pxc-a"},
@@ -165,6 +171,7 @@ fn backups_on_a_storage_that_is_no_longer_used_are_summarized_in_one_line() {
                 backups.clone(),
             ),
         ];
+
         serve_json(&repo, bodies);
 
         let run = repo.leeward(&["status", "--kubeconfig", "../kubeconfig"]);
@@ -209,6 +216,7 @@ fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
         [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), denied)],
     );
     let run = repo.leeward_details(&["status", "--kubeconfig", "../kubeconfig"]);
+
     assert_eq!(run.code, 4, "{run:?}");
     assert!(
         run.stdout

@@ -19,6 +19,7 @@ fn revert_findings(run: &Run) -> Vec<[String; 2]> {
         .unwrap()
         .iter()
         .filter(|finding| finding["id"] == "stage-reverted");
+
     findings
         .map(|finding| {
             ["fact", "hint"].map(|field| finding[field].as_str().unwrap_or_default().to_owned())
@@ -58,6 +59,7 @@ fn a_reverted_incident_is_listed_for_a_month_even_without_its_branch() {
         [[consequence, DIAGNOSE]]
     );
     assert_eq!(status_findings(&repo), [[consequence, ""]]);
+
     let message = "leeward/minio-a-1122/protect was merged, but is no longer in main; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage protect\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
 
@@ -95,6 +97,7 @@ fn a_revert_is_not_reported_after_a_new_failover() {
         "--to",
         "minio-b",
     ];
+
     assert_quiet_success(&repo.leeward(&again));
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122-2/protect"]);
@@ -120,6 +123,7 @@ fn disabling_point_in_time_recovery_after_cleanup_is_not_a_revert() {
             &format!("leeward/minio-a-1122/{stage}"),
         ]);
     }
+
     repo.replace(
         "base/pxc/cluster.yaml",
         "pitr:\n      enabled: true",
@@ -144,6 +148,7 @@ fn reverting_resume_returns_the_incident_to_protect() {
         "--confirmed-backup",
         "manual-1",
     ];
+
     assert_quiet_success(&repo.leeward(&resume));
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/resume"]);
@@ -158,6 +163,7 @@ fn reverting_resume_returns_the_incident_to_protect() {
         ]]
     );
     assert_eq!(status_findings(&repo), [[consequence, ""]]);
+
     let message = "in main since ID; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage resume\"` took stage resume out";
     assert_status(
         &repo,

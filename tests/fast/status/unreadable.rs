@@ -17,6 +17,7 @@ fn an_invalid_incident_file_is_reported_as_unreadable() {
     );
     repo.commit("odd stage");
     let message = format!("`{OVERLAY}/incident.yaml` cannot be read: ");
+
     for flags in [
         &[][..],
         &["--cluster", "pxc-a/cluster1"],
@@ -27,6 +28,7 @@ fn an_invalid_incident_file_is_reported_as_unreadable() {
         assert_eq!(rows[0].state.as_str(), "unreadable", "{flags:?} {rows:?}");
         assert!(rows[0].message.starts_with(&message), "{rows:?}");
     }
+
     assert_eq!(status_rows(&repo, &["--cluster", "pxc-b/cluster1"], 0), []);
 
     let resume = [
@@ -44,6 +46,7 @@ fn an_invalid_incident_file_is_reported_as_unreadable() {
     );
     repo.commit("proposed");
     repo.git(&["switch", "-q", "main"]);
+
     assert_eq!(status_rows(&repo, &[], 3).len(), 1);
 }
 
@@ -66,14 +69,17 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
             Some(text) => repo.write(&file, text),
             None => drop(repo.git(&["rm", "-q", &file])),
         }
+
         repo.commit("by hand");
         for has_branch in [true, false] {
             if !has_branch {
                 repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
             }
+
             let rows = status_rows(&repo, &[], 3);
             assert_eq!(rows.len(), 1, "{text:?} {rows:?}");
             assert_eq!(rows[0].state.as_str(), "unreadable", "{text:?} {rows:?}");
+
             let message = format!("`{file}` cannot be read: ");
             assert!(
                 rows[0].message.starts_with(&message) && rows[0].message.contains(reason),
@@ -81,6 +87,7 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
             );
             assert_eq!(rows[0].next, format!("git log -p -- {file}"));
         }
+
         let again = [
             "propose",
             "--cluster",
@@ -90,6 +97,7 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
             "--to",
             "nas",
         ];
+
         let run = repo.leeward(&again);
         assert_eq!(run.code, 3, "{run:?}");
         assert!(
@@ -143,6 +151,7 @@ fn an_unreadable_file_fails_the_run_but_other_incidents_are_listed() {
         "hint: git -C {} log -- clusters/prod-b/pxc/recovery/odd/incident.yaml\n",
         path.display()
     );
+
     assert!(elsewhere.stderr.ends_with(&hint), "{elsewhere:?}");
     assert!(
         run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 ") && run.stdout.contains("\nodd "),
@@ -205,12 +214,14 @@ fn a_failed_build_is_reported_and_its_incident_is_listed() {
         run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 "),
         "{run:?}"
     );
+
     let message = "in main since ID; cannot tell whether it is in effect: `clusters/prod-a/pxc` does not build";
     let expected = StatusRow::new(
         "effect-unknown",
         message,
         "leeward build clusters/prod-a/pxc",
     );
+
     assert_eq!(status_rows(&repo, &[], 3), [expected]);
 }
 

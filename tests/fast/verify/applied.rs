@@ -141,6 +141,7 @@ fn a_password_in_a_controller_message_is_masked() {
             }],
         });
     });
+
     let run = fixture.verify(&["--timeout", "3"]);
     assert!(
         run.stdout
@@ -234,6 +235,7 @@ fn argo_fixture() -> IncidentFixture {
             "destination": {"server": "https://kubernetes.default.svc", "namespace": "pxc-a"},
             "syncPolicy": {"automated": {}},
         });
+
         let object = json!({
             "apiVersion": "argoproj.io/v1alpha1",
             "kind": "Application",
@@ -242,8 +244,10 @@ fn argo_fixture() -> IncidentFixture {
         });
         std::fs::remove_file(repo.path().join("flux/pxc-a.yaml")).unwrap();
         repo.write("argo/pxc-a.yaml", &object.to_string());
+
         repo.commit("Argo CD");
     });
+
     fixture.merge();
     fixture.api.put(applied_cluster(&fixture.repo, "main"));
     fixture
@@ -259,6 +263,7 @@ fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value)
     if text.contains("HYDRATED") {
         text = text.replace("HYDRATED", &create_hydrated_commit(&fixture.repo, &merge));
     }
+
     let text = text
         .replace("OURS", &merge)
         .replace("BASE", &commit_before_merge(fixture));
@@ -270,6 +275,7 @@ fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value)
             object["spec"][name.as_str()] = value.clone();
         }
     }
+
     let path = object_path(&object);
     assert!(path.ends_with("/applications/pxc-a"));
 
@@ -291,6 +297,7 @@ fn create_hydrated_commit(repo: &TestRepo, source_commit: &str) -> String {
         "--cacheinfo",
         &format!("100644,{blob},hydrator.metadata"),
     ]);
+
     let tree = repo.git(&["write-tree"]);
     repo.git(&["read-tree", "HEAD"]);
     repo.git(&["commit-tree", "-m", "hydrated", &tree])
@@ -323,6 +330,7 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
             "syncResult": {"revision": revision},
         })
     };
+
     let selective = json!({
         "phase": "Succeeded",
         "operation": {"sync": {"resources": [{"kind": "ConfigMap", "name": "x"}]}},
@@ -331,6 +339,7 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
             "resources": [{"kind": "ConfigMap", "name": "x", "status": "Synced"}],
         },
     });
+
     let failed = json!({
         "phase": "Failed",
         "message": "one or more objects failed",
@@ -344,6 +353,7 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
             }],
         },
     });
+
     let dry_run = json!({
         "phase": "Succeeded",
         "finishedAt": "2026-11-22T10:14:07Z",
@@ -351,6 +361,7 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
         "syncResult": {"revision": "OURS"},
     });
     let name = "Argo CD `Application argocd/pxc-a`";
+
     for (status, overrides, expected) in [
         (
             json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": dry_run}),

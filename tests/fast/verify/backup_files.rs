@@ -34,6 +34,7 @@ fn fixture_with_backup_on(storage: &FakeS3) -> IncidentFixture {
             "s3": {"bucket": "pxc-dr/clusters/prod-a/pxc/cluster1/daily", "endpointUrl": url},
         });
     });
+
     fixture
 }
 
@@ -85,6 +86,7 @@ fn keys_are_read_from_the_secret_only_with_secrets_values() {
             "AWS_SECRET_ACCESS_KEY": "c2VzYW1lLXNlY3JldA==",
         },
     }));
+
     objects_check(&fixture, &["--secrets", "values"]).assert_exit_code(0);
     assert_eq!(
         objects_check(&fixture, &["--secrets", "metadata"]).outcome,

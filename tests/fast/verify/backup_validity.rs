@@ -44,6 +44,7 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
                 start.to_owned() + &NAME_TEST_BACKUP.join(" ")
             );
         }
+
         assert_eq!(
             fixture.api.objects(BACKUP_RESOURCE).len(),
             1,
@@ -65,6 +66,7 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
                 "{merge_date} {flags:?}"
             );
         }
+
         assert_eq!(
             fixture.api.objects(BACKUP_RESOURCE).len(),
             1,
@@ -87,6 +89,7 @@ fn other_backups_count_only_after_the_date_of_the_merge() {
         },
         "spec": {"pxcCluster": "cluster1", "storageName": "minio-b-daily"},
     }));
+
     for now in ["2026-11-22T10:01:00Z", "2026-11-22T10:02:00Z"] {
         let expected = "no backup was made on `minio-b-daily`, `minio-b-weekly` since the change at 2026-11-22T10:10:00Z, which is in the future for this machine's clock: until then, only a backup of `--test-backup` counts";
         backup_check(&fixture, now, &[]).assert_outcome("cannot-tell", expected);
@@ -152,6 +155,7 @@ fn a_succeeded_backup_that_is_being_deleted_fails() {
     });
     let message =
         "`leeward-minio-a-1122-1` Succeeded, and is being deleted since 2026-11-22T10:06:00Z";
+
     for flags in [&[][..], &NAME_TEST_BACKUP] {
         let check = backup_check(&fixture, "2026-11-22T10:07:00Z", flags);
         check.assert_outcome("failed", message);

@@ -29,6 +29,7 @@ fn resumed_fixture() -> IncidentFixture {
         "--confirmed-backup",
         "leeward-minio-a-1122-1",
     ];
+
     let proposed = fixture.repo.leeward(&flags);
     assert_eq!(proposed.code, 0, "{}", proposed.stderr);
 
@@ -40,6 +41,7 @@ fn resumed_fixture() -> IncidentFixture {
         "resume",
         "leeward/minio-a-1122/resume",
     ]);
+
     let merge = fixture.repo.rev_parse("main");
     fixture.apply(&merge);
     fixture
@@ -122,6 +124,7 @@ fn the_collector_must_run_with_the_settings_from_git() {
     let ReportedCheck {
         outcome, message, ..
     } = resume_check(&fixture, "collector");
+
     assert!(
         outcome == "waiting" && message.ends_with("but `minio-b-binlogs` has not answered it yet"),
         "{message}"
@@ -145,6 +148,7 @@ fn a_crashing_collector_is_diagnosed_and_fails_after_the_grace_period() {
     let ReportedCheck {
         outcome, message, ..
     } = resume_check(&fixture, "collector");
+
     assert_eq!(outcome, "waiting", "it may still start: {message}");
     assert!(
         message.starts_with("`cluster1-pitr`: pod cluster1-pitr-x: AccessKeyUnknown: "),

@@ -44,6 +44,7 @@ fn a_hanging_server_delays_the_run_by_one_poll_at_most() {
         "--format",
         "json",
     ];
+
     let run = fixture.repo.leeward(&args);
     assert_eq!(run.code, 4, "{run:?}");
     assert_eq!(
@@ -79,6 +80,7 @@ fn polling_continues_after_a_transient_error() {
             objects.get_mut(CLUSTER_PATH).unwrap()["status"]["state"] = "ready".into();
         }
     });
+
     let run = fixture.verify(&["--format", "json"]);
     assert_eq!(find_check(&run, "observed").outcome, "passed", "{run:?}");
     assert_eq!(find_check(&run, "collector").outcome, "passed", "{run:?}");
@@ -127,12 +129,14 @@ fn changes_between_polls_are_picked_up() {
             }
         }
     });
+
     let run = fixture.verify(&["--format", "json"]);
     let lines: Vec<&str> = run
         .stderr
         .lines()
         .map(|line| line.split(':').next().unwrap())
         .collect();
+
     assert_eq!(find_check(&run, "observed").outcome, "passed", "{run:?}");
     assert_eq!(lines, vec!["applied", "applied"], "{run:?}");
 }
@@ -151,6 +155,7 @@ fn a_revert_during_the_run_fails_it() {
             git::run(&repo_path, &["revert", "--no-edit", "-m", "1", "HEAD"]);
         }
     });
+
     let run = fixture.verify(&["--format", "json"]);
     assert_eq!(run.code, 1, "{run:?}");
     assert_eq!(find_check(&run, "merged").outcome, "failed", "{run:?}");
@@ -190,6 +195,7 @@ fn a_lost_create_response_does_not_lead_to_a_second_backup() {
     let run = interrupted.verify_once(&["--test-backup"]);
     let check = find_check(&run, "backup");
     let message = &check.message;
+
     assert!(
         message.starts_with("`leeward-minio-a-1122-1` may have been created: "),
         "{message}"
@@ -222,6 +228,7 @@ fn polling_works_without_permission_to_watch() {
     for resource in ["perconaxtradbclusters", "kustomizations", "deployments"] {
         fixture.api.deny("watch", resource);
     }
+
     fixture.api.change(CLUSTER_PATH, |cluster| {
         cluster["status"]["state"] = "initializing".into()
     });
@@ -232,6 +239,7 @@ fn polling_works_without_permission_to_watch() {
             objects.get_mut(CLUSTER_PATH).unwrap()["status"]["state"] = "ready".into();
         }
     });
+
     let run = fixture.verify(&["--format", "json"]);
     assert_eq!(find_check(&run, "observed").outcome, "passed", "{run:?}");
 }

@@ -19,6 +19,7 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
         .git(&["push", "-q", "origin", "main", PROTECT_BRANCH]);
     fixture.repo.git(&["fetch", "-q", "origin"]);
     let before_merge = fixture.verify(&["--fetch", "--timeout", "0"]);
+
     assert_eq!(before_merge.code, 1, "{before_merge:?}");
     assert!(
         before_merge
@@ -42,6 +43,7 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
         "merge",
         &format!("origin/{PROTECT_BRANCH}"),
     ]);
+
     let merge = fixture.repo.git(&["-C", other, "rev-parse", "HEAD"]);
     fixture
         .repo
@@ -74,6 +76,7 @@ fn an_unreachable_remote_adds_a_note() {
         "main",
         remote.to_str().unwrap(),
     ]);
+
     fixture
         .repo
         .git(&["remote", "add", "origin", remote.to_str().unwrap()]);
@@ -82,6 +85,7 @@ fn an_unreachable_remote_adds_a_note() {
     std::fs::remove_dir_all(&remote).unwrap();
     let run = fixture.verify(&["--fetch", "--base", "main", "--timeout", "0"]);
     let note = "note: remote `origin` did not answer: using `origin/main` as of the last fetch\n";
+
     assert_eq!((run.code, run.stderr.as_str()), (4, note), "{}", run.stdout);
 }
 
@@ -97,6 +101,7 @@ fn a_hanging_fetch_is_cut_short() {
     let started = Instant::now();
     let run = fixture.verify(&["--fetch", "--base", "main", "--timeout", "1"]);
     let note = "note: remote `origin` did not answer: using `origin/main` as of the last fetch\n";
+
     assert_eq!((run.code, run.stderr.as_str()), (4, note), "{}", run.stdout);
 
     // With this timeout a fetch gets at most ten seconds. Without the limit, each fetch would take a minute.

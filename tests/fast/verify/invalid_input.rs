@@ -47,6 +47,7 @@ fn an_unknown_or_ambiguous_selection_is_refused() {
         "--incident",
         "both-1122",
     ];
+
     assert_eq!(fixture.repo.leeward(&flags).code, 0);
 
     let cluster_ids = "`clusters/prod-a/pxc:pxc-a/cluster1`, `clusters/prod-b/pxc:pxc-b/cluster1`";
@@ -82,6 +83,7 @@ fn conflicting_or_incomplete_flags_are_usage_errors() {
         )
     };
     let conflicting = fixture.verify(&["--test-backup", "--backup", "b"]);
+
     assert_eq!(
         code_and_first_line(conflicting),
         (

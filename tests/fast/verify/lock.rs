@@ -49,6 +49,7 @@ fn a_backup_that_holds_the_lock_is_named() {
         .assert_summary(expected)
         .assert_hint(hint)
         .assert_exit_code(1);
+
     assert_eq!(
         fixture.api.writes(),
         [""; 0],
@@ -87,6 +88,7 @@ fn a_backup_that_holds_the_lock_is_named() {
     fixture.api.put(test_backup);
     fixture.api.put(lease);
     let expected = "passed: `leeward-minio-a-1122-1` holds the lock itself";
+
     fixture
         .check("lock", &["--test-backup"])
         .assert_summary(expected);
@@ -101,6 +103,7 @@ fn an_unreadable_backup_list_does_not_mean_that_the_holder_is_gone() {
     let expected = "cannot-tell: `cron-old-u-1` holds the backup lock; the list of backups was not read: user `ci` may not `list` `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
     let hint =
         "grant verb `list` on `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
+
     fixture
         .check("lock", &["--test-backup"])
         .assert_summary(expected)
@@ -123,6 +126,7 @@ fn a_transient_list_error_is_retried() {
             _ => drop(objects.remove(LEASE_PATH)),
         }
     });
+
     let run = fixture.verify(&["--format", "json"]);
     assert_eq!(run.stderr.matches("asking again: ").count(), 1, "{run:?}");
     assert!(
@@ -149,6 +153,7 @@ fn a_backup_that_takes_the_lock_during_the_check_is_found() {
             objects.insert(LEASE_PATH.to_owned(), lease("cron-new-u-1"));
         }
     });
+
     let expected = "waiting: backup `cron-new` on `minio-b-weekly` is Starting and holds the backup lock, so a new backup has to wait";
     fixture
         .check("lock", &["--test-backup"])
@@ -176,6 +181,7 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
         }
     });
     let expected = "waiting: `cron-old-u-1` released the backup lock during the check";
+
     fixture
         .check("lock", &[])
         .assert_summary(expected)
@@ -197,6 +203,7 @@ fn the_job_of_a_failed_backup_must_end_before_the_lease_is_deleted() {
             "status": status,
         })
     };
+
     fixture.api.put(job(json!({"active": 1})));
     let expected = "failed: backup `cron-old` is Failed and still holds the backup lock; its Job still runs: end it first, then release the lock";
     let hint = r#"kubectl patch job xb-cron-old -n pxc-a --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;

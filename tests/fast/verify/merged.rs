@@ -25,6 +25,7 @@ fn merged_check(fixture: &IncidentFixture) -> PrintedCheck {
             None => message = format!("{message} {}", line.trim()),
         }
     }
+
     PrintedCheck {
         exit_code: run.code,
         line: message,
@@ -52,6 +53,7 @@ cannot tell  backup     no backup was made on `minio-b-daily`, `minio-b-weekly` 
                         hint: --test-backup
 Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-backup
 ";
+
     assert_eq!(
         (
             run.code,
@@ -79,6 +81,7 @@ waiting      merged     {ours} of `leeward/minio-a-1122/protect` is not in main,
 Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --fetch
 "
     );
+
     assert_eq!(
         (run.code, run.stdout, run.stderr.as_str()),
         (1, expected, "")
@@ -96,6 +99,7 @@ fn a_squashed_or_rebased_change_counts_like_a_merged_one() {
     squashed.repo.git(&["commit", "-q", "-m", "Failover (#7)"]);
     let id = squashed.repo.git(&["rev-parse", "--short=7", "main"]);
     squashed.repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
+
     assert_eq!(
         merged_check(&squashed).line,
         format!("passed       merged     it is in main since {id}")
@@ -109,6 +113,7 @@ fn a_squashed_or_rebased_change_counts_like_a_merged_one() {
     let id = rebased.repo.git(&["rev-parse", "--short=7", "main"]);
     rebased.repo.write("docs/other.md", "y\n");
     rebased.repo.commit("and another");
+
     assert_eq!(
         merged_check(&rebased).line,
         format!("passed       merged     it is in main since {id}")
@@ -130,6 +135,7 @@ fn a_reverted_change_fails_and_names_the_revert() {
         line,
         hint: format!("git show {id}"),
     };
+
     assert_eq!(merged_check(&fixture), expected);
 
     fixture.repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
@@ -163,6 +169,7 @@ fn an_empty_incident_file_is_an_error_and_not_a_revert() {
     let expected = format!(
         "error: `{file}` cannot be read: it is missing or empty, but its overlay is still there\nhint: git log -p -- {file}\n"
     );
+
     for flags in [
         &["--timeout", "0"][..],
         &["--timeout", "0", "--incident", "minio-a-1122"],
@@ -188,6 +195,7 @@ fn the_incident_that_supersedes_another_is_verified() {
         "--to",
         "nas",
     ];
+
     let run = fixture
         .repo
         .leeward_with_env(&second_failover, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
@@ -200,6 +208,7 @@ fn the_incident_that_supersedes_another_is_verified() {
         "leeward/minio-b-daily-1123/protect",
     ]);
     let run = fixture.verify_once(&[]);
+
     assert!(
         run.stdout.contains("\"incident\": \"minio-b-daily-1123\""),
         "{run:?}"
@@ -221,6 +230,7 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
         fixture.repo.write("docs/later.md", &format!("{number}\n"));
         fixture.repo.commit("later");
     }
+
     let url = format!("file://{}", fixture.repo.path().display());
     let shallow = fixture.repo.temp_dir().join("shallow");
     fixture.repo.git(&[
@@ -231,6 +241,7 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
         &url,
         &shallow.display().to_string(),
     ]);
+
     let run = fixture.verify(&["--timeout", "0", "--repo", "../shallow"]);
     let first_check = run.stdout.lines().nth(1).unwrap_or_default();
     let expected = "passed       merged     it is in origin/main; this clone does not have the commit that merged it";
@@ -249,6 +260,7 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
         "--depth",
         "1",
     ]);
+
     let run = fixture.verify(&[
         "--timeout",
         "0",
@@ -257,6 +269,7 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
         "--incident",
         "minio-a-1122",
     ]);
+
     assert_eq!(
         run.code, 3,
         "the clone has no trace of the incident: {run:?}"
@@ -277,6 +290,7 @@ fn an_overlay_that_the_kustomization_no_longer_includes_fails() {
     let expected = "failed       merged     its files are in main, but `clusters/prod-a/pxc/kustomization.yaml` no longer includes them";
     let hint =
         "leeward propose --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1";
+
     assert_eq!(
         merged_check(&fixture),
         PrintedCheck {
@@ -306,6 +320,7 @@ fn unrelated_later_commits_do_not_affect_the_checks() {
         .take(3)
         .map(|line| &line[..20])
         .collect();
+
     assert_eq!(
         lines,
         [
@@ -334,6 +349,7 @@ fn a_patch_that_was_partly_removed_by_hand_fails() {
         "fact": "its files are in main, but the build has no schedule `daily-minio-a-1122`, to which `daily` was moved",
         "hint": "git log -p -- clusters/prod-a/pxc/recovery/minio-a-1122",
     }]);
+
     assert_eq!(run.code, 1, "{run:?}");
     assert_eq!(report["checks"], expected, "{run:?}");
 }

@@ -83,6 +83,7 @@ fn a_paused_cluster_or_a_running_restore_blocks_backups() {
         "spec": {"pxcCluster": "cluster1"},
         "status": {"state": "Restoring"},
     });
+
     fixture.api.put(restore.clone());
     fixture
         .check("observed", &[])
@@ -174,6 +175,7 @@ fn a_collector_that_git_turns_off_must_disappear() {
     });
     fixture.api.put(deployment);
     let expected = "waiting: `cluster1-pitr` still runs, although Git turns it off";
+
     fixture
         .check("collector", &[])
         .assert_summary(expected)

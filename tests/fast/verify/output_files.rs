@@ -15,6 +15,7 @@ fn the_verdict_file_equals_the_json_report() {
         "--format",
         "json",
     ]);
+
     let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
     assert_eq!(
         file.replace(&format!("127.0.0.1:{}", fixture.api.port), "SERVER"),
@@ -47,6 +48,7 @@ fn an_unusable_output_file_is_refused_before_any_request() {
         );
         assert_eq!((run.code, run.stderr), (3, expected));
     };
+
     std::fs::write(folder.join("keep.yaml"), "mine: true\n").unwrap();
     std::fs::write(folder.join("other.json"), "{\"kind\": \"Plan\"}").unwrap();
     std::os::unix::fs::symlink("keep.yaml", folder.join("link.yaml")).unwrap();
@@ -65,6 +67,7 @@ fn an_unusable_output_file_is_refused_before_any_request() {
         assert_refused(flag, "../link.yaml", "it is a link");
         assert_refused(flag, "..", "it is a folder");
     }
+
     let both = fixture.verify(&["--verdict-out", "../one", "--restore-manifest", "../one"]);
     let expected = "error: failed to write restores `../one`\ncaused by: the verdict is written there too\nhint: --restore-manifest FILE\n";
     assert_eq!((both.code, both.stderr.as_str()), (3, expected));
@@ -107,6 +110,7 @@ fn a_rerun_replaces_the_files_of_an_earlier_run() {
     ];
     let read = |name: &str| std::fs::read_to_string(fixture.repo.temp_dir().join(name)).unwrap();
     let mut previous_verdict = String::new();
+
     for now in ["2026-11-22T10:10:00Z", "2026-11-22T10:20:00Z"] {
         let run = fixture.verify_at(now, &[&["--timeout", "0"], &files[..]].concat());
         assert!(
@@ -134,6 +138,7 @@ fn restores_from_both_storages_are_written_but_not_applied() {
         for (field, value) in extra_status.as_object().unwrap() {
             status[field.as_str()] = value.clone();
         }
+
         json!({
             "apiVersion": "pxc.percona.com/v1",
             "kind": "PerconaXtraDBClusterBackup",
@@ -142,6 +147,7 @@ fn restores_from_both_storages_are_written_but_not_applied() {
             "status": status,
         })
     };
+
     fixture.api.put(backup(
         "cron-older",
         "minio-a",
@@ -154,6 +160,7 @@ fn restores_from_both_storages_are_written_but_not_applied() {
         "2026-11-21T00:07:00Z",
         json!({"latestRestorableTime": "2026-11-22T03:00:00Z"}),
     ));
+
     fixture.verify(&["--test-backup", "--timeout", "0"]);
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = json!({
@@ -162,6 +169,7 @@ fn restores_from_both_storages_are_written_but_not_applied() {
             "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-x-full",
         });
     });
+
     let run = fixture.verify(&["--timeout", "0", "--restore-manifest", "../restores.yaml"]);
     let note = "note: a restore of `leeward-minio-a-1122-1` and of `cron-old` is in `../restores.yaml`; it is not applied\n";
     assert_eq!(run.stderr, note);
@@ -192,6 +200,7 @@ spec:
 #   pxcCluster: \"cluster1\"
 #   backupName: \"cron-old\"
 ";
+
     assert_eq!(file, expected);
     assert_eq!(
         fixture.api.objects("perconaxtradbclusterrestores"),

@@ -26,6 +26,7 @@ fn granted_permissions() -> BTreeSet<Permission> {
                     .map(|text| text.as_str().unwrap().to_owned())
                     .collect()
             };
+
             for group in strings("apiGroups") {
                 for resource in strings("resources") {
                     granted.extend(
@@ -37,6 +38,7 @@ fn granted_permissions() -> BTreeSet<Permission> {
             }
         }
     }
+
     granted
 }
 
@@ -56,6 +58,7 @@ fn required_permission(request_line: &str) -> Option<Permission> {
         (_, 1) => "list",
         _ => "get",
     };
+
     let resource = if segments.len() == 3 {
         format!("{}/{}", segments[0], segments[2])
     } else {
@@ -79,6 +82,7 @@ fn used_permissions() -> BTreeSet<Permission> {
         "metadata": {"name": "minio-b-credentials", "namespace": "pxc-a"},
         "data": {"AWS_ACCESS_KEY_ID": "eA==", "AWS_SECRET_ACCESS_KEY": "eA=="},
     }));
+
     fixture.api.put(json!({
         "apiVersion": "v1",
         "kind": "Pod",
@@ -96,6 +100,7 @@ fn used_permissions() -> BTreeSet<Permission> {
             }],
         },
     }));
+
     fixture.api.set_pod_log("xb-1", "nothing that is known\n");
     fixture.api.put(json!({
         "apiVersion": "batch/v1",
@@ -107,6 +112,7 @@ fn used_permissions() -> BTreeSet<Permission> {
             "resourceVersion": "3",
         },
     }));
+
     fixture.api.put(json!({
         "apiVersion": "apps/v1",
         "kind": "Deployment",
@@ -125,6 +131,7 @@ fn used_permissions() -> BTreeSet<Permission> {
             backup["status"]["state"] = if list_count < 5 { "Running" } else { "Failed" }.into();
         }
     });
+
     let run = fixture.verify(&["--test-backup", "--secrets", "values"]);
     assert_eq!(run.code, 1, "{run:?}");
 

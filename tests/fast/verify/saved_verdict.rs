@@ -23,6 +23,7 @@ fn fixture_with_test_backup() -> IncidentFixture {
             },
         });
     });
+
     fixture
 }
 
@@ -42,6 +43,7 @@ fn save_verdict(fixture: &IncidentFixture, flags: &[&str]) -> Option<String> {
         ]
         .concat(),
     );
+
     let report = run.json();
     report["next"].as_str().map(str::to_owned)
 }
@@ -77,6 +79,7 @@ fn proof_is_accepted_until_the_change_is_revised() {
     for proof in [PROOF_FROM_VERDICT, PROOF_FROM_CLUSTER] {
         assert_eq!(propose_resume(&fixture, proof).code, 0, "{proof:?}");
     }
+
     let commit = fixture.repo.git(&["rev-parse", "--short=7", "main"]);
     fixture.change_target_secret();
     let outdated = format!(
@@ -116,6 +119,7 @@ fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
         "spec": {"replicas": 1},
         "status": {"observedGeneration": 1, "availableReplicas": 1},
     }));
+
     assert_eq!(save_verdict(&fixture, &[]), None);
 
     let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
@@ -126,6 +130,7 @@ fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
         .iter()
         .map(name_and_outcome)
         .collect();
+
     assert!(
         checks.contains(&("secret", "cannot-tell")),
         "it proves no keys: {checks:?}"
@@ -155,6 +160,7 @@ fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
     ]);
     let status = status.json();
     let incident = &status["incidents"][0];
+
     assert_eq!(
         incident["live"]["confirmed_backup"],
         Value::Null,
@@ -184,6 +190,7 @@ fn a_confirmed_backup_still_passes_after_stage_resume() {
         "--kubeconfig",
         "../kubeconfig",
     ];
+
     assert_eq!(fixture.repo.leeward(&args).code, 0);
 
     fixture
@@ -203,6 +210,7 @@ fn a_confirmed_backup_still_passes_after_stage_resume() {
         .iter()
         .map(name_and_outcome)
         .collect();
+
     assert!(
         verdict["stage"] == "resume" && checks.contains(&("backup", "passed")),
         "{verdict:#}"

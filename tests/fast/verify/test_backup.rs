@@ -34,6 +34,7 @@ fn a_test_backup_is_followed_with_one_progress_line_per_state() {
             succeeded_status(),
         ],
     );
+
     let run = fixture.verify(&["--test-backup", "--format", "json"]);
     let progress = "backup `leeward-minio-a-1122-1` is not started yet
 backup `leeward-minio-a-1122-1` is Starting
@@ -116,6 +117,7 @@ fn a_test_backup_has_deadlines_and_labels_but_no_delete_finalizer() {
             "activeDeadlineSeconds": 14400,
         },
     });
+
     assert_eq!(created, [expected]);
 }
 
@@ -140,6 +142,7 @@ fn a_rerun_creates_another_test_backup_only_after_a_failure() {
     let run = fixture.verify_once(&[]);
     let message = "`leeward-minio-a-1122-1` Failed: running deadline seconds exceeded";
     find_check(&run, "backup").assert_outcome("failed", message);
+
     assert_eq!(
         fixture.api.objects(BACKUP_RESOURCE).len(),
         1,
@@ -169,6 +172,7 @@ fn a_scheduled_backup_on_the_new_storage_also_passes() {
         },
         "spec": {"pxcCluster": "cluster1", "storageName": "minio-b-daily"},
     });
+
     backup["status"] = succeeded_status();
     fixture.api.put(backup);
     let run = fixture.verify_once(&[]);
@@ -199,6 +203,7 @@ fn a_backup_of_another_cluster_or_storage_proves_nothing() {
         backup["status"] = succeeded_status();
         fixture.api.put(backup);
         let run = fixture.verify_once(&["--backup", "b"]);
+
         find_check(&run, "backup")
             .assert_outcome("failed", message)
             .assert_exit_code(1);
@@ -240,6 +245,7 @@ fn a_permanent_pod_error_ends_the_run_while_the_job_still_retries() {
         "spec": {"backoffLimit": 10},
         "status": {"failed": 1},
     }));
+
     let run = fixture.verify(&["--test-backup", "--format", "json"]);
     let expected = "`leeward-minio-a-1122-1` is Running, 1 try of 11 failed; pod xb-1-a: AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)";
     find_check(&run, "backup")
@@ -266,6 +272,7 @@ fn a_transient_pod_error_does_not_end_the_run() {
             succeeded_status(),
         ],
     );
+
     let run = fixture.verify(&["--test-backup", "--format", "json"]);
     assert_eq!(find_check(&run, "backup").outcome, "passed", "{run:?}");
 }
@@ -295,6 +302,7 @@ fn no_test_backup_is_created_until_the_cluster_is_ready() {
         .iter()
         .map(|check| &check["name"])
         .collect();
+
     assert_eq!(
         names,
         [
@@ -320,6 +328,7 @@ fn a_succeeded_backup_in_another_location_fails() {
     });
     let run = fixture.verify_once(&[]);
     let message = "it gives `s3://pxc-a/cluster1/cluster1-2026-11-22-10:00:00-full` as its location, which is not below `s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/` of `minio-b-daily`";
+
     find_check(&run, "place")
         .assert_outcome("failed", message)
         .assert_exit_code(1);
@@ -351,6 +360,7 @@ fn a_named_backup_from_before_the_incident_fails() {
     ));
     let run = fixture.verify_once(&["--backup", "cron-before"]);
     let message = "`cron-before` was made at 2026-11-20T03:00:00Z by the API server's clock, before the change at 2026-11-22T10:00:00Z by the clock of its commit";
+
     find_check(&run, "backup")
         .assert_outcome("failed", message)
         .assert_exit_code(1);
@@ -369,6 +379,7 @@ fn a_test_backup_from_before_the_merge_is_repeated_regardless_of_flux_status() {
         "2026-11-22T10:30:00Z",
         &labels,
     ));
+
     for ready in ["True", "Unknown"] {
         fixture.api.change(KUSTOMIZATION_PATH, |object| {
             object["status"]["conditions"][0]["status"] = ready.into();
@@ -388,10 +399,12 @@ fn a_test_backup_from_before_the_merge_is_repeated_regardless_of_flux_status() {
             "--backup",
             "leeward-minio-a-1122-1",
         ];
+
         let run = fixture.verify_at("2026-11-22T12:00:00Z", &flags);
         let message = "`leeward-minio-a-1122-1` was made at 2026-11-22T10:30:00Z by the API server's clock, before the change at 2026-11-22T11:00:00Z by the clock of its commit";
         find_check(&run, "backup").assert_outcome("failed", message);
     }
+
     fixture.verify_at("2026-11-22T12:00:00Z", &["--timeout", "0", "--test-backup"]);
     assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 2);
 }
@@ -407,12 +420,14 @@ fn each_named_storage_gets_its_own_test_backup() {
         "--storage",
         "minio-b-weekly",
     ]);
+
     let storages: Vec<Value> = fixture
         .api
         .objects(BACKUP_RESOURCE)
         .iter()
         .map(|backup| backup["spec"]["storageName"].clone())
         .collect();
+
     assert_eq!(storages, ["minio-b-daily", "minio-b-weekly"]);
 }
 
@@ -437,6 +452,7 @@ fn a_name_that_another_cluster_took_is_skipped() {
             objects.insert(TEST_BACKUP_PATH.to_owned(), other);
         }
     });
+
     let run = fixture.verify_once(&["--test-backup"]);
     let message = "`leeward-minio-a-1122-1` was created for another cluster in the meantime";
     find_check(&run, "backup").assert_outcome("waiting", message);

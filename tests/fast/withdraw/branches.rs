@@ -68,6 +68,7 @@ fn deletes_the_local_and_remote_branch_and_a_rerun_changes_nothing() {
         });
         files
     };
+
     let before = unrelated_files(&repo);
     let removed = format!(
         "removed   {BRANCH} here and on origin, was {}\nNext: leeward plan --storage minio-a\n",
@@ -103,6 +104,7 @@ fn keeps_a_remote_branch_with_a_manual_commit() {
         "error: somebody else made commit {} `edit NOTE.md` on `{BRANCH}`\nhint: {hint}\n",
         &manual_commit[..7]
     );
+
     assert_run(&run, 3, "", &message);
     assert_eq!(remote_tip(&repo, BRANCH), manual_commit);
     assert_eq!(repo.snapshot(), before);
@@ -174,6 +176,7 @@ fn a_checked_out_proposal_does_not_count_as_merged_without_a_remote() {
             "{run:?}"
         );
     }
+
     let run = repo.leeward(&WITHDRAW);
     assert!(
         run.code == 3
@@ -206,6 +209,7 @@ fn a_mistyped_incident_lists_the_open_proposals() {
         .code,
         0
     );
+
     let nothing = "nothing to withdraw: no open proposal on leeward/minio-a1122-2/protect here\n  \
                    open      minio-a-1122-2, minio-a-1122\nNext: leeward withdraw minio-a-1122-2\n";
     assert_run(
@@ -243,6 +247,7 @@ fn a_merged_stage_cannot_be_withdrawn() {
         "--stage=resume",
         "--confirmed-backup=manual-1",
     ];
+
     assert_eq!(
         repo.leeward(&[&resume[..], &["--cluster=pxc-a/cluster1"]].concat())
             .code,
@@ -260,12 +265,14 @@ fn a_merged_stage_cannot_be_withdrawn() {
     let mut report = run.json();
     assert_eq!(run.code, 0, "{run:?}");
     assert!(report["commit"].take().is_string(), "{run:?}");
+
     let expected = json!({
         "version": 1, "kind": "Withdrawal", "incident": "minio-a-1122", "stage": "resume",
         "branch": "leeward/minio-a-1122/resume", "commit": null, "local": "removed",
         "remote": {"name": "origin", "branch": "absent"}, "pull_request": null, "next": "leeward status",
         "next_step": {"args": ["leeward", "status"], "input": null, "writes": [], "placeholders": []},
     });
+
     assert_eq!(report, expected);
     assert!(has_local_branch(&repo));
     assert_eq!(
@@ -308,6 +315,7 @@ fn a_cleanup_proposal_can_be_withdrawn_although_it_has_no_incident_file() {
         "--to",
         "minio-b",
     ]);
+
     repo.git(&["merge", "-q", "--ff-only", BRANCH]);
     run(&[
         "propose",
@@ -318,6 +326,7 @@ fn a_cleanup_proposal_can_be_withdrawn_although_it_has_no_incident_file() {
         "--confirmed-backup",
         "manual-1",
     ]);
+
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/resume"]);
     run(&["propose", "--stage", "cleanup"]);
 
@@ -377,6 +386,7 @@ fn a_concurrent_push_is_not_deleted() {
         bare.to_str().unwrap(),
         other.to_str().unwrap(),
     ]);
+
     repo.git(&[
         "-C",
         other.to_str().unwrap(),
@@ -386,6 +396,7 @@ fn a_concurrent_push_is_not_deleted() {
         "-m",
         "just now",
     ]);
+
     let manual_commit = repo.git(&["-C", other.to_str().unwrap(), "rev-parse", "HEAD"]);
     let shims = repo.temp_dir().join("shims");
     std::fs::create_dir(&shims).unwrap();
@@ -397,6 +408,7 @@ fn a_concurrent_push_is_not_deleted() {
     write_script(&shims.join("git"), &wrapper);
     let path = format!("{}:/usr/bin:/bin", shims.display());
     let run = repo.leeward_with_env(&WITHDRAW, &[("PATH", &path)]);
+
     assert_eq!(run.code, 3, "{run:?}");
     assert!(
         run.stderr.contains(&format!(

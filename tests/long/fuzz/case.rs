@@ -27,12 +27,14 @@ pub(crate) fn generate_case(seed: u64) -> CaseFiles {
         files.insert(format!("base/r{file}.yaml"), text);
         base.push_str(&format!("- r{file}.yaml\n"));
     }
+
     if random.one_in(3) {
         base.push_str(&transformers(&mut random, &mut objects, &mut files, "base"));
     }
     if files.contains_key("base/vars.yaml") {
         base = base.replacen("resources:\n", "resources:\n- vars.yaml\n", 1);
     }
+
     files.insert("base/kustomization.yaml".to_owned(), base);
     let mut overlay = "resources:\n- ../base\n".to_owned();
     if random.one_in(3) {
@@ -42,6 +44,7 @@ pub(crate) fn generate_case(seed: u64) -> CaseFiles {
         );
         overlay.push_str("- own.yaml\n");
     }
+
     if random.one_in(4) {
         let text = transformers(&mut random, &mut objects, &mut files, "part");
         let head = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n";
@@ -51,6 +54,7 @@ pub(crate) fn generate_case(seed: u64) -> CaseFiles {
         );
         overlay.push_str("components: [../part]\n");
     }
+
     overlay.push_str(&transformers(&mut random, &mut objects, &mut files, "over"));
     if random.one_in(3) {
         overlay.push_str("sortOptions: {order: fifo}\n");
@@ -58,6 +62,7 @@ pub(crate) fn generate_case(seed: u64) -> CaseFiles {
     if files.contains_key("over/vars.yaml") {
         overlay = overlay.replacen("resources:\n", "resources:\n- vars.yaml\n", 1);
     }
+
     files.insert("over/kustomization.yaml".to_owned(), overlay);
     files
 }
@@ -74,6 +79,7 @@ fn resource_file(random: &mut Random, objects: &mut Vec<GeneratedObject>) -> Str
         }
         out.push_str(&text);
     }
+
     match random.below(12) {
         0 => out.truncate(out.trim_end_matches('\n').len()),
         1 => out = out.replace('\n', "\r\n"),
@@ -81,6 +87,7 @@ fn resource_file(random: &mut Random, objects: &mut Vec<GeneratedObject>) -> Str
         3 => out.push_str(&list_document(random, objects)),
         _ => {}
     }
+
     out
 }
 
@@ -110,6 +117,7 @@ fn transformers(
     if uses_advanced_features {
         out.push_str(&features::generators(random, objects, files, folder));
     }
+
     for (field, values) in [
         ("namespace", &["ns-b", "\"01\"", "default"][..]),
         ("namePrefix", &["p-", "\"1\""][..]),
@@ -119,12 +127,14 @@ fn transformers(
             out.push_str(&format!("{field}: {}\n", random.pick(values)));
         }
     }
+
     if random.one_in(4) {
         out.push_str(&format!(
             "commonLabels: {{app: {}, new: \"true\"}}\n",
             random.pick(&["l2", "\"3\""])
         ));
     }
+
     if random.one_in(4) {
         let flags = random.pick(&[
             "",
@@ -134,12 +144,14 @@ fn transformers(
         ]);
         out.push_str(&format!("labels:\n- pairs: {{app: l3, team: t}}{flags}\n"));
     }
+
     if random.one_in(5) {
         let value = random.pick(&["v", "\"1\"", "'true'", "\"a\\nb\""]);
         out.push_str(&format!(
             "commonAnnotations: {{note: {value}, example.com/z: w}}\n"
         ));
     }
+
     if random.one_in(4) {
         let change = random.pick(&[
             "newTag: v9",
@@ -148,11 +160,13 @@ fn transformers(
             "tagSuffix: -x",
             "newName: nn\n  newTag: \"1\"",
         ]);
+
         out.push_str(&format!(
             "images:\n- name: {}\n  {change}\n",
             random.pick(&["nginx", "reg.io:5000/a/b", "redis", "n.*x"])
         ));
     }
+
     if random.one_in(8)
         && let Some(object) = objects
             .iter()
@@ -164,10 +178,12 @@ fn transformers(
             random.below(9)
         ));
     }
+
     out.push_str(&patch_fields(random, objects, files, folder));
     if uses_advanced_features {
         out.push_str(&features::advanced_fields(random, objects, files, folder));
     }
+
     if out.is_empty() {
         "namePrefix: q-\n".to_owned()
     } else {
@@ -194,6 +210,7 @@ fn patch_fields(
             ));
         }
     }
+
     if random.one_in(6) && !objects.is_empty() {
         files.insert(
             format!("{folder}/old.yaml"),
@@ -201,6 +218,7 @@ fn patch_fields(
         );
         out.push_str("patchesStrategicMerge: [old.yaml]\n");
     }
+
     if random.one_in(8) && !objects.is_empty() {
         let object = &objects[random.below(objects.len())];
         files.insert(format!("{folder}/old-json.yaml"), json_patch(random));
@@ -213,6 +231,7 @@ fn patch_fields(
             object.kind, object.name
         ));
     }
+
     out
 }
 
@@ -244,6 +263,7 @@ fn patch_entry(
         ),
         _ => format!("- patch: {}\n", double_quoted(&text)),
     };
+
     if is_json || random.one_in(3) {
         let object = &objects[random.below(objects.len())];
         let target = match random.below(6) {
@@ -258,14 +278,17 @@ fn patch_entry(
             ),
             _ => format!("kind: {}, name: {}", object.kind, object.name),
         };
+
         out.push_str(&format!("  target: {{{target}}}\n"));
     }
+
     if !is_json && random.one_in(6) {
         out.push_str(random.pick(&[
             "  options: {allowNameChange: true}\n",
             "  options: {allowKindChange: true}\n",
         ]));
     }
+
     out
 }
 
@@ -284,6 +307,7 @@ fn strategic_merge_patch(random: &mut Random, objects: &[GeneratedObject]) -> St
         "apiVersion: {}\nkind: {}\nmetadata:\n  name: {name}\n{namespace}",
         object.api_version, object.kind
     );
+
     match random.below(8) {
         0 => out.push_str("  labels: {app: patched, tier: null}\n"),
         1 => out.push_str("  annotations: {last: null, added: \"1\"}\n"),
@@ -295,9 +319,11 @@ fn strategic_merge_patch(random: &mut Random, objects: &[GeneratedObject]) -> St
         ])),
         _ => {}
     }
+
     if random.one_in(14) {
         out.push_str(random.pick(&["$patch: delete\n", "$patch: replace\n"]));
     }
+
     match object.kind {
         "Deployment" | "StatefulSet" | "DaemonSet" => {
             let directive =
@@ -327,6 +353,7 @@ fn strategic_merge_patch(random: &mut Random, objects: &[GeneratedObject]) -> St
         }
         _ => {}
     }
+
     out
 }
 
@@ -360,6 +387,7 @@ fn json_patch(random: &mut Random) -> String {
                 "/metadata/annotations/y~0z",
             ])
         };
+
         let operation = random.pick(if may_fail {
             &["add", "replace", "remove", "test", "copy", "move"]
         } else {
@@ -389,6 +417,7 @@ fn json_patch(random: &mut Random) -> String {
                 yaml.scalar()
             }
         };
+
         let from = "/metadata/labels/last";
         if is_json {
             let comma = if index == 0 { "[" } else { "," };
@@ -404,8 +433,10 @@ fn json_patch(random: &mut Random) -> String {
             }
         }
     }
+
     if is_json {
         out.push_str("]\n");
     }
+
     out
 }

@@ -60,6 +60,7 @@ pub(crate) fn generators(
             random.pick(&options)
         ));
     }
+
     for (field, kind) in [
         ("configMapGenerator", "ConfigMap"),
         ("secretGenerator", "Secret"),
@@ -72,6 +73,7 @@ pub(crate) fn generators(
             out.push_str(&generator(random, kind, index, objects, files, folder));
         }
     }
+
     out
 }
 
@@ -106,6 +108,7 @@ fn generator(
     if let Some(namespace) = namespace {
         out.push_str(&format!("  namespace: {namespace}\n"));
     }
+
     if overridden.is_some() || random.one_in(20) {
         out.push_str(&format!(
             "  behavior: {}\n",
@@ -114,6 +117,7 @@ fn generator(
             ])
         ));
     }
+
     if random.one_in(3) {
         let options = [
             "disableNameSuffixHash: true",
@@ -123,12 +127,14 @@ fn generator(
         ];
         out.push_str(&format!("  options: {{{}}}\n", random.pick(&options)));
     }
+
     if kind == "Secret" && random.one_in(3) {
         out.push_str(&format!(
             "  type: {}\n",
             random.pick(&["Opaque", "kubernetes.io/tls", "\"1\""])
         ));
     }
+
     out.push_str(&sources(random, &format!("{kind}{index}"), files, folder));
     if overridden.is_none() {
         objects.push(GeneratedObject {
@@ -138,6 +144,7 @@ fn generator(
             namespace,
         });
     }
+
     out
 }
 
@@ -161,8 +168,10 @@ fn sources(random: &mut Random, stem: &str, files: &mut CaseFiles, folder: &str)
                 ))
             })
             .collect();
+
         out.push_str(&format!("  literals: [{}]\n", pairs.join(", ")));
     }
+
     let file = format!("{stem}.txt");
     if random.one_in(2) {
         let text: String = (0..=random.below(3))
@@ -176,6 +185,7 @@ fn sources(random: &mut Random, stem: &str, files: &mut CaseFiles, folder: &str)
                 .replace('F', &file)
         ));
     }
+
     if random.one_in(3) {
         let mut text = String::new();
         for index in 0..random.below(5) {
@@ -191,12 +201,15 @@ fn sources(random: &mut Random, stem: &str, files: &mut CaseFiles, folder: &str)
                 "export@=#",
                 "E@=\"#\"",
             ]);
+
             text.push_str(&line.replace('@', &index.to_string()).replace('#', &value));
             text.push_str(random.pick(&["\n", "\n", "\r\n"]));
         }
+
         files.insert(format!("{folder}/{stem}.env"), text);
         out.push_str(&format!("  env: {stem}.env\n"));
     }
+
     out
 }
 
@@ -223,6 +236,7 @@ pub(crate) fn advanced_fields(
     if random.one_in(6) {
         out.push_str(&variables(random, objects, files, folder));
     }
+
     out
 }
 
@@ -244,6 +258,7 @@ fn configurations(random: &mut Random, files: &mut CaseFiles, folder: &str) -> S
         if !random.one_in(4) {
             continue;
         }
+
         out.push_str(&format!("{transformer}:\n"));
         for _ in 0..=random.below(2) {
             let path = match transformer {
@@ -274,6 +289,7 @@ fn configurations(random: &mut Random, files: &mut CaseFiles, folder: &str) -> S
                     "spec/list/labels",
                 ]),
             };
+
             let kind = random.pick(&[
                 "",
                 "kind: Foo, ",
@@ -282,6 +298,7 @@ fn configurations(random: &mut Random, files: &mut CaseFiles, folder: &str) -> S
                 "kind: ConfigMap, ",
                 "version: v1, ",
             ]);
+
             let create = if random.one_in(5) {
                 ", create: true"
             } else {
@@ -290,9 +307,11 @@ fn configurations(random: &mut Random, files: &mut CaseFiles, folder: &str) -> S
             out.push_str(&format!("- {{{kind}path: {path}{create}}}\n"));
         }
     }
+
     if random.one_in(2) {
         out.push_str(&name_references(random));
     }
+
     files.insert(format!("{folder}/config.yaml"), out);
     "configurations: [config.yaml]\n".to_owned()
 }
@@ -315,6 +334,7 @@ fn name_references(random: &mut Random) -> String {
             "kind: ConfigMap",
             "group: apps",
         ]);
+
         let path = random.pick(&[
             "spec/ref",
             "spec/list/name",
@@ -322,10 +342,12 @@ fn name_references(random: &mut Random) -> String {
             "data/k0",
             "spec/template/spec/containers/name",
         ]);
+
         out.push_str(&format!(
             "- {target}\n  fieldSpecs: [{{{referrer}, path: {path}}}]\n"
         ));
     }
+
     out
 }
 
@@ -383,6 +405,7 @@ fn field_path(random: &mut Random, kind: &str) -> String {
         ],
         _ => &["spec", "spec.ref", "spec.alpha", "spec.list.0"],
     };
+
     if random.one_in(3) || specific.is_empty() {
         random.pick(&common).to_owned()
     } else {
@@ -403,12 +426,14 @@ fn replacements(
         if let Some(namespace) = object.namespace {
             source.push_str(&format!(", namespace: {namespace}"));
         }
+
         if random.one_in(2) {
             source.push_str(&format!(
                 ", fieldPath: '{}'",
                 field_path(random, object.kind)
             ));
         }
+
         let options = [
             "",
             "",
@@ -418,6 +443,7 @@ fn replacements(
         ];
         source.push_str(random.pick(&options));
         let mut targets = String::new();
+
         for _ in 0..=random.below(2) {
             let target_kind = objects[random.below(objects.len())].kind;
             let mut select = if random.one_in(2) {
@@ -428,24 +454,29 @@ fn replacements(
             if random.one_in(5) {
                 select.push_str(", labelSelector: app=l1");
             }
+
             let mut target = format!("select: {{{select}}}");
             if random.one_in(4) {
                 target.push_str(&format!(", reject: [{{{}}}]", selector(random, objects)));
             }
+
             if !random.one_in(6) {
                 target.push_str(&format!(
                     ", fieldPaths: ['{}']",
                     field_path(random, target_kind)
                 ));
             }
+
             target.push_str(random.pick(&[
                 "",
                 ", options: {create: true}",
                 ", options: {delimiter: \"-\", index: 1}",
                 ", options: {delimiter: \"/\", index: -1, create: true}",
             ]));
+
             targets.push_str(&format!("  - {{{target}}}\n"));
         }
+
         let from = if random.one_in(10) {
             "sourceValue: given".to_owned()
         } else {
@@ -453,10 +484,12 @@ fn replacements(
         };
         out.push_str(&format!("- {from}\n  targets:\n{targets}"));
     }
+
     if random.one_in(4) {
         files.insert(format!("{folder}/replace.yaml"), out);
         return "replacements: [{path: replace.yaml}]\n".to_owned();
     }
+
     format!("replacements:\n{out}")
 }
 
@@ -482,6 +515,7 @@ fn variables(
             object.kind,
             object.name
         ));
+
         if random.one_in(2) {
             out.push_str(&format!(
                 "  fieldref: {{fieldPath: '{}'}}\n",
@@ -489,6 +523,7 @@ fn variables(
             ));
         }
     }
+
     let yaml = YamlGenerator {
         random,
         anchors: Vec::new(),
@@ -496,6 +531,7 @@ fn variables(
     let mut text = format!(
         "apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: vars-{folder}\nspec:\n  template:\n    spec:\n      containers:\n      - name: c\n        args:\n"
     );
+
     for _ in 0..=yaml.random.below(3) {
         let pieces = [
             "$(oA)", "$(bA)", "$(pA)", "$$", "$(bB)x", "-", "$", "$(", ")", "on", "1",
@@ -505,12 +541,14 @@ fn variables(
             .collect();
         text.push_str(&format!("        - {}\n", double_quoted(&value)));
     }
+
     text.push_str(&format!(
         "        env:\n        - {{name: E, value: {}}}\n",
         yaml.random
             .pick(&["$(oA)", "\"$(bA)\"", "$(bB)-x", "1", "null"])
     ));
     files.insert(format!("{folder}/vars.yaml"), text);
+
     out
 }
 
@@ -529,6 +567,7 @@ fn plugins(
         "[{path: spec/replicas, create: true}, {path: spec/namespace, kind: Deployment, create: true}]",
     ];
     let mut text = String::new();
+
     for index in 0..=random.below(2) {
         let target = selector(random, objects);
         let body = match random.below(9) {
@@ -546,6 +585,7 @@ fn plugins(
             ),
             _ => "kind: NamespaceTransformer".to_owned(),
         };
+
         let needs_field_specs = !body.contains("target");
         let name = if body.contains("Namespace") {
             "t, namespace: ns"
@@ -555,10 +595,12 @@ fn plugins(
         text.push_str(&format!(
             "---\napiVersion: builtin\n{body}\nmetadata: {{name: {name}{index}}}\n"
         ));
+
         if needs_field_specs {
             text.push_str(&format!("fieldSpecs: {}\n", random.pick(&specs)));
         }
     }
+
     files.insert(format!("{folder}/plugins.yaml"), text);
     "transformers: [plugins.yaml]\n".to_owned()
 }

@@ -122,6 +122,7 @@ fn run_case(oracle: &mut Oracle, version: Version, seed: u64) -> FuzzOutcome {
             &theirs,
         );
     }
+
     outcome
 }
 
@@ -169,6 +170,7 @@ fn mutate(seed: u64, files: &mut case::CaseFiles) {
     let text = files.get_mut(&chosen).expect("the file is there");
     let mut characters: Vec<char> = text.chars().collect();
     let index = random.below(characters.len());
+
     match random.below(3) {
         0 => drop(characters.drain(index..(index + 1 + random.below(4)).min(characters.len()))),
         1 => characters[index] = characters[random.below(characters.len())],
@@ -181,6 +183,7 @@ fn mutate(seed: u64, files: &mut case::CaseFiles) {
             drop(characters.splice(index..index, piece.chars()));
         }
     }
+
     *text = characters.into_iter().collect();
 }
 

@@ -65,6 +65,7 @@ pub(crate) fn generate_object(random: &mut Random) -> (GeneratedObject, String) 
     if let Some(namespace) = namespace {
         out.push_str(&format!("  namespace: {namespace}\n"));
     }
+
     out.push_str(&labels_and_annotations(random));
     out.push_str(&body(random, kind));
     (
@@ -98,6 +99,7 @@ fn labels_and_annotations(random: &mut Random) -> String {
                         out.push_str(&format!("    {key}: {value}\n"));
                     }
                 }
+
                 out.push_str("    last: v\n");
             }
             2 => out.push_str(&format!(
@@ -107,6 +109,7 @@ fn labels_and_annotations(random: &mut Random) -> String {
             _ => {}
         }
     }
+
     out
 }
 
@@ -127,6 +130,7 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
             "redis@sha256:abc",
             "busybox:1@sha256:ff",
         ]);
+
         out.push_str(&format!("{pad}- name: {name}\n{pad}  image: {image}\n"));
         if random.one_in(2) {
             out.push_str(&format!("{pad}  ports:\n"));
@@ -139,11 +143,13 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
                         random.pick(&["TCP", "UDP"])
                     ));
                 }
+
                 if random.one_in(3) {
                     out.push_str(&format!("{pad}    name: p{}\n", random.below(3)));
                 }
             }
         }
+
         if random.one_in(2) {
             out.push_str(&format!(
                 "{pad}  env:\n{pad}  - name: A\n{pad}    value: {}\n",
@@ -155,6 +161,7 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
                 "{pad}  - name: B\n{pad}    valueFrom: {{{reference}: {{name: {name}, key: k}}}}\n"
             ));
         }
+
         if random.one_in(4) {
             out.push_str(&format!(
                 "{pad}  args: [\"-a\", b, {}]\n",
@@ -162,23 +169,27 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
             ));
         }
     }
+
     if random.one_in(3) {
         let name = random.pick(&NAMES);
         out.push_str(&format!(
             "{pad}volumes:\n{pad}- name: v1\n{pad}  configMap: {{name: {name}}}\n{pad}- {{name: v2, emptyDir: {{}}}}\n"
         ));
     }
+
     if random.one_in(3) {
         out.push_str(&format!(
             "{pad}serviceAccountName: {}\n",
             random.pick(&NAMES)
         ));
     }
+
     if random.one_in(4) {
         out.push_str(&format!(
             "{pad}affinity:\n{pad}  podAntiAffinity:\n{pad}    requiredDuringSchedulingIgnoredDuringExecution:\n{pad}    - labelSelector:\n{pad}        matchLabels:\n{pad}          app: l1\n{pad}      topologyKey: k\n"
         ));
     }
+
     out
 }
 

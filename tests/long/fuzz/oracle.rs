@@ -38,6 +38,7 @@ impl Oracle {
             .spawn()
             .unwrap();
         let responses = BufReader::new(child.stdout.take().unwrap());
+
         Self {
             program: program.to_owned(),
             child,

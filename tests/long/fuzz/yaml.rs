@@ -167,6 +167,7 @@ impl YamlGenerator<'_> {
         };
         let style = self.random.pick(&["|", "|-", "|+", ">", ">-", ">+"]);
         let mut out = format!(" {style}\n");
+
         for line in text.split('\n') {
             if line.is_empty() {
                 out.push('\n');
@@ -174,6 +175,7 @@ impl YamlGenerator<'_> {
                 out.push_str(&format!("{}{line}\n", " ".repeat(indent)));
             }
         }
+
         out
     }
 
@@ -185,6 +187,7 @@ impl YamlGenerator<'_> {
         if let Some(anchor) = &anchor {
             out.push_str(&format!(" &{anchor}"));
         }
+
         out.push('\n');
         let mut used = Vec::new();
         if !self.anchors.is_empty() && self.random.one_in(6) {
@@ -195,6 +198,7 @@ impl YamlGenerator<'_> {
                 self.anchors[index]
             ));
         }
+
         for _ in 0..=self.random.below(4) {
             let key = self.key();
             if used.contains(&key) {
@@ -207,6 +211,7 @@ impl YamlGenerator<'_> {
             out.push_str(&format!("{}{key}:{value}", " ".repeat(indent)));
             used.push(key);
         }
+
         self.anchors.extend(anchor);
         out
     }
@@ -245,6 +250,7 @@ impl YamlGenerator<'_> {
                 _ => out.push_str(&format!("{pad}- {}\n", self.scalar())),
             }
         }
+
         if out == "\n" { " []\n".to_owned() } else { out }
     }
 
@@ -265,6 +271,7 @@ impl YamlGenerator<'_> {
                 value
             });
         }
+
         let (open, close) = if is_map { ('{', '}') } else { ('[', ']') };
         format!("{open}{}{close}", parts.join(", "))
     }

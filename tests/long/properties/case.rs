@@ -73,6 +73,7 @@ pub(crate) fn generate_case(seed: u64, kind: CaseKind) -> GeneratedCase {
         5 | 6 => vec!["clusters/prod-a/pxc", "clusters/Prod_b"],
         _ => vec!["clusters/prod-a/pxc", "clusters/Prod_b", "c"],
     };
+
     let mut roots = Vec::new();
     for folder in &folders {
         let patch = match kind {
@@ -85,6 +86,7 @@ pub(crate) fn generate_case(seed: u64, kind: CaseKind) -> GeneratedCase {
             ]),
             CaseKind::FinalOverride => random.pick(&[None, Some(RootPatch::SetStorage)]),
         };
+
         roots.push(add_root(
             &mut random,
             &mut draft,
@@ -129,6 +131,7 @@ fn generate_base(random: &mut Random) -> Draft {
     if random.one_in(3) {
         clusters.push(generate_cluster(random, "shop", namespace));
     }
+
     let mut files = BTreeMap::new();
     let mut items = Vec::new();
     for cluster in &clusters {
@@ -138,6 +141,7 @@ fn generate_base(random: &mut Random) -> Draft {
         );
         items.push(vec![format!("{}.yaml", cluster.name)]);
     }
+
     files.insert(
         "base/pxc/kustomization.yaml".to_owned(),
         render_kustomization(random, vec![Field::list("resources", items)]),
@@ -152,6 +156,7 @@ fn generate_base(random: &mut Random) -> Draft {
             has_owners,
         };
     }
+
     let prefix = random.pick(&["", "eu-"]);
     let mut fields = vec![Field::list(
         "resources",
@@ -161,6 +166,7 @@ fn generate_base(random: &mut Random) -> Draft {
     if !prefix.is_empty() {
         fields.push(Field::scalar("namePrefix", prefix));
     }
+
     files.insert(
         "layers/eu/kustomization.yaml".to_owned(),
         render_kustomization(random, fields),
@@ -194,6 +200,7 @@ fn add_root(
     let prefix = random.pick(&["", "", "a-"]);
     let suffix = random.pick(&["", "", "-x1"]);
     let namespace = random.pick(&["", "shop", "db"]);
+
     for (name, value) in [
         ("namePrefix", prefix),
         ("nameSuffix", suffix),
@@ -203,6 +210,7 @@ fn add_root(
             fields.push(Field::scalar(name, value));
         }
     }
+
     if random.one_in(3) {
         let config_map =
             "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: notes\ndata:\n  a: \"1\"\n";
@@ -211,6 +219,7 @@ fn add_root(
             .insert(in_root("notes.yaml"), config_map.as_bytes().to_vec());
         resources.push(vec!["notes.yaml".to_owned()]);
     }
+
     if random.one_in(3) {
         let component = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nlabels:\n- pairs: {team: db}\n";
         draft.files.insert(
@@ -219,6 +228,7 @@ fn add_root(
         );
         fields.push(Field::list("components", vec![vec!["more".to_owned()]]));
     }
+
     fields.extend(patch.map(|patch| Field::list("patches", vec![patch.item()])));
     if let Some((field, file)) = final_override.map(FinalOverride::field) {
         fields.push(field);
@@ -229,6 +239,7 @@ fn add_root(
             }
         }
     }
+
     fields.push(Field::list("resources", resources));
     let path = in_root(random.pick(&[
         "kustomization.yaml",
@@ -243,6 +254,7 @@ fn add_root(
         let (path, text) = generate_owner(random, folder);
         draft.files.insert(path, text.into_bytes());
     }
+
     let cluster_name = format!("{prefix}{}{}{suffix}", draft.prefix, draft.clusters[0].name);
     GeneratedRoot {
         folder: folder.to_owned(),
@@ -278,6 +290,7 @@ fn generate_owner(random: &mut Random, folder: &str) -> (String, String) {
             }
         )
     };
+
     (
         format!(
             "owners/{}.yaml",
@@ -309,9 +322,11 @@ fn propose_args(
         }
         None => args.push("--all".to_owned()),
     }
+
     if random.one_in(3) {
         args.extend(["--reason", "disk full: \"/data\" # at 3:00"].map(str::to_owned));
     }
+
     args
 }
 

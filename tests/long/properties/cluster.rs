@@ -54,13 +54,16 @@ pub(crate) fn generate_cluster(
             .map(|namespace| format!("  namespace: {namespace}\n"))
             .unwrap_or_default()
     );
+
     if random.one_in(3) {
         text.push_str("    allowParallel: false\n");
     }
+
     text.push_str("    storages:\n");
     for storage in &storages {
         text.push_str(&render_storage(random, storage, name));
     }
+
     text.push_str("    schedule:\n");
     let schedule_count = 2 + random.below(5);
     for name in &SCHEDULE_NAMES[..schedule_count] {
@@ -71,6 +74,7 @@ pub(crate) fn generate_cluster(
         };
         text.push_str(&render_schedule(random, name, storage));
     }
+
     text.push_str(&render_pitr(random, &storages));
     GeneratedCluster {
         name: name.to_owned(),
@@ -103,6 +107,7 @@ fn render_storage(random: &mut Random, storage: &str, cluster: &str) -> String {
             text.push_str(random.pick(&["", "", "        verifyTLS: false\n", "        verifyTLS: true\n"]));
         }
     }
+
     text.push_str(random.pick(&[
         "",
         "",
@@ -111,6 +116,7 @@ fn render_storage(random: &mut Random, storage: &str, cluster: &str) -> String {
         "        resources:\n          requests: {memory: 1G, cpu: 600m}\n        tolerations:\n        - {key: backup, operator: Exists}\n",
         "        containerOptions:\n          env:\n          - {name: VERIFY_TLS, value: \"1_000\"}\n",
     ]));
+
     text
 }
 
@@ -124,6 +130,7 @@ fn render_schedule(random: &mut Random, name: &str, storage: &str) -> String {
         "      retention: {type: count, count: 3, deleteFromStorage: false}\n",
         "      retention: {count: 2}\n",
     ]);
+
     format!(
         "    - name: {name}\n      schedule: \"{cron}\"\n      storageName: {storage}\n{retention}"
     )
@@ -146,5 +153,6 @@ fn render_pitr(random: &mut Random, storages: &[&'static str]) -> String {
         "",
         "      timeBetweenUploads: 60\n      timeoutSeconds: 3600\n",
     ]);
+
     format!("    pitr:\n      enabled: {enabled}\n      storageName: {storage}\n{timing}")
 }

@@ -43,6 +43,7 @@ pub(crate) fn assert_recovered(
             assert_eq!(old_object, new_object, "{key} must not change");
             continue;
         }
+
         let other_fields = |object: &Value| {
             let mut object = object.clone();
             object["spec"]["backup"] = Value::Null;
@@ -53,6 +54,7 @@ pub(crate) fn assert_recovered(
             other_fields(new_object),
             "{key} changed outside its backup block"
         );
+
         println!(
             "{key}: {} -> {}",
             old_object["spec"]["backup"]["schedule"], new_object["spec"]["backup"]["schedule"]
@@ -88,6 +90,7 @@ fn check_backup_spec(expected: &ExpectedRecovery, before: &Value, after: &Value)
             assert_eq!(old, new, "a schedule on a healthy storage must not change");
         }
     }
+
     // Two backups that start in the same second at the same S3 location overwrite each other.
     if !expected.is_buffer {
         for (index, destination) in destinations.iter().enumerate() {
@@ -97,9 +100,11 @@ fn check_backup_spec(expected: &ExpectedRecovery, before: &Value, after: &Value)
             );
         }
     }
+
     for (name, storage) in before["storages"].as_object().unwrap() {
         assert_eq!(storage, &after["storages"][name], "storage {name} stays");
     }
+
     check_pitr(expected, before, after);
 }
 
@@ -131,6 +136,7 @@ fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
     } else {
         old_count
     };
+
     assert_eq!(new_count, expected_count, "retention count: {old} {new}");
     if let Some(retention) = new["retention"].as_object()
         && old["retention"] != new["retention"]
@@ -145,6 +151,7 @@ fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
             old_setting.unwrap_or(&Value::Bool(true))
         );
     }
+
     let other_fields = |schedule: &Value| {
         let mut fields: Map<String, Value> = schedule.as_object().unwrap().clone();
         fields.retain(|field, _| {
@@ -152,6 +159,7 @@ fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
         });
         fields
     };
+
     assert_eq!(other_fields(old), other_fields(new));
 }
 
@@ -162,6 +170,7 @@ fn assert_usable_storage(expected: &ExpectedRecovery, after: &Value, name: &Valu
         !is_on_failed_endpoint(after, name),
         "{name} is on the failed endpoint"
     );
+
     if expected.is_buffer {
         let volume = &storage["volume"]["persistentVolumeClaim"];
         assert!(
@@ -193,6 +202,7 @@ fn check_pitr(expected: &ExpectedRecovery, before: &Value, after: &Value) {
     if is_on && (expected.is_buffer || is_affected) {
         expected_pitr["enabled"] = json!(expected.is_resumed && !expected.is_buffer);
     }
+
     if is_affected && !expected.is_buffer {
         assert_usable_storage(expected, after, &new["storageName"]);
         let binlog_location = location(after, &new["storageName"]);
@@ -205,6 +215,7 @@ fn check_pitr(expected: &ExpectedRecovery, before: &Value, after: &Value) {
         }
         expected_pitr["storageName"] = new["storageName"].clone();
     }
+
     assert_eq!(&expected_pitr, new, "pitr");
 }
 

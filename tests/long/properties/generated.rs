@@ -66,6 +66,7 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
         counts.refused += 1;
         return;
     }
+
     if case.final_override.is_some() {
         assert_refusal_names_override(case, &run);
         assert_eq!(leeward_branches(&repo), []);
@@ -81,6 +82,7 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
         run.stdout,
         run.stderr
     );
+
     let [(branch, tip)] = leeward_branches(&repo).try_into().unwrap();
     let (incident, _) = branch
         .strip_prefix("leeward/")
@@ -93,6 +95,7 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
         tip: &tip,
         incident,
     };
+
     assert_repeatable(case, &proposal, &branch);
 
     let activations = check_commit(case, &proposal, false);
@@ -168,6 +171,7 @@ fn assert_repeatable(case: &GeneratedCase, proposal: &ProposedCommit, branch: &s
         repo.leeward_command(&case.args())
             .env("LEEWARD_NOW", TWO_DAYS_LATER),
     );
+
     assert_eq!(rerun.code, 0, "{}", rerun.stderr);
     assert!(
         rerun
@@ -204,6 +208,7 @@ fn check_commit(
         is_resumed,
     };
     let mut activations = Vec::new();
+
     for root in &case.roots {
         let is_selected = |cluster: &Value| match &case.selected {
             Some(selected) => {
@@ -220,6 +225,7 @@ fn check_commit(
             activations.extend(proposal.check_edit(&root.folder, &root.kustomization));
         }
     }
+
     activations
 }
 
@@ -253,6 +259,7 @@ fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
             .unwrap();
         run = run_hint(repo, hint);
     }
+
     assert_eq!(run.code, 0, "{args:?}\n{}\n{}", run.stdout, run.stderr);
 
     // Remove the file that `assert_repeatable` added, so that only leeward's changes remain.
@@ -264,6 +271,7 @@ fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
     ]);
     repo.git(&["rm", "-q", "docs/unrelated.md"]);
     repo.git(&["commit", "-q", "-m", "Remove the unrelated file"]);
+
     check_commit(
         case,
         &ProposedCommit {

@@ -88,9 +88,11 @@ impl Baseline {
             run_without_suggestion_check(&mut scratch.leeward_command(&PROPOSE)).code,
             0
         );
+
         let duration = start.elapsed();
         let new_tip = tip(&scratch).unwrap();
         assert_ne!(old_tip.as_ref(), Some(&new_tip));
+
         Self {
             repo,
             old_tip,
@@ -134,6 +136,7 @@ fn kill_and_rerun(random: &mut Random, baseline: &Baseline, counts: &mut KillCou
     counts.killed += u64::from(is_killed);
     counts.moved += u64::from(is_killed && has_moved);
     counts.writing += u64::from(is_killed && !has_moved && count_objects(&repo) > objects_before);
+
     if lock.exists() {
         counts.locked += 1;
         // libgit2 creates a branch as a hard link to the lock file, then removes the lock file. After a kill between
@@ -142,12 +145,14 @@ fn kill_and_rerun(random: &mut Random, baseline: &Baseline, counts: &mut KillCou
             remove_lock_as_hinted(&repo, &lock);
         }
     }
+
     let rerun = repo.leeward(&PROPOSE);
     assert_eq!(rerun.code, 0, "{kill_point:?}: {}", rerun.stderr);
     assert_eq!(
         leeward_branches(&repo),
         [(BRANCH.to_owned(), baseline.new_tip.clone())]
     );
+
     counts.converged += 1;
 }
 
@@ -192,14 +197,17 @@ fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo
             }
             KillPoint::WhileLocked => lock.exists(),
         };
+
         if is_reached {
             return true;
         }
+
         polls += 1;
         if polls.is_multiple_of(64) && child.try_wait().unwrap().is_some() {
             return false;
         }
     }
+
     panic!("the run does not end")
 }
 
@@ -264,12 +272,14 @@ fn remove_lock_as_hinted(repo: &TestRepo, lock: &Path) {
         .find_map(|line| line.strip_prefix("hint: "))
         .unwrap();
     assert!(hint.starts_with("rm "), "{hint}");
+
     let status = repo
         .command("sh")
         .args(["-c", hint])
         .current_dir(repo.path())
         .status()
         .unwrap();
+
     assert!(status.success() && !lock.exists(), "{hint}");
 }
 
@@ -291,6 +301,7 @@ fn a_killed_run_leaves_nothing_behind_and_the_next_one_converges() {
             "too few runs can be killed: {counts:?}"
         );
     }
+
     println!("{rounds} rounds: {counts:?}");
     assert_eq!(counts.converged, counts.killed + counts.finished);
 }

@@ -74,6 +74,7 @@ impl PlainSite {
             ),
             true,
         );
+
         site.add_file(repo, "README.md", "Not a manifest.\n", false);
         site.add_optional_files(repo, random);
         site
@@ -120,6 +121,7 @@ impl PlainSite {
                 &config_map("web"),
                 self.controller != Controller::ArgoCd,
             );
+
             self.add_file(repo, "web/unused.yaml", &config_map("unused"), false);
             self.add_file(
                 repo,
@@ -127,8 +129,10 @@ impl PlainSite {
                 "resources: [web.yaml]\n",
                 false,
             );
+
             self.is_ambiguous = is_unknown;
         }
+
         if !is_flux && random.one_in(5) {
             self.add_file(repo, "values.yaml", "replicas: 3\n", false);
             self.is_ambiguous = is_unknown;
@@ -183,6 +187,7 @@ impl PlainSite {
                 objects.extend(self.read_folder(repo, &path));
             }
         }
+
         objects
     }
 
@@ -198,6 +203,7 @@ impl PlainSite {
             "--stage",
             stage,
         ];
+
         let run = repo.leeward(&[&command, flags].concat());
         assert_eq!(run.code, 0, "{run:?}");
 
@@ -212,6 +218,7 @@ impl PlainSite {
             ]),
             ""
         );
+
         repo.git(&["merge", "-q", "--no-ff", "--no-edit", &branch]);
         repo.git(&["branch", "-q", "-d", &branch]);
 
@@ -310,6 +317,7 @@ fn run_incident(seed: u64) {
         "--activation",
         activation,
     ];
+
     for site in &sites {
         println!("{:?}, ambiguous: {}", site.controller, site.is_ambiguous);
         assert_eq!(site.read_deployed(&repo), site.objects);

@@ -60,6 +60,7 @@ impl ProposedCommit<'_> {
         let items: Vec<&str> = overlays
             .map(|folder| folder.strip_prefix(root).unwrap().trim_start_matches('/'))
             .collect();
+
         assert!(!items.is_empty(), "no overlay in `{root}`:\n{files}");
 
         // The order of removal must not matter.
@@ -73,6 +74,7 @@ impl ProposedCommit<'_> {
             );
             assert!(restored == before);
         }
+
         activations
     }
 
@@ -100,9 +102,11 @@ fn remove_overlays<'a>(
                 ActivatedBy::Patch,
             ),
         };
+
         file = restored;
         activations.push(activation);
     }
+
     (file, activations)
 }
 

@@ -64,6 +64,7 @@ impl RootPatch {
             }
             Self::ReplaceSchedules => return replace_schedules_patch(),
         };
+
         let mut item = lines("target:\n  kind: PerconaXtraDBCluster\npatch: |-");
         item.extend(ops.lines().map(|line| format!("  {line}")));
         item
@@ -78,6 +79,7 @@ fn replace_schedules_patch() -> Vec<String> {
     let other = ROOT_SCHEDULE
         .replace("late", "later")
         .replace("10 1", "50 2");
+
     for schedule in [ROOT_SCHEDULE, &other] {
         let mut prefixes = std::iter::once("- ").chain(std::iter::repeat("  "));
         item.extend(
@@ -86,6 +88,7 @@ fn replace_schedules_patch() -> Vec<String> {
                 .map(|line| format!("      {}{line}", prefixes.next().unwrap())),
         );
     }
+
     item
 }
 

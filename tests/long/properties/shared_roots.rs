@@ -77,6 +77,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
             "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nresources:\n- cr.yaml\n".to_owned(),
         ),
     ]);
+
     let has_owners = !random.one_in(4);
     let mut folders: Vec<String> = Vec::new();
     let mut included: Vec<String> = Vec::new();
@@ -101,13 +102,16 @@ fn generate_case(seed: u64) -> SharedRootsCase {
                 included.push("base".to_owned());
             }
         }
+
         text.push_str(random.pick(&["", "", "namespace: other\n", "namePrefix: eu-\n"]));
         files.insert(format!("{folder}/kustomization.yaml"), text);
         folders.push(folder);
     }
+
     if random.one_in(2) || !included.contains(&"base".to_owned()) {
         folders.push("base".to_owned());
     }
+
     if random.one_in(3) {
         let base = random.pick(&["", "- ../../base\n"]);
         files.insert(
@@ -119,6 +123,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
             flux_kustomization("broken", Some("apps/broken"), "flux-system"),
         );
     }
+
     if random.one_in(2) {
         files.insert(
             "flux/crds.yaml".to_owned(),
@@ -129,6 +134,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
             ])),
         );
     }
+
     let mut roots: Vec<String> = folders
         .iter()
         .filter(|folder| !included.contains(folder))
@@ -144,6 +150,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
         }
         roots.clone_from(&folders);
     }
+
     let selected_root = if random.one_in(3) {
         None
     } else {
@@ -172,6 +179,7 @@ fn check_case(case: &SharedRootsCase) -> bool {
             let Ok(objects) = &before[root] else {
                 return false;
             };
+
             let cluster = objects
                 .values()
                 .find(|object| object["kind"] == "PerconaXtraDBCluster")
@@ -182,6 +190,7 @@ fn check_case(case: &SharedRootsCase) -> bool {
             ]
         }
     };
+
     let args: Vec<&str> = PROPOSE
         .into_iter()
         .chain(selection.iter().map(String::as_str))
@@ -193,17 +202,21 @@ fn check_case(case: &SharedRootsCase) -> bool {
         let Some(hint) = suggested_retry(&run) else {
             break;
         };
+
         assert!(
             leeward_branches(&repo).is_empty(),
             "refused and committed: {run:?}"
         );
+
         let next = run_hint(&repo, &hint);
         assert_ne!(
             next.stderr, run.stderr,
             "`{hint}` fails with the error that suggested it"
         );
+
         run = next;
     }
+
     println!("{selection:?}: {} {}", run.code, run.stderr);
 
     let [(_, tip)] = leeward_branches(&repo)
@@ -216,6 +229,7 @@ fn check_case(case: &SharedRootsCase) -> bool {
         "--format=%(trailers:key=Leeward-Clusters,valueonly)",
         &tip,
     ]);
+
     let listed: Vec<&str> = trailer.split_whitespace().collect();
     assert_only_listed_clusters_changed(&before, &after, &listed);
     true
@@ -232,6 +246,7 @@ fn assert_only_listed_clusters_changed(
         let Ok(old_objects) = old_objects else {
             continue;
         };
+
         let new_objects = after[root]
             .as_ref()
             .unwrap_or_else(|error| panic!("`{root}` builds no more: {error}"));
@@ -239,6 +254,7 @@ fn assert_only_listed_clusters_changed(
             old_objects.keys().eq(new_objects.keys()),
             "objects of `{root}` came or went"
         );
+
         for (key, object) in old_objects {
             let text = |field: &str| object["metadata"][field].as_str().unwrap_or("-").to_owned();
             let id = format!("{root}:{}/{}", text("namespace"), text("name"));
@@ -247,12 +263,14 @@ fn assert_only_listed_clusters_changed(
                 listed.contains(&id.as_str()),
                 "{id} of {listed:?}"
             );
+
             if *object != new_objects[key] {
                 let other = buckets.insert(target_bucket(&new_objects[key]), id.clone());
                 assert_eq!(other, None, "{id} shares its location");
             }
         }
     }
+
     assert_eq!(
         buckets.len(),
         listed.len(),

@@ -137,6 +137,7 @@ fn simulate_operator(objects: &mut Objects, state: &mut OperatorState) {
     else {
         return;
     };
+
     let pitr = &backup_spec["pitr"];
     let deployment = collector_deployment(
         &backup_spec["storages"][pitr["storageName"].as_str().unwrap()]["s3"],
@@ -148,6 +149,7 @@ fn simulate_operator(objects: &mut Objects, state: &mut OperatorState) {
     } else {
         objects.remove(&path);
     }
+
     objects.retain(|path, object| {
         !path.contains(BACKUP_PATH)
             || !state
@@ -155,6 +157,7 @@ fn simulate_operator(objects: &mut Objects, state: &mut OperatorState) {
                 .contains(object["spec"]["storageName"].as_str().unwrap_or_default())
     });
     state.storages_to_empty.clear();
+
     for (path, object) in objects
         .iter_mut()
         .filter(|(path, _)| path.contains(BACKUP_PATH))

@@ -87,6 +87,7 @@ fn resume_is_refused_until_protect_is_merged() {
         ]
         .concat(),
     );
+
     assert_eq!(early.code, 3);
     assert!(
         early
@@ -208,6 +209,7 @@ fn the_branch_is_rendered_again_when_the_base_changes_its_input() {
         repo.show(PROTECT_BRANCH, KUSTOMIZATION)
             .contains("# Ours since March.\n")
     );
+
     let names: Vec<String> = schedules(&backup_spec(&repo, PROTECT_BRANCH))
         .into_iter()
         .map(|(name, _)| name)
@@ -287,6 +289,7 @@ fn clusters_with_the_same_name_get_separate_overlay_folders() {
             &cluster.replacen("  name: cluster1\n", &metadata, 1),
         );
     }
+
     repo.write(
         "both/kustomization.yaml",
         "resources: [one.yaml, two.yaml]\n",
@@ -306,6 +309,7 @@ fn clusters_with_the_same_name_get_separate_overlay_folders() {
         ]
         .concat(),
     );
+
     assert_success(&run);
     for namespace in ["one", "two"] {
         let incident_file = repo.show(
@@ -333,6 +337,7 @@ fn merge_two_incidents() -> (TestRepo, Value) {
         "--to",
         "minio-c",
     ];
+
     propose_and_merge(&repo, &second, "leeward/archive-1122/protect");
     (repo, before)
 }
@@ -349,6 +354,7 @@ fn remove_overlays(repo: &TestRepo, incidents: &[&str]) {
                 .unwrap(),
         )
         .unwrap();
+
         std::fs::remove_dir_all(repo.path().join(ROOT).join("recovery").join(incident)).unwrap();
         repo.commit("Remove an overlay");
         backup_spec(repo, "HEAD");
@@ -389,6 +395,7 @@ fn failback_of_one_incident_leaves_the_other_in_effect() {
         "--to",
         "minio-c",
     ];
+
     let later = repo.leeward_with_env(&archive, &[("LEEWARD_NOW", "2026-11-22T11:00:00Z")]);
     assert_success(&later);
     repo.git(&[
@@ -407,6 +414,7 @@ fn failback_of_one_incident_leaves_the_other_in_effect() {
         "--incident",
         "minio-a-1122",
     ];
+
     propose_and_merge(
         &repo,
         &[&["propose"][..], &failback].concat(),
@@ -457,6 +465,7 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
         "back",
         "--to",
     ];
+
     let inline_target = [
         "again",
         "--endpoint",
@@ -466,6 +475,7 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
         "--credentials-secret",
         "k",
     ];
+
     for target in [&["minio-a"][..], &inline_target] {
         let run = repo.leeward(&[&command[..], target].concat());
         assert_eq!(run.code, 3, "{run:?}");
@@ -478,6 +488,7 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
             "{run:?}"
         );
     }
+
     let run = repo.leeward(
         &[
             &command[..],
@@ -485,6 +496,7 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
         ]
         .concat(),
     );
+
     assert_success(&run);
     assert!(run.stdout.contains("target-return-not-checked"), "{run:?}");
 }

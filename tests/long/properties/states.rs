@@ -115,6 +115,7 @@ impl SimulatedUser {
                 "pitr:\n      enabled: false",
             );
         }
+
         repo.commit("Add a third target");
 
         let mut user = Self {
@@ -143,6 +144,7 @@ impl SimulatedUser {
             };
             user.run_successfully(&format!("{propose} {failed_storage} --to minio-c"));
         }
+
         if state.second == SecondOutage::CleanedUp {
             user.make_proposal_permanent(state.has_pitr);
         }
@@ -199,6 +201,7 @@ impl SimulatedUser {
             println!("merged {branch}");
             self.build_and_check();
         }
+
         !branches.is_empty()
     }
 
@@ -219,6 +222,7 @@ impl SimulatedUser {
                 .or_insert_with(|| storage.clone());
             assert_eq!(first_seen, storage, "storage `{name}` changed");
         }
+
         for schedule in backup["schedule"].as_array().unwrap() {
             let name = schedule["name"].as_str().unwrap();
             let storage = &schedule["storageName"];
@@ -228,6 +232,7 @@ impl SimulatedUser {
                 .or_insert_with(|| storage.clone());
             assert_eq!(first_seen, storage, "schedule `{name}` changed its storage");
         }
+
         backup
     }
 
@@ -244,6 +249,7 @@ impl SimulatedUser {
             let Some(line) = next else { return };
             next = self.run_and_choose_next(&line, random);
         }
+
         panic!("an incident is still open after {MAX_COMMANDS} commands");
     }
 
@@ -264,11 +270,13 @@ impl SimulatedUser {
             if status["incidents"].as_array().unwrap().is_empty() {
                 return None;
             }
+
             let suggestions = suggested_commands(line, &run);
             if !suggestions.is_empty() {
                 return Some(suggestions[random.below(suggestions.len())].clone());
             }
         }
+
         // Without arguments, leeward shows the status and the next step.
         Some("leeward".to_owned())
     }
@@ -286,9 +294,11 @@ fn suggested_commands(line: &str, run: &Run) -> Vec<String> {
         .map_or("", |(_, next)| next)
         .lines()
         .map(str::trim);
+
     let lines = hint
         .into_iter()
         .chain(next.filter(|line| line.starts_with("leeward ")));
+
     // A hint is either a whole command or flags to add to the previous one.
     let to_command = |text: &str| {
         if text.starts_with("leeward ") {
@@ -302,6 +312,7 @@ fn suggested_commands(line: &str, run: &Run) -> Vec<String> {
             )
         }
     };
+
     lines
         .map(|text| {
             to_command(text)

@@ -20,6 +20,7 @@ pub(crate) fn write_verdicts(repo: &TestRepo, incident: &str) -> Vec<String> {
         .filter(|path| path.contains(&format!("recovery/{incident}/")));
     let commit = repo.git(&["rev-parse", "main"]);
     let mut flags = Vec::new();
+
     for (number, path) in incident_files.enumerate() {
         let record: Value = serde_yaml::from_str(&repo.read(path)).unwrap();
         let root = record["cluster"]["root"].as_str().unwrap();
@@ -28,6 +29,7 @@ pub(crate) fn write_verdicts(repo: &TestRepo, incident: &str) -> Vec<String> {
         std::fs::write(&file, passed_verdict(&record, &built, &commit).to_string()).unwrap();
         flags.extend(["--verdict".to_owned(), file.to_str().unwrap().to_owned()]);
     }
+
     flags
 }
 
@@ -42,6 +44,7 @@ fn backup_destination(cluster: &Value, built: &BuiltObjects, storage: &Value) ->
             && object["metadata"]["name"] == cluster["name"]
             && (namespace == live_namespace || namespace.is_empty() || is_set_by_flux)
     };
+
     let manifest = built
         .values()
         .find(is_cluster)
@@ -54,6 +57,7 @@ fn backup_destination(cluster: &Value, built: &BuiltObjects, storage: &Value) ->
             .trim_matches('/')
             .to_owned()
     };
+
     let path = [part("bucket"), part("prefix")]
         .into_iter()
         .filter(|part| !part.is_empty())

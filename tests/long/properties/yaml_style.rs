@@ -44,6 +44,7 @@ pub(crate) fn render_kustomization(random: &mut Random, mut fields: Vec<Field>) 
     if !random.one_in(4) {
         text.push_str("apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n");
     }
+
     for field in &fields {
         text.push_str(random.pick(&[
             "",
@@ -54,6 +55,7 @@ pub(crate) fn render_kustomization(random: &mut Random, mut fields: Vec<Field>) 
         ]));
         write_field(random, field, &mut text);
     }
+
     text.push_str(random.pick(&["", "", "# the end\n", "\n\n"]));
     add_editor_quirks(random, text)
 }
@@ -83,12 +85,14 @@ fn write_field(random: &mut Random, field: &Field, text: &mut String) {
             if random.one_in(4) {
                 writeln!(text, "{indent}# because").unwrap();
             }
+
             let first = if is_plain {
                 quote_randomly(random, &item[0]) + trailing_comment(random)
             } else {
                 item[0].clone()
             };
             writeln!(text, "{indent}{dash}{first}").unwrap();
+
             for line in &item[1..] {
                 writeln!(text, "{indent}{}{line}", " ".repeat(dash.len())).unwrap();
             }

@@ -66,6 +66,7 @@ impl BuiltRoot {
             if object["kind"] == "PerconaXtraDBCluster" {
                 object["spec"].as_object_mut().unwrap().remove("backup");
             }
+
             (
                 format!(
                     "{}/{}",
@@ -75,6 +76,7 @@ impl BuiltRoot {
                 object,
             )
         };
+
         self.0.iter().map(entry).collect()
     }
 }

@@ -27,6 +27,7 @@ fn read_custom_resources(folder: &Path) -> Vec<Object> {
         .collect();
     let documents = texts.iter().flat_map(|text| text.split("\n---"));
     let values = documents.map(|document| serde_yaml::from_str::<Value>(document).unwrap());
+
     values
         .map(Object::new)
         .filter(|object| object.id.group == "pxc.percona.com")
@@ -64,6 +65,7 @@ fn collect_crd_defaults(path: &str, schema: &Value, defaults: &mut BTreeMap<Stri
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
         collect_crd_defaults(&format!("{path}.{name}"), field, defaults);
     }
+
     for (keyword, suffix) in [("items", "[]"), ("additionalProperties", "{}")] {
         if schema[keyword].is_object() {
             collect_crd_defaults(&format!("{path}{suffix}"), &schema[keyword], defaults);
@@ -76,12 +78,14 @@ fn collect_parsed_defaults(path: &str, node: &SchemaNode, defaults: &mut BTreeMa
     if let Some(default) = &node.default {
         defaults.insert(path.to_owned(), default.clone());
     }
+
     for (name, field) in node
         .fields()
         .filter(|(name, _)| !(path.is_empty() && *name == "metadata"))
     {
         collect_parsed_defaults(&format!("{path}.{name}"), field, defaults);
     }
+
     for (suffix, inner) in [("[]", node.item()), ("{}", node.values())] {
         if let Some(inner) = inner {
             collect_parsed_defaults(&format!("{path}{suffix}"), inner, defaults);
@@ -113,6 +117,7 @@ fn the_embedded_schemas_know_every_field_of_the_samples() {
                 "{version} {id}"
             );
         }
+
         eprintln!("{version}: {} objects, no field unknown", objects.len());
     }
 }
@@ -134,6 +139,7 @@ fn parsed_schemas_have_exactly_the_defaults_of_the_crds() {
                 &mut expected,
             );
             collect_parsed_defaults("", &schema.root, &mut actual);
+
             assert_eq!(expected, actual);
             eprintln!(
                 "{version} {}: {} defaults",
@@ -167,6 +173,7 @@ fn pruning_and_defaulting_match_a_real_api_server() {
         },
         "unknown": {"a": null, "b": [1]},
     });
+
     let stored = json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "db"},
         "spec": {
@@ -191,6 +198,7 @@ fn pruning_and_defaulting_match_a_real_api_server() {
         },
         "unknown": {"a": null, "b": [1]},
     });
+
     let object = Object::new(manifest);
     let schema = KindSchema::embedded(&object.id, Some("1.20.0")).unwrap();
     let mut value = object.value;

@@ -43,6 +43,7 @@ fn propose_and_merge(repo: &TestRepo, args: &[&str], stage: &str) -> (String, Bu
         stage,
         &format!("leeward/minio-a-1122/{stage}"),
     ]);
+
     (run.stdout, BuiltRoot::from_main(repo))
 }
 
@@ -57,6 +58,7 @@ fn new_storages_copy_the_existing_one_except_for_the_path() {
             ..RepoSpec::new(sample)
         }
         .create();
+
         for (args, stage) in [(PROTECT, "protect"), (RESUME, "resume")] {
             let (_, built) = propose_and_merge(&repo, &args, stage);
             let storages = built.storages();
@@ -69,6 +71,7 @@ fn new_storages_copy_the_existing_one_except_for_the_path() {
                     "{sample}"
                 );
             }
+
             assert_eq!(
                 built.binlog_storage(),
                 (stage == "resume").then_some("archive-binlogs")

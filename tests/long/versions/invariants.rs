@@ -92,6 +92,7 @@ fn no_standalone_volume(case: &MergedStage) -> Result<(), String> {
             format!("stand-alone {}", object["metadata"]["name"]),
         )?;
     }
+
     for (name, storage) in case
         .after
         .storages()
@@ -110,11 +111,13 @@ fn no_standalone_volume(case: &MergedStage) -> Result<(), String> {
             !fields.is_empty() && fields.is_subset(&allowed),
             format!("claim of {name} is {claim}"),
         )?;
+
         ensure(
             storage["volume"].as_object().unwrap().len() == 1,
             format!("volume of {name} has more than a claim"),
         )?;
     }
+
     let uses_volumes = |schedule: &Value| {
         case.after.storages()[text(&schedule["storageName"])]["type"] == "filesystem"
     };
@@ -122,6 +125,7 @@ fn no_standalone_volume(case: &MergedStage) -> Result<(), String> {
         .affected_schedules()
         .filter(|(_, new)| uses_volumes(new))
         .count();
+
     ensure(
         on_volumes
             == if case.kind == RecoveryKind::Buffer {
@@ -158,14 +162,17 @@ fn old_storages_are_unchanged(case: &MergedStage) -> Result<(), String> {
                     format!("{name}: no annotation restarts the binlog collector"),
                 )?;
                 let is_empty = annotations.is_empty();
+
                 if is_empty && old.get("annotations").is_none() {
                     new.as_object_mut().unwrap().remove("annotations");
                 }
             }
             _ => {}
         }
+
         ensure(new == *old, format!("{name} was {old} and is {new}"))?;
     }
+
     Ok(())
 }
 
@@ -178,6 +185,7 @@ fn new_storages_are_used(case: &MergedStage) -> Result<(), String> {
         .map(|schedule| text(&schedule["storageName"]))
         .collect();
     used.extend(case.after.backup()["pitr"]["storageName"].as_str());
+
     for (name, storage) in case.new_storages() {
         ensure(used.contains(name), format!("nothing writes to {name}"))?;
         if storage["type"] == "s3" {
@@ -189,6 +197,7 @@ fn new_storages_are_used(case: &MergedStage) -> Result<(), String> {
             }
         }
     }
+
     for (_, new) in case.affected_schedules() {
         let has_moved = !FAILED_STORAGES.contains(&text(&new["storageName"]));
         ensure(
@@ -196,6 +205,7 @@ fn new_storages_are_used(case: &MergedStage) -> Result<(), String> {
             format!("{} is on {}", new["name"], new["storageName"]),
         )?;
     }
+
     let may_add = matches!(
         case.kind,
         RecoveryKind::Failover | RecoveryKind::ExistingStorage | RecoveryKind::Buffer
@@ -233,11 +243,13 @@ fn new_storages_can_be_probed(case: &MergedStage) -> Result<(), String> {
             endpoint != FAILED_ENDPOINT,
             format!("{name} is on the endpoint that failed"),
         )?;
+
         ensure(
             storage["s3"].get("prefix").is_none(),
             format!("{name} has a prefix that PITR ignores"),
         )?;
     }
+
     let runs_mc = case
         .files
         .values()
@@ -262,6 +274,7 @@ fn only_overlay_files_change(case: &MergedStage) -> Result<(), String> {
             )?;
         }
     }
+
     let suggests_live_edit = [
         "kubectl patch",
         "kubectl edit",
@@ -270,6 +283,7 @@ fn only_overlay_files_change(case: &MergedStage) -> Result<(), String> {
     ]
     .iter()
     .any(|command| case.report.contains(command));
+
     ensure(
         !case.files.is_empty() && !suggests_live_edit,
         "there is no commit, or the report tells to edit the cluster",
@@ -297,6 +311,7 @@ fn risks_are_reported(case: &MergedStage) -> Result<(), String> {
         has_finding("pitr-gap") == stops_binlogs,
         "pitr-gap is missing or unexpected",
     )?;
+
     ensure(
         mentions_purge == stops_binlogs,
         "the warning about purged binlogs is missing or unexpected",

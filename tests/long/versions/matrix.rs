@@ -70,6 +70,7 @@ pub(crate) fn run_scenario(
             }
         }
     }
+
     last
 }
 
@@ -113,6 +114,7 @@ impl ScenarioRunner<'_> {
             .repo
             .show(&branch, &format!("{ROOT}/kustomization.yaml"))
             .contains("components:");
+
         assert_eq!(
             is_component,
             self.spec.activation == "auto",
@@ -131,6 +133,7 @@ impl ScenarioRunner<'_> {
             files,
             report: run.stdout,
         };
+
         self.check_schema(&case.after);
         for (name, check) in INVARIANTS {
             assert_eq!(
@@ -141,6 +144,7 @@ impl ScenarioRunner<'_> {
                 case.after.backup()
             );
         }
+
         case
     }
 
@@ -175,6 +179,7 @@ impl ScenarioRunner<'_> {
             )
             .unwrap()
         };
+
         paths
             .lines()
             .map(|path| (path.to_owned(), (read("main", path), read(branch, path))))
@@ -260,6 +265,7 @@ fn run_all_scenarios(sample: &'static str) {
             ));
         }
     }
+
     eprintln!(
         "{sample}: {} runs, {counts:?}",
         counts.commits + counts.refusals
@@ -386,6 +392,7 @@ fn an_appended_patch_recovers_a_cluster_with_an_older_api_version() {
             );
         }
     }
+
     eprintln!(
         "older served versions: {} runs, {counts:?}",
         counts.commits + counts.refusals

@@ -114,6 +114,7 @@ impl RepoSpec {
         );
         repo.write("leeward.yaml", &self.render_config());
         repo.commit("first");
+
         repo
     }
 
@@ -137,6 +138,7 @@ impl RepoSpec {
             ArchiveKind::Amazon => "credentialsSecret: archive-credentials, ",
             ArchiveKind::Role => "",
         };
+
         let text = BACKUP
             .replace("ARCHIVE, ", archive)
             .replace("API", self.api_version)
@@ -158,6 +160,7 @@ impl RepoSpec {
                     "false"
                 },
             );
+
         text.replace("KEEPS_7", &retention(7, true))
             .replace("KEEPS_4", &retention(4, false))
             .replace("KEEPS_12", &retention(12, true))
@@ -173,6 +176,7 @@ impl RepoSpec {
         } else {
             ""
         };
+
         CONFIG
             .replace("    CA\n", ca)
             .replace("    OPERATOR\n", &operator)

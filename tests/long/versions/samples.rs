@@ -89,6 +89,7 @@ impl ClusterCrd {
             .iter()
             .filter_map(|error| error.strip_suffix(": pruned"))
             .collect();
+
         for path in &pruned {
             let (parent, field) = path.rsplit_once('/').unwrap();
             drop(
@@ -100,6 +101,7 @@ impl ClusterCrd {
                     .remove(field),
             );
         }
+
         if pruned.is_empty() {
             manifest.to_owned()
         } else {

@@ -205,6 +205,7 @@ impl Scenario {
         } else {
             &["--stage", "resume"]
         };
+
         [&start, action, stage, step.args].concat()
     }
 }

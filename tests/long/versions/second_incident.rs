@@ -18,6 +18,7 @@ fn propose_and_merge(repo: &TestRepo, args: &[&str]) -> (Value, BuiltRoot) {
         "{args:?}: {}",
         run.stdout
     );
+
     let report: Value = serde_json::from_str(&run.stdout).unwrap();
     let branch = report["proposal"]["branch"].as_str().unwrap().to_owned();
     repo.git(&["merge", "-q", "--no-ff", "-m", &branch, &branch]);
@@ -54,6 +55,7 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
         "--incident",
         "one",
     ];
+
     assert_eq!(
         pitr_settings(&propose_and_merge(&repo, &first).1),
         (false, "minio-b-binlogs")
@@ -67,6 +69,7 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
         "--incident",
         "two",
     ];
+
     let (report, built) = propose_and_merge(&repo, &second);
     assert_eq!(
         report["clusters"][0]["stage_number"],
@@ -93,6 +96,7 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
         ]
         .concat(),
     );
+
     let message = "incident `two` builds on incident `one`, which therefore cannot change";
     assert_eq!(
         (resume_first.code, resume_first.stderr),
@@ -131,6 +135,7 @@ fn takes_binlogs_along_from_a_buffer_to_s3() {
         "--incident",
         "two",
     ];
+
     assert_eq!(
         pitr_settings(&propose_and_merge(&repo, &resume).1),
         (true, "minio-b-binlogs")
@@ -165,6 +170,7 @@ fn leaves_paused_binlogs_on_a_healthy_storage_to_the_first_incident() {
             "two",
         ],
     );
+
     assert_eq!(
         report["clusters"][0]["stage_number"],
         serde_json::json!([1, 1])
@@ -179,6 +185,7 @@ fn leaves_paused_binlogs_on_a_healthy_storage_to_the_first_incident() {
         "--incident",
         "one",
     ];
+
     assert_eq!(
         pitr_settings(&propose_and_merge(&repo, &resume).1),
         (true, "minio-b-binlogs")
@@ -217,6 +224,7 @@ fn leaves_binlogs_off_that_were_off_before() {
             "two",
         ],
     );
+
     assert_eq!(
         report["clusters"][0]["stage_number"],
         serde_json::json!([1, 1])

@@ -87,6 +87,7 @@ fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
             .unwrap()
             .iter()
             .filter(|version| version["served"] == true);
+
         for version in served.map(|version| version["name"].as_str().unwrap()) {
             found.push((
                 kind_id(text("/spec/group"), version, text("/spec/names/kind")),
@@ -94,6 +95,7 @@ fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
             ));
         }
     }
+
     found
 }
 
@@ -110,6 +112,7 @@ fn operator_definitions(served: &[(ObjectId, Value)]) -> Map<String, Value> {
         root["x-kubernetes-group-version-kind"] = json!([kind]);
         (format!("{}.{}", id.kind, id.version), root)
     };
+
     let roots: Vec<(String, Value)> = served.iter().map(root).collect();
     let mut definitions = write::Deduplicator::default();
     for (_, root) in &roots {
@@ -118,6 +121,7 @@ fn operator_definitions(served: &[(ObjectId, Value)]) -> Map<String, Value> {
     for (name, root) in &roots {
         definitions.add(name, root);
     }
+
     definitions.written
 }
 
@@ -155,12 +159,14 @@ fn read_built_in_kinds(folder: &Path) -> (Vec<(ObjectId, KindSchema)>, Map<Strin
                     .unwrap(),
                 &mut written,
             );
+
             schemas.push((
                 id.clone(),
                 KindSchema::from_openapi(&document, &id).unwrap(),
             ));
         }
     }
+
     (schemas, written)
 }
 
@@ -218,6 +224,7 @@ fn the_operator_tables_match_the_crds() {
             &source,
             &operator_definitions(&served),
         );
+
         assert_table_file(&format!("pxc-{version}.json"), &text);
         let schemas = served
             .into_iter()

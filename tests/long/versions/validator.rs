@@ -41,6 +41,7 @@ fn validate_value(schema: &Value, value: &Value, path: &str, errors: &mut Vec<St
         }
         return;
     }
+
     let has_right_type = match schema.get("type").and_then(Value::as_str) {
         _ if schema.contains_key("x-kubernetes-int-or-string") => {
             value.is_i64() || value.is_string()
@@ -53,6 +54,7 @@ fn validate_value(schema: &Value, value: &Value, path: &str, errors: &mut Vec<St
         Some("boolean") => value.is_boolean(),
         _ => schema.contains_key("x-kubernetes-preserve-unknown-fields"),
     };
+
     if !has_right_type {
         errors.push(format!(
             "{path}: not of type {}",
@@ -60,11 +62,13 @@ fn validate_value(schema: &Value, value: &Value, path: &str, errors: &mut Vec<St
         ));
         return;
     }
+
     for (keyword, constraint) in schema {
         if let Some(message) = check_keyword(keyword, constraint, schema, value) {
             errors.push(format!("{path}: {message}"));
         }
     }
+
     match value {
         Value::Object(fields) => {
             for (name, field) in fields {
@@ -93,6 +97,7 @@ fn validate_field(
     if path.is_empty() && ["apiVersion", "kind", "metadata"].contains(&name) {
         return;
     }
+
     let property = schema
         .get("properties")
         .and_then(|properties| properties.get(name));
@@ -132,6 +137,7 @@ fn check_keyword(
         "pattern" => matches_quantity(constraint.as_str().unwrap(), value)?,
         _ => return Some(format!("keyword `{keyword}` is not implemented")),
     };
+
     (!is_valid).then(|| format!("{value} against {keyword} {constraint}"))
 }
 

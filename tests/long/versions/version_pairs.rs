@@ -128,6 +128,7 @@ fn output_fits_the_operator_and_assumed_versions_are_reported() {
             run.stdout
         );
         assert_eq!(version_findings(&run.json()), expected_finding, "{spec:?}");
+
         let errors = validate(
             ClusterCrd::load(crd_version).schema("v1"),
             built.unwrap().cluster(),
@@ -152,8 +153,10 @@ fn the_operator_version_decides_between_keep_and_retention() {
             .as_object_mut()
             .unwrap()
             .retain(|field, _| ["keep", "retention"].contains(&field.as_str()));
+
         schedule
     };
+
     let retention = json!({"retention": {"type": "count", "count": 7, "deleteFromStorage": true}});
     assert_eq!(retention_fields("1.17.0", None), json!({"keep": 7}));
     assert_eq!(
@@ -174,6 +177,7 @@ fn refuses_a_ca_that_the_operator_would_drop() {
         // The CRD has the field, but the backup scripts of this `crVersion` ignore it.
         ("1.18.0", Some("1.20.0"), "crVersion 1.18.0", "crVersion"),
     ];
+
     for (sample, operator, old_version, component) in cases {
         let spec = RepoSpec {
             operator,
@@ -220,6 +224,7 @@ fn renders_a_ca_that_both_versions_know() {
         };
         let built = fail_over(&spec).1.unwrap();
         let storages = built.storages();
+
         for name in ["minio-b-daily", "minio-b-weekly", "minio-b-binlogs"] {
             assert_eq!(
                 storages[name]["s3"]["caBundle"],
@@ -307,6 +312,7 @@ fn refuses_to_resume_where_no_collector_can_start() {
         &mut RunCounts::default(),
     )
     .unwrap();
+
     assert!(
         case.report.contains("cannot start the binlog collector"),
         "{}",
@@ -330,6 +336,7 @@ fn refuses_the_buffer_that_a_quota_cannot_hold_on_every_version() {
             "--retention",
             "9",
         ]);
+
         assert_refused(&run, "buffer-capacity", sample);
     }
 }

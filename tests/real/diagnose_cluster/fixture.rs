@@ -58,6 +58,7 @@ impl PxcCluster<'_> {
             "-p",
             &patch,
         ];
+
         self.operator.kubernetes.kubectl(&args).unwrap();
     }
 
@@ -80,6 +81,7 @@ impl PxcCluster<'_> {
             "--format",
             "json",
         ];
+
         // The long timeout keeps a busy machine from failing these tests.
         self.run_leeward(&[&base_args[..], &["--timeout", "60"], args].concat())
     }
@@ -92,6 +94,7 @@ impl PxcCluster<'_> {
             .output()
             .unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap();
+
         DiagnoseOutput {
             code: output.status.code().unwrap(),
             stdout: text(output.stdout),
@@ -114,6 +117,7 @@ impl PxcCluster<'_> {
             .folder(&format!("account-{}", self.namespace))
             .join("kubeconfig");
         std::fs::write(&path, config.to_string()).unwrap();
+
         path
     }
 }
@@ -146,6 +150,7 @@ pub(super) fn read_log_fixture(cause: &str, excerpt: &str) -> String {
         .iter()
         .filter(is_selected)
         .filter_map(|path| std::fs::read_to_string(path).ok());
+
     texts
         .into_iter()
         .next()

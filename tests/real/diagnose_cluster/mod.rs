@@ -38,12 +38,14 @@ pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
     for number in 0..CAUSES.len() {
         pxc.create_backup(&format!("b{number}"), &format!("s{number}"));
     }
+
     for (number, (cause, excerpt)) in CAUSES.iter().enumerate() {
         pxc.fail_backup(
             &format!("b{number}"),
             &with_endpoint(&address(number), &read_log_fixture(cause, excerpt)),
         );
     }
+
     for (number, (cause, _)) in CAUSES.iter().enumerate() {
         let name = format!("b{number}");
         let storage = format!("s{number}");
@@ -51,6 +53,7 @@ pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
             .wait_for_backup(&pxc.namespace, &name, "Failed")
             .unwrap();
         let output = pxc.diagnose(&["--storage", &storage]);
+
         assert_eq!(output.json("/cause"), *cause, "{output:?}");
         let source = output.json("/evidence/0/source");
         assert!(
@@ -60,12 +63,14 @@ pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
                 .starts_with(&format!("pod xb-{name}-")),
             "{source}"
         );
+
         let since = [
             output.json("/site/since/failed"),
             output.json("/site/storages/0"),
         ];
         assert_eq!((since, output.code), ([json!(1), json!(storage)], 0));
     }
+
     let output = pxc.diagnose(&[]);
     let elsewhere = output.json("/elsewhere");
     assert_eq!(
@@ -101,6 +106,7 @@ pub(crate) fn reports_a_crashing_collector_and_its_effects(testbed: &Testbed) {
             ),
         )
         .unwrap();
+
     pxc.operator.crash_collector(&collector).unwrap();
     pxc.operator
         .wait_for_cluster(&pxc.namespace, "error")
@@ -112,11 +118,13 @@ pub(crate) fn reports_a_crashing_collector_and_its_effects(testbed: &Testbed) {
         (json!("EndpointUnreachable"), 0),
         "{output:?}"
     );
+
     let source = output.json("/evidence/0/source");
     assert!(
         source.as_str().unwrap().contains(", container pitr"),
         "{source}"
     );
+
     let findings = output.json("/site/findings");
     let ids: Vec<_> = findings
         .as_array()
@@ -124,6 +132,7 @@ pub(crate) fn reports_a_crashing_collector_and_its_effects(testbed: &Testbed) {
         .iter()
         .map(|finding| finding["id"].as_str().unwrap())
         .collect();
+
     assert_eq!(
         ids,
         ["collector-down", "not-ready", "messages-stale"],
@@ -150,6 +159,7 @@ pub(crate) fn explains_why_a_pod_cannot_start(testbed: &Testbed) {
         "secret \"no-keys\" not found",
     );
     let output = pxc.diagnose(&["--storage", "keyless"]);
+
     assert_eq!(
         (output.json("/cause"), output.json("/confidence")),
         (json!("SecretMissing"), json!("certain")),
@@ -165,6 +175,7 @@ pub(crate) fn explains_why_a_pod_cannot_start(testbed: &Testbed) {
             Err(format!("{output:?}"))
         }
     });
+
     let output = unschedulable.unwrap();
     let text = output.json("/evidence/0/text");
     assert!(

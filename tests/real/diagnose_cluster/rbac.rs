@@ -59,6 +59,7 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
         "-n",
         "pxc-operator",
     ];
+
     cluster.kubectl(&[&args[..], &labels].concat()).unwrap();
 
     pxc.create_backup("one", "minio");
@@ -82,6 +83,7 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
             Err(format!("{forbidden:?}"))
         }
     });
+
     assert_eq!(complete.unwrap().json("/cause"), "AccessKeyUnknown");
     for (verb, resource, description) in PERMISSIONS {
         cluster
@@ -93,6 +95,7 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
                 .kubectl(&["delete", "clusterrolebinding", "leeward-diagnose-operator"])
                 .unwrap();
         }
+
         let hint = format!(
             "grant verb `{verb}` on `{resource}` in namespace `{}`",
             pxc.namespace
@@ -109,6 +112,7 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
                 Err(format!("{resource}: {output:?}"))
             }
         });
+
         let output = reported.unwrap();
         // Without the pods or their logs, `diagnose` must not guess a cause.
         let expected = if resource.starts_with("pods") {
@@ -116,12 +120,14 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
         } else {
             ("AccessKeyUnknown", 0)
         };
+
         assert_eq!(
             (output.json("/cause").as_str().unwrap(), output.code),
             expected,
             "{resource}: {output:?}"
         );
     }
+
     cluster.apply(&shipped).unwrap();
 }
 
@@ -156,6 +162,7 @@ fn without_rule(shipped: &str, verb: &str, resource: &str) -> String {
         });
         assert_eq!(rules.len(), before - 1, "{verb} {resource}");
     }
+
     documents.retain(|document| resource != "pods" || document["kind"] != "ClusterRoleBinding");
     documents.iter().fold(String::new(), |stream, document| {
         format!("{stream}{document}\n---\n")

@@ -58,6 +58,7 @@ pub(crate) fn compare_scenario(
             )
         })
         .collect();
+
     let mut comparisons = Vec::new();
     for (kind, name) in keys {
         let key = (scenario.namespace.clone(), kind.clone(), name.clone());
@@ -81,6 +82,7 @@ pub(crate) fn compare_scenario(
                 != actual.map(|actual| strip_server_fields(actual.clone())),
         });
     }
+
     comparisons
 }
 
@@ -108,6 +110,7 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
     if prediction.is_null() {
         return Accuracy::Differs(vec!["the preview does not name the object".to_owned()]);
     }
+
     if action == "cannot-tell" {
         return Accuracy::CannotTell(
             prediction["trouble"]["fact"]
@@ -116,6 +119,7 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
                 .to_owned(),
         );
     }
+
     let predicted = match (action, old) {
         ("delete", _) => None,
         ("create", _) | (_, None) => Some(apply_changes(json!({}), prediction)),
@@ -125,6 +129,7 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
     if stays_absent {
         return Accuracy::Equal;
     }
+
     let unsure: Vec<&str> = prediction["unsure"]
         .as_array()
         .into_iter()
@@ -137,6 +142,7 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
         || findings
             .into_iter()
             .any(|finding| finding["id"] == "recreates-object");
+
     match (
         predicted.map(strip_server_fields),
         actual.cloned().map(strip_server_fields),
@@ -148,6 +154,7 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
         (Some(_), None) => paths.push("the object is gone".to_owned()),
         (None, Some(_)) => paths.push("the object is there".to_owned()),
     }
+
     paths.extend(unchanged_masks(prediction, old, actual));
 
     // A difference does not count as wrong if the preview marked its field as unsure.
@@ -169,6 +176,7 @@ fn unchanged_masks(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
     let (Some(old), Some(actual)) = (old, actual) else {
         return Vec::new();
     };
+
     let changes = prediction["effective"].as_array().into_iter().flatten();
     let masked = changes.filter(|change| {
         change["after"]
@@ -176,6 +184,7 @@ fn unchanged_masks(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
             .is_some_and(|text| text.starts_with("***"))
     });
     let pointers = masked.filter_map(|change| change["pointer"].as_str());
+
     pointers
         .filter(|pointer| old.pointer(pointer) == actual.pointer(pointer))
         .map(str::to_owned)
@@ -199,6 +208,7 @@ fn set_pointer(object: &mut Value, pointer: &str, after: Option<&Value>) {
         *object = after.cloned().unwrap_or_default();
         return;
     };
+
     let mut current = object;
     for part in parents {
         if !current.is_object() {
@@ -210,9 +220,11 @@ fn set_pointer(object: &mut Value, pointer: &str, after: Option<&Value>) {
             .entry(part.clone())
             .or_insert(json!({}));
     }
+
     if !current.is_object() {
         *current = json!({});
     }
+
     let fields = current.as_object_mut().unwrap();
     match after {
         Some(value) => drop(fields.insert(last.clone(), value.clone())),
@@ -235,6 +247,7 @@ fn strip_server_fields(mut object: Value) -> Value {
         ] {
             metadata.remove(key);
         }
+
         if let Some(annotations) = metadata
             .get_mut("annotations")
             .and_then(Value::as_object_mut)
@@ -243,6 +256,7 @@ fn strip_server_fields(mut object: Value) -> Value {
             annotations.remove("deployment.kubernetes.io/revision");
         }
     }
+
     remove_empty_metadata(object)
 }
 
@@ -301,6 +315,7 @@ fn format_difference(pointer: &str, prediction: Option<&Value>, actual: Option<&
             text
         }
     };
+
     format!(
         "{pointer} (predicted {}, actual {})",
         text(prediction),

@@ -52,12 +52,14 @@ impl<'a> DeployedScenarios<'a> {
             .iter()
             .map(|scenario| deployment.owner(scenario))
             .collect();
+
         for (owner, scenario) in owners.iter().zip(scenarios) {
             files.insert(
                 format!("owners/{}.json", scenario.folder),
                 owner.to_string(),
             );
         }
+
         let first = deployment.repository.push(&files, "before").unwrap();
         match controller {
             ControllerMode::Flux => testbed
@@ -66,6 +68,7 @@ impl<'a> DeployedScenarios<'a> {
                 .unwrap(),
             _ => testbed.argo().deploy(&owners).unwrap(),
         }
+
         let applied = deployment.reconcile(&first);
         let refused: Vec<_> = applied
             .iter()
@@ -75,6 +78,7 @@ impl<'a> DeployedScenarios<'a> {
             refused.is_empty(),
             "the initial state was not applied: {refused:?}"
         );
+
         deployment
     }
 
@@ -102,6 +106,7 @@ impl<'a> DeployedScenarios<'a> {
                 ArgoSyncPolicy::SelfHealed,
             ),
         };
+
         let options = owner
             .pointer("/spec/syncPolicy/syncOptions")
             .cloned()
@@ -156,6 +161,7 @@ impl<'a> DeployedScenarios<'a> {
         self.repository
             .git(&["checkout", "-q", "-b", "change"])
             .unwrap();
+
         for scenario in scenarios {
             for name in scenario
                 .before
@@ -167,6 +173,7 @@ impl<'a> DeployedScenarios<'a> {
                     .unwrap();
             }
         }
+
         let files: FileTree = scenarios
             .iter()
             .flat_map(|scenario| scenario_files(scenario, &scenario.after))
@@ -179,6 +186,7 @@ impl<'a> DeployedScenarios<'a> {
         if self.controller == ControllerMode::Flux || !is_full_run() {
             return BTreeMap::new();
         }
+
         let has_diff = |scenario: &FidelityScenario| {
             let diff = self.testbed.argo().diff(
                 &self.repository,
@@ -188,6 +196,7 @@ impl<'a> DeployedScenarios<'a> {
             diff.ok()
                 .map(|text| (scenario.folder.clone(), !text.trim().is_empty()))
         };
+
         scenarios.iter().filter_map(has_diff).collect()
     }
 
@@ -212,5 +221,6 @@ fn scenario_files(scenario: &FidelityScenario, objects: &BTreeMap<String, Value>
         format!("{folder}/kustomization.yaml"),
         json!({"resources": resources}).to_string(),
     );
+
     files
 }

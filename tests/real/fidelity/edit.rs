@@ -30,6 +30,7 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
             object["metadata"]["name"].as_str().unwrap()
         )
     });
+
     let name = name.unwrap_or_default();
     let manager = format!("--field-manager={}", text("as"));
     let namespace_args = ["-n", scenario.namespace.as_str()];
@@ -53,6 +54,7 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
             body["kind"] = target["kind"].clone();
             body["metadata"]["name"] = target["metadata"]["name"].clone();
             body["metadata"]["namespace"] = json!(scenario.namespace);
+
             cluster
                 .kubectl_with_input(
                     &[
@@ -99,6 +101,7 @@ fn set_owner(
         "-n",
         &scenario.namespace,
     ])?;
+
     let reference = json!({
         "apiVersion": owner["apiVersion"], "kind": owner["kind"], "name": owner_name, "uid": live["metadata"]["uid"],
     });

@@ -95,6 +95,7 @@ fn run(testbed: &Testbed, controller: ControllerMode) {
             compare::compare_scenario(scenario, &previews, &with_dry_run, &before, &after)
         })
         .collect();
+
     table::print(
         controller,
         &scenarios,
@@ -102,6 +103,7 @@ fn run(testbed: &Testbed, controller: ControllerMode) {
         &outcomes,
         &argocd_diffs,
     );
+
     table::assert_accurate(&comparisons);
 }
 
@@ -123,6 +125,7 @@ fn preview(
             "keyed-digest",
         ])
         .args(extra_args);
+
     let output = leeward.output().unwrap();
     let stdout = String::from_utf8_lossy(&output.stdout);
     let stderr = String::from_utf8_lossy(&output.stderr);
@@ -153,6 +156,7 @@ fn read_live_objects(testbed: &Testbed, scenarios: &[FidelityScenario]) -> LiveO
         .get(&[kinds, "--all-namespaces"])
         .unwrap();
     let mut objects = LiveObjectMap::new();
+
     for item in list["items"].as_array().unwrap() {
         let text = |pointer: &str| {
             item.pointer(pointer)
@@ -161,6 +165,7 @@ fn read_live_objects(testbed: &Testbed, scenarios: &[FidelityScenario]) -> LiveO
                 .to_owned()
         };
         let namespace = text("/metadata/namespace");
+
         if scenarios
             .iter()
             .any(|scenario| scenario.namespace == namespace)
@@ -171,5 +176,6 @@ fn read_live_objects(testbed: &Testbed, scenarios: &[FidelityScenario]) -> LiveO
             );
         }
     }
+
     objects
 }

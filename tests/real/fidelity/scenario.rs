@@ -107,6 +107,7 @@ fn parse_scenario(
         .map(|name| (name.to_owned(), in_namespace(bases[name].clone())))
         .collect();
     let mut after = before.clone();
+
     for (name, change) in value["git"].as_object().unwrap() {
         match (after.get_mut(name), change) {
             (_, Value::Null) => drop(after.remove(name)),
@@ -114,6 +115,7 @@ fn parse_scenario(
             (None, change) => drop(after.insert(name.clone(), in_namespace(change.clone()))),
         }
     }
+
     let patch_key = if controller == ControllerMode::Flux {
         "flux"
     } else {

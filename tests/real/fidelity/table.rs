@@ -31,6 +31,7 @@ pub(crate) fn print(
         comparisons.len(),
         comparisons.len() - equal - unknown,
     );
+
     for scenario in scenarios {
         let objects: Vec<&ObjectComparison> = comparisons
             .iter()
@@ -39,6 +40,7 @@ pub(crate) fn print(
         let is_inexact = objects.iter().any(|comparison| {
             comparison.predicted != Accuracy::Equal || comparison.with_dry_run != Accuracy::Equal
         });
+
         if is_inexact || is_full_run() {
             println!(
                 "{name} {} {}: {}",
@@ -51,6 +53,7 @@ pub(crate) fn print(
             }
         }
     }
+
     print_argocd_disagreements(name, scenarios, comparisons, argocd_diffs);
 }
 
@@ -73,6 +76,7 @@ fn format_comparison(comparison: &ObjectComparison) -> String {
     };
     let predicted = describe(&comparison.predicted);
     let with_dry_run = describe(&comparison.with_dry_run);
+
     if predicted == with_dry_run {
         format!("{} {}: {predicted}", comparison.object, comparison.action)
     } else {
@@ -95,6 +99,7 @@ fn print_argocd_disagreements(
         let Some(argocd_predicts) = argocd_diffs.get(&scenario.folder) else {
             continue;
         };
+
         let objects = || {
             comparisons
                 .iter()
@@ -103,6 +108,7 @@ fn print_argocd_disagreements(
         let changed = objects().any(|comparison| comparison.changed);
         let leeward_predicts =
             objects().any(|comparison| !matches!(comparison.action.as_str(), "unchanged"));
+
         if *argocd_predicts != changed || leeward_predicts != changed {
             println!(
                 "{name} {} {}: changed {changed}, `argocd app diff` says {argocd_predicts}, leeward says {leeward_predicts}",
@@ -123,6 +129,7 @@ pub(crate) fn assert_accurate(comparisons: &[ObjectComparison]) {
         })
         .map(|comparison| format!("{} {}", comparison.folder, format_comparison(comparison)))
         .collect();
+
     assert!(
         wrong.is_empty(),
         "{} of {} objects differ from the prediction:\n{}",
@@ -130,6 +137,7 @@ pub(crate) fn assert_accurate(comparisons: &[ObjectComparison]) {
         comparisons.len(),
         wrong.join("\n")
     );
+
     let unknown = comparisons
         .iter()
         .filter(|comparison| matches!(comparison.predicted, Accuracy::CannotTell(_)))

@@ -161,5 +161,6 @@ fn assert_backups_blocked(pxc: &PxcCluster<'_>) {
             .find(|backup| object_name(backup) == "one")
             .cloned()
     });
+
     assert_eq!(backup["status"].get("state"), None, "{backup}");
 }

@@ -76,6 +76,7 @@ impl PxcCluster<'_> {
             std::fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
             std::fs::write(folder.join(path), text).unwrap();
         }
+
         git::run(&folder, &["init", "-q", "-b", "main"]);
         git::run(&folder, &["add", "-A"]);
         git::run(&folder, &["commit", "-q", "-m", "first"]);

@@ -30,10 +30,12 @@ pub(super) fn same_name(testbed: &Testbed) {
         .iter()
         .filter(|change| change["kind"] == "move-schedule")
         .collect();
+
     assert!(
         moves.len() == 2 && moves.iter().all(|change| change["now"] != change["was"]),
         "{moves:?}"
     );
+
     let old_backups = ["kept", "moved"].map(|schedule| {
         let backup = pxc.wait_for_scheduled_backup(
             schedule,
@@ -50,6 +52,7 @@ pub(super) fn same_name(testbed: &Testbed) {
             &pxc.wait_for_scheduled_backup(schedule, storage),
         ));
     }
+
     let is_old_backup_deleted = |backups: &[Value]| {
         backups
             .iter()

@@ -34,6 +34,7 @@ pub(super) fn same_destination(testbed: &Testbed) {
                 .filter_map(|backup| backup["status"].get("destination"))
                 .collect()
         };
+
         let others = destinations("other");
         destinations("one")
             .into_iter()
@@ -100,6 +101,7 @@ pub(super) fn name_too_long(testbed: &Testbed) {
         &pxc.log_marker(),
     ]);
     let backups = pxc.backups();
+
     assert!(
         backups.iter().all(|backup| is_from_schedule(backup, &fits)),
         "{}",

@@ -39,6 +39,7 @@ pub(super) fn missing_storage(testbed: &Testbed) {
         broken["status"]["observedGeneration"],
         broken["metadata"]["generation"]
     );
+
     let failed = pxc
         .operator
         .wait_for_backup(&pxc.namespace, "running", "Failed")
@@ -88,6 +89,7 @@ pub(super) fn removed_during_backup(testbed: &Testbed) {
         .operator
         .wait_for_backup(&pxc.namespace, "one", "Failed")
         .unwrap();
+
     assert_eq!(
         failed["status"]["error"],
         json!("storage second doesn't exist")
@@ -101,18 +103,21 @@ pub(super) fn removed_during_backup(testbed: &Testbed) {
         &pxc.log_marker(),
     ]);
     let holder = lease_holder(&pxc).unwrap();
+
     assert!(
         holder
             .as_str()
             .is_some_and(|holder| holder.starts_with("one-")),
         "{holder}"
     );
+
     let two = pxc.poll_backups(START_TIMEOUT, |backups| {
         backups
             .iter()
             .find(|item| object_name(item) == "two")
             .cloned()
     });
+
     assert_eq!(two["status"].get("state"), None, "{two}");
 
     // Deleting the failed Backup releases the lease.
@@ -173,6 +178,7 @@ pub(super) fn backup_deleted_while_running(testbed: &Testbed) {
             .cloned()
             .ok_or(format!("{}", json!(jobs)))
     });
+
     assert!(pxc.backups().is_empty());
     assert_eq!(
         job.unwrap()["metadata"]["finalizers"],
@@ -194,6 +200,7 @@ pub(super) fn secret_deleted(testbed: &Testbed) {
         "--credentials-secret",
         "new-keys",
     ];
+
     pxc.assert_plan_warns(&json!({}), &rotate, "old-secret");
 
     let backup = pxc.wait_for_scheduled_backup("often", "minio");
@@ -231,6 +238,7 @@ pub(super) fn mishandled_settings(testbed: &Testbed) {
         testbed,
         &json!({"pitr": {"enabled": false}, "storages": storages}),
     );
+
     for (storage, finding) in [
         ("no-bucket", "bucket-empty"),
         ("slash", "prefix-slash"),
@@ -243,6 +251,7 @@ pub(super) fn mishandled_settings(testbed: &Testbed) {
         );
         pxc.create_backup(storage, storage);
     }
+
     let destination = |storage: &str| {
         pxc.operator
             .wait_for_backup(&pxc.namespace, storage, "Running")
@@ -269,6 +278,7 @@ pub(super) fn mishandled_settings(testbed: &Testbed) {
         path["value"].as_str().unwrap().starts_with("/c1/db-"),
         "{path}"
     );
+
     pxc.wait_for_log(&[
         "Observed a panic",
         "nil pointer dereference",

@@ -35,6 +35,7 @@ impl IncidentEnv<'_> {
             "+ aws s3 ls s3://{BUCKET}/\nCould not connect to the endpoint URL: \"{endpoint}/{BUCKET}?list-type=2\"\n\
              xbcloud: Probe failed. Please check your credentials and endpoint settings.\n"
         );
+
         for _ in 0..2 {
             let pod = operator.wait_for_backup_pod(namespace, name).unwrap();
             operator.set_pod_log(&pod, &lines).unwrap();
@@ -45,15 +46,18 @@ impl IncidentEnv<'_> {
                     namespace,
                     pod["metadata"]["name"].as_str().unwrap(),
                 ])?;
+
                 if log.contains("Probe failed") {
                     Ok(())
                 } else {
                     Err(log)
                 }
             });
+
             log.unwrap();
             operator.terminate_pod(&pod, PodExit::Failed).unwrap();
         }
+
         operator.wait_for_backup(namespace, name, "Failed").unwrap();
     }
 
@@ -68,6 +72,7 @@ impl IncidentEnv<'_> {
             ],
             0,
         );
+
         std::fs::write(self.temp_file("diagnosis.json"), report.to_string()).unwrap();
         report
     }
@@ -97,6 +102,7 @@ impl IncidentEnv<'_> {
             "--format",
             "json",
         ];
+
         let before = self.pxc.backups();
         let mut verify = self.leeward(
             &[
@@ -111,6 +117,7 @@ impl IncidentEnv<'_> {
             ]
             .concat(),
         );
+
         let verify = verify
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
@@ -127,10 +134,12 @@ impl IncidentEnv<'_> {
                 .iter()
                 .filter(is_new)
                 .filter_map(|backup| backup["metadata"]["name"].as_str());
+
             names
                 .find(|name| name.starts_with("leeward-"))
                 .map(str::to_owned)
         });
+
         let destination = self.upload_backup(minio, &name);
         self.pxc.complete_backup(&name);
 
@@ -140,6 +149,7 @@ impl IncidentEnv<'_> {
             String::from_utf8_lossy(&output.stdout),
             String::from_utf8_lossy(&output.stderr)
         );
+
         assert_eq!(output.status.code(), Some(0), "{printed}");
         assert!(!printed.contains("sesame"), "{printed}");
         assert!(
@@ -147,6 +157,7 @@ impl IncidentEnv<'_> {
             "the Restore names the new backup"
         );
         assert!(printed.contains(&destination), "{printed}");
+
         (serde_json::from_slice(&output.stdout).unwrap(), name)
     }
 
@@ -167,11 +178,13 @@ impl IncidentEnv<'_> {
                 .unwrap_or_default()
                 .to_owned()
         };
+
         assert_eq!(
             value("ENDPOINT"),
             minio.endpoint(),
             "the Job goes where the test uploads"
         );
+
         let keys = if value("ENDPOINT") == self.storage_b.endpoint() {
             "minio-b-keys"
         } else {
@@ -188,6 +201,7 @@ impl IncidentEnv<'_> {
                 "{key}"
             );
         }
+
         let destination = wait_until(START_TIMEOUT, || {
             let backup = operator
                 .wait_for_backup(namespace, name, "Running")
@@ -197,20 +211,24 @@ impl IncidentEnv<'_> {
                 .map(str::to_owned)
                 .ok_or(backup["status"].to_string())
         });
+
         let destination = destination.unwrap();
         let path = destination
             .strip_prefix(&format!("s3://{BUCKET}/"))
             .unwrap();
         assert!(path.contains(&format!("{CLUSTER}-")), "{destination}");
+
         for (suffix, size) in OBJECTS {
             minio
                 .put(BUCKET, &format!("{path}{suffix}"), &vec![b'x'; size])
                 .unwrap();
         }
+
         assert_eq!(
             json!(minio.objects(BUCKET, path).unwrap().len()),
             json!(OBJECTS.len())
         );
+
         destination
     }
 }

@@ -66,9 +66,11 @@ impl<'a> IncidentEnv<'a> {
                 .as_array_mut()
                 .unwrap()
                 .push(schedule);
+
             backup_patch["storages"][format!("minio-a{suffix}")] =
                 s3(&storage_a, &suffix.replace('-', "/"));
         }
+
         let flags = json!({"pxcSize": true, "proxySize": true});
         let mut pxc = PxcCluster::new(
             testbed,
@@ -83,6 +85,7 @@ impl<'a> IncidentEnv<'a> {
             .as_object_mut()
             .unwrap()
             .remove("minio");
+
         for (name, keys) in [("minio-a-keys", KEY), ("minio-b-keys", key_b)] {
             let [key, secret] = [
                 ("AWS_ACCESS_KEY_ID", keys[0]),
@@ -99,8 +102,10 @@ impl<'a> IncidentEnv<'a> {
                 &key,
                 &secret,
             ];
+
             pxc.operator.kubernetes.kubectl(&create).unwrap();
         }
+
         let repository = testbed
             .gitea()
             .create_repository(&format!("story-{}", pxc.namespace))
@@ -125,6 +130,7 @@ impl<'a> IncidentEnv<'a> {
             ),
         ]
         .into();
+
         let first = repository.push(&files, "first").unwrap();
 
         let env = Self {
@@ -141,6 +147,7 @@ impl<'a> IncidentEnv<'a> {
         env.reconcile(&first);
         env.pxc.wait_until_reconciled();
         env.fetch();
+
         env
     }
 
@@ -168,6 +175,7 @@ impl<'a> IncidentEnv<'a> {
                 .env(format!("GIT_{role}_NAME"), "bot")
                 .env(format!("GIT_{role}_EMAIL"), "bot@example.test");
         }
+
         command
             .env("GITEA_TOKEN", self.testbed.gitea().token())
             .env("KUBECONFIG", self.pxc.operator.kubernetes.kubeconfig());
@@ -186,12 +194,14 @@ impl<'a> IncidentEnv<'a> {
             String::from_utf8_lossy(&output.stdout),
             String::from_utf8_lossy(&output.stderr)
         );
+
         assert_eq!(
             output.status.code(),
             Some(code),
             "leeward {args:?}: {printed}"
         );
         assert!(!printed.contains("sesame"), "leeward {args:?}: {printed}");
+
         serde_json::from_slice(&output.stdout).unwrap()
     }
 

@@ -23,6 +23,7 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         &DAILY,
     );
     let first_backup = env.simulate_good_backup("before");
+
     assert_eq!(
         env.counts(),
         (1, 3, 0),
@@ -38,6 +39,7 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         (&json!("EndpointUnreachable"), &json!("failover")),
         "{report:#}"
     );
+
     let next = format!(
         "leeward plan --cluster {} --storage minio-a --to minio-b",
         env.cluster_id()
@@ -53,10 +55,12 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         "--to",
         "minio-b",
     ]);
+
     assert!(
         pull_request_body(&env, pull).contains("EndpointUnreachable"),
         "the pull request names the cause"
     );
+
     env.assert_preview("protect");
     env.merge_and_reconcile(pull);
     let live = env.pxc.wait_until_reconciled();
@@ -75,6 +79,7 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         "{verdict:#}"
     );
     assert_eq!(env.counts(), (3, 0, 3), "the test backup is on B");
+
     let again = env.run_json(
         &[
             "verify",
@@ -86,6 +91,7 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         ],
         0,
     );
+
     assert_eq!(
         (&again["verdict"], env.counts()),
         (&json!("passed"), (3, 0, 3)),
@@ -108,11 +114,13 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         ],
         0,
     );
+
     assert_eq!(
         healed["contradiction"]["kind"],
         json!("only-the-logs"),
         "A is back: {healed:#}"
     );
+
     let old = env
         .pxc
         .operator
@@ -133,10 +141,12 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         "--verdict",
         &env.verdict_path(),
     ]);
+
     assert!(
         pull_request_body(env, pull).contains(test_backup),
         "the pull request names the test backup"
     );
+
     env.assert_preview("resume");
     env.merge_and_reconcile(pull);
     let live = env.pxc.wait_until_reconciled();
@@ -167,12 +177,14 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         ],
         1,
     );
+
     let check = early["checks"]
         .as_array()
         .unwrap()
         .iter()
         .find(|check| check["name"] == "collector")
         .unwrap();
+
     assert_eq!(
         check["outcome"],
         json!("waiting"),
@@ -195,6 +207,7 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         ],
         0,
     );
+
     assert_eq!(
         (&verdict["verdict"], &verdict["stage"]),
         (&json!("passed"), &json!("resume")),
@@ -213,6 +226,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         .display()
         .to_string();
     let (verdict, _) = env.verify_with_backup(&env.storage_a, &["--storage", "minio-a"]);
+
     assert_eq!(
         (&verdict["verdict"], env.counts()),
         (&json!("passed"), (4, 6, 3)),
@@ -228,6 +242,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         &env.verdict_path(),
         "--direct",
     ];
+
     let script = String::from_utf8(env.leeward(&plan).output().unwrap().stdout).unwrap();
     let (first_steps, later_steps) = script.split_once("leeward propose").unwrap();
     env.run_kubectl_lines(first_steps);
@@ -239,6 +254,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
     env.reconcile(&env.repository.git(&["rev-parse", "origin/main"]).unwrap());
     let live = env.pxc.wait_until_reconciled();
     assert_eq!(live["spec"], patched_spec, "the merge changes nothing more");
+
     let manifest = &env.pxc.manifest["spec"]["backup"];
     for part in ["schedule", "pitr"] {
         assert_eq!(
@@ -246,6 +262,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
             "as before the incident"
         );
     }
+
     assert_eq!(env.stage(), json!("failback"), "status, from Git alone");
     assert_eq!(env.counts(), (4, 6, 3), "the failback loses nothing");
 
@@ -258,6 +275,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         String::from_utf8_lossy(&early.stderr).contains("backups-held"),
         "{early:?}"
     );
+
     let delete = [
         "delete",
         "-n",
@@ -266,6 +284,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         backup_on_b,
         "--timeout=60s",
     ];
+
     env.pxc.operator.kubernetes.kubectl(&delete).unwrap();
 
     let pull = env.open_pull_request(&["--stage", "cleanup", "--kubeconfig", &kubeconfig]);
@@ -279,11 +298,13 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         .repository
         .git(&["rev-list", "--max-parents=0", "origin/main"])
         .unwrap();
+
     assert_eq!(
         tree("origin/main"),
         tree(&first),
         "every file is as at the start"
     );
+
     env.pxc.wait_until_reconciled();
 }
 

@@ -31,6 +31,7 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
         "--to",
         "minio-b",
     ]);
+
     env.assert_preview("protect");
     env.merge_and_reconcile(pull);
     assert_eq!(
@@ -85,6 +86,7 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
             .strip_prefix(&format!("{BUCKET}/"))
             .unwrap()
             .to_owned();
+
         let key = format!(
             "{folder}/binlog_{}_000007_0a1b",
             created.as_second() + offset_seconds
@@ -102,6 +104,7 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
             ],
             code,
         );
+
         let checks = report["checks"].as_array().unwrap();
         checks
             .iter()
@@ -109,6 +112,7 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
             .unwrap()["outcome"]
             .clone()
     };
+
     assert_eq!(
         verify(60, 1),
         json!("failed"),
@@ -144,6 +148,7 @@ fn clean_up_move(env: &IncidentEnv<'_>) {
             .concat(),
         )
     };
+
     let before = env.pxc.wait_until_reconciled()["spec"].clone();
 
     let pull = clean_up(&[]);
@@ -155,12 +160,14 @@ fn clean_up_move(env: &IncidentEnv<'_>) {
         ],
         0,
     );
+
     env.merge_and_reconcile(pull);
     assert_eq!(
         env.pxc.wait_until_reconciled()["spec"],
         before,
         "the controller changes nothing"
     );
+
     let grep_old_storage = || {
         env.repository
             .git(&["grep", "-c", "minio-a", "origin/main", "--", "pxc"])
@@ -183,6 +190,7 @@ fn clean_up_move(env: &IncidentEnv<'_>) {
         ];
         env.pxc.operator.kubernetes.kubectl(&delete).unwrap();
     }
+
     env.merge_and_reconcile(clean_up(&["--storage", "minio-a"]));
     assert!(
         grep_old_storage().is_err(),

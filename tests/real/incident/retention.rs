@@ -76,6 +76,7 @@ pub(crate) fn retention_deletes_only_expired_backups_at_every_stage(testbed: &Te
         .kubeconfig()
         .display()
         .to_string();
+
     let merge_stage = |stage: &str| {
         env.merge_and_reconcile(env.open_pull_request(&[
             "--stage",
@@ -84,6 +85,7 @@ pub(crate) fn retention_deletes_only_expired_backups_at_every_stage(testbed: &Te
             &kubeconfig,
         ]))
     };
+
     let mut history = Vec::new();
     let generations = stateful_set_generations(&env);
     run_schedules(&env, &mut history, &BEFORE);
@@ -120,6 +122,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
     } = *step;
     let live = env.pxc.wait_until_reconciled();
     let schedules = live["spec"]["backup"]["schedule"].as_array().unwrap();
+
     for _ in 0..runs {
         // Ignore Backups that started before the previous round.
         let last = history
@@ -136,6 +139,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
                 });
                 new.min_by_key(|item| creation_time(item)).cloned()
             });
+
             ScheduledBackup {
                 stage,
                 column: 2 * index + usize::from(is_on_b(&backup)),
@@ -143,6 +147,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
                 backup,
             }
         };
+
         let both = std::thread::scope(|scope| {
             [0, 1]
                 .map(|index| scope.spawn(move || complete_next(index)))
@@ -150,6 +155,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
         });
         history.extend(both.map(Result::unwrap));
     }
+
     let settled = wait_until(SCHEDULE_TIMEOUT, || {
         let mut succeeded = env.pxc.backups();
         succeeded.retain(|item| {
@@ -168,6 +174,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
                 .count()
                 == OBJECTS.len()
         };
+
         let has_backup = |item: &ScheduledBackup| {
             succeeded
                 .iter()
@@ -179,6 +186,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
         ];
         let is_expected = actual.iter().all(|row| *row == remaining)
             && objects.len() == succeeded.len() * OBJECTS.len();
+
         if is_expected {
             Ok(())
         } else {
@@ -189,6 +197,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
             ))
         }
     });
+
     assert_eq!(settled, Ok(()), "{stage}: {remaining:?}");
 }
 
@@ -218,6 +227,7 @@ fn complete_backup(env: &IncidentEnv<'_>, backup: &Value) -> String {
         },
         object_name(backup),
     );
+
     env.pxc.complete_backup(object_name(backup));
     destination
         .strip_prefix(&format!("s3://{BUCKET}/"))
@@ -234,6 +244,7 @@ fn delete_backups_on_b(env: &IncidentEnv<'_>) {
     {
         complete_backup(env, backup);
     }
+
     let delete = [
         "delete",
         "-n",
@@ -242,6 +253,7 @@ fn delete_backups_on_b(env: &IncidentEnv<'_>) {
         "--timeout=120s",
     ];
     let names: Vec<&str> = on_b.iter().map(object_name).collect();
+
     env.pxc
         .operator
         .kubernetes
@@ -274,6 +286,7 @@ fn stateful_set_generations(env: &IncidentEnv<'_>) -> Vec<(String, Value)> {
             Err(format!("{items:?}"))
         }
     });
+
     observed
         .unwrap()
         .iter()

@@ -74,6 +74,7 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
             })
             .collect()
     };
+
     let change = ChangeRepo::new(env.folder(&name), &tree("old"), &tree("new"));
 
     let built = env.folder(&format!("{name}-built")).join("all.yaml");
@@ -86,6 +87,7 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
     for _ in 0..runs {
         commands.iter_mut().for_each(TimedPreview::run);
     }
+
     let report: Value =
         serde_json::from_slice(&(commands[0].command)().output().unwrap().stdout).unwrap();
     assert_eq!(
@@ -93,12 +95,14 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
         "{}",
         report["summary"]
     );
+
     let kubectl_output = env.run((commands[1].command)().arg("-v=6"));
     assert!(
         kubectl_output.stdout.matches("+    ").count() >= clusters,
         "{}",
         kubectl_output.stdout
     );
+
     let requests = report["requests"].clone();
     let kubectl_requests = kubectl_output.stderr.matches("\"Response\"").count();
 
@@ -116,6 +120,7 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
             timed.name
         );
     }
+
     println!("  requests: leeward {requests}, kubectl {kubectl_requests}");
 }
 
@@ -177,9 +182,11 @@ fn commands(
                     "json",
                 ])
                 .args(extra_args);
+
             command
         }
     };
+
     let kubectl = crate::testbed::program::path("kubectl").unwrap();
     let built = built.to_owned();
     let live = live.display().to_string();
@@ -200,8 +207,10 @@ fn commands(
                 "-f",
             ])
             .arg(&built);
+
         command
     };
+
     let plain = preview.clone();
     let dry = preview.clone();
     let files = preview;
@@ -211,6 +220,7 @@ fn commands(
         runs: Vec::new(),
         code: 1,
     };
+
     vec![
         timed("leeward preview", Box::new(move || plain(&[]))),
         timed("kubectl diff --server-side", Box::new(diff)),
@@ -247,13 +257,16 @@ fn build_all(leeward: &Path, folder: &Path, clusters: usize) -> String {
             .current_dir(folder)
             .output()
             .unwrap();
+
         assert!(
             output.status.success(),
             "{}",
             String::from_utf8_lossy(&output.stderr)
         );
+
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
+
     (0..clusters)
         .map(build_one)
         .collect::<Vec<_>>()

@@ -104,6 +104,7 @@ fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -
         .filter(differs)
         .map(|(_, object)| object)
         .collect();
+
     for object in &failed {
         assert_eq!(object["trouble"]["reason"], "unreachable", "{object}");
         let message = object["trouble"]["fact"].as_str().unwrap();
@@ -111,6 +112,7 @@ fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -
             message.contains("the connection") && message.contains("https://127.0.0.1:"),
             "{message}"
         );
+
         // If only the dry run failed, the object was read and still has a prediction.
         let expected = if object["basis"] == "predicted" {
             &baseline.objects["m0"]["action"]
@@ -119,6 +121,7 @@ fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -
         };
         assert_eq!(object["action"], *expected, "{object}");
     }
+
     let is_owner_unread = !report["roots"][0]["trouble"].is_null();
     assert_eq!(
         output.code,
@@ -130,6 +133,7 @@ fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -
         "{}",
         output.transcript()
     );
+
     failed.len()
 }
 

@@ -55,6 +55,7 @@ pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(test
             vec!["apply", "-f", "-", "--field-manager", "argocd-controller"],
         ),
     ];
+
     for (controller, apply) in cases {
         let namespace = format!("owned-{controller}");
         env.kubernetes.create_namespace(&namespace).unwrap();
@@ -89,6 +90,7 @@ pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(test
             env.kubernetes
                 .kubectl_with_input(&[&apply[..], &["--force-conflicts"]].concat(), &new)
         };
+
         assert!(result.is_ok(), "{result:?}");
         let live = env
             .kubernetes
@@ -171,6 +173,7 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
             Err(output.transcript())
         }
     });
+
     let dry_run = settled.unwrap();
     insta::assert_snapshot!(
         "filled_predicted",
@@ -189,6 +192,7 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
             .to_string()
             .contains("prediction-differs");
         assert_eq!(differs, kind != "HorizontalPodAutoscaler", "{object}");
+
         let live = env.kubernetes.get(&[kind, name, "-n", NAMESPACE]).unwrap();
         for change in object["effective"].as_array().unwrap() {
             assert_eq!(

@@ -97,6 +97,7 @@ pub(crate) fn reports_an_inaccessible_server_for_each_object(testbed: &Testbed) 
             json!(authority),
         ),
     ];
+
     for (name, pointer, value) in cases {
         let kubeconfig = env.kubeconfig(name, &[(pointer, value)]);
         let output = preview(env, Some(&kubeconfig), &change, &[]);
@@ -113,6 +114,7 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
     for name in [NAMESPACE, "ending", "flux-system"] {
         env.kubernetes.create_namespace(name).unwrap();
     }
+
     env.deploy(&[flux_kustomization(), git_repository()]);
     env.deploy(&[
         config_map(NAMESPACE, "fine", "old"),
@@ -123,6 +125,7 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
     env.kubernetes
         .kubectl(&["delete", "namespace", "ending", "--wait=false"])
         .unwrap();
+
     // The namespace controller would do this a few seconds later, in the middle of the test.
     env.kubernetes
         .kubectl(&[
@@ -147,12 +150,14 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
             config_map("nowhere", "lost", value),
             config_map("ending", "late", value),
         ];
+
         [
             config_maps,
             vec![unknown_kind(value), with_finalizer(value)],
         ]
         .concat()
     });
+
     let is_policy_active = || {
         preview(
             env,
@@ -163,6 +168,7 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
         .stdout
         .contains("not this one")
     };
+
     assert_eventually(&true, is_policy_active);
 
     insta::assert_snapshot!(

@@ -92,6 +92,7 @@ fn objects(value: &str, side: ObjectForm) -> Vec<Value> {
             json!({"template": {"type": value}}),
         ),
     ];
+
     if side == ObjectForm::Git {
         return objects;
     }
@@ -112,6 +113,7 @@ fn objects(value: &str, side: ObjectForm) -> Vec<Value> {
                 format!("argo:{group}/{kind}:pxc/{name}").into();
         }
     }
+
     objects
 }
 
@@ -210,10 +212,13 @@ fn without_permission(text: &str, verb: &str, resource: &str) -> String {
                     .as_array_mut()
                     .unwrap()
                     .retain(|entry| entry != resource);
+
                 kept.push(reduced);
             }
+
             kept.push(rule);
         }
+
         kept.retain(|rule| {
             ["resources", "verbs"]
                 .iter()
@@ -223,8 +228,10 @@ fn without_permission(text: &str, verb: &str, resource: &str) -> String {
             // Server-side apply would keep the old rules for an empty list, so grant something irrelevant.
             kept.push(json!({"apiGroups": [""], "resources": ["bindings"], "verbs": ["get"]}));
         }
+
         *rules = kept;
     }
+
     documents.iter().fold(String::new(), |stream, document| {
         format!("{stream}{document}\n---\n")
     })
@@ -284,11 +291,13 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
                 .collect::<Vec<_>>();
             (output.code, errors)
         };
+
         assert_eventually(
             &(4, vec![forbidden(kind, "get", resource, "pxc")]),
             run_preview,
         );
     }
+
     for (resource, owner) in OWNERS {
         env.kubernetes
             .apply(&without_permission(
@@ -306,10 +315,12 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
                 Err(output.transcript())
             }
         });
+
         assert!(result.is_ok(), "{}", result.unwrap_err());
         let text = env.preview_as(account, change, &[]);
         insta::assert_snapshot!(format!("without_{resource}"), text.transcript());
     }
+
     // Without these, the report says that the branch or the sync windows are unknown.
     for (resource, message) in [
         (
@@ -326,11 +337,13 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
             (output.code, output.stdout.contains(message))
         });
     }
+
     // The namespace exists, so the preview is complete without the permission to read namespaces.
     env.kubernetes
         .apply(&without_permission(READ_ONLY_RBAC, "get", "namespaces"))
         .unwrap();
     assert_eventually(&1, || env.preview_as(account, change, &[]).code);
+
     env.kubernetes.apply(READ_ONLY_RBAC).unwrap();
 }
 
@@ -354,6 +367,7 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
             &["--format", "json", "--dry-run", "server"],
         );
         assert!(!output.stdout.contains("no difference"), "{output:?}");
+
         (
             output.code,
             reported_errors(&output)
@@ -362,6 +376,7 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
                 .collect::<Vec<_>>(),
         )
     };
+
     assert_eventually(
         &(
             4,
@@ -379,6 +394,7 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
         env.preview_as(account, change, &["--dry-run", "server"])
             .transcript()
     );
+
     for (kind, resource) in KINDS {
         env.kubernetes
             .apply(&without_permission(
@@ -387,11 +403,13 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
                 resource.split('.').next().unwrap(),
             ))
             .unwrap();
+
         assert_eventually(
             &(4, vec![forbidden(kind, "patch", resource, "pxc")]),
             run_preview,
         );
     }
+
     env.kubernetes.apply(DRY_RUN_RBAC).unwrap();
     assert_eventually(&(1, Vec::new()), run_preview);
 
@@ -407,15 +425,18 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
             "--kubeconfig",
             &account,
         ];
+
         env.kubernetes
             .kubectl(&[&args, &[value][..], extra_args].concat())
     };
+
     let refused = wait_until(Duration::from_secs(30), || {
         match annotate("written=yes", &[]) {
             Err(error) if error.contains("this service account may only send dry runs") => Ok(()),
             other => Err(format!("{other:?}")),
         }
     });
+
     assert_eq!(refused, Ok(()));
     let dry = annotate("written=dry", &["--dry-run=server"]);
     assert!(dry.is_ok(), "{dry:?}");

@@ -62,6 +62,7 @@ pub(crate) fn kustomization_files(folder: &str, objects: &[Value]) -> FileTree {
         file("kustomization.yaml"),
         json!({"resources": names}).to_string(),
     );
+
     tree
 }
 
@@ -74,6 +75,7 @@ pub(crate) fn controller_objects(controller: &str, folder: &str) -> [Value; 2] {
     };
     let url = "https://git.example/z.git";
     let path = format!("./{folder}");
+
     if controller == "flux" {
         let source_ref = json!({"kind": "GitRepository", "name": folder});
         let spec = json!({"path": path, "prune": true, "interval": "1h", "sourceRef": source_ref});
@@ -83,6 +85,7 @@ pub(crate) fn controller_objects(controller: &str, folder: &str) -> [Value; 2] {
             object("source.toolkit.fluxcd.io/v1", "GitRepository", source),
         ];
     }
+
     let options = if controller == "argocd-ssa" {
         json!(["ServerSideApply=true"])
     } else {
@@ -93,6 +96,7 @@ pub(crate) fn controller_objects(controller: &str, folder: &str) -> [Value; 2] {
         "source": {"repoURL": url, "path": folder, "targetRevision": "main"},
         "syncPolicy": {"automated": {"prune": true}, "syncOptions": options},
     });
+
     [
         object("argoproj.io/v1alpha1", "Application", spec),
         object("argoproj.io/v1alpha1", "AppProject", json!({})),

@@ -65,6 +65,7 @@ fn operator_kinds(cluster: &ControlPlane) -> Vec<ObjectId> {
             .map(|version| id(GROUP, version["name"].as_str().unwrap(), &kind))
             .collect::<Vec<_>>()
     };
+
     crds.flat_map(served).collect()
 }
 
@@ -80,6 +81,7 @@ fn fetch_schema(cluster: &ControlPlane, id: &ObjectId) -> KindSchema {
         KindSchema::from_openapi(&document, id)
             .ok_or_else(|| format!("no `{}` in `{path}`", id.kind))
     });
+
     schema.unwrap()
 }
 
@@ -127,6 +129,7 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
             .iter()
             .for_each(|path| crate::support::fields::remove(&mut predicted, path));
         schema.apply_defaults(&mut predicted);
+
         assert_ne!(
             predicted, sample,
             "the sample must need defaulting or pruning"
@@ -141,6 +144,7 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
             "-f",
             "-",
         ];
+
         let stored = wait_until(SETTLE_TIMEOUT, || {
             env.kubernetes
                 .kubectl_with_input(&args, &sample.to_string())
@@ -151,6 +155,7 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
         metadata.retain(|name, _| {
             ["name", "namespace", "finalizers", "annotations", "labels"].contains(&name.as_str())
         });
+
         assert_eq!(stored, predicted);
     }
 }

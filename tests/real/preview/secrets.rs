@@ -30,6 +30,7 @@ fn objects(side: usize) -> Vec<Value> {
     cluster["spec"]["backup"]["storages"]["minio"]["containerOptions"] =
         json!({"env": [{"name": "AWS_SECRET_ACCESS_KEY", "value": secret(3)}]});
     let template = json!({"data": {"password": secret(2)}, "type": "Opaque"});
+
     vec![
         cluster,
         json!({
@@ -66,6 +67,7 @@ fn encodings(secret: &str) -> Vec<String> {
         };
         secret.bytes().map(encode).collect()
     };
+
     let quoted = Value::from(secret).to_string();
     let escaped = quoted.trim_matches('"').to_owned();
     let mut encodings = vec![
@@ -74,6 +76,7 @@ fn encodings(secret: &str) -> Vec<String> {
         hex,
         escaped.replace('/', "\\/"),
     ];
+
     encodings.extend([
         escaped
             .replace('&', "\\u0026")
@@ -85,6 +88,7 @@ fn encodings(secret: &str) -> Vec<String> {
         percent_encode(|byte| byte.is_ascii_alphanumeric()),
         percent_encode(|byte| byte.is_ascii_alphanumeric() || byte == b'/'),
     ]);
+
     for offset in 0..3 {
         let padded = [&b"xxx"[..offset], secret.as_bytes()].concat();
         let complete_length = padded.len() / 3 * 4;
@@ -94,6 +98,7 @@ fn encodings(secret: &str) -> Vec<String> {
         encodings.push(text.replace('+', "-").replace('/', "_"));
         encodings.push(text);
     }
+
     encodings
 }
 
@@ -122,11 +127,13 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
         "--controller",
         "flux",
     ];
+
     assert_eventually(&true, || {
         env.preview(&change, &refused)
             .stdout
             .contains("refused with")
     });
+
     for controller in ["flux", "argocd", "argocd-ssa"] {
         for format in ["text", "markdown", "json"] {
             for secrets in ["none", "metadata", "keyed-digest"] {
@@ -141,6 +148,7 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
                         "--dry-run",
                         dry_run,
                     ];
+
                     assert_no_secret(env, &change, &args);
                 }
             }

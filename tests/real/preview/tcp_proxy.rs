@@ -56,6 +56,7 @@ impl LimitedProxy {
             state: Mutex::default(),
             changed: Condvar::new(),
         });
+
         let accepting = Arc::clone(&shared);
         // The listener closes when the loop ends, so later connections are refused, as if the server had stopped.
         thread::spawn(move || while accepting.accept_one(&listener) {});
@@ -103,10 +104,12 @@ impl ProxyShared {
         let Ok(server) = TcpStream::connect(("127.0.0.1", self.server_port)) else {
             return false;
         };
+
         let pair = || Some((client.try_clone().ok()?, server.try_clone().ok()?));
         let (Some((from_client, to_server)), Some(sockets)) = (pair(), pair()) else {
             return false;
         };
+
         {
             let mut state = self.state.lock().unwrap();
             if state.is_cut {
@@ -117,6 +120,7 @@ impl ProxyShared {
         let shared = Arc::clone(self);
         thread::spawn(move || forward(from_client, to_server, <[u8]>::len));
         thread::spawn(move || forward(server, client, |bytes| shared.allowed_bytes(bytes.len())));
+
         true
     }
 
@@ -127,6 +131,7 @@ impl ProxyShared {
             state.response_bytes += count;
             return count;
         }
+
         if self.at_limit == AtLimit::Hold {
             state.is_held = true;
             self.changed.notify_all();
@@ -137,6 +142,7 @@ impl ProxyShared {
             );
             return 0;
         }
+
         let rest = self.limit.saturating_sub(state.response_bytes);
         state.response_bytes += rest;
         drop(state);

@@ -26,6 +26,7 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
                     crate::testbed::process::search_path()
                 ),
             );
+
             bash.env("GITHUB_SERVER_URL", &origin)
                 .env("GITHUB_API_URL", format!("{origin}/api/v1"))
                 .env(
@@ -46,6 +47,7 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
                 std::fs::read_to_string(outputs).unwrap(),
             )
         };
+
     let alert = [
         ("storage", "minio-a"),
         ("to", "minio-b"),
@@ -59,6 +61,7 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
             .map(|name| action_output(&outputs, name).unwrap());
         assert_eq!(values, [operation, BRANCH, "1", "done"]);
     }
+
     // A pull request's pipeline has the head checked out, and the number in `GITHUB_REF`.
     let clone = testbed.folder("pull-action-clone").join("clone");
     let url = repository.git(&["remote", "get-url", "origin"]).unwrap();
@@ -75,6 +78,7 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
             &format!("origin/{BRANCH}"),
         ])
         .unwrap();
+
     let preview = [("live", live.as_str()), ("cluster", "pxc-a/cluster1")];
     for operation in ["created", "none"] {
         let (code, stderr, outputs) = run_action("preview", &preview, &clone, "refs/pull/1/merge");
@@ -83,6 +87,7 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
             .map(|name| action_output(&outputs, name).unwrap());
         assert_eq!(values, [operation, "1", "differences"]);
     }
+
     assert_eq!(list_pulls(testbed, &repository)[0]["comments"], 1);
     let summary = std::fs::read_to_string(files.join("summary")).unwrap();
     assert!(

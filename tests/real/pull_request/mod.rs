@@ -80,6 +80,7 @@ fn leeward(
             .env(format!("GIT_{role}_NAME"), "bot")
             .env(format!("GIT_{role}_EMAIL"), "bot@example.test");
     }
+
     command.envs(token.map(|token| ("GITEA_TOKEN", token)));
     command
 }
@@ -132,6 +133,7 @@ fn list_pulls(testbed: &Testbed, repository: &GiteaRepo<'_>) -> Vec<Value> {
         "assignees",
         "milestone",
     ];
+
     let pulls = testbed.gitea().api("GET", &path, None).unwrap();
     let stable_fields = |pull: &Value| {
         let mut kept: Value = fields
@@ -142,6 +144,7 @@ fn list_pulls(testbed: &Testbed, repository: &GiteaRepo<'_>) -> Vec<Value> {
         kept["base"] = pull["base"]["ref"].clone();
         kept
     };
+
     pulls
         .as_array()
         .unwrap()
@@ -163,12 +166,14 @@ pub(crate) fn a_rerun_leaves_the_pull_request_unchanged(testbed: &Testbed) {
         first.report["proposal"]["commit"]
     );
     assert_eq!(list_pulls(testbed, &repository), before);
+
     let labels: Vec<&str> = before[0]["labels"]
         .as_array()
         .unwrap()
         .iter()
         .filter_map(|label| label["name"].as_str())
         .collect();
+
     assert_eq!(labels, ["leeward", "leeward/protect"]);
     assert!(
         !again.stderr.contains(testbed.gitea().token())
@@ -213,6 +218,7 @@ pub(crate) fn keeps_user_commits_and_merges_a_moved_base(testbed: &Testbed) {
         .git(&["push", "-q", "origin", &format!("HEAD:{BRANCH}")])
         .unwrap();
     let their_commit = repository.git(&["rev-parse", "HEAD"]).unwrap();
+
     assert_eq!(
         propose(testbed, &repository, &[]).report["proposal"]["commit"],
         json!(their_commit)
@@ -249,6 +255,7 @@ pub(crate) fn a_merged_pull_request_names_the_next_stage(testbed: &Testbed) {
         )
     })
     .unwrap();
+
     let after = propose(testbed, &repository, &[]);
     assert_eq!(operation(&after), ("none", "merged"));
     let verify = "leeward verify --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup";
@@ -265,11 +272,13 @@ pub(crate) fn a_wrong_token_still_pushes_and_prints_the_compare_url(testbed: &Te
             .output()
             .unwrap(),
     );
+
     assert_eq!(
         (run.code, &run.report["proposal"]["pushed"]),
         (Some(4), &json!(true)),
         "{run:?}"
     );
+
     let url = run.report["proposal"]["compare_url"].as_str().unwrap();
     assert!(url.ends_with(&format!("/compare/main...{BRANCH}")), "{url}");
     assert!(
@@ -306,6 +315,7 @@ pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
             ])
             .unwrap();
     }
+
     let runs: Vec<Output> = std::thread::scope(|scope| {
         let start = |index: usize| {
             let args = [&FAILOVER[..], &["--format=json"]].concat();
@@ -317,12 +327,14 @@ pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
             );
             scope.spawn(move || command.output().unwrap())
         };
+
         let threads: Vec<_> = (0..20).map(start).collect();
         threads
             .into_iter()
             .map(|thread| thread.join().unwrap())
             .collect()
     });
+
     // A run either created the pull request or reports that it changed nothing.
     let operations: Vec<String> = runs
         .iter()
@@ -339,6 +351,7 @@ pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
         "{operations:?}"
     );
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
+
     repository.git(&["fetch", "-q", "origin"]).unwrap();
     assert_eq!(
         repository
@@ -365,6 +378,7 @@ pub(crate) fn repeated_previews_keep_one_comment(testbed: &Testbed) {
         "--comment",
         "--forge=gitea",
     ];
+
     let post_preview = || {
         let output = leeward(
             testbed,
@@ -376,6 +390,7 @@ pub(crate) fn repeated_previews_keep_one_comment(testbed: &Testbed) {
         .unwrap();
         String::from_utf8_lossy(&output.stderr).into_owned()
     };
+
     assert!(post_preview().contains("note: comments of pull request 1: created\n"));
 
     let path = format!("{}/issues/1/comments", repository.api_path());
@@ -394,6 +409,7 @@ pub(crate) fn repeated_previews_keep_one_comment(testbed: &Testbed) {
             .api("POST", &path, Some(&json!({"body": body})))
             .unwrap();
     }
+
     assert!(post_preview().contains("note: comments of pull request 1: updated\n"));
     let after = testbed.gitea().api("GET", &path, None).unwrap();
     let bodies: Vec<&Value> = after
@@ -402,5 +418,6 @@ pub(crate) fn repeated_previews_keep_one_comment(testbed: &Testbed) {
         .iter()
         .map(|comment| &comment["body"])
         .collect();
+
     assert_eq!(bodies, [&before[0]["body"], &json!("looks good to me")]);
 }

@@ -15,6 +15,7 @@ pub(crate) fn suggests_an_alternative_to_a_protected_branch(testbed: &Testbed) {
     };
     protect("main");
     let to_main = propose_without_pr(testbed, repository.folder(), &["--push-to", "main"]);
+
     assert_eq!(to_main.code, Some(4), "{to_main:?}");
     assert!(
         to_main.stderr.contains("protected branch")
@@ -76,6 +77,7 @@ pub(crate) fn distinguishes_read_only_foreign_and_invalid_tokens(testbed: &Testb
         .unwrap();
     let stranger = forge.create_token("eve", "stranger", &["all"]).unwrap();
     let args = [&FAILOVER[..], &["--format=json"]].concat();
+
     for (token, status) in [
         (read_only.as_str(), "403"),
         (&stranger, "404"),
@@ -97,6 +99,7 @@ pub(crate) fn distinguishes_read_only_foreign_and_invalid_tokens(testbed: &Testb
             "{}",
             run.stderr
         );
+
         let hint = if status == "401" {
             "hint: export GITEA_TOKEN=TOKEN"
         } else {
@@ -117,5 +120,6 @@ pub(crate) fn distinguishes_read_only_foreign_and_invalid_tokens(testbed: &Testb
             "{run:?}"
         );
     }
+
     assert_eq!(list_pulls(testbed, &repository).len(), 0);
 }

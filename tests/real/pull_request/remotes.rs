@@ -18,6 +18,7 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
             repository.api_path(),
         )
     };
+
     // This `git` wrapper blocks after a push, until the test removes the file `pushed`.
     let shims = testbed.folder("pull-restarted-shims");
     let pushed = shims.join("pushed");
@@ -27,6 +28,7 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
         .output()
         .unwrap()
         .stdout;
+
     let text = format!(
         "'{}/git' \"$@\"; code=$?\ncase \" $* \" in *' push '*) touch '{1}'\n\
          while [ -e '{1}' ]; do sleep 0.05; done;; esac\nexit $code",
@@ -45,6 +47,7 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
             crate::testbed::process::search_path()
         ),
     );
+
     let first = std::thread::scope(|scope| {
         let runs = scope.spawn(|| command.output().unwrap());
         wait_until(Duration::from_mins(2), || {
@@ -55,11 +58,13 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
             }
         })
         .unwrap();
+
         forge.stop_server();
         std::fs::remove_file(&pushed).unwrap();
         forge.start_server().unwrap();
         parse_output(&runs.join().unwrap())
     });
+
     // Depending on the timing, the run either opened the pull request, or kept the branch and reported the error.
     let code = first.code;
     let pushed = &first.report["proposal"]["pushed"];
@@ -74,11 +79,13 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
             .unwrap(),
     );
     let expected = if code == Some(0) { "none" } else { "created" };
+
     assert_eq!(operation(&again), (expected, "open"));
     assert_eq!(
         again.report["proposal"]["commit"],
         first.report["proposal"]["commit"]
     );
+
     let listed = forge
         .api("GET", &format!("{api}/pulls?state=all"), None)
         .unwrap();

@@ -30,6 +30,7 @@ pub(super) fn commit_as_user(
         .unwrap();
     let commit = repository.git(&["rev-parse", "HEAD"]).unwrap();
     repository.git(&["switch", "-q", "main"]).unwrap();
+
     commit
 }
 
@@ -42,6 +43,7 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
             .api(method, &format!("{}{path}", repository.api_path()), body)
             .unwrap()
     };
+
     let path = "clusters/prod-a/pxc/recovery/minio-a-1122/backup-patch.yaml";
     let comment = json!({"path": path, "body": "why this bucket?", "new_position": 1});
     api(
@@ -110,6 +112,7 @@ pub(crate) fn adds_new_labels_and_reviewers_only_once(testbed: &Testbed) {
         &repository,
         &["--label", "urgent/a b", "--reviewer", "ann"],
     );
+
     assert_eq!(
         (operation(&with_reviewer), with_reviewer.stderr.as_str()),
         (("updated", "draft"), "")
@@ -126,6 +129,7 @@ pub(crate) fn adds_new_labels_and_reviewers_only_once(testbed: &Testbed) {
             .map(|item| item[field].as_str().unwrap().to_owned())
             .collect()
     };
+
     assert_eq!(
         names(&pull["labels"], "name"),
         ["leeward", "leeward/protect", "urgent/a b"]
@@ -155,6 +159,7 @@ pub(crate) fn adds_new_labels_and_reviewers_only_once(testbed: &Testbed) {
         &repository,
         &["--draft", "--label", "urgent/a b", "--reviewer", "ann"],
     );
+
     assert_eq!(operation(&ready), ("none", "open"));
 }
 
@@ -174,11 +179,13 @@ pub(crate) fn restores_a_deleted_branch_without_reopening(testbed: &Testbed) {
     })
     .unwrap();
     let again = propose(testbed, &repository, &[]);
+
     assert_eq!(operation(&again), ("none", "closed"));
     assert_eq!(
         again.stderr,
         "note: pull request 1 was closed; --reopen opens it again\n"
     );
+
     let tip = repository
         .git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")])
         .unwrap();

@@ -28,6 +28,7 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
             .unwrap(),
         )
     };
+
     propose(testbed, &repository, &[]);
     let commit = remote_tip(&repository);
 
@@ -65,6 +66,7 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
         operation(&propose(testbed, &repository, &["--reopen"])),
         ("reopened", "open")
     );
+
     let their_commit = commit_as_user(&repository, BRANCH, "NOTE.md", "by a person\n");
     let before = list_pulls(testbed, &repository);
     let refused = withdraw();

@@ -23,6 +23,7 @@ fn policy_without(denied: &str) -> Value {
             .collect::<Vec<_>>()
     };
     let allow = |actions: Vec<&str>, suffix: &str| json!({"Effect": "Allow", "Action": actions, "Resource": [format!("arn:aws:s3:::{BUCKET}{suffix}")]});
+
     json!([
         allow(allowed(&BUCKET_ACTIONS), ""),
         allow(allowed(&OBJECT_ACTIONS), "/*")
@@ -66,6 +67,7 @@ pub(crate) fn names_the_operation_that_a_policy_denies(testbed: &Testbed) {
         result.summary()
     );
     assert_eq!(leftover_markers(&minio), []);
+
     for (user, denied, operations) in [
         (
             "no-list",
@@ -91,6 +93,7 @@ pub(crate) fn names_the_operation_that_a_policy_denies(testbed: &Testbed) {
             usize::from(user == "no-delete"),
             "{user}: {objects:?}"
         );
+
         for (key, _) in objects {
             assert!(
                 result
@@ -124,6 +127,7 @@ pub(crate) fn write_probe_leaves_no_version_unless_objects_are_locked(testbed: &
             ])
             .unwrap()
     };
+
     assert_eq!(versions(BUCKET), "");
 
     minio.mc(&["mb", "--with-lock", "it/pxc-locked"]).unwrap();
@@ -137,6 +141,7 @@ pub(crate) fn write_probe_leaves_no_version_unless_objects_are_locked(testbed: &
             "it/pxc-locked",
         ])
         .unwrap();
+
     let result = case("a bucket that locks objects")
         .s3("bucket", &json!("pxc-locked/c1"))
         .assert_diagnosis("Healthy", "nothing");
@@ -145,6 +150,7 @@ pub(crate) fn write_probe_leaves_no_version_unless_objects_are_locked(testbed: &
         "{}",
         result.summary()
     );
+
     // The locked version and its delete marker remain.
     assert_eq!(versions("pxc-locked").lines().count(), 2, "{}", result.log);
 }
@@ -174,6 +180,7 @@ pub(crate) fn detects_a_wrong_bucket_clock_endpoint_or_region(testbed: &Testbed)
             ..S3Options::default()
         },
     );
+
     StorageCase::new(testbed, "another region", &minio.endpoint())
         .assert_diagnosis("RegionMismatch", "fix-wiring");
     StorageCase::new(testbed, "the server's region", &minio.endpoint())

@@ -51,6 +51,7 @@ pub(crate) fn times_diagnose_against_the_runbook(testbed: &Testbed) {
         });
         json!({"type": "s3", "s3": s3})
     };
+
     let pxc = PxcCluster::create_ready(
         testbed,
         &json!({"storages": {"minio": storage("/c1"), "minio-binlogs": storage("/c1/binlogs")}}),
@@ -103,9 +104,11 @@ fn fail_backup(pxc: &PxcCluster<'_>) -> String {
                 Err(output)
             }
         });
+
         logged.unwrap();
         operator.terminate_pod(&pod, PodExit::Failed).unwrap();
     }
+
     operator
         .wait_for_backup(namespace, "during", "Failed")
         .unwrap();
@@ -153,8 +156,10 @@ fn commands(
                 .env("KUBECONFIG", &kubeconfig)
                 .env("MC_HOST_it", &host)
                 .env("MC_CONFIG_DIR", &home);
+
             shell
         };
+
         TimedDiagnosis {
             name,
             command: Box::new(command),
@@ -162,6 +167,7 @@ fn commands(
             runs: Vec::new(),
         }
     };
+
     let kubectl = program::path("kubectl").unwrap();
     let mc = program::path("mc").unwrap();
     let kubectl = kubectl.display();
@@ -175,6 +181,7 @@ fn commands(
         "KUBECONFIG= {leeward} diagnose --cluster pxc/db --storage minio-a --credentials keys.env --probe"
     );
     let log = format!("{leeward} diagnose --log large.log");
+
     vec![
         timed(
             "the runbook's three commands",
@@ -232,6 +239,7 @@ impl TimedDiagnosis {
             String::from_utf8_lossy(&stdout),
             String::from_utf8_lossy(&stderr)
         );
+
         assert!(
             output.contains(self.expected_output),
             "{}: {output}",

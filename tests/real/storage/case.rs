@@ -50,6 +50,7 @@ impl<'a> StorageCase<'a> {
             variables: Vec::new(),
             timeout: Duration::from_secs(10),
         };
+
         case.keys(&KEY)
     }
 
@@ -83,6 +84,7 @@ impl<'a> StorageCase<'a> {
             .zip(keys)
             .map(|(name, key)| format!("{name}={key}"))
             .collect();
+
         self
     }
 
@@ -120,6 +122,7 @@ impl<'a> StorageCase<'a> {
             text("confidence"),
             text("calls_for")
         );
+
         assert_eq!(
             (text("cause").as_str(), text("calls_for").as_str()),
             (cause, calls_for),
@@ -147,11 +150,13 @@ impl<'a> StorageCase<'a> {
                 "{description}: {next}"
             ),
         }
+
         assert!(
             result.elapsed < self.timeout + SLACK,
             "{description}: {:?}",
             result.elapsed
         );
+
         result
     }
 
@@ -167,6 +172,7 @@ impl<'a> StorageCase<'a> {
             "--format",
             "json",
         ]);
+
         command
             .args([
                 "--credentials",
@@ -175,6 +181,7 @@ impl<'a> StorageCase<'a> {
                 &self.timeout.as_secs().to_string(),
             ])
             .args(&self.args);
+
         command
             .args(["--save", "bundle"])
             .envs(self.variables.iter().map(|(name, value)| (name, value)));
@@ -190,6 +197,7 @@ impl<'a> StorageCase<'a> {
             "{}: {stdout}{stderr}",
             self.description
         );
+
         let json = serde_json::from_str(&stdout)
             .unwrap_or_else(|error| panic!("{}: {error}: {stdout}{stderr}", self.description));
         let log = std::fs::read_to_string(folder.join("bundle/logs/01.log")).unwrap_or_default();
@@ -213,6 +221,7 @@ impl<'a> StorageCase<'a> {
             storage["s3"]["endpointUrl"] = json!(endpoint);
             storages[format!("other-{number}")] = storage;
         }
+
         let cluster = json!({
             "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
             "metadata": {"name": "db", "namespace": "pxc"},
@@ -221,6 +230,7 @@ impl<'a> StorageCase<'a> {
                 "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "minio-a"}],
             }},
         });
+
         std::fs::write(folder.join("cluster.yaml"), cluster.to_string()).unwrap();
         std::fs::write(
             folder.join("kustomization.yaml"),

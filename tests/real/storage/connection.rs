@@ -73,6 +73,7 @@ pub(crate) fn recommends_failover_for_an_unreachable_endpoint(testbed: &Testbed)
     let result = StorageCase::new(testbed, "a black hole", &hole)
         .timeout_seconds(2)
         .assert_diagnosis("EndpointUnreachable", "failover");
+
     assert!(
         result.summary().contains("timed out"),
         "{} behind {}",
@@ -92,6 +93,7 @@ pub(crate) fn recommends_failover_for_an_unreachable_endpoint(testbed: &Testbed)
     )
     .timeout_seconds(2)
     .assert_diagnosis("DnsFailure", "failover");
+
     minio.restart().unwrap();
     StorageCase::new(testbed, "the restarted server", &minio.endpoint())
         .assert_diagnosis("Healthy", "nothing");

@@ -45,6 +45,7 @@ pub(crate) fn write_probe_detects_a_full_disk(testbed: &Testbed) {
             }
         }
     }
+
     StorageCase::new(testbed, "a full disk", &minio.endpoint())
         .args(&["--write-probe"])
         .assert_diagnosis("StorageFull", "failover");

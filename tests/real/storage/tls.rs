@@ -42,11 +42,13 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
     };
     let result = case_with_ca("a certificate of a known authority", &valid.endpoint())
         .assert_diagnosis("Healthy", "nothing");
+
     assert!(
         result.summary().contains("; certificate until "),
         "{}",
         result.summary()
     );
+
     StorageCase::new(testbed, "an unknown CA", &valid.endpoint())
         .assert_diagnosis("TlsUnknownCa", "fix-wiring");
 
@@ -57,6 +59,7 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
     )
     .s3("caBundle", &bundle);
     let result = without_ca_file.assert_diagnosis("CannotTell", "look-further");
+
     assert!(
         result.summary().contains("no right tried"),
         "{}",
@@ -87,6 +90,7 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
         &expired.endpoint(),
     )
     .s3("caBundle", &bundle);
+
     without_ca_file.assert_diagnosis("TlsExpired", "fix-wiring");
     StorageCase::new(testbed, "an expired one, unverified", &expired.endpoint())
         .skip_tls_verification()

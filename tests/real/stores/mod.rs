@@ -77,6 +77,7 @@ fn check_row(
     ))
     .unwrap();
     let header = "| Storage | Version | Takes | `region` to write |";
+
     for expected in [header, "| --- | --- | --- | --- |", &row] {
         assert!(
             page.lines().any(|line| line == expected),

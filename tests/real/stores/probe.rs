@@ -52,10 +52,12 @@ impl StoreCapabilities {
         } else {
             "any"
         };
+
         assert!(
             region == "its own" || signed_region == AWS_DEFAULT_REGION,
             "{name}: `{default_region}` and `{signed_region}`"
         );
+
         let accepts = describe_accepted(&probe(BUCKET, valid_key, Some(&signed_region)));
         for (bucket, keys, cause) in [
             (MISSING_BUCKET, valid_key, "BucketMissing"),
@@ -71,6 +73,7 @@ impl StoreCapabilities {
                 "{name}: {report:#}"
             );
         }
+
         Self { accepts, region }
     }
 }
@@ -111,6 +114,7 @@ fn diagnose_target(
         "--credentials",
         "keys.env",
     ]);
+
     leeward
         .args(["--format", "json"])
         .args(region.iter().flat_map(|region| ["--region", region]));

@@ -21,6 +21,7 @@ pub(super) fn detect_version(testbed: &Testbed, software: S3Software) -> String 
         .arg(&path)
         .output()
         .unwrap();
+
     let printed = testbed
         .command(&path.display().to_string())
         .arg(version_arg)

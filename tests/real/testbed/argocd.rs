@@ -76,6 +76,7 @@ impl ArgoCd {
         if list.iter().any(is_automated) {
             self.refresh(repository)?;
         }
+
         for (options, names) in
             group_by_sync_options(list.iter().filter(|item| !is_automated(item)))
         {
@@ -92,9 +93,11 @@ impl ArgoCd {
                 "-p",
                 &patch,
             ];
+
             args.extend(names.iter().map(String::as_str));
             self.cluster.kubectl(&args)?;
         }
+
         wait_until(SETTLE_TIMEOUT, || {
             let list = self.list(repository)?;
             list.iter()
@@ -119,11 +122,13 @@ impl ArgoCd {
                     .unwrap_or(name)
                     .to_owned();
                 let is_refreshed = metadata["annotations"].get(REFRESH).is_none();
+
                 match status.as_str() {
                     Some(status) if is_refreshed => Ok((folder, status.to_owned())),
                     _ => Err(format!("{name}: {}", item["status"])),
                 }
             };
+
             self.list(repository)?.iter().map(folder_status).collect()
         })
     }
@@ -150,6 +155,7 @@ impl ArgoCd {
             .arg(checkout);
         let output = argocd.output().map_err(|error| error.to_string())?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
+
         match output.status.code() {
             Some(0 | 1) => Ok(text),
             code => Err(format!(
@@ -172,6 +178,7 @@ impl ArgoCd {
                 .list(repository)?
                 .into_iter()
                 .find(|item| !is_synced(item) || !is_refreshed(item));
+
             pending.map_or(Ok(()), |item| {
                 Err(format!("{}: {}", item["metadata"]["name"], item["status"]))
             })
@@ -222,10 +229,12 @@ pub(crate) fn application(
             "syncPolicy": {"retry": {"limit": 0}, "syncOptions": [format!("ServerSideApply={}", mode == ArgoApplyMode::ServerSide)]},
         },
     });
+
     if policy != ArgoSyncPolicy::Manual {
         application["spec"]["syncPolicy"]["automated"] =
             json!({"prune": true, "selfHeal": policy == ArgoSyncPolicy::SelfHealed});
     }
+
     application
 }
 
@@ -244,6 +253,7 @@ fn group_by_sync_options<'a>(
             .or_default()
             .push(name);
     }
+
     groups
 }
 
@@ -287,6 +297,7 @@ fn sync_result(
     } else {
         infos.any(|info| info["value"] == request)
     };
+
     // The controller starts no sync where the new revision changes nothing, or only asks for pruning that is off.
     let is_synced = sync["status"] == "Synced" || needs_only_pruning(item);
     let needs_no_sync = is_automated(item) && sync["revision"] == revision && is_synced;
@@ -303,6 +314,7 @@ fn sync_result(
     {
         return Ok((folder, Err(refusal)));
     }
+
     match state["phase"]
         .as_str()
         .filter(|_| item.get("operation").is_none())

@@ -58,6 +58,7 @@ impl ArgoCd {
             "--loglevel=warn",
             &redis,
         ]);
+
         repo_server.args([
             format!("--port={repo_server_port}"),
             format!("--metrics-port={health_port}"),
@@ -140,6 +141,7 @@ fn configure(cluster: &ControlPlane) -> Result<(), String> {
         "ssh-known-hosts-cm",
         "tls-certs-cm",
     ];
+
     let file = |name: &str| {
         format!(
             "--filename={}/manifests/base/config/argocd-{name}.yaml",
@@ -162,6 +164,7 @@ fn configure(cluster: &ControlPlane) -> Result<(), String> {
             "clusterResourceWhitelist": [{"group": "*", "kind": "*"}],
         },
     });
+
     cluster
         .apply(&format!("{secret}\n---\n{project}"))
         .map(drop)
@@ -182,6 +185,7 @@ fn component_command(
         .env("ARGOCD_NAMESPACE", NAMESPACE)
         .env("ARGOCD_FAKE_IN_CLUSTER", "true")
         .env("ARGOCD_GPG_ENABLED", "false");
+
     // Keep the testbed within the memory of a small machine.
     command
         .env("GOMEMLIMIT", "200MiB")
@@ -195,6 +199,7 @@ fn component_command(
     ] {
         command.env(variable, sandbox.folder(folder));
     }
+
     Ok(command)
 }
 

@@ -124,6 +124,7 @@ fn server_params(names: &[&str], validity: Validity) -> (CertificateParams, KeyP
     };
     params.not_before = date_time_ymd(start_year, 1, 1);
     params.not_after = date_time_ymd(end_year, 1, 1);
+
     (params, generate_key())
 }
 

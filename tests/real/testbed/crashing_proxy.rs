@@ -39,6 +39,7 @@ impl CrashingProxy {
                 }
             }
         });
+
         proxy
     }
 }
@@ -60,5 +61,6 @@ fn forward(client: &TcpStream, port: u16, delivers_response: bool) {
             break;
         }
     }
+
     drop(client.shutdown(Shutdown::Both));
 }

@@ -62,6 +62,7 @@ impl FluxControllers {
             "--storage-adv-addr",
             &storage,
         ];
+
         let source = start_controller(
             sandbox,
             cluster,
@@ -78,6 +79,7 @@ impl FluxControllers {
             metrics_port,
             &["--concurrent=8"],
         )?;
+
         Ok(Self {
             kustomize,
             source,
@@ -148,6 +150,7 @@ impl FluxControllers {
                 )
                 .map(|_| request)
         };
+
         let source = format!("gitrepository/{}", repository.name);
         request_reconcile(&[&source])?;
         let path = format!(
@@ -165,6 +168,7 @@ impl FluxControllers {
                 Err(format!("the source: {}", source["status"]))
             }
         })?;
+
         let request = request_reconcile(&["kustomization", "-l", &label])?;
         let request = request.split_once('=').expect("it is an annotation").1;
         let applied = wait_until(SETTLE_TIMEOUT, || {
@@ -176,6 +180,7 @@ impl FluxControllers {
                 .map(|item| reconcile_result(item, &repository.name, request, revision))
                 .collect()
         })?;
+
         wait_until(SETTLE_TIMEOUT, || self.check_idle())?;
         Ok(applied)
     }
@@ -193,6 +198,7 @@ impl FluxControllers {
                 || line.starts_with("controller_runtime_active_workers{");
             is_work_gauge && !line.ends_with(" 0")
         });
+
         busy.next().map_or(Ok(()), |line| Err(line.to_owned()))
     }
 
@@ -249,6 +255,7 @@ fn reconcile_result(
     if item["spec"]["suspend"] == true {
         return Ok((folder, Err("suspended".to_owned())));
     }
+
     let is_handled =
         status["lastHandledReconcileAt"] == request && has_revision("lastAttemptedRevision");
     match (is_handled, ready["status"].as_str()) {
@@ -287,5 +294,6 @@ fn start_controller(
         .args(args);
     let mut controller = ServerProcess::start(sandbox, name, controller)?;
     controller.wait_until_ready(START_TIMEOUT, || check_health(health_port, "/readyz"))?;
+
     Ok(controller)
 }

@@ -59,6 +59,7 @@ impl GiteaServer {
             &user,
             port,
         );
+
         std::fs::write(folder.join("app.ini"), text).map_err(|error| error.to_string())?;
 
         let mut forge = Self {
@@ -83,6 +84,7 @@ impl GiteaServer {
             "--admin",
             "--must-change-password=false",
         ]);
+
         create.args([
             "--access-token",
             "--access-token-scopes",
@@ -141,6 +143,7 @@ impl GiteaServer {
         if self.api("GET", &format!("/users/{name}"), None).is_err() {
             self.api("POST", "/admin/users", Some(&user))?;
         }
+
         let basic_auth =
             base64::engine::general_purpose::STANDARD.encode(format!("{name}:{PASSWORD}"));
         let path = format!("/api/v1/users/{name}/tokens");
@@ -152,6 +155,7 @@ impl GiteaServer {
             Some(&format!("Basic {basic_auth}")),
             Some(&body),
         )?;
+
         let created: Value =
             serde_json::from_str(&response.body).map_err(|error| error.to_string())?;
         Ok(created["sha1"]
@@ -182,12 +186,14 @@ impl GiteaServer {
             Some(&format!("token {}", self.token)),
             body,
         )?;
+
         if !(200..300).contains(&response.status) {
             return Err(format!(
                 "{method} {path}: {} {}",
                 response.status, response.body
             ));
         }
+
         if response.body.is_empty() {
             Ok(Value::Null)
         } else {
@@ -269,6 +275,7 @@ impl GiteaRepo<'_> {
                 .map_err(|error| error.to_string())?;
             std::fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))?;
         }
+
         self.git(&["add", "-A"])?;
         self.git(&["commit", "-q", "-m", message])?;
         self.git(&["push", "-q", "origin", "HEAD"])?;
@@ -296,6 +303,7 @@ impl GiteaRepo<'_> {
             .as_u64()
             .ok_or(format!("no number: {pull}"))?;
         let path = format!("{}/pulls/{number}/merge", self.api_path());
+
         // Gitea checks for conflicts in the background, and refuses to merge until it has finished.
         wait_until(Duration::from_secs(30), || {
             self.forge.api("POST", &path, Some(&json!({"Do": "merge"})))
@@ -331,6 +339,7 @@ fn capture_stdout(command: &mut Command) -> Result<String, String> {
         .map_err(|error| format!("{command:?}: {error}"))?;
     let stdout = String::from_utf8_lossy(&stdout);
     let stderr = String::from_utf8_lossy(&stderr);
+
     if status.success() {
         Ok(stdout.into_owned())
     } else {

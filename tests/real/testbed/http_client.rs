@@ -40,6 +40,7 @@ pub(crate) fn request(
         .split(' ')
         .nth(1)
         .and_then(|status| status.parse().ok());
+
     Ok(ClientResponse {
         status: status.ok_or(format!("{method} {path}: {head}"))?,
         body: body.to_owned(),

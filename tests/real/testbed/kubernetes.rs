@@ -47,6 +47,7 @@ impl ControlPlane {
                 "10.96.0.1",
             ]),
         );
+
         let admin = authority.sign("admin", &CertificateUsage::Client(Some("system:masters")));
 
         let (etcd, etcd_url) = start_etcd(sandbox)?;
@@ -63,6 +64,7 @@ impl ControlPlane {
                 );
                 let config = sandbox.path().join("manager.kubeconfig");
                 write_kubeconfig(&config, &pki, port, &pair);
+
                 Some(ServerProcess::start(
                     sandbox,
                     "kube-controller-manager",
@@ -71,6 +73,7 @@ impl ControlPlane {
             }
             None => None,
         };
+
         let server = RwLock::new(Some(server));
         let sandbox = Arc::clone(sandbox);
         Ok(Self {
@@ -242,6 +245,7 @@ fn start_etcd(sandbox: &Arc<Sandbox>) -> Result<(ServerProcess, String), String>
         "--advertise-client-urls",
         &client_url,
     ]);
+
     etcd.args([
         "--listen-peer-urls",
         &peer_url,
@@ -311,6 +315,7 @@ fn api_server_command(
         &format!("--tls-private-key-file={}", file("server.key")),
         &format!("--cert-dir={}", sandbox.folder("server").display()),
     ]);
+
     Ok(server)
 }
 
@@ -339,6 +344,7 @@ fn controller_manager_command(
         ),
         &format!("--cert-dir={}", sandbox.folder("manager").display()),
     ]);
+
     Ok(manager)
 }
 
@@ -361,6 +367,7 @@ fn write_kubeconfig(path: &Path, pki: &Path, port: u16, pair: &CertificateAndKey
         "users": [{"name": "bed", "user": {"client-certificate": certificate, "client-key": key}}],
         "contexts": [{"name": "bed", "context": {"cluster": "bed", "user": "bed"}}],
     });
+
     std::fs::write(path, config.to_string()).unwrap();
 }
 

@@ -8,9 +8,11 @@ pub(crate) fn merge_patch(target: &mut Value, patch: &Value) {
         *target = patch.clone();
         return;
     };
+
     if !target.is_object() {
         *target = json!({});
     }
+
     let fields = target.as_object_mut().expect("the value is an object");
     for (key, patch) in changes {
         if patch.is_null() {

@@ -200,6 +200,7 @@ impl Testbed {
                 .into_iter()
                 .flat_map(ArgoCd::memory_usage),
         );
+
         usage
     }
 }
@@ -234,6 +235,7 @@ fn get_or_start<'a, T>(
         );
         component
     });
+
     component
         .as_ref()
         .unwrap_or_else(|error| panic!("{name}: {error}"))

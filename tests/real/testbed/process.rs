@@ -50,6 +50,7 @@ pub(crate) fn clean_command(sandbox: &Sandbox, program: impl AsRef<OsStr>) -> Co
         .env("HOME", sandbox.folder("home"))
         .env("TMPDIR", sandbox.folder("tmp"))
         .env("GIT_TERMINAL_PROMPT", "0");
+
     command
 }
 
@@ -91,6 +92,7 @@ impl ServerProcess {
             .spawn()
             .map_err(|error| format!("`{name}` does not start: {error}"))?;
         sandbox.register(Pid::from_child(&child));
+
         Ok(Self {
             name,
             child,
@@ -118,6 +120,7 @@ impl ServerProcess {
                 probe()
             }
         });
+
         let error = match (exit_status, result) {
             (None, Ok(())) => return Ok(()),
             (Some(status), _) => format!("ended: {status}"),
@@ -153,6 +156,7 @@ impl ServerProcess {
                 .rposition(|byte| *byte == b'\n')
                 .map_or(0, |newline| newline + 1),
         );
+
         *offset += bytes.len() as u64;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }

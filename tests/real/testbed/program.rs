@@ -42,6 +42,7 @@ fn find_installed(name: &str) -> Option<PathBuf> {
             .success()
             .then(|| PathBuf::from(String::from_utf8_lossy(&output.stdout).trim()))
     };
+
     CACHE
         .lock()
         .unwrap()

@@ -43,6 +43,7 @@ impl<'a> PxcCluster<'a> {
                 .kubectl(&[&secret[..], &keys].concat())
                 .unwrap();
         }
+
         let mut manifest = yaml::parse_documents(&cluster_manifest(&namespace))
             .unwrap()
             .remove(0);
@@ -70,6 +71,7 @@ impl<'a> PxcCluster<'a> {
         pxc.operator
             .wait_for_cluster(&pxc.namespace, "ready")
             .unwrap();
+
         pxc
     }
 
@@ -92,6 +94,7 @@ impl<'a> PxcCluster<'a> {
             "-p",
             &patch,
         ];
+
         self.operator.kubernetes.kubectl(&args).unwrap();
     }
 
@@ -114,6 +117,7 @@ impl<'a> PxcCluster<'a> {
                 Err(live["status"].to_string())
             }
         });
+
         result.unwrap()
     }
 
@@ -129,6 +133,7 @@ impl<'a> PxcCluster<'a> {
                 Ok(())
             }
         });
+
         result.unwrap();
     }
 
@@ -244,6 +249,7 @@ impl<'a> PxcCluster<'a> {
                 Err(format!("{parts:?} is not in\n{}", self.operator.log_tail()))
             }
         });
+
         logged.unwrap();
     }
 }

@@ -97,6 +97,7 @@ impl S3Server {
                 process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?
             }
         }
+
         self.process = Some(process);
         Ok(())
     }
@@ -166,12 +167,14 @@ impl S3Server {
                 value["size"].as_u64().ok_or(format!("no size: {line}"))?,
             ))
         };
+
         let mut objects = listing
             .lines()
             .map(parse_line)
             .collect::<Result<Vec<KeyAndSize>, String>>()?;
         objects.retain(|(key, _)| key.starts_with(prefix));
         objects.sort();
+
         Ok(objects)
     }
 
@@ -230,6 +233,7 @@ impl S3Server {
             .wait_with_output()
             .map_err(|error| describe(error.to_string()))?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
+
         match (output.status.success(), written) {
             (true, Ok(())) => Ok(text),
             (_, written) => Err(describe(format!(
@@ -263,6 +267,7 @@ impl S3Server {
             other.envs(environment);
             return Ok(other);
         }
+
         let minio = program_command(&self.sandbox, "minio")?;
         let mut server = if self.options.drives == Drives::Small {
             let mut small = crate::testbed::process::clean_command(&self.sandbox, "unshare");
@@ -274,6 +279,7 @@ impl S3Server {
         } else {
             minio
         };
+
         let address = format!("127.0.0.1:{}", self.port);
         server
             .args(["server", "--quiet", "--address", &address, "--certs-dir"])
@@ -282,6 +288,7 @@ impl S3Server {
             .env("HOME", self.folder("home"))
             .env("MINIO_ROOT_USER", ROOT_USER)
             .env("MINIO_ROOT_PASSWORD", ROOT_SECRET);
+
         // Only in CI mode does MinIO accept folders on one filesystem as separate drives.
         server
             .env("MINIO_CI_CD", "1")
@@ -298,6 +305,7 @@ impl S3Server {
                 let drive_url = |port: u16, number| {
                     format!("http://127.0.0.1:{port}{}", self.drive(number).display())
                 };
+
                 server.args([
                     drive_url(self.port, 1),
                     drive_url(self.port, 2),
@@ -306,6 +314,7 @@ impl S3Server {
                 ])
             }
         };
+
         Ok(server)
     }
 

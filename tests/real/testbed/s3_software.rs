@@ -91,12 +91,14 @@ fn seaweed_command(sandbox: &Sandbox, program: &Command, port: u16, folder: &Pat
         "-master.telemetry=false",
         "-s3.port.iceberg=0",
     ]);
+
     let mut ports = vec![port.to_string()];
     for flag in SEAWEED_PORT_FLAGS {
         let port = free_port().to_string();
         server.arg(format!("-{flag}={port}"));
         ports.push(port);
     }
+
     server
         .arg(format!("-s3.port={port}"))
         .arg("-dir")
@@ -122,5 +124,6 @@ fn garage_command(mut server: Command, port: u16, folder: &Path) -> Result<Comma
         .arg("-c")
         .arg(file)
         .args(["server", "--single-node", "--default-access-key"]);
+
     Ok(server)
 }

@@ -49,6 +49,7 @@ impl Sandbox {
             .process_group(0);
         let mut watchdog = watchdog.spawn().unwrap();
         let pipe = Mutex::new(watchdog.stdin.take());
+
         Self {
             groups: Mutex::default(),
             pipe,

@@ -69,6 +69,7 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
             .create_namespace(&format!("{NAME}-{folder}"))
             .unwrap();
     }
+
     let first = repository
         .push(&repository_files(OLD_SIZE), "first")
         .unwrap();
@@ -108,6 +109,7 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
         "-p",
         r#"{"data":{"size":"0"}}"#,
     ];
+
     testbed.kubernetes().kubectl(&edited).unwrap();
     expect(("server", Outcome::Passed, ", but is OutOfSync again"));
 
@@ -124,6 +126,7 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
     argo.refresh_status(&repository).unwrap();
     sync(testbed, "later", &later_commit);
     expect(("later", Outcome::Passed, &later_commit[..7]));
+
     for folder in ["normal", "paths"] {
         expect((folder, Outcome::Passed, " synced "));
         let status = &live_application(testbed, folder).unwrap()["status"];
@@ -131,6 +134,7 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
             &status["sync"]["revision"],
             &status["operationState"]["syncResult"]["revision"],
         ];
+
         assert_eq!(
             revisions,
             [&json!(later_commit), &json!(our_commit)],
@@ -150,6 +154,7 @@ fn repository_files(size: u8) -> FileTree {
             json!(size)
         };
         let hook = (folder == "running" && is_ours).then(|| endless_hook(&namespace));
+
         files(
             folder,
             &namespace,
@@ -157,6 +162,7 @@ fn repository_files(size: u8) -> FileTree {
             &hook.into_iter().collect::<Vec<_>>(),
         )
     };
+
     FOLDERS
         .into_iter()
         .chain([MULTI_SOURCE])
@@ -176,6 +182,7 @@ fn folder_application(repository: &GiteaRepo<'_>, folder: &str) -> Value {
     } else {
         json!({})
     };
+
     application
 }
 
@@ -191,6 +198,7 @@ fn sync_multi_source(testbed: &Testbed, repository: &GiteaRepo<'_>, our_commit: 
             "theirs",
         )
         .unwrap();
+
     let mut application = application(
         repository,
         MULTI_SOURCE,
@@ -209,6 +217,7 @@ fn sync_multi_source(testbed: &Testbed, repository: &GiteaRepo<'_>, our_commit: 
         .remove("source");
     application["metadata"]["labels"] = json!({});
     testbed.argo().deploy(&[application]).unwrap();
+
     patch_application(
         testbed,
         MULTI_SOURCE,
@@ -228,6 +237,7 @@ fn sync(testbed: &Testbed, folder: &str, revision: &str) {
         }
         _ => {}
     }
+
     patch_application(testbed, folder, &json!({"operation": {"sync": sync}}));
 }
 
@@ -245,6 +255,7 @@ fn patch_application(testbed: &Testbed, folder: &str, patch: &Value) {
         "-p",
         &patch,
     ];
+
     testbed.kubernetes().kubectl(&args).unwrap();
 }
 
@@ -260,6 +271,7 @@ fn check_folder(
         root: folder,
         cluster: "db",
     };
+
     Ok(check_commit_applied(
         repository,
         our_commit,

@@ -42,6 +42,7 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
             .create_namespace(&format!("{NAME}-{folder}"))
             .unwrap();
     }
+
     let first = repository
         .push(&repository_files(OLD_SIZE), "first")
         .unwrap();
@@ -58,6 +59,7 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
         &deployer_name(NAME, "suspended"),
         &json!({"suspend": true}),
     );
+
     // This folder gets a Deployment that is applied but never becomes healthy, because there are no nodes.
     patch(
         testbed,
@@ -117,14 +119,17 @@ fn repository_files(size: u8) -> FileTree {
             &size,
             &unhealthy.into_iter().collect::<Vec<_>>(),
         );
+
         if folder == "broken" && is_ours {
             files.insert(
                 "broken/kustomization.yaml".to_owned(),
                 "resources: [gone.yaml]\n".to_owned(),
             );
         }
+
         files
     };
+
     FOLDERS.into_iter().flat_map(folder_files).collect()
 }
 
@@ -171,6 +176,7 @@ fn check_folder(
         "source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories",
         NAME,
     )?;
+
     Ok(check_commit_applied(
         repository,
         our_commit,

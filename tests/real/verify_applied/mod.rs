@@ -46,6 +46,7 @@ fn files(folder: &str, namespace: &str, size: &Value, extra: &[Value]) -> FileTr
         .collect();
     let stream: Vec<String> = objects.iter().map(Value::to_string).collect();
     let kustomization = json!({"resources": ["all.yaml"]});
+
     [
         ("all.yaml", stream.join("\n---\n")),
         ("kustomization.yaml", kustomization.to_string()),
@@ -91,6 +92,7 @@ fn expect_result(expected: ExpectedCheck<'_>, run_check: impl Fn() -> Result<Che
             outcome == Outcome::Passed || check.outcome != Outcome::Passed,
             "{folder}: {check:?}"
         );
+
         let is_expected = check.outcome == outcome && check.message.contains(message);
         if is_expected {
             Ok(())
@@ -98,6 +100,7 @@ fn expect_result(expected: ExpectedCheck<'_>, run_check: impl Fn() -> Result<Che
             Err(format!("{check:?}"))
         }
     });
+
     result
         .map_err(|error| format!("{folder}: {outcome:?}, {message}: {error}"))
         .unwrap();

@@ -57,6 +57,7 @@ fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
             "theirs",
         )
         .unwrap();
+
     env.reconcile(&their_commit);
     env.complete_test_backup(1);
     third.wait().assert_passed();
@@ -103,6 +104,7 @@ fn merge_is_reverted(testbed: &Testbed, minio: &S3Server) {
             .unwrap();
         env.reconcile(&env.pull_main());
     };
+
     // `-m 1` is needed to revert a merge commit.
     revert(&["-m", "1"]);
     run.wait().assert_check(1, "merged", "failed", "removed it");
@@ -148,6 +150,7 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
         .kubernetes
         .apply(&late.to_string())
         .unwrap();
+
     env.verify(&["--backup", "late", "--fetch"]).assert_check(
         1,
         "backup",
@@ -170,6 +173,7 @@ fn job_fails(testbed: &Testbed, minio: &S3Server) {
             include_str!("../../fixtures/logs/seen/BucketMissing/aws.txt"),
         ),
     ];
+
     for (number, (cause, log)) in (1..).zip(causes) {
         let run = env.spawn_verify(&TEST_BACKUP);
         let first = env.wait_for_test_pod(number);
@@ -191,6 +195,7 @@ fn job_fails(testbed: &Testbed, minio: &S3Server) {
             .wait_for_backup(&env.pxc.namespace, &test_backup_name(number), "Failed")
             .unwrap();
     }
+
     let run = env.spawn_verify(&TEST_BACKUP);
     env.complete_test_backup(3);
     run.wait().assert_passed();

@@ -82,6 +82,7 @@ impl<'a> FailoverEnv<'a> {
                 &keys,
             ])
             .unwrap();
+
         minio.create_bucket(&pxc.namespace).unwrap();
 
         let repository = testbed.gitea().create_repository(&pxc.namespace).unwrap();
@@ -120,6 +121,7 @@ impl<'a> FailoverEnv<'a> {
             ),
         }
         .unwrap();
+
         env.reconcile(&first);
         env.pxc.wait_until_reconciled();
         env
@@ -150,6 +152,7 @@ impl<'a> FailoverEnv<'a> {
             "--no-sign",
             "--push",
         ];
+
         run_checked(
             leeward(self.testbed, self.repository.folder())
                 .args(propose)
@@ -158,6 +161,7 @@ impl<'a> FailoverEnv<'a> {
         self.repository
             .merge(&format!("leeward/{INCIDENT}/{stage}"), stage)
             .unwrap();
+
         self.pull_main()
     }
 
@@ -182,6 +186,7 @@ impl<'a> FailoverEnv<'a> {
                 .operator_argo()
                 .sync(&self.repository, revision),
         };
+
         assert_eq!(applied.unwrap()[FOLDER], Ok(()));
     }
 
@@ -199,6 +204,7 @@ impl<'a> FailoverEnv<'a> {
             "-p",
             &patch,
         ];
+
         self.pxc.operator.kubernetes.kubectl(&args).unwrap();
     }
 
@@ -261,12 +267,14 @@ impl<'a> FailoverEnv<'a> {
                 .map(str::to_owned)
                 .ok_or(object.to_string())
         });
+
         let destination = destination.unwrap();
         let (bucket, key) = destination
             .strip_prefix("s3://")
             .unwrap()
             .split_once('/')
             .unwrap();
+
         for (part, size) in [
             ("/xtrabackup_info.00000000000000000000", 100),
             (".md5", 30_000),
@@ -275,6 +283,7 @@ impl<'a> FailoverEnv<'a> {
                 .put(bucket, &format!("{key}{part}"), &vec![b'x'; size])
                 .unwrap();
         }
+
         self.pxc.complete_backup(&test_backup_name(number));
     }
 }
@@ -323,6 +332,7 @@ impl VerifyResult {
                 .and_then(|check| check[field].as_str())
                 .unwrap_or_default()
         };
+
         (text("outcome"), text("fact"))
     }
 

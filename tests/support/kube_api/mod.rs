@@ -304,6 +304,7 @@ pub(crate) fn serve_json(
         "clusters": [{"name": "c", "cluster": {"server": api.server.url()}}],
         "contexts": [{"name": "prod-a", "context": {"cluster": "c", "user": "u"}}],
     });
+
     let path = repo.temp_dir().join("kubeconfig");
     std::fs::write(&path, kubeconfig.to_string()).unwrap();
     path
@@ -319,6 +320,7 @@ pub(crate) fn object_path(object: &Value) -> String {
     };
     let prefix = responses::api_prefix(field("/apiVersion"));
     let resource = store::resource_name(field("/apiVersion"), field("/kind"));
+
     format!(
         "{prefix}/namespaces/{}/{resource}/{}",
         field("/metadata/namespace"),

@@ -25,6 +25,7 @@ pub(crate) fn failure_with_details(
         "reason": reason,
         "code": code,
     });
+
     body["details"] = details;
     Response::json(code, &body)
 }
@@ -88,6 +89,7 @@ pub(crate) fn group_list(names: &[&str], version: &str) -> Response {
         })
     };
     let groups: Vec<Value> = names.iter().map(group).collect();
+
     Response::json(
         200,
         &json!({"kind": "APIGroupList", "apiVersion": "v1", "groups": groups}),

@@ -170,6 +170,7 @@ impl ObjectStore {
             _ if request.parameter("watch").is_some() => "watch",
             _ => "list",
         };
+
         if !self
             .denied
             .contains(&(verb.to_owned(), resource.to_owned()))

@@ -68,6 +68,7 @@ pub(crate) fn parse_leeward_args(line: &str) -> Result<Vec<String>, String> {
         .stdin(Stdio::null())
         .output()
         .unwrap();
+
     if !output.stderr.is_empty() || !output.status.success() {
         return Err(format!(
             "the shell rejects it: {}",

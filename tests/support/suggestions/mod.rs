@@ -227,6 +227,7 @@ impl OriginalRun<'_> {
             }
             _ => return Ok(()),
         };
+
         Err(format!("{problem}: {result:#?}"))
     }
 }

@@ -41,6 +41,7 @@ impl<'a> Sandbox<'a> {
             files_naming_home: Vec::new(),
         };
         scan.visit(Path::new(original_home));
+
         if !ALREADY_RUN
             .lock()
             .unwrap()
@@ -56,6 +57,7 @@ impl<'a> Sandbox<'a> {
             .arg(home.path())
             .output()
             .unwrap();
+
         if !scan.files_naming_home.is_empty() {
             let expression = format!("s|{original_home}|{}|g", home.path().display());
             let files = scan
@@ -93,6 +95,7 @@ impl<'a> Sandbox<'a> {
             .args(["-c", &script])
             .current_dir(&self.working_dir)
             .stdin(Stdio::null());
+
         for (name, value) in self.original.get_envs() {
             if let Some(value) = value {
                 shell.env(
@@ -101,6 +104,7 @@ impl<'a> Sandbox<'a> {
                 );
             }
         }
+
         let output = shell
             .env("GIT_ALLOW_PROTOCOL", "file")
             .env("GIT_PAGER", "cat")

@@ -260,6 +260,7 @@ mod tests {
         ] {
             assert_eq!(cause.remedy().action(), Some(Action::Rotate), "{cause:?}");
         }
+
         for cause in [
             Cause::StorageFull,
             Cause::QuotaExceeded,
@@ -268,6 +269,7 @@ mod tests {
         ] {
             assert_ne!(cause.remedy().action(), Some(Action::Rotate), "{cause:?}");
         }
+
         for &cause in Cause::ALL {
             assert!(
                 !cause.advice().is_empty() && !cause.advice().ends_with('.'),

@@ -48,6 +48,7 @@ impl Log {
                 last
             })
         });
+
         self.last_binlog_line = last_binlog.map_or(0, |line| line.number);
         self.last_chunk_line = last_chunk.as_ref().map_or(0, |line| line.number);
         self.uploader = last_chunk.and_then(|line| line.writer);
@@ -69,9 +70,11 @@ impl Log {
                 (sighting.last, sighting.last_time),
             ]);
         }
+
         for (first, last) in uploads.iter().flatten() {
             lines.extend([(first.number, first.at), (last.number, last.at)]);
         }
+
         lines.sort_by_key(|(number, _)| *number);
 
         let times: Vec<LogTime> = lines.into_iter().filter_map(|(_, time)| time).collect();
@@ -101,6 +104,7 @@ pub(super) fn mark_outdated<'a>(
             if dated.log.name == success.name || !ends_before(dated.log, time) {
                 continue;
             }
+
             notes.push(format!(
                 "`{}` ends before the successful backup in `{}`{}",
                 dated.log.name,
@@ -108,6 +112,7 @@ pub(super) fn mark_outdated<'a>(
                 time_zone_caveat(time)
             ));
             dated.has_later_success = true;
+
             // A successful backup does not show that the binlog collector works.
             dated.is_outdated |= !dated
                 .log
@@ -116,6 +121,7 @@ pub(super) fn mark_outdated<'a>(
                 .any(|sighting| sighting.is_from_collector);
         }
     }
+
     (logs, notes)
 }
 
@@ -129,6 +135,7 @@ fn mark_earlier_backups<'a>(logs: &mut [DatedLog<'a>], hosts: &StorageHosts) {
             *start = time.min(*start);
         }
     }
+
     let sort_key = |log: &'a Log| {
         let backup = log.context.backup.as_deref()?;
         Some((*start_times.get(backup)?, backup))
@@ -167,6 +174,7 @@ fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
             succeeded.max_by_key(|sighting| sighting.last)?.last_time?,
         ))
     });
+
     with_times.max_by_key(|(_, time)| time.at)
 }
 
@@ -179,6 +187,7 @@ fn ends_before(log: &Log, time: LogTime) -> bool {
         .iter()
         .filter(|sighting| !is_command(sighting))
         .max_by_key(|sighting| sighting.last);
+
     is_user_supplied(log)
         && last
             .and_then(|last| last.last_time)

@@ -89,6 +89,7 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
             .map(|log| successes.date_log(log))
             .collect()
     };
+
     let location = location_to_diagnose(observed, evidence.storage.as_deref());
 
     let mut other_failures = Vec::new();
@@ -96,6 +97,7 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
         if Some(&other) == location.as_ref() {
             continue;
         }
+
         // Only use logs from the cluster that are known to belong to that location.
         let mut logs = logs_for(Some(&other));
         logs.retain(|dated| {
@@ -175,6 +177,7 @@ fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
     if leading.cause == Cause::Healthy && (is_paused || has_no_schedule) {
         leading.confidence = Confidence::Possible;
     }
+
     if leading.cause == Cause::Healthy && is_paused {
         leading.cause = Cause::CannotTell;
     }
@@ -212,12 +215,14 @@ fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
         .iter()
         .rev()
         .map(|backup| backup.storage.as_str());
+
     for storage in backup_storages.filter(|storage| observed.storage_location(storage) == location)
     {
         if !storages.contains(&storage) {
             storages.push(storage);
         }
     }
+
     let history = LocationHistory::new(observed, location);
     let is_failing = |name: &str| history.failing.iter().any(|backup| backup.storage == name);
     let is_scheduled = |name: &str| {
@@ -226,6 +231,7 @@ fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
             .as_ref()
             .is_some_and(|spec| spec.schedules_on(name).next().is_some())
     };
+
     storages.sort_by_key(|name| (!is_failing(name), !is_scheduled(name), (*name).to_owned()));
     storages.into_iter().map(str::to_owned).collect()
 }
@@ -238,6 +244,7 @@ fn location_to_diagnose(observed: &Observed, requested_storage: Option<&str>) ->
     if let Some(location) = failing_locations(observed).into_iter().next() {
         return Some(location);
     }
+
     if let Some(spec) = &observed.backup_spec {
         let scheduled = spec
             .schedules
@@ -247,6 +254,7 @@ fn location_to_diagnose(observed: &Observed, requested_storage: Option<&str>) ->
             return Some(observed.storage_location(storage));
         }
     }
+
     all_locations(observed).into_iter().next()
 }
 
@@ -267,6 +275,7 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
             .filter_map(|schedule| schedule.missed.as_ref()?.last_without)
             .max()
     };
+
     let mut failing = Vec::new();
     for location in all_locations(observed) {
         let history = LocationHistory::new(observed, &location);
@@ -278,10 +287,12 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
         if is_collector_down && collector_location.as_ref() == Some(&location) {
             last_failure = last_failure.max(Some(observed.read_at));
         }
+
         if let Some(time) = last_failure {
             failing.push((time, history.failing.len(), location));
         }
     }
+
     failing.sort_by_key(|(newest, count, _)| Reverse((*newest, *count)));
     failing.into_iter().map(|(.., location)| location).collect()
 }

@@ -222,6 +222,7 @@ impl Log {
                 pod_prefix(text).map(str::to_owned),
             )
         };
+
         let is_from_collector = self.context.is_from_collector
             || COLLECTOR_PHRASES.iter().any(|phrase| text.contains(phrase));
         let is_same_group = |sighting: &Sighting| {
@@ -232,6 +233,7 @@ impl Log {
             );
             has_signature(&sighting) && group == (&subject, is_from_collector, &writer)
         };
+
         let index = self
             .sightings
             .iter()
@@ -249,8 +251,10 @@ impl Log {
                     last_time: time,
                     lines: Vec::new(),
                 });
+
                 self.sightings.len() - 1
             });
+
         let sighting = &mut self.sightings[index];
         sighting.count += 1;
         sighting.last = number;
@@ -260,6 +264,7 @@ impl Log {
                 .lines
                 .iter()
                 .any(|line| differ_only_in_digits(&line.text, text));
+
         if is_new {
             sighting.lines.push(MatchedLine {
                 number,

@@ -101,6 +101,7 @@ impl FailureContext {
                 .any(|prefix| history.location.starts_with(prefix));
         let since = failure_period(observed, &history);
         let is_healthy = leading.cause == Cause::Healthy;
+
         Self {
             cluster: observed.qualified_name(),
             namespace: observed.namespace.clone(),
@@ -138,6 +139,7 @@ fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<
         .iter()
         .filter(|backup| backup.state == BackupState::Failed)
         .count();
+
     Some(FailurePeriod {
         at: failure_times
             .chain(missed.iter().filter_map(|runs| runs.first_without))
@@ -158,6 +160,7 @@ fn last_good(observed: &Observed, location: &str) -> Option<LastGoodBackup> {
         .filter(is_good)
         .max_by_key(|backup| backup.completed.or(backup.meta.created))?;
     let schedule = good.schedule.as_deref().map(str::to_owned);
+
     Some(LastGoodBackup {
         name: good.meta.name.clone(),
         at: good.completed.or(good.meta.created)?,
@@ -186,6 +189,7 @@ fn pending_deletions(
             index,
         })
     };
+
     let overdue = observed
         .backups_at(location)
         .filter(is_overdue)
@@ -203,6 +207,7 @@ fn ruled_out_components(
     if !matches!(leading.cause.side(), Side::Storage | Side::Cluster) {
         return Vec::new();
     }
+
     let mut components = Vec::new();
     if observed
         .cluster
@@ -211,6 +216,7 @@ fn ruled_out_components(
     {
         components.push("the database: the cluster is ready, according to the operator".to_owned());
     }
+
     for other in all_locations(observed) {
         if other != location
             && let Some(success) = last_good(observed, &other)
@@ -223,8 +229,10 @@ fn ruled_out_components(
             ));
         }
     }
+
     if !observed.collectors.is_empty() && !is_collector_failing(observed) {
         components.push("the binlog collector: it runs".to_owned());
     }
+
     components
 }

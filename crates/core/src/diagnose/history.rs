@@ -44,6 +44,7 @@ impl<'a> LocationHistory<'a> {
             .filter(is_newer)
             .filter(|backup| is_failing(observed, backup))
             .collect();
+
         Self {
             location: location.to_owned(),
             last_good,
@@ -60,6 +61,7 @@ pub(super) fn all_locations(observed: &Observed) -> Vec<String> {
         .flat_map(|spec| spec.storages.keys());
     let used = observed.backups.iter().map(|backup| &backup.storage);
     let mut locations: Vec<String> = Vec::new();
+
     for location in configured
         .chain(used)
         .map(|storage| observed.storage_location(storage))
@@ -68,6 +70,7 @@ pub(super) fn all_locations(observed: &Observed) -> Vec<String> {
             locations.push(location);
         }
     }
+
     locations
 }
 
@@ -84,6 +87,7 @@ pub(super) fn is_failed_or_stuck(observed: &Observed, backup: &BackupObject) -> 
             .created
             .is_some_and(|created| observed.read_at.duration_since(created) > STARTUP_GRACE)
     };
+
     match backup.state {
         BackupState::Failed => true,
         BackupState::Succeeded => false,
@@ -171,6 +175,7 @@ pub(super) fn lacks_collector(observed: &Observed) -> bool {
         .cluster
         .as_ref()
         .is_some_and(|cluster| cluster.state == "error");
+
     is_pitr_enabled
         && is_error
         && observed.collectors.is_empty()
@@ -212,6 +217,7 @@ impl<'a> LastSuccesses<'a> {
             .map(|storage| (storage, observed.storage_location(storage)))
             .collect();
         let mut newest: BTreeMap<&str, &BackupObject> = BTreeMap::new();
+
         for backup in observed
             .backups
             .iter()
@@ -219,6 +225,7 @@ impl<'a> LastSuccesses<'a> {
         {
             newest.insert(&locations[backup.storage.as_str()], backup);
         }
+
         let good = locations
             .iter()
             .filter_map(|(storage, location)| Some((*storage, *newest.get(location.as_str())?)));
@@ -237,6 +244,7 @@ impl<'a> LastSuccesses<'a> {
         } else {
             predates_success
         };
+
         DatedLog {
             log,
             is_outdated,

@@ -46,12 +46,14 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
             let Some(mut meaning) = interpret(log, sighting, hosts) else {
                 continue;
             };
+
             let is_refuted = *has_later_success && meaning.cause.is_connection_failure();
             let status = if *is_outdated || is_refuted {
                 Resolution::Resolved
             } else {
                 resolution(log, sighting, meaning.cause)
             };
+
             if status == Resolution::Unknown {
                 // The error may already be resolved. Give it the lowest rank, so that it cannot be the leading cause.
                 has_undated_error = true;
@@ -61,6 +63,7 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
                     ..meaning
                 };
             }
+
             let clues = if status == Resolution::Resolved {
                 &mut resolved
             } else {
@@ -74,6 +77,7 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
             });
         }
     }
+
     let mut resolved = resolved.rank().suspects;
     resolved.retain(|suspect: &Suspect| !active.has(suspect.cause));
     let Ranking {
@@ -94,6 +98,7 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
             .chain(ranking_notes)
             .chain(other_host_notes(&current_logs, hosts)),
     );
+
     let leading = if has_relevant_cause {
         suspects.remove(0)
     } else {
@@ -102,6 +107,7 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     if leading.cause == Cause::CannotTell {
         notes.extend(investigation_notes(&current_logs));
     }
+
     Judgement {
         leading,
         others: suspects,
@@ -133,6 +139,7 @@ fn investigation_notes(logs: &[&Log]) -> Vec<String> {
             ));
         }
     }
+
     notes
 }
 
@@ -152,6 +159,7 @@ fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
                 host.unwrap_or_default()
             ),
         };
+
         let has_numbers = log.context.source != LogOrigin::ObjectStatus;
         let line = if has_numbers {
             format!(", line {},", sighting.lines[0].number)
@@ -159,9 +167,11 @@ fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
             String::new()
         };
         let note = format!("`{}`{line} is about {subject}: ignored", log.name);
+
         if notes.len() < MAX_OTHER_HOST_NOTES && !notes.contains(&note) {
             notes.push(note);
         }
     }
+
     notes
 }

@@ -57,12 +57,14 @@ impl LineDecoder {
         if self.may_be_pasted && self.rest.len() <= PASTE_MAX {
             return Vec::new();
         }
+
         let from = if std::mem::take(&mut self.may_be_pasted) {
             0
         } else {
             read
         };
         self.has_long |= memchr(b'\n', &self.rest).unwrap_or(self.rest.len()) > LINE_MAX;
+
         if let Some(end) = memrchr(b'\n', &self.rest[from..]) {
             let rest = self.rest.split_off(from + end + 1);
             std::mem::replace(&mut self.rest, rest)
@@ -88,6 +90,7 @@ impl LineDecoder {
             self.rest.extend_from_slice(block);
             return;
         }
+
         self.raw.extend_from_slice(block);
         if matches!(self.encoding, Encoding::Unknown) {
             self.encoding = match self.raw[..] {
@@ -102,14 +105,17 @@ impl LineDecoder {
                 _ => Encoding::Bytes,
             };
         }
+
         let Encoding::Utf16(unit) = self.encoding else {
             return self.rest.append(&mut self.raw);
         };
+
         let mut units: Vec<u16> = self
             .raw
             .chunks_exact(2)
             .map(|pair| unit([pair[0], pair[1]]))
             .collect();
+
         // The second half of a character may come with the next block.
         units.pop_if(|last| (0xd800..0xdc00).contains(last));
         self.raw.drain(..units.len() * 2);

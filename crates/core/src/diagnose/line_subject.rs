@@ -50,6 +50,7 @@ static WORDS: LazyLock<(AhoCorasick, Vec<usize>)> = LazyLock::new(|| {
             .enumerate()
             .flat_map(|(index, service)| service.words.split('|').map(move |word| (index, word)))
     };
+
     // Only a few lines are searched, so a DFA is not worth building.
     let kind = Some(AhoCorasickKind::NoncontiguousNFA);
     let automaton = AhoCorasick::builder()
@@ -166,6 +167,7 @@ impl LineSubject {
                     .map_or(host.clone(), |port| format!("{host}:{port}"))
             }));
         }
+
         let mut known = BTreeSet::new();
         hosts.retain(|host| !host.is_empty() && known.insert(strip_port(host).to_owned()));
         hosts.truncate(MAX_HOSTS);
@@ -202,6 +204,7 @@ fn find_service(line: &str, hosts: &[String], has_url: bool) -> Option<&'static 
             .map(|found| owners[found.pattern().as_usize()])
             .min()
     });
+
     let matches_host = |service: &Service| {
         service
             .hosts
@@ -219,6 +222,7 @@ fn find_service(line: &str, hosts: &[String], has_url: bool) -> Option<&'static 
             .filter(|ending| !ending.is_empty());
         !has_url && endings.any(|ending| first.ends_with(ending))
     };
+
     by_phrase.map(|index| &SERVICES[index]).or_else(|| {
         SERVICES
             .iter()
@@ -242,6 +246,7 @@ impl StorageHosts {
             .into_iter()
             .flat_map(|spec| spec.storages.values())
             .map(Storage::endpoint);
+
         // Backups record past endpoints only. Without the spec, they would make a current storage look unrelated.
         let backups = observed
             .into_iter()
@@ -251,6 +256,7 @@ impl StorageHosts {
         let all = endpoints.iter().cloned().chain(configured).chain(recorded);
         let mut hosts = BTreeSet::new();
         let mut ports = BTreeSet::new();
+
         for endpoint in all {
             hosts.insert(strip_port(&endpoint).to_owned());
             ports.extend(
@@ -260,6 +266,7 @@ impl StorageHosts {
                     .map(str::to_owned),
             );
         }
+
         Self { hosts, ports }
     }
 
@@ -293,6 +300,7 @@ impl StorageHosts {
                 .strip_prefix(short)
                 .is_some_and(|rest| rest.starts_with('.'))
         };
+
         self.hosts.iter().any(|endpoint| {
             endpoint == host
                 || extends(host, endpoint)
@@ -416,6 +424,7 @@ mod tests {
         ] {
             assert_eq!(service_name(line), Some(name), "{line}");
         }
+
         // Phrases inside URLs do not count, and a storage may be named like a database.
         assert_eq!(
             service_name(r#"Head "https://telemetry-pxc:9000/keyring_vault": connection refused"#),
@@ -436,6 +445,7 @@ mod tests {
                 !service.words.is_empty() && !service.name.is_empty(),
                 "{service:?}"
             );
+
             let given = [service.words, service.hosts, service.endings]
                 .into_iter()
                 .filter(|texts| !texts.is_empty());

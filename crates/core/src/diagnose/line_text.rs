@@ -60,6 +60,7 @@ pub(super) fn without_names(line: &str) -> String {
             format!("{}url", &found[1])
         }
     });
+
     if bare.contains("://url") {
         lookup.replace_all(&bare, "${1}host").into_owned()
     } else {
@@ -129,12 +130,14 @@ mod tests {
         let line = decode_log_line(b"\x1b[31merror\x1b[0m: secret \\\"x\\\" not found\r");
         assert_eq!(unquoted(&line), "error: secret \"x\" not found");
         assert_eq!(decode_log_line(b"caf\xe9 \xff"), "caf\u{fffd} \u{fffd}");
+
         let long = format!(
             "{}AccessDenied{}",
             "\u{e4}".repeat(5_000),
             "b".repeat(10_000)
         );
         let excerpt = around(&long, 10_000);
+
         assert!(
             excerpt.contains("AccessDenied") && excerpt.len() <= WINDOW,
             "{}",
@@ -153,6 +156,7 @@ mod tests {
             Some("ListObjectsV2")
         );
         assert_eq!(operation("nothing"), None);
+
         let line = r#"Head "https://u:p@MinIO.a.example:9000/pxc/": dial tcp"#;
         assert_eq!(endpoint(line).as_deref(), Some("minio.a.example:9000"));
         assert_eq!(

@@ -42,6 +42,7 @@ pub(super) fn strip_metadata(line: &str) -> Cow<'_, str> {
     } else {
         Cow::Borrowed(message)
     };
+
     if stripped.contains("->") {
         Cow::Owned(CLIENT_ADDRESS.replace_all(&stripped, "").into_owned())
     } else {

@@ -33,6 +33,7 @@ impl Observed {
                 }
             }
         }
+
         for pod in &self.collectors {
             for container in pod
                 .containers
@@ -49,11 +50,13 @@ impl Observed {
                 logs.push(current);
             }
         }
+
         for pod in &self.operators {
             if let Some(container) = pod.containers.iter().find(|container| container.is_running) {
                 logs.push(log_id(PodRole::Operator, pod, container));
             }
         }
+
         logs
     }
 
@@ -71,6 +74,7 @@ impl Observed {
                 ..LogContext::default()
             }),
         };
+
         LogContext {
             source: LogOrigin::Container,
             ..context.unwrap_or_default()
@@ -91,6 +95,7 @@ impl Observed {
             names.truncate(MAX_FAILING_BACKUPS);
             return names;
         }
+
         let mut backups = Vec::new();
         for location in all_locations(self) {
             let failing = LocationHistory::new(self, &location).failing;
@@ -101,6 +106,7 @@ impl Observed {
                     .rfind(|backup| backup.state == BackupState::Failed),
             );
         }
+
         backups
             .into_iter()
             .map(|backup| backup.meta.name.as_str())
@@ -154,6 +160,7 @@ impl OperatorLogFilter {
             .backups
             .iter()
             .filter(|backup| backup.state == BackupState::Succeeded);
+
         Self {
             names: cluster_fields.into_iter().chain(backups).collect(),
             namespace: format!("\"namespace\":\"{}\"", observed.namespace),

@@ -46,6 +46,7 @@ impl LogTime {
                 is_zoned: true,
             });
         }
+
         if let Some(hms) = part("hms") {
             let year = part("yy")?;
             let month = part("mm")?;
@@ -55,6 +56,7 @@ impl LogTime {
                 is_zoned: false,
             });
         }
+
         let local = format!(
             "{}-{}-{}T{}",
             part("year")?,
@@ -62,6 +64,7 @@ impl LogTime {
             part("day")?,
             part("time")?
         );
+
         match part("zone") {
             Some(zone) => Some(Self {
                 at: format!("{local}{zone}").parse().ok()?,
@@ -124,6 +127,7 @@ mod tests {
         ] {
             assert_eq!(at(line), day(is_zoned), "{line}");
         }
+
         for line in [
             "x509: current time 2026-11-22T03:00:00Z is after",
             "Total Objects: 0",

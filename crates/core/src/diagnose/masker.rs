@@ -63,6 +63,7 @@ impl Masker {
             );
             out.extend(&line[text.len()..]);
         }
+
         out
     }
 }

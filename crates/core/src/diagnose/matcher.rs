@@ -50,11 +50,13 @@ impl Matcher {
             .iter()
             .flat_map(|row| [row.any, row.with, row.without])
             .flat_map(texts);
+
         // Include the phrases that identify other services, so that `crosses` can rejoin them in wrapped lines.
         let of_parties = SERVICES.iter().flat_map(|service| service.words.split('|'));
         let mut all: Vec<&str> = of_rows.chain(of_parties).collect();
         all.sort_unstable();
         all.dedup();
+
         // Signatures that only suppress other matches do not make a line a candidate.
         let triggers = SIGNATURES
             .iter()
@@ -105,12 +107,14 @@ impl Matcher {
             one_of(row.any) && (row.with.is_empty() || one_of(row.with)) && !one_of(row.without)
         };
         let matching: Vec<&Signature> = SIGNATURES.iter().filter(is_met).collect();
+
         if matching
             .iter()
             .any(|signature| signature.says == Says::Nothing)
         {
             return Vec::new();
         }
+
         let tells = |signature: &Signature| {
             matches!(signature.says, Says::Cause(..)) || signature.look.is_some()
         };
@@ -123,6 +127,7 @@ impl Matcher {
         let told = matching
             .into_iter()
             .filter(|signature| !is_told || !signature.is_general);
+
         told.chain(cut_code(line).filter(|_| !names_cause))
             .collect()
     }
@@ -167,6 +172,7 @@ mod tests {
                 signature.id
             );
             assert!(!signature.source.is_empty(), "{}", signature.id);
+
             for text in [signature.any, signature.with, signature.without]
                 .into_iter()
                 .flat_map(texts)
@@ -203,11 +209,13 @@ mod tests {
                 .collect::<Vec<_>>()
         };
         let refused = r#"Head "https://mysql-gcomm.example:9000/accessdenied-webhook/": dial tcp 10.0.0.1:9000: connect: connection refused"#;
+
         assert_eq!(said(refused), ["network-broken"]);
         let nameless =
             r#"Head "https://wsrep.x/": dial tcp: lookup wsrep.x on 10.96.0.10:53: no such host"#;
         assert_eq!(said(nameless), ["no-such-host"]);
         assert_eq!(said("aws s3 ls s3://accessdenied/slowdown/"), ["typed"]);
+
         let kubernetes = r#"Get "https://10.96.0.1:443/api/v1/namespaces": dial tcp 10.96.0.1:443: connect: connection refused"#;
         assert_eq!(said(kubernetes), [""; 0]);
     }

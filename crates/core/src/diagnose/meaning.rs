@@ -48,6 +48,7 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
         }
         _ => return None,
     };
+
     // A user's command may use another network path and another key than the pods.
     let may_affect_only_user = (cause.is_connection_failure() || cause.is_credential_failure())
         && is_from_manual_command(log, sighting);
@@ -69,6 +70,7 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
         Relevance::Service(service) => (service.cause?, confidence.min(Confidence::Likely)),
         Relevance::Unrelated => (cause, Confidence::Possible),
     };
+
     Some(Meaning {
         cause,
         confidence,
@@ -110,6 +112,7 @@ fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
                 .map(|line| (line.number, other.signature.says))
         })
         .collect();
+
     let is_manual = |line: &MatchedLine| {
         let distance = |position: u64| line.number.abs_diff(position);
         let nearby = commands
@@ -122,6 +125,7 @@ fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
                 .any(|phrase| line.text.contains(phrase)),
         }
     };
+
     log.context.source == LogOrigin::Supplied && sighting.lines.iter().all(is_manual)
 }
 
@@ -169,6 +173,7 @@ fn is_endpoint_unresolvable(log: &Log) -> bool {
         Says::Succeeded => true,
         _ => false,
     };
+
     is_probe_failed && log.last_chunk_line == 0 && !log.sightings.iter().any(got_past_dns)
 }
 
@@ -179,6 +184,7 @@ fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
     } else {
         log.last_chunk_line
     };
+
     // S3 numbers parts from 1 (first group), and xbcloud from 0 (second group).
     let is_later_part = |found: regex::Captures<'_>| match (found.get(1), found.get(2)) {
         (Some(number), _) => number.as_str() != "1",
@@ -186,6 +192,7 @@ fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
         (None, None) => true,
     };
     let mut lines = log.sightings.iter().flat_map(|sighting| &sighting.lines);
+
     (1..=sighting.last).contains(&uploaded)
         || lines.any(|line| UPLOAD_PART.captures(&line.text).is_some_and(is_later_part))
 }
@@ -202,6 +209,7 @@ pub(super) fn collector_fails(log: &Log) -> bool {
         .sightings
         .iter()
         .filter(|sighting| sighting.is_from_collector);
+
     collector_sightings
         .any(|sighting| is_error(sighting.signature.says) && sighting.last > log.last_binlog_line)
 }
@@ -227,6 +235,7 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
         .collect();
     let has_succeeded = later.contains(&Some(true));
     let is_storage_error = cause.side() == Side::Storage;
+
     if sighting.is_from_collector {
         let uploads_resumed = log.last_binlog_line > sighting.last && is_storage_error;
         // A successful backup shows only that the storage is reachable, not that the collector works.
@@ -237,12 +246,14 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
             Resolution::Ongoing
         };
     }
+
     let gave_up = sightings_of(Says::GaveUp).map(|other| other.last).max();
     let uploads_resumed = is_storage_error
         && log.last_chunk_line > sighting.last
         && gave_up.is_none_or(|position| position < sighting.last);
     let is_same_pod = log.uploader == sighting.writer;
     let is_order_unknown = later.contains(&None) || (uploads_resumed && !is_same_pod);
+
     if has_succeeded || (uploads_resumed && is_same_pod) {
         Resolution::Resolved
     } else if is_order_unknown {
@@ -271,5 +282,6 @@ fn is_later(sighting: &Sighting, other: &Sighting) -> Option<bool> {
             Some(is_later)
         };
     }
+
     is_same_pod.then_some(sighting.last > other.last)
 }

@@ -37,9 +37,11 @@ impl Observed {
                 logs.push(self.backup_log(backup));
             }
         }
+
         for pod in &self.pods {
             logs.push(self.pod_log(pod, self.backup_context(&pod.backup, pod.meta.created)));
         }
+
         for job in &self.jobs {
             if let Some(failure) = &job.failure {
                 let context = self.backup_context(&job.backup, job.meta.created);
@@ -51,9 +53,11 @@ impl Observed {
                 ));
             }
         }
+
         for pod in &self.collectors {
             logs.push(self.pod_log(pod, self.collector_context(pod)));
         }
+
         logs.extend(self.events.iter().filter_map(|event| self.event_log(event)));
         logs.extend(self.unbound_claim_logs());
         logs.extend(self.cluster_log());
@@ -116,6 +120,7 @@ impl Observed {
         if !backup.error.is_empty() {
             lines.push(StatusLine::Message(backup.error.clone()));
         }
+
         if backup.state == BackupState::Succeeded {
             // The logs of a successful Backup count as outdated. Attach this one to the storage only, so it stays current.
             context.backup = None;
@@ -127,6 +132,7 @@ impl Observed {
             let text = format!("does not succeed, status.state: {}", backup.state);
             lines.push(StatusLine::Known("backup-fails", text));
         }
+
         build_log(format!("Backup {}", backup.meta.name), context, lines)
     }
 
@@ -150,6 +156,7 @@ impl Observed {
                     .map(StatusLine::Message),
             );
         }
+
         build_log(format!("pod {}", pod.meta.name), context, lines)
     }
 
@@ -172,6 +179,7 @@ impl Observed {
                 .map(|backup| backup.meta.name.clone()),
             _ => None,
         };
+
         let collector = format!("{}-pitr", self.name);
         let is_collector = self
             .collectors
@@ -191,6 +199,7 @@ impl Observed {
         };
         let name = format!("event of {} {}", event.kind, event.name);
         let line = StatusLine::Message(format!("{}: {}{times}", event.reason, event.message));
+
         Some(build_log(name, context, vec![line]))
     }
 
@@ -226,6 +235,7 @@ impl Observed {
                 );
                 let context = self.backup_context(&backup, claim.meta.created);
                 let name = format!("PersistentVolumeClaim {}", claim.meta.name);
+
                 Some(build_log(
                     name,
                     context,
@@ -243,10 +253,12 @@ impl Observed {
         if cluster.is_ready() {
             return None;
         }
+
         let mut lines = Vec::new();
         if cluster.state == "error" {
             lines.extend(cluster.messages.iter().cloned().map(StatusLine::Message));
         }
+
         lines.push(if self.is_database_only_explanation() {
             StatusLine::Known(
                 "not-ready",
@@ -261,6 +273,7 @@ impl Observed {
                 format!("does not succeed, status.state: {}", cluster.state),
             )
         });
+
         let context = LogContext {
             source: LogOrigin::ObjectStatus,
             time: Some(self.read_at),
@@ -268,6 +281,7 @@ impl Observed {
             ..LogContext::default()
         };
         let name = format!("PerconaXtraDBCluster {}", self.name);
+
         Some(build_log(name, context, lines))
     }
 
@@ -289,6 +303,7 @@ impl Observed {
             .iter()
             .any(|location| !LocationHistory::new(self, location).failing.is_empty());
         let is_collector_down = is_collector_failing(self) || lacks_collector(self);
+
         !is_collector_blamed
             && !has_failing_backup
             && !is_collector_down
@@ -316,6 +331,7 @@ impl Observed {
                 time: runs.last_without,
                 ..LogContext::default()
             };
+
             Some(build_log(
                 format!("schedule {}", schedule.name),
                 context,
@@ -335,6 +351,7 @@ fn container_problems(container: &ContainerState) -> Vec<String> {
             container.name
         ));
     }
+
     if let Some((code, reason)) = &container.terminated
         && *code != 0
     {
@@ -343,6 +360,7 @@ fn container_problems(container: &ContainerState) -> Vec<String> {
             container.name
         ));
     }
+
     problems
 }
 

@@ -123,6 +123,7 @@ impl ClusterSnapshot {
             &mut self.events,
             &mut self.claims,
         ];
+
         lists.into_iter().flatten().for_each(redact_object);
         for unseen in &mut self.unseen {
             unseen.trouble.message = redact_lines(&unseen.trouble.message);
@@ -154,6 +155,7 @@ impl Observed {
                 &b.message,
             ))
         });
+
         let mut observed = Self {
             read_at: snapshot.at,
             namespace: snapshot.namespace.clone(),
@@ -172,6 +174,7 @@ impl Observed {
             missed_runs: Vec::new(),
             failed_reads: snapshot.unseen.clone(),
         };
+
         observed.missed_runs = observed.schedules_with_missed_runs();
         observed
     }
@@ -187,6 +190,7 @@ impl Observed {
             schedule_starts: BTreeMap::new(),
             is_paused: cluster.is_paused,
         };
+
         let binlogs = BinlogExpiry::from_cluster(&cluster.value);
         let facts = ClockFacts {
             is_paused: cluster.is_paused,
@@ -212,6 +216,7 @@ impl Observed {
                 .as_ref()
                 .is_some_and(|runs| runs.without_backup > 0)
         };
+
         schedules.filter(has_missed).collect()
     }
 
@@ -237,6 +242,7 @@ impl Observed {
                 .find_map(BackupObject::endpoint)
         };
         let configured = self.storage(storage).map(Storage::endpoint);
+
         configured
             .or_else(recorded)
             .unwrap_or_else(|| format!("storage {storage}"))

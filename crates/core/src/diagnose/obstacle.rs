@@ -41,6 +41,7 @@ pub(super) fn find_obstacles(
         check_stale_messages(observed),
         check_donors(leading),
     ];
+
     let overruns = observed
         .backups
         .iter()
@@ -49,6 +50,7 @@ pub(super) fn find_obstacles(
         .failing
         .iter()
         .filter_map(|backup| check_deleted_pods(observed, backup));
+
     cluster_findings
         .into_iter()
         .flatten()
@@ -79,9 +81,11 @@ fn check_lease(
                 .optional_hint(lease.release_command(&observed.namespace))
         });
     };
+
     if backup.state.is_finished() {
         return None;
     }
+
     let message = format!(
         "Backup `{}` on `{}` is {} and holds the backup lock: no other backup starts before it ends (`allowParallel: false`)",
         backup.meta.name, backup.storage, backup.state
@@ -92,6 +96,7 @@ fn check_lease(
         // The Backup is making progress, so do not suggest stopping it.
         return Some(Finding::note("lease-held", message));
     }
+
     let finding = Finding::warn("lease-held", message);
     let job = observed
         .jobs
@@ -109,6 +114,7 @@ fn check_lease(
         }
         _ => None,
     };
+
     Some(finding.optional_hint(hint))
 }
 
@@ -147,6 +153,7 @@ fn check_collector(observed: &Observed) -> Option<Finding> {
         .flat_map(|pod| &pod.containers)
         .map(|container| container.restarts)
         .sum();
+
     let message = format!(
         "the binlog collector does not run ({restarts} restarts): the cluster will go to `error`, and then no backup starts on any storage"
     );
@@ -155,6 +162,7 @@ fn check_collector(observed: &Observed) -> Option<Finding> {
             Finding::warn("collector-down", message).hint("spec.backup.pitr.enabled: false"),
         );
     }
+
     let message = "point-in-time recovery is on, but the binlog collector has no pod: the cause may be a storage that does not answer, or the database";
     lacks_collector(observed)
         .then(|| Finding::warn("collector-gone", message).hint(probe_command()))
@@ -172,6 +180,7 @@ fn check_runtime(observed: &Observed, backup: &BackupObject) -> Option<Finding> 
                     format_duration(longest)
                 )
             });
+
     let name = &backup.meta.name;
     let storage = &backup.storage;
     let state = &backup.state;
@@ -185,6 +194,7 @@ fn check_runtime(observed: &Observed, backup: &BackupObject) -> Option<Finding> 
         .flag("-l", label)
         .switch("--all-containers")
         .switch("--tail=20");
+
     Some(Finding::warn("backup-endless", message).hint(show_logs))
 }
 
@@ -216,12 +226,14 @@ fn check_readiness(observed: &Observed) -> Option<Finding> {
                 .hint("spec.pause: false"),
         );
     }
+
     let blocks_backups =
         !cluster.is_ready() && !cluster.backs_up_unhealthy && !cluster.state.is_empty();
     let message = format!(
         "the cluster is `{}`, not `ready`: no scheduled backup runs",
         cluster.state
     );
+
     blocks_backups.then(|| Finding::warn("not-ready", message))
 }
 
@@ -257,6 +269,7 @@ fn check_deleted_pods(observed: &Observed, backup: &BackupObject) -> Option<Find
     if !failed_without_message || has_pods || pods_unreadable {
         return None;
     }
+
     let message = format!(
         "the pods of Backup `{}` no longer exist, and neither do their logs",
         backup.meta.name
@@ -265,6 +278,7 @@ fn check_deleted_pods(observed: &Observed, backup: &BackupObject) -> Option<Find
         .operand("pods")
         .flag("-n", &observed.namespace)
         .flag("-l", "percona.com/backup-type=xtrabackup");
+
     Some(Finding::note("pods-gone", message).hint(list_pods))
 }
 

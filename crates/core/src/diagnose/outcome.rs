@@ -25,6 +25,7 @@ pub(super) fn healthy_or_unknown(
         .filter(|log| ends_in_success(log))
         .collect();
     let has_real_backup = successful.iter().any(|log| !is_probe(&log.name));
+
     // Without a real backup, every probe of a storage in use must have succeeded.
     let has_inconclusive_probe = logs
         .iter()
@@ -43,12 +44,14 @@ pub(super) fn healthy_or_unknown(
     } else {
         Confidence::Likely
     };
+
     let (cause, citations) = if is_healthy {
         (Cause::Healthy, cite_lines(logs, &[Says::Succeeded]))
     } else {
         (Cause::CannotTell, cite_lines(logs, &FAILURES))
     };
     let is_from_outside = citations.iter().all(|citation| is_probe(&citation.source));
+
     Suspect {
         cause,
         confidence,
@@ -72,6 +75,7 @@ fn cite_lines(logs: &[&Log], wanted: &[Says]) -> Vec<Citation> {
             }
         }
     }
+
     // Logs from a cluster are sorted oldest first, but the newest matter most.
     if logs
         .iter()
@@ -79,6 +83,7 @@ fn cite_lines(logs: &[&Log], wanted: &[Says]) -> Vec<Citation> {
     {
         citations.reverse();
     }
+
     citations.truncate(MAX_CITATIONS);
     citations
 }
@@ -116,6 +121,7 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
             .flat_map(|suspect| &suspect.citations)
             .any(|citation| citation.source == log.name)
     };
+
     let successful = supplied()
         .filter(|log| !is_probe(&log.name))
         .filter(succeeded);
@@ -128,6 +134,7 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
             log.name
         ));
     }
+
     let empty = supplied().filter(|log| log.bytes == 0);
     notes.extend(empty.map(|log| format!("`{}` is empty", log.name)));
     let truncated = logs.iter().filter(|log| log.has_long_line);
@@ -137,5 +144,6 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
             log.name
         )
     }));
+
     notes
 }

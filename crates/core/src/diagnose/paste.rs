@@ -48,6 +48,7 @@ pub(super) fn unpasted(text: &str) -> String {
         .collect();
     unquote(&mut lines);
     strip_numbers(&mut lines);
+
     for line in &mut lines {
         if let Some(prompt) = PROMPT.find(line) {
             let rest = &line[prompt.end()..];
@@ -55,6 +56,7 @@ pub(super) fn unpasted(text: &str) -> String {
             *line = if TYPED.is_match(rest) { "" } else { rest };
         }
     }
+
     unwrapped(&lines)
 }
 
@@ -108,9 +110,11 @@ fn strip_numbers(lines: &mut [&str]) {
             .any(|line| number(line).is_some_and(|(_, length)| is_start(&line[length..]))),
         several => several > 1 && several * 2 >= filled && goes_one_way,
     };
+
     if !is_numbered {
         return;
     }
+
     for line in lines {
         if let Some((_, length)) = number(line) {
             *line = &line[length..];
@@ -139,6 +143,7 @@ fn unwrapped(lines: &[&str]) -> String {
     if !WIDTHS.contains(&width) {
         return lines.join("\n");
     }
+
     let joints: Vec<Option<Joint>> = lines
         .windows(2)
         .map(|pair| joint(pair[0], pair[1], width))
@@ -149,6 +154,7 @@ fn unwrapped(lines: &[&str]) -> String {
             .filter(|joint| **joint == Some(wanted))
             .count()
     };
+
     // A width that is not a round number, and that only one line reaches, suggests word wrapping.
     let is_odd = count(Joint::Edge) == 1 && width % 10 != 0;
     let is_by_word = is_odd || count(Joint::Word) > count(Joint::Edge);
@@ -159,11 +165,13 @@ fn unwrapped(lines: &[&str]) -> String {
         let Some(next) = lines.get(number + 1) else {
             break;
         };
+
         let Some(joint) = joints[number] else {
             text.extend(std::iter::repeat_n('\n', breaks + 1));
             breaks = 0;
             continue;
         };
+
         breaks += 1;
         let is_cut = match joint {
             // Even word wrapping splits a word that is longer than a line.
@@ -175,6 +183,7 @@ fn unwrapped(lines: &[&str]) -> String {
             }
             Joint::Space | Joint::Word => false,
         };
+
         if !line.ends_with(' ')
             && !next.starts_with(' ')
             && !is_one_word(&text, next).unwrap_or(is_cut)
@@ -182,6 +191,7 @@ fn unwrapped(lines: &[&str]) -> String {
             text.push(' ');
         }
     }
+
     text.extend(std::iter::repeat_n('\n', breaks));
     text
 }
@@ -202,6 +212,7 @@ fn joint(line: &str, next: &str, width: usize) -> Option<Joint> {
     if line.trim().is_empty() || is_own || is_start(next) {
         return None;
     }
+
     match length(line) {
         long if long == width => Some(Joint::Edge),
         long if long + 1 == width => Some(Joint::Space),

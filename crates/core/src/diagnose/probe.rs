@@ -51,6 +51,7 @@ pub fn scan_probe(name: &str, probe: &ProbeLog) -> Log {
             ));
         }
     }
+
     Log {
         summary,
         ..scanner.finish()
@@ -134,6 +135,7 @@ pub fn error_lines(logs: &[Log]) -> Option<Vec<(&str, Option<String>)>> {
         .iter()
         .flat_map(|log| &log.sightings)
         .flat_map(|sighting| &sighting.lines);
+
     (!logs.is_empty()).then(|| {
         lines
             .map(|line| (line.text.as_str(), endpoint(&line.text)))
@@ -164,6 +166,7 @@ pub(super) fn probe_notes(logs: &[Log]) -> Vec<String> {
             });
         }
     }
+
     notes
 }
 

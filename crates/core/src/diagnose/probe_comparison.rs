@@ -89,6 +89,7 @@ pub(super) fn summarize_probes(logs: &[Log]) -> Vec<ProbeSummary> {
             summary: log.summary.clone(),
         }
     };
+
     probes.map(summarize).collect()
 }
 
@@ -104,6 +105,7 @@ pub(super) fn find_contradiction(
     if probes.is_empty() || logs.iter().all(|dated| dated.log.sightings.is_empty()) {
         return None;
     }
+
     let proofs: Vec<Proof> = probes.iter().flat_map(|dated| proofs(dated.log)).collect();
     let logs = judge_logs(&logs, hosts).leading;
     let probe = judge_logs(&probes, hosts).leading;
@@ -116,6 +118,7 @@ pub(super) fn find_contradiction(
         (true, true) if logs.cause != probe.cause => Mismatch::Different,
         _ => return None,
     };
+
     Some(Contradiction {
         kind,
         logs: logs.cause,
@@ -173,6 +176,7 @@ mod tests {
             scanner.feed(text.as_bytes());
             scanner.finish()
         };
+
         let storage = storage.map(str::to_owned);
         diagnose(&Evidence {
             logs: logs.iter().map(read).collect(),
@@ -191,6 +195,7 @@ mod tests {
             (diagnosis.leading.cause, diagnosis.leading.confidence),
             (Cause::Healthy, Confidence::Possible)
         );
+
         let summary: Vec<_> = diagnosis
             .probes
             .iter()
@@ -204,6 +209,7 @@ mod tests {
                 "connection refused",
             ),
         ];
+
         assert_eq!(summary, expected);
         assert_eq!(
             diagnose_logs(Some("minio-b"), &logs).leading.cause,
@@ -219,6 +225,7 @@ mod tests {
                 .map(|found| (found.kind, found.logs))
         };
         let timeout = "Connect timeout on endpoint URL: \"http://minio:9000/b\"\n";
+
         assert_eq!(
             mismatch(timeout, READS_SUCCEED),
             Some((Mismatch::OnlyTheLogs, Cause::EndpointUnreachable))
@@ -227,6 +234,7 @@ mod tests {
             mismatch(timeout, "probe: the endpoint answers\n").map(|(kind, _)| kind),
             Some(Mismatch::OnlyTheLogs)
         );
+
         // A write was not tried.
         assert_eq!(mismatch(DENIED, READS_SUCCEED), None);
         let wrote = READS_SUCCEED.replace("; no write was tried", ", the marker's too");

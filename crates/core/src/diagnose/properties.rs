@@ -50,6 +50,7 @@ fn snapshot(runs: &[Run]) -> ClusterSnapshot {
             "metadata": {"name": format!("b{number}"), "namespace": "pxc", "creationTimestamp": time(run.hour, 0)},
             "spec": {"pxcCluster": "c", "storageName": run.storage}, "status": status})
     };
+
     let pod = |(number, run): (usize, &Run)| {
         let ended = json!({"exitCode": 1, "reason": "Error"});
         json!({"apiVersion": "v1", "kind": "Pod",
@@ -58,6 +59,7 @@ fn snapshot(runs: &[Run]) -> ClusterSnapshot {
             "status": {"phase": "Failed",
                 "containerStatuses": [{"name": "xtrabackup", "restartCount": 0, "state": {"terminated": ended}}]}})
     };
+
     let failed = runs.iter().enumerate().filter(|(_, run)| !run.succeeded);
     ClusterSnapshot {
         at: "2026-11-23T01:00:00Z".parse::<Timestamp>().unwrap(),
@@ -84,6 +86,7 @@ fn diagnose_first_storage(snapshot: &ClusterSnapshot, runs: &[Run]) -> Diagnosis
         scanner.feed(text.as_bytes());
         scanner.finish()
     };
+
     let logs = observed.logs_to_read().into_iter().map(log).collect();
     diagnose(&Evidence {
         logs,
@@ -120,12 +123,14 @@ fn hide_objects(mut snapshot: ClusterSnapshot, forbidden: Forbidden) -> ClusterS
             });
         }
     };
+
     hide(forbidden.backups, BACKUPS_LABEL, &mut snapshot.backups);
     hide(
         forbidden.pods,
         PodRole::Backup.pods_label(),
         &mut snapshot.pods,
     );
+
     if forbidden.cluster {
         snapshot.cluster = None;
         snapshot.unseen.push(FailedRead {
@@ -133,6 +138,7 @@ fn hide_objects(mut snapshot: ClusterSnapshot, forbidden: Forbidden) -> ClusterS
             trouble: error(),
         });
     }
+
     snapshot
 }
 

@@ -103,17 +103,20 @@ impl<'a> CluesByCause<'a> {
                     time_zone_caveat(time)
                 ));
             }
+
             let is_downgraded = later.is_some() || self.may_be_consequence(*cause, clues);
             let confidence = if is_downgraded {
                 Confidence::Possible
             } else {
                 combined_confidence(clues)
             };
+
             ranked.push((
                 Rank::new(*cause, confidence, clues),
                 build_suspect(*cause, confidence, clues),
             ));
         }
+
         ranked.sort_by_key(|(rank, _)| Reverse(*rank));
         let has_relevant_cause = ranked
             .first()
@@ -127,6 +130,7 @@ impl<'a> CluesByCause<'a> {
         {
             (first.confidence, second.confidence) = (Confidence::Likely, Confidence::Likely);
         }
+
         Ranking {
             suspects,
             has_relevant_cause,
@@ -148,6 +152,7 @@ impl<'a> CluesByCause<'a> {
                 && host_priority(clues) == HostPriority::Storage
                 && combined_confidence(clues) >= needed
         };
+
         let others = self
             .0
             .iter()
@@ -203,6 +208,7 @@ fn is_explained_by(code: &Clue<'_>, message: &Clue<'_>) -> bool {
             .iter()
             .all(|line| operation(&line.text).is_some())
     };
+
     generic.signature.is_general
         && !specific.signature.is_general
         && message.meaning.cause.is_server_response()
@@ -239,6 +245,7 @@ fn combined_confidence(clues: &[Clue<'_>]) -> Confidence {
             .max()
             .unwrap_or(Confidence::Possible)
     };
+
     let from_probes = strongest(true);
     let from_pods = strongest(false);
     if from_probes.min(from_pods) >= Confidence::Likely {
@@ -258,6 +265,7 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
             clue.sighting.first,
         )
     });
+
     let lines = || {
         strongest
             .iter()
@@ -282,10 +290,12 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
                 || clue.log.context.source != LogOrigin::Supplied
                     && differ_only_in_digits(&existing.text, &citation.text)
         };
+
         if citations.len() < MAX_CITATIONS && !citations.iter().any(is_same) {
             citations.push(citation);
         }
     }
+
     Suspect {
         cause,
         confidence,

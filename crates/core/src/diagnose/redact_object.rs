@@ -47,15 +47,18 @@ pub(super) fn redact_object(object: &mut Value) {
         let Some(value) = object.pointer(&format!("/{path}")) else {
             continue;
         };
+
         let mut target = &mut kept;
         for field in path.split('/') {
             target = &mut target[field];
         }
+
         *target = match value {
             Value::String(text) if path == MYSQL_CONFIG_PATH => binlog_expiry_settings(text).into(),
             _ => value.clone(),
         };
     }
+
     mask_strings(&mut kept, &redactor);
     *object = kept;
 }
@@ -92,6 +95,7 @@ fn mask_strings(value: &mut Value, redactor: &Redactor) {
                     *value = REDACTED.into();
                 }
             }
+
             fields
                 .values_mut()
                 .for_each(|field| mask_strings(field, redactor));
@@ -118,6 +122,7 @@ mod tests {
         redact_object(&mut pod);
         let expected = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {"nodeName": "n1"},
             "status": {"message": "line one\ntoken: ***"}});
+
         assert_eq!(pod, expected);
 
         let env = json!([{"name": "ANY", "value": "sesame"}]);
@@ -129,6 +134,7 @@ mod tests {
                 "containerOptions": {"env": env, "args": {"xbcloud": ["--s3-secret-key=sesame12"]}},
                 "s3": {"endpointUrl": "https://u:sesame@minio:9000", "credentialsSecret": "keys"}}}}},
         });
+
         redact_object(&mut cluster);
         assert!(!cluster.to_string().contains("sesame"), "{cluster}");
         let s3 = &cluster["spec"]["backup"]["storages"]["a"]["s3"];

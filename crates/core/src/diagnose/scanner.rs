@@ -56,6 +56,7 @@ impl Scanner {
         };
         let lines = LineDecoder::new(false);
         let before = MultilineRedactor::default();
+
         Self {
             log,
             lines,
@@ -117,6 +118,7 @@ impl Scanner {
             number += 1;
             from = end;
         }
+
         self.before.skip(&block[counted..]);
         for (known, found) in self.progress.iter_mut().zip(matcher.progress(block)) {
             let Some(found) = found else { continue };
@@ -130,8 +132,10 @@ impl Scanner {
                     writer: pod_prefix(&line).map(str::to_owned),
                 }
             });
+
             *known = Some((known.take().map_or(first, |(first, _)| first), last));
         }
+
         self.log.lines += count(block);
     }
 
@@ -151,8 +155,10 @@ impl Scanner {
             {
                 self.known.insert(untimed(line).to_vec(), matched.clone());
             }
+
             matched
         });
+
         let at = LogTime::from_line(&decode_log_line(&line[..line.len().min(KNOWN_LENGTH)]));
         for row in rows {
             self.log.record_match(row, number, &text, at);
@@ -171,6 +177,7 @@ fn match_line(line: String) -> LineMatch {
     let Some(at) = matcher.next(line.as_bytes(), 0) else {
         return LineMatch::default();
     };
+
     let text = around(&line, at);
     (matcher.rows(text), text.to_owned())
 }
@@ -248,6 +255,7 @@ mod tests {
         let mut scanner = Scanner::new("x");
         scanner.feed(log.as_bytes());
         let seen = scanner.finish().sightings.remove(0);
+
         assert_eq!(
             (seen.count, seen.first, seen.last, seen.lines.len()),
             (61, 1, 61, 2)

@@ -143,6 +143,7 @@ fn internal_error_on_write_suggests_checking_the_quota() {
             .filter(|note| note.contains("quota"))
             .count()
     };
+
     assert_eq!((notes("PutObject"), notes("ListObjectsV2")), (1, 0));
 }
 
@@ -185,6 +186,7 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
         (diagnosis.others[0].cause, diagnosis.others[0].confidence),
         (Cause::EndpointUnreachable, Confidence::Possible)
     );
+
     let note = "`log`, line 1, is about `old.example:9000`, which is not a storage of the cluster: ignored";
     assert_eq!(diagnosis.notes, [note]);
 
@@ -236,6 +238,7 @@ fn errors_of_other_services_are_not_blamed_on_the_storage() {
             "`log0`, line 1, is about the version service of the operator at `check.percona.com:443`, which is not a backup storage: ignored"
         ]
     );
+
     let vault = "Plugin keyring_vault reported: 'Failed to connect to vault.corp port 8200: Connection refused' http://x\n";
     assert_eq!(
         leading_cause(&[vault]),
@@ -261,6 +264,7 @@ fn much_later_failure_outranks_an_earlier_one() {
         format!("{day} 03:00:00 Read timeout on endpoint URL: \"https://minio.a.example:9000/b\"\n")
     };
     let diagnosis = diagnose_logs(&[&(key("2026-11-21") + &refused("2026-11-22"))]);
+
     assert_eq!(
         (diagnosis.leading.cause, diagnosis.leading.confidence),
         (Cause::EndpointUnreachable, Confidence::Likely)
@@ -269,6 +273,7 @@ fn much_later_failure_outranks_an_earlier_one() {
         (diagnosis.others[0].cause, diagnosis.others[0].confidence),
         (Cause::AccessKeyUnknown, Confidence::Possible)
     );
+
     let note = "AccessKeyUnknown appears for the last time long before EndpointUnreachable (assuming UTC for times without a time zone)";
     assert_eq!(diagnosis.notes, [note]);
 
@@ -321,6 +326,7 @@ fn log_that_ends_before_a_successful_log_is_resolved() {
             "`log0` ends before the successful backup in `log1` (assuming UTC for times without a time zone)"
         ]
     );
+
     // A success resolves nothing if it is older, could be older in another time zone, or has no timestamp.
     let expected_notes = [
         "`log1` shows a successful backup: if it is newer than the failed one, the problem is over",
@@ -389,6 +395,7 @@ fn the_message_of_an_error_outranks_the_code_beside_it() {
             "{log}"
         );
     }
+
     // Errors of different requests, or several lines apart, count separately.
     let denied = "An error occurred (AccessDenied) when calling the PutObject operation: no\n";
     let bucket = "An error occurred (NoSuchBucket) when calling the ListObjectsV2 operation: no\n";
@@ -414,6 +421,7 @@ fn signature_error_after_a_successful_upload_is_only_possible() {
             (Cause::SecretKeyWrong, Confidence::Possible)
         );
     }
+
     assert_eq!(
         leading_cause(&[refused]),
         (Cause::SecretKeyWrong, Confidence::Certain)
@@ -435,10 +443,12 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
         );
         assert!(leading.is_only_possible_from_here());
     }
+
     // Backup scripts run the same clients. A shell trace (`+`) or an xbcloud error shows that a pod failed.
     let curl =
         "* Failed to connect to minio.a.example port 9000 after 9 ms: Couldn't connect to server\n";
     assert_eq!(leading_cause(&[curl]).1, Confidence::Possible);
+
     let scripts = [
         format!("+ mc -C /tmp/mc ls dest\n{mc}"),
         format!("+ {typed}"),
@@ -452,6 +462,7 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
             "{log}"
         );
     }
+
     // The user may have tried a different key than backups use.
     for log in [
         "mc: <ERROR> Unable to list folder. Access Denied.\n",
@@ -459,6 +470,7 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
     ] {
         assert_eq!(leading_cause(&[log]).1, Confidence::Possible, "{log}");
     }
+
     assert_eq!(
         leading_cause(&["mc: <ERROR> Unable to list folder. Bucket `pxc` does not exist.\n"]).1,
         Confidence::Certain
@@ -477,6 +489,7 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
     let part =
         "[pod/xb-b/xtrabackup] xbcloud: successfully uploaded chunk: a.00000000000000000000\n";
     let mixed = refused("2026-11-22 03:00:01 ") + success;
+
     for log in [
         refused("") + success,
         success.to_owned() + &refused(""),
@@ -490,6 +503,7 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
             "{log}"
         );
     }
+
     assert_eq!(
         leading_cause(&[&(refused("2026-11-22 01:00:01 ") + success)]).0,
         Cause::Healthy

@@ -45,6 +45,7 @@ pub(super) fn generate_applications(
             .into_iter()
             .flatten()
             .map(|(_, settings)| &settings["template"]);
+
         for layer in [&spec["template"]]
             .into_iter()
             .chain(overrides)
@@ -52,6 +53,7 @@ pub(super) fn generate_applications(
         {
             merge_values(&mut template, layer);
         }
+
         template["apiVersion"] = set.value["apiVersion"].clone();
         template["kind"] = json!("Application");
 
@@ -63,6 +65,7 @@ pub(super) fn generate_applications(
             applications.push(Object::new(application));
         }
     }
+
     Ok(applications)
 }
 
@@ -157,6 +160,7 @@ fn path_parameters(prefix: &str, folder: &str) -> Parameters {
         (format!("{prefix}.basename"), basename.to_owned()),
         (format!("{prefix}.basenameNormalized"), basename.to_owned()),
     ]);
+
     for (index, segment) in folder.split('/').enumerate() {
         parameters.insert(format!("{prefix}[{index}]"), segment.to_owned());
         parameters.insert(
@@ -164,6 +168,7 @@ fn path_parameters(prefix: &str, folder: &str) -> Parameters {
             segment.to_owned(),
         );
     }
+
     parameters
 }
 
@@ -188,6 +193,7 @@ impl PathFilter {
             };
             list.extend(Regex::new(&format!("^{pattern}$")).ok());
         }
+
         filter
     }
 
@@ -217,6 +223,7 @@ fn flatten(value: &Value) -> Parameters {
             );
         }
     }
+
     parameters
 }
 
@@ -227,6 +234,7 @@ fn substitute(template: &Value, parameters: &Parameters) -> Value {
             .cloned()
             .unwrap_or_else(|| found[0].to_owned())
     };
+
     match template {
         Value::String(text) => PARAMETER.replace_all(text, lookup).into(),
         Value::Array(list) => list

@@ -26,6 +26,7 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
     if object.id.group != GROUP || object.id.kind != "Application" {
         return Vec::new();
     }
+
     let spec = &value["spec"];
     let to_claim = |(field, source): (String, &Value)| {
         let directory = source.get("directory").unwrap_or(&Value::Null);
@@ -35,6 +36,7 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
         let kustomize = source.get("kustomize").unwrap_or(&Value::Null);
         let is_recursive = directory.get("recurse") == Some(&Value::Bool(true));
         let forces_plain = is_recursive || narrowed_by.is_some();
+
         Some(DeployClaim {
             source: DeploySource::from_argo(source),
             path: text_field(source, "path")?,
@@ -65,6 +67,7 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
             },
         })
     };
+
     sources(spec).into_iter().filter_map(to_claim).collect()
 }
 
@@ -105,6 +108,7 @@ pub(crate) fn signature_requirement(project: &Value) -> Option<&'static str> {
             .pointer("/gpg/mode")
             .is_some_and(|mode| mode != "none")
     };
+
     if list("/spec/sourceIntegrity/git/policies").any(requires_gpg) {
         Some("spec.sourceIntegrity")
     } else if list("/spec/signatureKeys").next().is_some() {
@@ -125,6 +129,7 @@ pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) 
         && project.id.group == GROUP
         && project.id.kind == "AppProject"
         && project.id.name == name;
+
     if is_owners_project && let Some(field) = signature_requirement(&project.value) {
         let reason = format!(
             "AppProject `{name}` takes only signed commits, the merge commit too ({field})"
@@ -147,11 +152,13 @@ fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
     {
         return Some(format!("metadata.annotations[{skip}]: \"true\""));
     }
+
     if let Some((from, to)) = hydrator_branches(spec) {
         return Some(format!(
             "spec.sourceHydrator: somebody has to merge `{from}` into `{to}`"
         ));
     }
+
     let automated = spec
         .pointer("/syncPolicy/automated")
         .filter(|automated| !automated.is_null());
@@ -176,6 +183,7 @@ fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> 
             effect: transform_effect::patch_entry_effect(entry),
         })
         .collect();
+
     for (name, value) in kustomize.as_object().into_iter().flatten() {
         let effect = match name.as_str() {
             "namePrefix" | "nameSuffix" => TransformEffect::Names,
@@ -189,6 +197,7 @@ fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> 
             }
             _ => TransformEffect::Other,
         };
+
         if is_non_empty(value) {
             transforms.push(Transform {
                 field: format!("{prefix}.{name}"),
@@ -196,12 +205,14 @@ fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> 
             });
         }
     }
+
     if source.get("plugin").is_some() {
         transforms.push(Transform {
             field: format!("{field}.plugin"),
             effect: TransformEffect::Other,
         });
     }
+
     for (field, entry) in indexed_entries(spec, "spec", "ignoreDifferences") {
         if !transform_effect::may_select_cluster(entry) {
             continue;
@@ -211,5 +222,6 @@ fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> 
             effect: transform_effect::ignored_fields_effect(entry, Some(entry)),
         });
     }
+
     transforms
 }

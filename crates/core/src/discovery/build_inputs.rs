@@ -48,12 +48,14 @@ pub fn list_build_inputs(files: &dyn Files, root: &RepoPath) -> anyhow::Result<B
         visited: BTreeSet::new(),
         ancestors: Vec::new(),
     };
+
     match resolve(files, root)? {
         Some(resolved) if resolved.kind == PathKind::Folder => {
             collector.visit_folder(&resolved, None)?
         }
         _ => return Err(refused(format!("no folder `{root}` in the tree")).into()),
     }
+
     Ok(collector.inputs)
 }
 
@@ -82,12 +84,14 @@ impl InputCollector<'_> {
         if !self.visited.insert(folder.clone()) {
             return Ok(());
         }
+
         if self.ancestors.len() > MAX_DEPTH {
             return Err(refused(format!(
                 "`{folder}` is more than {MAX_DEPTH} kustomizations deep"
             ))
             .into());
         }
+
         let Some(file) = kustomization::find_in_folder(self.files, folder)? else {
             let referrer = referrer
                 .map(|file| format!(" (in `{file}`)"))
@@ -96,11 +100,13 @@ impl InputCollector<'_> {
                 refused(format!("folder `{folder}` has no kustomization{referrer}")).into(),
             );
         };
+
         self.ancestors.push(folder.clone());
         let kustomization = Kustomization::parse(&file, &self.add_and_read(&file)?)?;
         for (key, value) in &kustomization.fields {
             self.visit_field(&file, &key.to_ascii_lowercase(), value)?;
         }
+
         self.ancestors.pop();
         Ok(())
     }
@@ -114,6 +120,7 @@ impl InputCollector<'_> {
             }
             return self.visit_value(file, &mut vec![key.to_owned()], value);
         }
+
         for entry in value
             .as_array()
             .into_iter()
@@ -122,6 +129,7 @@ impl InputCollector<'_> {
         {
             self.visit_include(file, entry, is_plugin_config)?;
         }
+
         Ok(())
     }
 
@@ -141,16 +149,20 @@ impl InputCollector<'_> {
                 Ok(())
             };
         }
+
         let Some(found) = self.resolve_entry(file, entry)? else {
             return Ok(());
         };
+
         match found.kind {
             PathKind::File => self.add_file(&found),
             PathKind::Folder => self.visit_folder(&found, Some(file))?,
         }
+
         if !is_plugin_config {
             return Ok(());
         }
+
         let configs = match found.kind {
             PathKind::File => BTreeSet::from([found.real]),
             PathKind::Folder => list_build_inputs(self.files, &found.real)?,
@@ -160,6 +172,7 @@ impl InputCollector<'_> {
                 self.visit_plugin_config(file, &text)?;
             }
         }
+
         Ok(())
     }
 
@@ -192,6 +205,7 @@ impl InputCollector<'_> {
             }
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
         }
+
         Ok(())
     }
 
@@ -201,6 +215,7 @@ impl InputCollector<'_> {
         if text.is_empty() || text.len() > MAX_PATH_LENGTH || text.contains('\n') {
             return Ok(());
         }
+
         for path in [text.split_once('=').map(|(_, path)| path), Some(text)]
             .into_iter()
             .flatten()
@@ -212,6 +227,7 @@ impl InputCollector<'_> {
                 Ok(_) | Err(_) => {}
             }
         }
+
         Ok(())
     }
 
@@ -223,12 +239,14 @@ impl InputCollector<'_> {
         {
             return Ok(Some(found));
         }
+
         if is_remote(path) {
             let message = format!(
                 "remote base `{path}` in `{file}` cannot be built: leeward does not download bases"
             );
             return Err(refused(message).hint(VENDOR_HINT).into());
         }
+
         match joined {
             Ok(_) => Ok(None),
             Err(failure) => Err(refused(format!("{} (in `{file}`)", failure.message)).into()),
@@ -246,6 +264,7 @@ impl InputCollector<'_> {
         if self.files.entry(folder.as_str())? != Some(Entry::Folder) {
             return Ok(());
         }
+
         for (name, entry) in self.files.list(folder.as_str())? {
             let Ok(path) = folder.join(&name) else {
                 continue;
@@ -256,6 +275,7 @@ impl InputCollector<'_> {
                 Entry::Link { .. } | Entry::Submodule => {}
             }
         }
+
         Ok(())
     }
 

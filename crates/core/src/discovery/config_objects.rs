@@ -67,6 +67,7 @@ impl<'a> ConfigObjects<'a> {
                 object.id.kind == reference.kind
                     && namespaces.is_none_or(|(actual, wanted)| actual == wanted)
             });
+
         let nearness = |file: &RepoPath| {
             (
                 common_depth(&file.parent(), &reference.file.parent()),
@@ -76,6 +77,7 @@ impl<'a> ConfigObjects<'a> {
         let best = candidates.clone().map(|(file, _)| nearness(file)).max();
         let mut nearest = candidates.filter(|(file, _)| Some(nearness(file)) == best);
         let first = nearest.next();
+
         Ok(if nearest.next().is_some() {
             None
         } else {
@@ -94,6 +96,7 @@ impl<'a> ConfigObjects<'a> {
             if !self.parsed.insert(file) {
                 continue;
             }
+
             let values =
                 documents::parse_matching(&read_text(self.scan.files, file)?, mentions_config_kind)
                     .values;
@@ -104,6 +107,7 @@ impl<'a> ConfigObjects<'a> {
                     .push((file.clone(), object));
             }
         }
+
         Ok(())
     }
 }

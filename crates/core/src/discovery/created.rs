@@ -93,6 +93,7 @@ impl CreatedKustomization {
             "add {} to `resources` in `{file}`",
             serde_json::json!(entries)
         );
+
         Ok(Some(
             Finding::warn("kustomization-incomplete", message).hint(hint),
         ))
@@ -113,6 +114,7 @@ impl CreatedKustomization {
                 return Ok(Some(Finding::warn("kustomization-incomplete", message)));
             }
         }
+
         Ok(None)
     }
 
@@ -140,10 +142,12 @@ impl CreatedKustomization {
             } else {
                 ManifestFile::inspect(files, path)?.content == Content::Objects
             };
+
             if is_unlisted {
                 unlisted.push(path.clone());
             }
         }
+
         Ok(unlisted)
     }
 }

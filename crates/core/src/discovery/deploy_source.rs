@@ -126,6 +126,7 @@ impl ThisRepository {
             addresses,
             is_deployed: false,
         };
+
         if !claims
             .iter()
             .any(|claim| repository.is_certain_match(&claim.source))
@@ -135,6 +136,7 @@ impl ThisRepository {
                 .addresses
                 .extend(bootstrap_claims.flat_map(|claim| claim.source.repositories.clone()));
         }
+
         repository.is_deployed = claims
             .iter()
             .any(|claim| repository.is_certain_match(&claim.source));
@@ -152,6 +154,7 @@ impl ThisRepository {
         if self.is_certain_match(&claim.source) {
             return Some(SourceMatch::Certain);
         }
+
         let source_addresses = &claim.source.repositories;
         let any_pair_matches = |compare: fn(&GitAddress, &GitAddress) -> bool| {
             source_addresses
@@ -174,6 +177,7 @@ impl ThisRepository {
         } else {
             "no remote has its address, but nothing else deploys this repository: it may be a fork or a mirror"
         };
+
         Some(SourceMatch::Assumed(reason))
     }
 }

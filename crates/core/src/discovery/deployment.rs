@@ -143,6 +143,7 @@ impl Deployment {
         if self.is_built(graph) {
             return includes(top);
         }
+
         match self.claim.scope {
             ManifestScope::FluxGenerated => {
                 folder.is_in(top)
@@ -160,12 +161,14 @@ impl Deployment {
         if self.source_match == SourceMatch::Certain {
             return false;
         }
+
         let includers = graph.includers(&self.folder);
         let is_recursive = !self.is_built(graph) && self.claim.scope != ManifestScope::FolderOnly;
         let mut others = owners.deployments_reaching(&self.folder, &includers);
         if is_recursive {
             others.extend(owners.deployments_below(&self.folder));
         }
+
         others.retain(|other| !other.claim.source.is_same(&self.claim.source));
         others.iter().any(|other| {
             // If both sources are uncertain, prefer the one whose path has a kustomization.

@@ -31,6 +31,7 @@ pub(super) fn parse_matching(text: &str, is_wanted: impl Fn(&str) -> bool) -> Pa
             .lines()
             .any(|line| line.trim_end() == "kind: CustomResourceDefinition")
     };
+
     for document in DOCUMENT_SEPARATOR
         .split(text)
         .filter(|document| is_wanted(document) && !is_crd(document))
@@ -46,6 +47,7 @@ pub(super) fn parse_matching(text: &str, is_wanted: impl Fn(&str) -> bool) -> Pa
             }
         }
     }
+
     parsed
 }
 
@@ -150,6 +152,7 @@ mod tests {
             json!({"c": " ----"}),
             json!({"d": 1}),
         ];
+
         assert_eq!(parsed.values, expected);
     }
 

@@ -24,6 +24,7 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
     if object.id.group != GROUP || object.id.kind != "Kustomization" {
         return None;
     }
+
     let owner = Owner {
         controller: Controller::Flux,
         object: object.id.to_string(),
@@ -37,6 +38,7 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
         suspended: (spec.get("suspend") == Some(&Value::Bool(true)))
             .then(|| "spec.suspend: true".to_owned()),
     };
+
     Some(DeployClaim {
         source: DeploySource::from_flux(&spec["sourceRef"], object.id.namespace.as_deref()),
         path: text_field(spec, "path").unwrap_or_default(),
@@ -67,6 +69,7 @@ fn read_transforms(spec: &Value) -> Vec<Transform> {
             transforms.push(Transform { field, effect });
         }
     }
+
     for (field, entry) in indexed_entries(spec, "spec", "ignore") {
         if !transform_effect::may_select_cluster(&entry["target"]) {
             continue;
@@ -76,6 +79,7 @@ fn read_transforms(spec: &Value) -> Vec<Transform> {
             effect: transform_effect::ignored_fields_effect(entry, entry.get("target")),
         });
     }
+
     let global_settings = [
         ("namePrefix", TransformEffect::Names),
         ("nameSuffix", TransformEffect::Names),
@@ -89,5 +93,6 @@ fn read_transforms(spec: &Value) -> Vec<Transform> {
             });
         }
     }
+
     transforms
 }

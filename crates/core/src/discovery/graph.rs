@@ -43,6 +43,7 @@ impl IncludeGraph {
         for file in &scan.kustomizations {
             graph.add(scan, file)?;
         }
+
         for (path, failure) in &scan.invalid_links {
             graph
                 .nodes
@@ -52,6 +53,7 @@ impl IncludeGraph {
                 .push(path.clone());
             graph.broken.insert(path.parent(), failure.clone());
         }
+
         for (folder, node) in &graph.nodes {
             if node.files.len() > 1 {
                 graph
@@ -59,6 +61,7 @@ impl IncludeGraph {
                     .insert(folder.clone(), multiple_files_error(folder, &node.files));
             }
         }
+
         for (path, error) in &scan.clusters {
             if let Some(error) = error {
                 graph
@@ -66,6 +69,7 @@ impl IncludeGraph {
                     .insert(path.clone(), unreadable_file_error(path, error.clone()));
             }
         }
+
         Ok(graph)
     }
 
@@ -80,18 +84,21 @@ impl IncludeGraph {
             Err(_) => possible_paths(&file.text).map(str::to_owned).collect(),
         };
         let mut includes = Vec::new();
+
         for entry in entries {
             let Ok(target) = folder.join(&entry) else {
                 continue;
             };
             includes.push(scan.resolve_links(target)?);
         }
+
         for target in &includes {
             self.parents
                 .entry(target.clone())
                 .or_default()
                 .insert(folder.clone());
         }
+
         let node = self.nodes.entry(folder.clone()).or_default();
         node.files.push(file.path.clone());
         node.includes.extend(includes);
@@ -111,6 +118,7 @@ impl IncludeGraph {
                     .insert(folder, unreadable_file_error(&file.path, failure));
             }
         }
+
         Ok(())
     }
 
@@ -161,6 +169,7 @@ impl IncludeGraph {
         if ancestors.len() > MAX_DEPTH || !visited.insert(path.clone()) {
             return None;
         }
+
         ancestors.push(path.clone());
         let mut includes = self
             .nodes
@@ -170,6 +179,7 @@ impl IncludeGraph {
         let found =
             includes.find_map(|included| self.find_error_below(included, ancestors, visited));
         ancestors.pop();
+
         found
     }
 }

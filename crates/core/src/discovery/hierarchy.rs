@@ -161,11 +161,13 @@ impl Walker<'_> {
         let Some(deployment) = self.locate(parent)? else {
             return Ok(());
         };
+
         if traversal.ancestors.len() >= MAX_DEPTH
             || traversal.ancestors.contains(&deployment.folder)
         {
             return Ok(());
         }
+
         let input = self.index.deployment_input(&deployment);
         if input.files.is_empty()
             || deployment.is_uncertain_duplicate(self.written.owners, self.graph)
@@ -184,6 +186,7 @@ impl Walker<'_> {
                 substitution
             )
         );
+
         let variants = traversal
             .variants
             .entry(deployment.folder.clone())
@@ -191,6 +194,7 @@ impl Walker<'_> {
         if variants.len() >= MAX_VARIANTS || !variants.insert(variant) {
             return Ok(());
         }
+
         traversal.applied.extend(
             input
                 .resources
@@ -210,6 +214,7 @@ impl Walker<'_> {
                 traversal.claims.push(claim);
             }
         }
+
         traversal.ancestors.pop();
         Ok(())
     }

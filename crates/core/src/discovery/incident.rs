@@ -67,6 +67,7 @@ pub fn find_incident_files(
             overlays.entry(folder).or_default().insert(path);
         }
     }
+
     let mut found = Vec::new();
     for (folder, overlay_files) in overlays {
         let read = |name: &str| {
@@ -87,6 +88,7 @@ pub fn find_incident_files(
             found.push(IncidentFile { path, root, bytes });
         }
     }
+
     Ok(found)
 }
 

@@ -103,6 +103,7 @@ impl IndexedTree<'_> {
             .iter()
             .flat_map(|(file, _)| self.graph.includers(file))
             .collect();
+
         for root in &discovery.roots {
             folders.remove(&root.path);
         }

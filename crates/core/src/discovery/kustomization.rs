@@ -91,9 +91,11 @@ pub fn find_in_folder(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Op
             found.push(file);
         }
     }
+
     if found.len() > 1 {
         return Err(multiple_files_error(folder, &found).into());
     }
+
     Ok(found.pop())
 }
 
@@ -130,6 +132,7 @@ pub(super) fn include_cycle_error(ancestors: &[RepoPath], folder: &RepoPath) -> 
         .chain([folder])
         .map(|folder| format!("`{folder}`"))
         .collect();
+
     refused(format!(
         "kustomizations include each other: {}",
         names.join(" → ")

@@ -60,6 +60,7 @@ pub(super) fn find(
         if file.encoding_error.is_some() {
             continue;
         }
+
         for object in parsed.values.into_iter().map(Object::new) {
             let options = object
                 .string_at("/data/kustomize.buildOptions")
@@ -69,6 +70,7 @@ pub(super) fn find(
             if DeploySource::is_git_repository(&object) || object.id.kind == "AppProject" {
                 settings.push((file.path.clone(), object.clone()));
             }
+
             if hierarchy::is_followed(&object) {
                 objects.entry(file.path.clone()).or_default().push(object);
             }
@@ -84,6 +86,7 @@ pub(super) fn find(
                 .flat_map(|object| read_claims(object, file, &settings)),
         );
     }
+
     let repository = ThisRepository::new(remotes, &claims);
     let mut as_written = Owners::default();
     as_written.add_claims(scan.files, claims, &repository)?;
@@ -102,6 +105,7 @@ pub(super) fn find(
         &repository,
     )?;
     owners.drop_uncertain_duplicates(graph, &repository);
+
     Ok(owners)
 }
 
@@ -150,6 +154,7 @@ impl Owners {
                 self.deployments.push(deployment);
             }
         }
+
         self.generated.dedup();
         Ok(())
     }
@@ -208,6 +213,7 @@ impl Owners {
             .flatten()
             .copied()
             .collect();
+
         indices.sort_unstable();
         indices
             .into_iter()
@@ -242,12 +248,14 @@ impl Owners {
                     .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME"))),
             );
         }
+
         if let Some(files) = format_file_list(&self.unreadable) {
             findings.push(Finding::note(
                 "owner-unreadable",
                 format!("these files cannot be read, so what they deploy is not known: {files}"),
             ));
         }
+
         findings
     }
 }

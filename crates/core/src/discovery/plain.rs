@@ -200,6 +200,7 @@ impl FolderLister<'_> {
                 ));
             }
         }
+
         Ok(listing)
     }
 
@@ -251,6 +252,7 @@ impl FolderLister<'_> {
         } else if self.check_content(&path, rules, listing)? {
             self.add_manifest(&path, path.clone(), rules, listing);
         }
+
         Ok(())
     }
 

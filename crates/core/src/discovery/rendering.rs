@@ -67,6 +67,7 @@ impl<'a> ResourceIndex<'a> {
             {
                 index.transformed.insert(file.clone());
             }
+
             for resource in including.into_iter().chain([file.clone()]) {
                 index
                     .files_by_resource
@@ -75,6 +76,7 @@ impl<'a> ResourceIndex<'a> {
                     .push(file.clone());
             }
         }
+
         index
     }
 
@@ -120,6 +122,7 @@ impl<'a> ResourceIndex<'a> {
             .flat_map(|path| self.files_in(path))
             .cloned()
             .collect();
+
         BuildInput {
             resources,
             components,
@@ -150,6 +153,7 @@ impl<'a> ResourceIndex<'a> {
         };
         let mut is_exact = true;
         let mut texts = Vec::new();
+
         for resource in &input.resources {
             if self.graph.nodes.contains_key(resource) {
                 if let Ok(built) = kustomize::build(files, resource.as_str(), &options, cache) {
@@ -230,6 +234,7 @@ impl BuildInput {
                 Some(manifests.join("\n---\n").into_bytes()),
             ),
         ]);
+
         Patched { base, changes }
     }
 }

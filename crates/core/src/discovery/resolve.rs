@@ -39,6 +39,7 @@ pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Reso
             PathKind::File
         }
     };
+
     if let Ok(Some(entry @ (Entry::File { .. } | Entry::Folder))) = files.entry(path.as_str()) {
         return Ok(Some(ResolvedPath {
             real: path.clone(),
@@ -46,6 +47,7 @@ pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Reso
             links: Vec::new(),
         }));
     }
+
     // Walk the path one component at a time. This also gives a precise error for a path inside a submodule.
     let found = follow(files, path.as_str(), MAX_LINKS).map_err(|error| match error {
         BuildError::Read(error) => anyhow::Error::new(error),
@@ -56,12 +58,14 @@ pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Reso
             refused(reason).into()
         }
     })?;
+
     let Some(found) = found else { return Ok(None) };
     let links = found
         .links
         .iter()
         .map(|link| RepoPath::parse(link))
         .collect::<Result<_, _>>()?;
+
     Ok(Some(ResolvedPath {
         real: RepoPath::parse(&found.path)?,
         kind: kind(&found.entry),
@@ -85,6 +89,7 @@ pub fn read_build_input(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Ar
     {
         return Err(too_long().into());
     }
+
     let bytes = files.read(path.as_str())?;
     if bytes.len() > FILE_BYTES {
         Err(too_long().into())

@@ -160,6 +160,7 @@ impl Root {
                 "Argo CD applies the files in `{}` as they are, because of `{field}` in `{}`: a kustomization there has no effect",
                 self.path, owner.file
             );
+
             // Removing only the field would make Argo CD skip the subfolders and prune their objects.
             let resources = self.to_resource_entries(&self.manifests);
             let content = match self.manifests_ambiguity {
@@ -202,6 +203,7 @@ impl Root {
                 self.path
             ),
         };
+
         Some(refused(message).hint(Hint::switch("--create-kustomization")))
     }
 }

@@ -52,9 +52,11 @@ impl<'a> RootSelection<'a> {
             assumptions: BTreeSet::new(),
             plain_folders: BTreeSet::new(),
         };
+
         for (file, error) in &tree.scan.clusters {
             selection.add_cluster_file(file, error.is_some())?;
         }
+
         Ok(selection)
     }
 
@@ -86,6 +88,7 @@ impl<'a> RootSelection<'a> {
         } else if !is_broken && !self.tree.is_rendered_elsewhere(file) {
             self.unreached.push(file.clone());
         }
+
         Ok(())
     }
 
@@ -107,6 +110,7 @@ impl<'a> RootSelection<'a> {
                 is_owned = true;
             }
         }
+
         Ok(is_owned)
     }
 
@@ -181,6 +185,7 @@ impl<'a> RootSelection<'a> {
                 self.unreadable.insert(folder.clone(), failure);
                 return None;
             }
+
             let kustomization = self
                 .tree
                 .graph
@@ -188,9 +193,11 @@ impl<'a> RootSelection<'a> {
                 .get(folder)
                 .and_then(|node| node.files.first())
                 .cloned();
+
             self.roots
                 .insert(folder.clone(), Root::new(folder.clone(), kustomization));
         }
+
         self.roots.get_mut(folder)
     }
 
@@ -204,6 +211,7 @@ impl<'a> RootSelection<'a> {
             .deployments
             .iter()
             .map(|deployment| deployment.folder.clone());
+
         for folder in deployed.chain(self.unreached.iter().map(RepoPath::parent)) {
             if let Some(failure) = graph.broken.get(&folder) {
                 self.unreadable
@@ -211,12 +219,14 @@ impl<'a> RootSelection<'a> {
                     .or_insert_with(|| failure.clone());
             }
         }
+
         self.unreached
             .retain(|file| !self.unreadable.contains_key(&file.parent()));
         self.add_unowned_plain()?;
         for root in self.roots.values_mut() {
             self.tree.apply_load_restrictor(root);
         }
+
         let findings = self.findings();
         Ok((self.roots.into_values().collect(), findings))
     }
@@ -231,6 +241,7 @@ impl<'a> RootSelection<'a> {
                     .map(|message| Finding::note("source-assumed", message.clone())),
             );
         }
+
         findings.extend(self.unreadable.iter().map(|(folder, failure)| {
             let message = format!("`{folder}` is left out: {}", failure.message);
             let finding = Finding::warn("kustomization-unreadable", message);
@@ -239,6 +250,7 @@ impl<'a> RootSelection<'a> {
                 None => finding,
             }
         }));
+
         let is_known = |folder: &&RepoPath| {
             self.roots.contains_key(*folder) || self.unreadable.contains_key(*folder)
         };
@@ -248,6 +260,7 @@ impl<'a> RootSelection<'a> {
             );
             Finding::warn("root-left-out", message).hint(Hint::flag("--cluster", placeholder(format!("{folder}:NAMESPACE/NAME"))))
         }));
+
         findings.extend(self.unreached.iter().map(|file| {
             let message =
                 format!("`{file}` has a cluster that is not deployed: nothing includes the file");
@@ -266,9 +279,11 @@ fn ownership_finding(root: &Root) -> Option<Finding> {
         );
         return Some(Finding::note("root-unowned", message));
     }
+
     if root.other_owners.is_empty() {
         return None;
     }
+
     let names: Vec<String> = root
         .owners()
         .map(|owner| format!("{} `{}`", owner.controller, owner.object))
@@ -277,5 +292,6 @@ fn ownership_finding(root: &Root) -> Option<Finding> {
         "`{path}` is deployed by several objects, so a change affects all of them: {}",
         names.join(", ")
     );
+
     Some(Finding::warn("root-shared", message))
 }

@@ -108,15 +108,18 @@ impl<'a> TreeScan<'a> {
                 .iter()
                 .any(|(_, entry)| matches!(entry, Entry::Link { .. })),
         };
+
         let kind_finder = memmem::Finder::new(PXC_KIND);
         for (raw_path, entry) in paths {
             if !matches!(entry, Entry::File { .. }) || !is_yaml(raw_path) {
                 continue;
             }
+
             // A kustomization cannot refer to a file with an invalid path.
             let Ok(path) = RepoPath::parse(raw_path) else {
                 continue;
             };
+
             let bytes = files.read(raw_path)?;
             let content = encoding::likely_text(&bytes);
             if NAMES.contains(&path.name()) {
@@ -128,16 +131,19 @@ impl<'a> TreeScan<'a> {
                     scan.clusters.push((path.clone(), has_cluster.err()));
                 }
             }
+
             if config_objects::mentions_config_kind(&content) {
                 scan.config_candidates.push(path.clone());
             }
             if helm::is_candidate(&content) {
                 scan.helm_candidates.push(path.clone());
             }
+
             if mentions_controller(content.as_bytes()) {
                 scan.owners.push(TextFile::decode(path, &bytes));
             }
         }
+
         scan.add_linked_kustomizations(paths)?;
         Ok(scan)
     }
@@ -154,6 +160,7 @@ impl<'a> TreeScan<'a> {
             if !NAMES.contains(&path.name()) {
                 continue;
             }
+
             match resolve(self.files, &path) {
                 Ok(Some(resolved)) if resolved.kind == PathKind::File => {
                     self.kustomizations.push(TextFile::decode(
@@ -167,6 +174,7 @@ impl<'a> TreeScan<'a> {
                     .push((path, error.downcast::<Failure>()?)),
             }
         }
+
         Ok(())
     }
 

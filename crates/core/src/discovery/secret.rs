@@ -209,10 +209,12 @@ impl SecretSources {
             let has_reader_elsewhere = readers
                 .filter(|reader| candidate.is_visible_to(reader))
                 .any(|reader| self.sites.relate_clusters(cluster, reader) != SiteRelation::Same);
+
             if has_reader_elsewhere || contains_cluster {
                 return !has_reader_elsewhere;
             }
         }
+
         false
     }
 

@@ -47,6 +47,7 @@ impl Site {
             (Controller::Flux, Some(namespace)) => format!("{namespace}/{name}"),
             _ => without_user(name).into_owned(),
         };
+
         Self {
             entry_point: self.entry_point.clone(),
             remote: Some(remote),

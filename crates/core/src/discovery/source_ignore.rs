@@ -156,6 +156,7 @@ impl Pattern {
                 }
                 _ => regex.push_str(&regex::escape(&rest[..length])),
             }
+
             rest = &rest[length..];
         }
 

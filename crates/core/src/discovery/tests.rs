@@ -189,6 +189,7 @@ fn overlay_deployed_by_flux_is_the_only_root() {
         ),
     ])
     .discover();
+
     assert_eq!(root_paths(&discovery), "apps/prod");
     assert_eq!(finding_ids(&discovery), ["root-left-out"]);
 
@@ -209,6 +210,7 @@ fn overlay_deployed_by_flux_is_the_only_root() {
         transforms,
         [("spec.patches[0]", TransformEffect::BackupBlock)]
     );
+
     let substitution = owner.substitutes.unwrap();
     assert!(substitution.variables["size"] == "3" && substitution.sources == ["ConfigMap/vars"]);
 }
@@ -226,6 +228,7 @@ fn argo_applications_in_lists_with_several_sources_deploy_their_paths() {
         ("b/Kustomization", "bases: [../base]"),
     ])
     .discover();
+
     assert_eq!(root_paths(&discovery), "a b");
     let owner = discovery.roots[1].owner.clone().unwrap();
     assert_eq!(discovery.roots[1].restrictor, Restrictor::RootOnly);
@@ -250,6 +253,7 @@ fn an_app_of_apps_is_followed_to_the_folder_that_holds_the_cluster() {
         ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
     ])
     .discover();
+
     assert_eq!(root_paths(&discovery), "pxc");
     assert_eq!(
         discovery.roots[0].owner.as_ref().unwrap().object,
@@ -274,6 +278,7 @@ fn top_level_kustomization_is_the_root_if_there_is_no_owner() {
         ),
     ])
     .discover();
+
     assert_eq!(root_paths(&discovery), "prod");
     assert_eq!(unowned_root_paths(&discovery), "prod");
     assert_eq!(finding_ids(&discovery), ["root-unowned"]);
@@ -291,6 +296,7 @@ fn a_plain_folder_lists_what_flux_applies_there() {
         ("apps/web/a.yaml", "kind: Service"),
         ("apps/.sops.yaml", "x: 1"),
     ]);
+
     let discovery = tree.discover();
     assert_eq!(root_paths(&discovery), "[apps]");
     let root = &discovery.roots[0];
@@ -326,6 +332,7 @@ fn a_kustomization_inside_a_folder_that_flux_generates_is_the_root() {
             "resources: [../cr.yaml]",
         ),
     ]);
+
     let discovery = tree.discover();
     assert_eq!(root_paths(&discovery), "apps/pxc");
     assert_eq!(discovery.roots[0].restrictor, Restrictor::None);
@@ -352,6 +359,7 @@ fn argo_reads_subfolders_only_with_recurse() {
         ])
         .discover()
     };
+
     assert_eq!(
         discover_with_recurse("false").roots[0].manifests,
         [path("apps/cr.json")]
@@ -376,6 +384,7 @@ fn generated_paths_are_reported_only_if_a_root_has_no_owner() {
     let mut files = vec![("set.yaml", set), ("chart/app.yaml", template)];
     files.extend(rest);
     let discovery = TestRepo::new(&files).discover();
+
     assert_eq!(finding_ids(&discovery), ["root-unowned", "owner-generated"]);
     assert!(
         discovery.findings[1]
@@ -399,6 +408,7 @@ fn two_objects_on_one_folder_are_one_root_and_a_warning() {
         ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
     ])
     .discover();
+
     assert_eq!(root_paths(&discovery), "pxc");
     assert_eq!(finding_ids(&discovery), ["root-shared"]);
     assert_eq!(discovery.roots[0].owners().count(), 2);
@@ -416,6 +426,7 @@ fn a_cluster_beside_a_broken_kustomization_is_left_out_with_the_reason() {
         ("b/kustomization.yaml", "resources: [cr.yaml]"),
     ];
     let discovery = TestRepo::new(&[broken, valid].concat()).discover();
+
     assert_eq!(
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),
         ("b", vec!["root-unowned", "kustomization-unreadable"])
@@ -431,6 +442,7 @@ fn a_cluster_that_nothing_includes_is_a_plain_root_only_when_there_is_no_other()
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),
         ("[deploy]", vec!["cluster-unreached"])
     );
+
     files.extend([
         ("pxc/cr.yaml", CLUSTER),
         ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
@@ -462,6 +474,7 @@ fn effect_of_a_flux_component_depends_on_its_files() {
         ("backup/p.yaml", "- {op: remove, path: /spec/backup/pitr}"),
     ])
     .discover();
+
     let effects: Vec<_> = discovery.roots[0]
         .owner
         .as_ref()
@@ -470,6 +483,7 @@ fn effect_of_a_flux_component_depends_on_its_files() {
         .iter()
         .map(|transform| transform.effect)
         .collect();
+
     assert_eq!(
         effects,
         [
@@ -491,6 +505,7 @@ fn incidents_are_found_by_name_and_marker() {
         ("docs/incident.yaml", "apiVersion: leeward/v1\n"),
     ])
     .discover();
+
     assert_eq!(discovery.incidents.len(), 1);
     assert_eq!(discovery.incidents[0].root, path("pxc"));
 }
@@ -514,6 +529,7 @@ fn flux_variables_come_from_the_nearest_config_map_and_never_from_a_secret() {
         ("apps/cr.yaml", CLUSTER),
     ])
     .discover();
+
     let substitution = discovery.roots[0]
         .owner
         .clone()
@@ -525,6 +541,7 @@ fn flux_variables_come_from_the_nearest_config_map_and_never_from_a_secret() {
         .iter()
         .map(|(name, value)| format!("{name}={value}"))
         .collect();
+
     assert_eq!(known, ["A=in-place", "B=prod"]);
     assert_eq!(substitution.sources, ["Secret/keys", "ConfigMap/gone"]);
 }
@@ -540,6 +557,7 @@ fn argo_directory_settings_override_a_kustomization() {
         ];
         TestRepo::new(&tree).discover().roots.remove(0)
     };
+
     let forced_plain = root_for("{path: a, directory: {recurse: true}}");
     assert_eq!(
         (
@@ -548,12 +566,14 @@ fn argo_directory_settings_override_a_kustomization() {
         ),
         (None, Some("spec.source.directory"))
     );
+
     let hint = |root: &Root| {
         root.missing_kustomization_error()
             .unwrap()
             .hint_text()
             .unwrap()
     };
+
     assert!(
         hint(&forced_plain).ends_with(r#"in `a` that says only `resources: ["cr.yaml"]`"#),
         "{}",
@@ -569,6 +589,7 @@ fn argo_directory_settings_override_a_kustomization() {
     .discover()
     .roots
     .remove(0);
+
     for ambiguous in [
         root_for("{path: a, directory: {jsonnet: {libs: [lib]}}}"),
         with_jsonnet,
@@ -579,6 +600,7 @@ fn argo_directory_settings_override_a_kustomization() {
             hint(&ambiguous)
         );
     }
+
     let built = root_for("{path: a, directory: {recurse: false}}");
     assert!(built.missing_kustomization_error().is_none() && built.owner.is_some());
 }
@@ -595,10 +617,12 @@ fn argo_dry_source_is_a_root_and_argocd_cm_sets_its_load_restrictor() {
         ("cr.yaml", CLUSTER),
     ];
     let root = TestRepo::new(&files).discover().roots.remove(0);
+
     assert_eq!(
         (root.path.as_str(), root.restrictor),
         ("a", Restrictor::RootOnly)
     );
+
     let suspended = root.owner.unwrap().suspended.unwrap();
     assert!(
         suspended.starts_with("spec.sourceHydrator: "),

@@ -33,6 +33,7 @@ pub(super) fn patch_entry_effect(entry: &Value) -> TransformEffect {
         None => Vec::new(),
     };
     let effects = documents.iter().map(|patch| patch_effect(patch, target));
+
     effects
         .min()
         .map_or(TransformEffect::BackupBlock, |effect| {
@@ -55,6 +56,7 @@ pub(super) fn patch_effect(patch: &Value, target: Option<&Value>) -> TransformEf
     if changes_name(patch) && (selects_cluster || selects("", "Secret")) {
         return TransformEffect::Names;
     }
+
     TransformEffect::Other
 }
 
@@ -67,18 +69,21 @@ pub(super) fn component_effect(
     let Ok(component) = folder.join(entry) else {
         return Ok(TransformEffect::BackupBlock);
     };
+
     let inputs = match list_build_inputs(files, &component) {
         Ok(inputs) => inputs,
         Err(error) if error.is::<Failure>() => return Ok(TransformEffect::BackupBlock),
         Err(error) => return Err(error),
     };
     let mut most_severe = TransformEffect::Other;
+
     for file in inputs {
         if let Some(Entry::File { .. }) = files.entry(file.as_str())? {
             let bytes = read_build_input(files, &file)?;
             most_severe = most_severe.min(keyword_effect(&likely_text(&bytes)));
         }
     }
+
     Ok(most_severe)
 }
 
@@ -104,12 +109,14 @@ pub(super) fn ignored_fields_effect(entry: &Value, target: Option<&Value>) -> Tr
             .flatten()
             .filter_map(Value::as_str)
     };
+
     let ignores_backup_spec = list("paths")
         .chain(list("jsonPointers"))
         .any(overlaps_backup_spec)
         || list("jqPathExpressions")
             .any(|jq| jq.contains("backup") || !jq.trim_start_matches(".spec").contains('.'))
         || list("managedFieldsManagers").next().is_some();
+
     if ignores_backup_spec && may_select_cluster(target) {
         TransformEffect::BackupBlock
     } else {
@@ -313,11 +320,13 @@ mod tests {
             ignored_fields_effect(&rule, Some(&rule)),
             TransformEffect::BackupBlock
         );
+
         let rule = json!({"group": group, "kind": "PerconaXtraDBCluster", "jqPathExpressions": [".spec.pxc.size"]});
         assert_eq!(
             ignored_fields_effect(&rule, Some(&rule)),
             TransformEffect::Other
         );
+
         let rule = json!({"group": "apps", "kind": "Deployment", "jsonPointers": ["/spec"]});
         assert_eq!(
             ignored_fields_effect(&rule, Some(&rule)),

@@ -122,6 +122,7 @@ impl<'a> IndexedTree<'a> {
                 selection.add_plain(deployment)?;
             }
         }
+
         let (roots, _findings) = selection.finish()?;
         Ok(roots)
     }
@@ -142,6 +143,7 @@ impl<'a> IndexedTree<'a> {
                 .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME")))
                 .into());
         };
+
         let kustomization = kustomization::find_in_folder(files, &real)?;
         let mut root = Root::new(real, kustomization);
         for deployment in self
@@ -158,6 +160,7 @@ impl<'a> IndexedTree<'a> {
                 root.add_owner(deployment.owner(self.scan.files)?);
             }
         }
+
         if root.kustomization.is_none() && root.owner.is_none() {
             root = self.list_plain_root(&root.path)?;
             let is_standalone =
@@ -168,6 +171,7 @@ impl<'a> IndexedTree<'a> {
                 .filter(is_standalone)
                 .cloned()
                 .collect();
+
             if root.cluster_manifests.is_empty() {
                 let message = format!(
                     "`{}` has neither a kustomization nor a manifest of a cluster",
@@ -178,6 +182,7 @@ impl<'a> IndexedTree<'a> {
                     .into());
             }
         }
+
         self.apply_load_restrictor(&mut root);
         Ok(root)
     }
@@ -202,6 +207,7 @@ impl<'a> IndexedTree<'a> {
         if deployment.claim.owner.controller != Controller::Flux {
             return Vec::new();
         }
+
         // In a plain folder, Flux builds the outermost kustomization of each subfolder.
         let is_topmost = |folder: &&RepoPath| {
             folder.is_in(top)
@@ -211,6 +217,7 @@ impl<'a> IndexedTree<'a> {
         let with_prefix = kustomizations
             .range::<RepoPath, _>(top..)
             .take_while(|folder| folder.as_str().starts_with(top.as_str()));
+
         with_prefix.filter(is_topmost).cloned().collect()
     }
 
@@ -232,6 +239,7 @@ impl<'a> IndexedTree<'a> {
                 .get(folder)
                 .is_some_and(|node| !node.is_component)
         };
+
         includers
             .iter()
             .filter(|folder| !self.graph.is_included(folder))

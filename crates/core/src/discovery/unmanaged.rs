@@ -102,6 +102,7 @@ impl fmt::Display for UnmanagedCluster {
             Some(name) => write!(f, "`{name}` from ")?,
             None => f.write_str("the cluster from ")?,
         }
+
         match &self.origin {
             ClusterOrigin::Chart(chart) => write!(f, "the Helm chart `{chart}` in")?,
             ClusterOrigin::Values => f.write_str("the Helm values in")?,
@@ -116,6 +117,7 @@ impl fmt::Display for UnmanagedCluster {
             }
             ClusterOrigin::Manifest => f.write_str("the unreferenced manifest")?,
         }
+
         write!(f, " `{}`", self.file)?;
 
         if self.settings_files.iter().any(|file| *file != self.file) {
@@ -154,10 +156,12 @@ impl IndexedTree<'_> {
             {
                 continue;
             }
+
             if error.is_some() || helm::chart_of_template(&self.scan, file).is_some() {
                 sources.push(file.clone());
                 continue;
             }
+
             let objects = parse_objects(&read_text(self.scan.files, file)?)
                 .into_iter()
                 .filter(Object::is_cluster);
@@ -208,6 +212,7 @@ impl IndexedTree<'_> {
             .entries
             .iter()
             .filter(|(_, entry)| matches!(entry, Entry::File { .. }));
+
         files
             .filter(|(path, _)| {
                 path.rsplit(['.', '/'])
@@ -245,6 +250,7 @@ impl IndexedTree<'_> {
             };
             let rendered =
                 index.render(self.scan.files, &index.deployment_input(deployment), &cache)?;
+
             for Object { mut value, .. } in rendered.objects.into_iter().filter(Object::is_cluster)
             {
                 if let Some(substitution) = &owner.substitutes {
@@ -259,6 +265,7 @@ impl IndexedTree<'_> {
                 clusters.push(cluster);
             }
         }
+
         Ok(clusters)
     }
 }

@@ -30,6 +30,7 @@ pub(super) fn resolve_variables(
             file: &owner.file,
             entry_point,
         };
+
         let object = objects.find(&reference)?.map(|(_, object)| object);
         let data = object
             .into_iter()

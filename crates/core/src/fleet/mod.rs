@@ -191,6 +191,7 @@ impl Fleet {
                 ambiguous.get_or_insert(other_id);
             }
         }
+
         if let Some(other) = ambiguous {
             return Err(IdentityMismatch::Ambiguous(other.clone()));
         }

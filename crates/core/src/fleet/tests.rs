@@ -37,6 +37,7 @@ fn fleet(clusters_config: &str, roots: &[(&str, &[&str])]) -> Fleet {
             .unwrap();
         fleet.add_root(&root, &[cluster]);
     }
+
     fleet
 }
 

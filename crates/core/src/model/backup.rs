@@ -111,6 +111,7 @@ impl Schedule {
         } else {
             (self.value["keep"].as_u64(), true)
         };
+
         let count = count.filter(|count| *count > 0);
         (count, deletes_data && count.is_some())
     }
@@ -128,6 +129,7 @@ impl PitrSpec {
                 .flatten()
                 .filter(|(_, value)| !value.is_null())
         };
+
         self.enabled
             && resources().next().is_some()
             && resources().all(|(resource, _)| resource != "memory")
@@ -196,6 +198,7 @@ impl Storage {
         ]
         .map(|part| part.trim_matches('/'));
         let prefix: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+
         (bucket.to_owned(), prefix.join("/"))
     }
 
@@ -259,6 +262,7 @@ fn parse_storages(value: &Value) -> Result<BTreeMap<String, Storage>, Failure> {
     let Some(entries) = non_null_field(value, "storages") else {
         return Ok(BTreeMap::new());
     };
+
     let entries = entries
         .as_object()
         .ok_or_else(|| refused("`storages` of the backup block is not a mapping"))?;
@@ -271,6 +275,7 @@ fn parse_storages(value: &Value) -> Result<BTreeMap<String, Storage>, Failure> {
             },
         )
     };
+
     Ok(entries.iter().map(storage).collect())
 }
 
@@ -278,6 +283,7 @@ fn parse_schedules(value: &Value) -> Result<Vec<Schedule>, Failure> {
     let Some(entries) = non_null_field(value, "schedule") else {
         return Ok(Vec::new());
     };
+
     let entries = entries
         .as_array()
         .ok_or_else(|| refused("`schedule` of the backup block is not a list"))?;
@@ -297,6 +303,7 @@ fn parse_schedule(index: usize, value: &Value) -> Result<Schedule, Failure> {
             ))
         })
     };
+
     Ok(Schedule {
         name: required_string("name")?,
         cron: required_string("schedule")?,
@@ -309,6 +316,7 @@ fn parse_pitr(value: &Value) -> Result<PitrSpec, Failure> {
     let Some(value) = non_null_field(value, "pitr") else {
         return Ok(PitrSpec::default());
     };
+
     let enabled = match value.get("enabled") {
         None | Some(Value::Null) => false,
         Some(Value::Bool(enabled)) => *enabled,
@@ -318,6 +326,7 @@ fn parse_pitr(value: &Value) -> Result<PitrSpec, Failure> {
             ));
         }
     };
+
     let storage = value
         .get("storageName")
         .and_then(Value::as_str)
@@ -350,6 +359,7 @@ mod tests {
             .location()
         };
         let minio = "https://minio.a.example";
+
         for s3 in [
             json!({"endpointUrl": minio, "bucket": "b/c1"}),
             json!({"endpointUrl": "HTTPS://MinIO.a.example:443/", "bucket": "b", "prefix": "c1/"}),
@@ -363,6 +373,7 @@ mod tests {
                 "{s3}"
             );
         }
+
         let amazon = json!({"bucket": "b", "region": "eu-west-1"});
         let mut global = amazon.clone();
         global["endpointUrl"] = json!("https://s3.amazonaws.com");

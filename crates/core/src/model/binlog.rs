@@ -71,11 +71,13 @@ impl BinlogExpiry {
             || DISABLE_PURGE_OPTIONS
                 .iter()
                 .any(|name| options.contains_key(*name));
+
         let configured = |seconds: u64| Self {
             seconds: Some(seconds).filter(|seconds| *seconds > 0 && !is_purge_disabled),
             from: ExpiryFrom::Configuration,
         };
         let days = number("expire_logs_days").map(|days| days.saturating_mul(SECONDS_PER_DAY));
+
         // MySQL 5.7 only has the option in days.
         let seconds = if is_mysql_57 {
             None
@@ -129,9 +131,11 @@ fn parse_server_options(text: &str) -> BTreeMap<String, &str> {
                 .any(|name| group == *name || group.starts_with("mysqld-"));
             continue;
         }
+
         if !is_server_group || line.starts_with(['#', ';', '!']) {
             continue;
         }
+
         let (name, value) = line.split_once('=').unwrap_or((line, ""));
         let name = name.trim().replace('-', "_");
         options.insert(
@@ -139,6 +143,7 @@ fn parse_server_options(text: &str) -> BTreeMap<String, &str> {
             strip_comment_and_quotes(value),
         );
     }
+
     options
 }
 
@@ -208,6 +213,7 @@ mod tests {
             expiry("[mysqld]\nexpire_logs_days=3\nbinlog_expire_logs_seconds=0"),
             configured(259_200)
         );
+
         let unset = (Some(2_592_000), ExpiryFrom::Default8);
         assert_eq!(
             expiry(
@@ -253,6 +259,7 @@ mod tests {
             (found.seconds, found.from)
         };
         let image = "registry:5000/percona-xtradb-cluster:5.7.44-31.65";
+
         assert_eq!(expiry(image, ""), (None, ExpiryFrom::Default57));
         assert_eq!(
             expiry(image, "[mysqld]\nexpire_logs_days=2"),

@@ -122,6 +122,7 @@ impl Cluster {
             .as_deref()
             .or(default_namespace)
             .map(str::to_owned);
+
         Ok(Self {
             id: ClusterId {
                 root: root.clone(),

@@ -60,14 +60,17 @@ impl Config {
             ))
             .hint("version: 1"));
         }
+
         for (name, entry) in &config.targets {
             entry.to_target(name, TargetSyntax::Fields)?;
         }
+
         for (cluster, entry) in &config.clusters {
             entry
                 .validate()
                 .map_err(|failure| with_context(&format!("clusters.{cluster}"), failure))?;
         }
+
         Ok(config)
     }
 
@@ -111,6 +114,7 @@ impl Config {
             .clusters
             .iter()
             .filter(|(name, entry)| accepts(entry) && id.matches_selector(name));
+
         // A key with a root is the most specific, followed by a key with a namespace.
         let specificity = |(name, _): &(&String, _)| {
             (
@@ -118,6 +122,7 @@ impl Config {
                 name.rsplit(':').next().map(|name| name.contains('/')),
             )
         };
+
         matching.max_by_key(specificity).map(|(_, entry)| entry)
     }
 }
@@ -232,6 +237,7 @@ mod tests {
                 .cluster(&id)
                 .and_then(|entry| entry.operator_version.clone())
         };
+
         for key in ["a/b:n/c", "./a/b:n/c", "a/b/:c", "a//b:n/c", "n/c", "c"] {
             assert_eq!(
                 operator_version(&format!("{{'{key}': {{operatorVersion: 1.19.0}}}}")).as_deref(),
@@ -239,6 +245,7 @@ mod tests {
                 "{key}"
             );
         }
+
         let both = "{c: {operatorVersion: 1.17.0}, './a/b:c': {operatorVersion: 1.19.0}, n/c: {operatorVersion: 1.18.0}}";
         assert_eq!(operator_version(both).as_deref(), Some("1.19.0"));
         assert_eq!(
@@ -257,6 +264,7 @@ mod tests {
                 .as_deref(),
             Some("other")
         );
+
         for (text, expected) in [
             (
                 "version:\u{a0}1\ntargets: {}\n",
@@ -319,6 +327,7 @@ mod tests {
                 "`latest`",
             ),
         ];
+
         for (text, expected) in bad {
             let failure = Config::parse(text).unwrap_err();
             assert!(failure.message.contains(expected), "{text}: {failure}");

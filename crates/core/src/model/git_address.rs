@@ -27,6 +27,7 @@ impl GitAddress {
         let Some((scheme, rest)) = url.split_once("://") else {
             return Self::parse_scp_style(url);
         };
+
         let web_scheme = match scheme.to_ascii_lowercase().as_str() {
             "https" | "git+https" => Some("https"),
             "http" | "git+http" => Some("http"),
@@ -37,6 +38,7 @@ impl GitAddress {
         let (authority, path) = split_authority(rest)?;
         let (host, port) = split_port(authority)?;
         let web_port = if web_scheme.is_some() { port } else { None };
+
         Self::from_parts(web_scheme.unwrap_or("https"), host, web_port, path)
     }
 
@@ -48,6 +50,7 @@ impl GitAddress {
         };
         let user_and_host = &url[..colon];
         let path = &url[colon + 1..];
+
         // `C:\folder` is a folder, and so is `./a:b`.
         let is_folder =
             user_and_host.contains('/') || user_and_host.len() == 1 || path.starts_with('\\');
@@ -78,6 +81,7 @@ impl GitAddress {
             && host
                 .chars()
                 .all(|c| c.is_ascii_alphanumeric() || ".-_:".contains(c));
+
         // Forges allow no other characters in project names, and a path with an `@` could contain a password.
         let has_valid_characters = path
             .chars()
@@ -86,6 +90,7 @@ impl GitAddress {
             && path
                 .split('/')
                 .all(|part| !part.is_empty() && part != "." && part != "..");
+
         (is_valid_host && has_valid_characters && has_valid_segments).then_some(Self {
             scheme,
             host,
@@ -171,6 +176,7 @@ fn split_port(authority: &str) -> Option<(&str, Option<u16>)> {
         .map(str::parse)
         .transpose()
         .ok()?;
+
     Some((host.trim_matches(['[', ']']), port))
 }
 
@@ -207,6 +213,7 @@ mod tests {
         ] {
             assert!(same("https://github.com/shop/gitops.git", other), "{other}");
         }
+
         assert!(same(
             "git@ssh.dev.azure.com:v3/org/proj/repo",
             "https://org@dev.azure.com/org/proj/_git/repo"
@@ -215,6 +222,7 @@ mod tests {
             "ssh://git@git.example:7999/dba/fleet.git",
             "https://git.example/scm/dba/fleet.git"
         ));
+
         for other in [
             "https://github.com/shop/gitops-old",
             "https://github.com/fork/gitops",

@@ -265,6 +265,7 @@ impl Incident {
             earlier_storages.contains(storage)
                 || is_pending_move && earlier.from.storages.contains(storage)
         };
+
         self.cluster.is_same_cluster(&earlier.cluster)
             && self.id != earlier.id
             && self.opened_at > earlier.opened_at

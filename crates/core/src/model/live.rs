@@ -170,6 +170,7 @@ impl LiveData {
             first.namespace = None;
             first.name.clear();
         }
+
         let is_in_range = |other: &ObjectId| match search {
             NamespaceSearch::Exact => other.key() == id.key(),
             NamespaceSearch::Any => (&other.group, &other.kind) == (&id.group, &id.kind),
@@ -178,6 +179,7 @@ impl LiveData {
             .objects
             .range(first..)
             .take_while(|(other, _)| is_in_range(other));
+
         candidates
             .filter(|(other, _)| other.name == id.name)
             .collect()
@@ -204,6 +206,7 @@ mod tests {
             id("v1", Some("b"), "y"),
             id("v1beta1", Some("a"), "x"),
         ];
+
         let other_kind = ObjectId {
             kind: "L".to_owned(),
             ..ids[1].clone()
@@ -219,6 +222,7 @@ mod tests {
             .chain([other_kind, other_group])
             .map(absent)
             .collect();
+
         let live = LiveData {
             objects,
             ..LiveData::default()
@@ -229,10 +233,12 @@ mod tests {
                 .map(|(id, _)| id.clone())
                 .collect::<Vec<_>>()
         };
+
         assert_eq!(
             found(&id("v2", Some("a"), "x"), NamespaceSearch::Exact),
             [ids[1].clone(), ids[4].clone()]
         );
+
         let everywhere = [&ids[0], &ids[1], &ids[4], &ids[2]].map(Clone::clone);
         assert_eq!(
             found(&id("v2", Some("c"), "x"), NamespaceSearch::Any),

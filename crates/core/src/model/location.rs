@@ -40,10 +40,12 @@ impl Endpoint {
         if rest.contains(['/', '?', '#']) {
             return Err(EndpointError::Path);
         }
+
         let scheme = scheme.to_ascii_lowercase();
         if default_port(&scheme).is_none() {
             return Err(EndpointError::Scheme);
         }
+
         let authority = normalize_authority(&scheme, rest).ok_or(EndpointError::Host)?;
         Ok(Self {
             url: format!("{scheme}://{rest}"),
@@ -83,6 +85,7 @@ fn normalize_authority(scheme: &str, rest: &str) -> Option<String> {
         && host.chars().all(is_host_character)
         && port.parse::<u16>().is_ok_and(|port| port > 0);
     let host = host.to_ascii_lowercase();
+
     // A Service has the same address with and without the default cluster domain.
     let host = host
         .strip_suffix(".svc.cluster.local")
@@ -119,6 +122,7 @@ pub(crate) fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> O
             .strip_prefix(['.', '-'])
             .filter(|region| !region.contains('.'))?,
     };
+
     Some(format!("s3.{region}.amazonaws.com{domain_suffix}:443"))
 }
 
@@ -191,6 +195,7 @@ mod tests {
             "https://s3.amazonaws.com",
             "s3-accelerate.dualstack.amazonaws.com",
         ];
+
         for url in names {
             assert_eq!(
                 canonical_endpoint_in_region(url, Some("eu-west-1")),
@@ -198,6 +203,7 @@ mod tests {
                 "{url}"
             );
         }
+
         for url in [
             "https://s3.amazonaws.com",
             "https://s3-external-1.amazonaws.com",
@@ -208,10 +214,12 @@ mod tests {
                 "{url}"
             );
         }
+
         assert_eq!(
             canonical_endpoint("https://s3.cn-north-1.amazonaws.com.cn"),
             "s3.cn-north-1.amazonaws.com.cn:443"
         );
+
         for other in [
             "pxc.s3.amazonaws.com:443",
             "sqs.eu-west-1.amazonaws.com:443",
@@ -227,6 +235,7 @@ mod tests {
             region_from_url("https://s3.eu-west-1.amazonaws.com").as_deref(),
             Some("eu-west-1")
         );
+
         for url in [
             "https://s3.amazonaws.com",
             "https://s3.eu-west-1.example.com",
@@ -246,6 +255,7 @@ mod tests {
             ("https://minio:99999", EndpointError::Host),
             ("ftp://minio", EndpointError::Scheme),
         ];
+
         for (text, expected) in cases {
             assert_eq!(Endpoint::parse(text), Err(expected), "{text}");
         }

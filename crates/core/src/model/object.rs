@@ -111,6 +111,7 @@ impl Object {
                 .map(str::to_owned),
             name: text("/metadata/name").unwrap_or_default().to_owned(),
         };
+
         Self { id, value }
     }
 

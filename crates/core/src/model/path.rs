@@ -27,6 +27,7 @@ impl RepoPath {
                 text.escape_debug()
             )));
         }
+
         let mut parts: Vec<&str> = self.0.split('/').filter(|part| !part.is_empty()).collect();
         for part in text.split('/') {
             match part {
@@ -39,6 +40,7 @@ impl RepoPath {
                 name => parts.push(name),
             }
         }
+
         Ok(Self(parts.join("/")))
     }
 

@@ -145,6 +145,7 @@ impl ProbeLog {
                 .find(is_match)
                 .map(|(finding, ..)| *finding)
         };
+
         let lines: Vec<String> = text.lines().map(str::to_owned).collect();
         let findings = (1..)
             .zip(&lines)

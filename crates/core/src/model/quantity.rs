@@ -30,6 +30,7 @@ impl Quantity {
                 text.escape_debug()
             ))
         };
+
         Ok(Self {
             text: text.to_owned(),
             bytes: bytes.ok_or_else(invalid)?,
@@ -153,6 +154,7 @@ mod tests {
             ["0", "-0", "0Gi"],
             ["10Ei", "8Ei", "9223372036854775807"],
         ];
+
         for group in same {
             let nanos = group.map(parse_nanos);
             assert!(
@@ -160,6 +162,7 @@ mod tests {
                 "{group:?} {nanos:?}"
             );
         }
+
         let distinct = [
             "1",
             "1k",
@@ -175,10 +178,12 @@ mod tests {
             "1e-9",
         ]
         .map(parse_nanos);
+
         assert_eq!(
             std::collections::BTreeSet::from(distinct).len(),
             distinct.len()
         );
+
         for bad in [
             "",
             ".",

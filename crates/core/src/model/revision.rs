@@ -78,6 +78,7 @@ impl Revision {
         if let Some(tag) = text("tag") {
             return Self::Fixed(format!("the tag `{tag}`"));
         }
+
         Self::Branch(text("branch").unwrap_or(FLUX_DEFAULT).to_owned())
     }
 }

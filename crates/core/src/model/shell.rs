@@ -95,8 +95,10 @@ mod tests {
                 namespace,
                 name,
             };
+
             kubectl_command_for("get", &id).map(|command| command.to_string())
         };
+
         let line = |hint: &str| Some(hint.to_owned());
         assert_eq!(
             get_command("", "ConfigMap", Some("a"), "x"),

@@ -75,6 +75,7 @@ impl Substitution {
                 .unwrap_or_default()
                 .to_owned()
         };
+
         let substitution = Self {
             variables: inline
                 .filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))))
@@ -83,6 +84,7 @@ impl Substitution {
                 .map(|entry| format!("{}/{}", text(entry, "kind"), text(entry, "name")))
                 .collect(),
         };
+
         let is_always =
             post_build.get("substituteStrategy").and_then(Value::as_str) == Some("Always");
         (is_always || !substitution.variables.is_empty() || !substitution.sources.is_empty())
@@ -127,6 +129,7 @@ impl Substitution {
                         .map(|(key, child)| (self.expand(&key).unwrap_or(key), child))
                         .collect();
                 }
+
                 for (key, value) in fields {
                     self.substitute_recursively(value, &child_pointer(pointer, key), unresolved);
                 }
@@ -165,6 +168,7 @@ impl Substitution {
                 rest = &rest[1..];
             }
         }
+
         expanded.push_str(rest);
         Ok(expanded)
     }
@@ -180,12 +184,14 @@ impl Substitution {
             .unwrap_or(rest)
             .strip_prefix(['-', '=', '+', '?']);
         let is_supported = default.map_or(rest.is_empty(), |default| !default.contains(['$', '{']));
+
         if name.is_empty() || !is_supported {
             let reason = format!(
                 "Flux replaces `${{{expression}}}` after the build, in a way that leeward does not evaluate"
             );
             return Err(ExpansionError::Unknown(reason));
         }
+
         match (self.variables.get(name), default) {
             (Some(value), _) if !value.is_empty() => Ok(value.clone()),
             (None, _) if !self.sources.is_empty() => {
@@ -244,12 +250,14 @@ mod tests {
         let unresolved = substitution.apply(&mut value);
         let expected = json!({"a": 3, "b": "http://minio:9000/${x}", "c": "${other}", "d": 5, "e": "$1", "minio": "x",
             "f": ["${n/3/4}"]});
+
         assert_eq!(value, expected);
         let fields: Vec<_> = unresolved
             .iter()
             .map(|field| (field.pointer.as_str(), field.is_unset))
             .collect();
         assert_eq!(fields, [("/c", true), ("/f/0", false)]);
+
         // The Secret could define any variable, including one that has a default.
         substitution.sources = vec!["Secret/keys".to_owned()];
         let unresolved = substitution.apply(&mut object.clone());

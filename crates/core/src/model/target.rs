@@ -94,12 +94,14 @@ impl S3Target {
             "credentialsSecret".to_owned(),
             json!(self.credentials_secret),
         );
+
         if let Some(ca) = &self.ca {
             s3.insert(
                 "caBundle".to_owned(),
                 json!({"name": ca.secret, "key": ca.key}),
             );
         }
+
         json!({"type": "s3", "verifyTLS": self.verifies_tls, "s3": s3})
     }
 }
@@ -116,9 +118,11 @@ pub fn parse_bucket(text: &str) -> Result<String, Failure> {
             "bucket is empty: the operator would write the backup into the pod and report success",
         ));
     }
+
     if text.len() <= 255 && has_only_name_characters(text) {
         return Ok(text.to_owned());
     }
+
     Err(refused(format!(
         "bucket `{}` is not a bucket name (the prefix is a field of its own)",
         text.escape_debug()
@@ -136,6 +140,7 @@ pub fn parse_prefix(text: &str) -> Result<String, Failure> {
             text.escape_debug()
         )));
     }
+
     if !text.split('/').all(has_only_name_characters)
         || text.split('/').any(|part| part == "..")
         || text.contains("//")
@@ -145,6 +150,7 @@ pub fn parse_prefix(text: &str) -> Result<String, Failure> {
             text.escape_debug()
         )));
     }
+
     Ok(text.trim_end_matches('/').to_owned())
 }
 
@@ -195,6 +201,7 @@ pub fn parse_access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
     let Some(unknown) = modes.iter().find(|text| !KNOWN.contains(&text.as_str())) else {
         return Ok(modes.to_vec());
     };
+
     Err(refused(format!(
         "access mode `{}` is not one of `{}`",
         unknown.escape_debug(),

@@ -168,6 +168,7 @@ impl TargetEntry {
         } else {
             "https://minio.b.example:9000"
         };
+
         Ok(S3Target {
             name: parse_dns_label("name", name)?,
             endpoint: parse_endpoint(&url).map_err(with_example("endpoint", example_url))?,
@@ -205,6 +206,7 @@ impl TargetEntry {
             .storage_class
             .as_deref()
             .filter(|text| !text.is_empty());
+
         Ok(FilesystemTarget {
             name: parse_dns_label("name", name)?,
             storage_class: class
@@ -244,6 +246,7 @@ fn parse_volume_size(field: &str, text: &str, syntax: TargetSyntax) -> Result<Qu
             "500Gi".to_owned()
         },
     );
+
     match Quantity::parse(text) {
         Ok(size) if size.bytes() < 1 << 20 => Err(refused(format!(
             "{field} `{text}` means {} bytes, too little for a backup",

@@ -168,6 +168,7 @@ impl Version {
             .next()
             .unwrap_or_default();
         let parts: Option<Vec<u32>> = number.split('.').map(|part| part.parse().ok()).collect();
+
         match parts.as_deref() {
             Some(&[major, minor]) => Ok(Self {
                 major,
@@ -238,10 +239,12 @@ impl VersionRules {
                 failure
             });
         }
+
         if !is_supported(operator) {
             return Err(refused(format!("operator {operator} {unsupported}"))
                 .hint(Hint::flag("--operator-version", "1.19.0")));
         }
+
         Ok(Self {
             operator,
             operator_from,
@@ -315,11 +318,13 @@ mod tests {
             (rules.operator.minor, rules.operator_from),
             (18, VersionSource::Inferred)
         );
+
         let rules = VersionRules::new(version("1.19.1"), None).unwrap();
         assert_eq!(
             (rules.cr.patch, rules.cr_from),
             (1, VersionSource::Inferred)
         );
+
         let rules = VersionRules::new(None, None).unwrap();
         assert_eq!(
             (rules.operator.minor, rules.cr_from),

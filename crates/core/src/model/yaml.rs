@@ -34,6 +34,7 @@ pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
             values.push(serde_json::to_value(value).map_err(|error| refused(error.to_string()))?);
         }
     }
+
     Ok(values)
 }
 
@@ -49,9 +50,11 @@ pub fn parse_kubectl_output(text: &str) -> Result<Vec<Value>, Failure> {
         ];
         patterns.map(|pattern| Regex::new(pattern).expect("the patterns are constant"))
     });
+
     if text.len() <= MAX_MANIFEST_BYTES {
         return parse_documents(text);
     }
+
     let [document_start, list_start, item_start, list_end] = &*BOUNDARIES;
     let mut values = Vec::new();
     for part in document_start.split(strip_bom(text)) {
@@ -59,6 +62,7 @@ pub fn parse_kubectl_output(text: &str) -> Result<Vec<Value>, Failure> {
             values.extend(parse_documents(part)?);
             continue;
         };
+
         let part = &part[start..];
         let part = &part[..list_end
             .find(part)
@@ -68,6 +72,7 @@ pub fn parse_kubectl_output(text: &str) -> Result<Vec<Value>, Failure> {
             values.extend(parse_documents(&format!("  {}", object.trim_start()))?);
         }
     }
+
     Ok(values)
 }
 
@@ -117,6 +122,7 @@ fn syntax_failure(text: &str, error: &serde_yaml::Error) -> Failure {
                 invisible_character(line)?
             ))
         });
+
     refused(format!("{error}{}", explanation.unwrap_or_default()))
 }
 
@@ -140,6 +146,7 @@ fn check_limits(text: &str, max_bytes: usize) -> Result<(), Failure> {
         );
         return Err(refused(message));
     }
+
     // If the expansion cannot be measured, assume that each alias expands to the whole text. `serde_yaml` has its own
     // limit for nested aliases.
     let is_measured = limits::check(text)?;
@@ -147,6 +154,7 @@ fn check_limits(text: &str, max_bytes: usize) -> Result<(), Failure> {
     if !is_measured && worst_case() > 16 * limits::MAX_ALIAS_EXPANSION {
         return Err(refused("its aliases may expand too far").hint("write out what `*` names"));
     }
+
     Ok(())
 }
 
@@ -176,6 +184,7 @@ mod tests {
             "apiVersion: v1\nitems:\n{}kind: List\nmetadata: {{}}\n",
             (0..5).map(item).collect::<String>()
         );
+
         for text in [
             list.clone(),
             list.replace('\n', "\r\n"),
@@ -185,6 +194,7 @@ mod tests {
             assert_eq!(found.last().unwrap()["metadata"]["name"], "a4");
             assert!(found.iter().all(|value| value["kind"] != "List") && found.len() >= 5);
         }
+
         assert!(parse_documents(&list).is_err());
     }
 

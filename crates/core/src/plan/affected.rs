@@ -58,6 +58,7 @@ pub(super) fn find_affected(
             .cloned()
             .collect(),
     };
+
     if !storages.iter().any(|name| backup.uses(name)) {
         return Err(unused_storage_finding(&storages, backup, &subject.history));
     }

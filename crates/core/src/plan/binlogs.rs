@@ -43,6 +43,7 @@ impl<'a> BinlogDestination<'a> {
         } else {
             CollectorState::AwaitingResume
         };
+
         Some(Self { storage, state })
     }
 

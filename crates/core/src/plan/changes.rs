@@ -74,6 +74,7 @@ impl BackupChange {
                 }
             }
         }
+
         changed
     }
 }
@@ -128,6 +129,7 @@ fn added_storages(
     };
     let (binlogs, backups): (Vec<_>, Vec<_>) =
         new.partition(|storage| storage.name == incident.to.binlogs);
+
     backups.into_iter().chain(binlogs).map(add).collect()
 }
 
@@ -144,6 +146,7 @@ fn changed_storage_fields(
                 &format!("storage `{name}` is gone"),
             ));
         };
+
         let mut fields = Vec::new();
         diff_fields(&storage.value, &updated.value, &mut Vec::new(), &mut fields);
         for FieldDifference { path, was, now } in fields {
@@ -153,6 +156,7 @@ fn changed_storage_fields(
                     &format!("`{}` of storage `{name}` is gone", path.join("/")),
                 ));
             };
+
             changes.push(BackupChange::SetStorageField {
                 storage: name.clone(),
                 field: path,
@@ -161,6 +165,7 @@ fn changed_storage_fields(
             });
         }
     }
+
     Ok(changes)
 }
 
@@ -198,6 +203,7 @@ fn diff_fields(
                         now: new.cloned(),
                     }),
                 }
+
                 path.pop();
             }
         }
@@ -224,6 +230,7 @@ fn moved_schedules(
             "the number of schedules differs",
         ));
     }
+
     let pairs = before
         .schedules
         .iter()
@@ -259,6 +266,7 @@ fn changed_pitr_fields(
             )),
         }
     };
+
     // The fields are sorted, so a reviewer sees `enabled` before `storageName`.
     fields.into_iter().map(change).collect()
 }

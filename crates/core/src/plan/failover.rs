@@ -42,6 +42,7 @@ pub(super) fn move_to_target(
         .iter()
         .filter(|schedule| affected.contains(&schedule.storage))
         .collect();
+
     // Backups that start in the same second overwrite each other if they share a location (docs/operator.md 12.2).
     let needs_separate_storages =
         cluster_target.supports_subfolders() && can_any_coincide(&moved, subject, target.name());
@@ -57,6 +58,7 @@ pub(super) fn move_to_target(
             draft.to.storages.push(entry.name);
         }
     }
+
     move_pitr(request, subject, affected, &cluster_target, &mut draft)?;
     Ok(draft)
 }
@@ -71,6 +73,7 @@ fn refuse_same_endpoint(
     if cluster_target.endpoint().as_deref() != Some(&affected.endpoint) {
         return Ok(());
     }
+
     let description = if action.is_outage() {
         "the failed endpoint"
     } else {
@@ -80,6 +83,7 @@ fn refuse_same_endpoint(
         "target `{name}` is on `{}`, {description}",
         affected.endpoint
     );
+
     Err(Finding::refuse("target-is-failed-place", message)
         .hint("choose a target on another endpoint"))
 }
@@ -97,6 +101,7 @@ fn can_any_coincide(moved: &[&Schedule], subject: &PlanSubject, storage: &str) -
             .into_iter()
             .any(|other| cron::can_coincide(&schedule.cron, &other.cron))
     };
+
     moved.iter().enumerate().any(has_overlap)
 }
 
@@ -169,6 +174,7 @@ fn move_schedule(
         schedule_name::check_unused(&new_name, &subject.without_overlay.backup, &subject.history)?;
         (original_name, new_name)
     };
+
     let mut original_retention = Value::Null;
     let entries = draft
         .block
@@ -176,6 +182,7 @@ fn move_schedule(
         .and_then(Value::as_array_mut)
         .into_iter()
         .flatten();
+
     for entry in entries.filter_map(Value::as_object_mut) {
         if entry.get("name").and_then(Value::as_str) == Some(&schedule.name) {
             retention::restore_after_buffer(entry, &subject.history);
@@ -186,17 +193,20 @@ fn move_schedule(
                 .unwrap_or_default();
             entry.insert("name".to_owned(), json!(new_name));
             entry.insert("storageName".to_owned(), json!(storage));
+
             if !is_planned {
                 retention::set_retention(entry, request.action, request.retention, subject.rules);
             }
         }
     }
+
     draft.moved.push(MovedSchedule {
         original_name: original_name.to_owned(),
         new_name,
         original_storage: schedule.storage.clone(),
         original_retention,
     });
+
     Ok(())
 }
 
@@ -212,6 +222,7 @@ fn move_pitr(
     let Some(binlogs) = BinlogDestination::find(subject) else {
         return Ok(());
     };
+
     let must_move = binlogs.must_move(affected);
     if binlogs.is_enabled() && (request.action == Action::Buffer || must_move) {
         ensure_mapping(&mut draft.block, "pitr").insert("enabled".to_owned(), Value::Bool(false));
@@ -219,6 +230,7 @@ fn move_pitr(
     if request.action == Action::Buffer || !must_move {
         return Ok(());
     }
+
     let failed = backup
         .storages
         .get(binlogs.storage)

@@ -33,6 +33,7 @@ pub fn generate_incident_id(
         .map(|c| if c.is_ascii_alphanumeric() { c } else { '-' })
         .collect();
     let mut number = 1;
+
     loop {
         let suffix = if number == 1 {
             format!("-{day}")
@@ -49,6 +50,7 @@ pub fn generate_incident_id(
         if !taken.contains(&id) {
             return IncidentId::parse(id.trim_start_matches('-'));
         }
+
         number += 1;
     }
 }
@@ -101,6 +103,7 @@ mod tests {
             .unwrap()
             .to_string()
         };
+
         assert_eq!(id("minio-a", &[]), "minio-a-1122");
         assert_eq!(
             id("minio-a", &["minio-a-1122", "minio-a-1122-2"]),

@@ -119,6 +119,7 @@ pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluste
         .into_iter()
         .map(|subject| plan_cluster(request, subject))
         .collect();
+
     if matches!(request.stage, Stage::Protect | Stage::Resume) {
         // Warnings are about existing conflicts. They are irrelevant to a cluster that could not be planned, and to the
         // first stage of a planned move, which only adds a storage.
@@ -135,9 +136,11 @@ pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluste
             }
         }
     }
+
     for cluster in &mut clusters {
         cluster.findings.sort_by_key(|finding| finding.level);
     }
+
     Plan {
         action: request.action,
         stage: request.stage,
@@ -185,6 +188,7 @@ fn check_cluster(
         Stage::Failback => stage::failback::check(subject, desired),
         Stage::Cleanup => stage::cleanup::check(request, subject, desired),
     };
+
     if subject.incident_in_base.is_some() && matches!(request.stage, Stage::Resume | Stage::Cleanup)
     {
         let history: Vec<Incident> = subject
@@ -193,6 +197,7 @@ fn check_cluster(
             .chain([&desired.incident])
             .cloned()
             .collect();
+
         for incident in subject
             .underlying_incidents
             .iter()
@@ -201,6 +206,7 @@ fn check_cluster(
             findings.extend(check_added_schedules(incident, &desired.backup, &history));
         }
     }
+
     guard::missing_location::require_locations(&desired.backup, &mut findings);
     findings
 }

@@ -27,6 +27,7 @@ pub(super) fn restore_after_buffer(schedule: &mut Map<String, Value>, history: &
     else {
         return;
     };
+
     schedule.retain(|field, _| field != "retention" && field != "keep");
     if !moved.original_retention.is_null() {
         let field = if moved.original_retention.is_number() {
@@ -73,6 +74,7 @@ fn write_retention_block(
             .and_then(|original| original.get(name))
             .cloned()
     };
+
     let Some(count) = requested
         .map(Value::from)
         .or_else(|| field("count"))
@@ -80,6 +82,7 @@ fn write_retention_block(
     else {
         return;
     };
+
     // A buffer must delete from storage. From 1.19 on, its volumes have no owner reference, so nothing else removes them
     // (docs/operator.md 3).
     let delete = if action == Action::Buffer {
@@ -93,6 +96,7 @@ fn write_retention_block(
         "retention".to_owned(),
         json!({"type": kind, "count": count, "deleteFromStorage": delete}),
     );
+
     schedule.remove("keep");
 }
 
@@ -111,6 +115,7 @@ pub(super) fn check_pruning_resumes(
         .filter(resumes_pruning)
         .map(|schedule| schedule.name.as_str())
         .collect();
+
     let message = format!(
         "retention of `{}` counts the backups from before the incident again: each new one deletes the oldest",
         names.join("`, `")
@@ -152,6 +157,7 @@ mod tests {
             with_retention(&json!({"keep": 7}), Action::Failover, None, "1.18"),
             explicit
         );
+
         let frozen =
             json!({"retention": {"type": "count", "count": 7, "deleteFromStorage": false}});
         assert_eq!(
@@ -171,6 +177,7 @@ mod tests {
             with_retention(&json!({"keep": 30}), Action::Buffer, None, "1.19"),
             two
         );
+
         let leaking =
             json!({"retention": {"type": "count", "count": 9, "deleteFromStorage": false}});
         assert_eq!(

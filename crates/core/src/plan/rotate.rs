@@ -27,6 +27,7 @@ pub(super) fn rotate_keys(
         );
         return Err(Finding::refuse("secret-absent", message));
     };
+
     let to = IncidentTarget {
         storages: affected.storages.clone(),
         ..draft.to
@@ -66,6 +67,7 @@ fn restart_collector(
         }
         entry["annotations"][REVISION_ANNOTATION] = json!(request.incident.as_str());
     }
+
     draft
 }
 
@@ -85,9 +87,11 @@ fn switch_secret(
             .map(Storage::kind)
             .unwrap_or_default()
     };
+
     for name in &affected.storages {
         draft.block["storages"][name][kind(name)]["credentialsSecret"] = json!(new_secret);
     }
+
     new_secret.clone_into(&mut draft.to.target);
     if let Some(binlogs) = BinlogDestination::find(subject)
         && affected.contains(binlogs.storage)
@@ -95,5 +99,6 @@ fn switch_secret(
         binlogs.storage.clone_into(&mut draft.to.binlogs);
         draft.block["pitr"]["enabled"] = Value::Bool(false);
     }
+
     draft
 }

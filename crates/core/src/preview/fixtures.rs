@@ -54,12 +54,14 @@ pub(crate) fn fields_v1(value: &Value) -> Value {
                 ]
                 .contains(&key)
             };
+
             let mut all: serde_json::Map<String, Value> = map
                 .iter()
                 .filter(|(key, _)| !skip(key))
                 .map(|(key, value)| (format!("f:{key}"), fields_v1(value)))
                 .collect();
             all.insert(".".into(), json!({}));
+
             Value::Object(all)
         }
         _ => json!({}),
@@ -81,6 +83,7 @@ pub(crate) fn applied(manifest: &Value, method: ApplyMethod) -> Value {
             json!({"argocd.argoproj.io/tracking-id": text}),
         );
     }
+
     let sent = live.clone();
     let (manager, operation) = match method {
         ApplyMethod::Flux => ("kustomize-controller", "Apply"),
@@ -91,6 +94,7 @@ pub(crate) fn applied(manifest: &Value, method: ApplyMethod) -> Value {
         let key = "kubectl.kubernetes.io/last-applied-configuration";
         live["metadata"]["annotations"][key] = sent.to_string().into();
     }
+
     live["metadata"]["uid"] = "1".into();
     live["metadata"]["managedFields"] = json!([
         {"manager": manager, "operation": operation, "time": "2026-11-01T00:00:00Z", "fieldsV1": fields_v1(&live)}]);
@@ -112,6 +116,7 @@ pub(crate) fn changed_root(before: &[&Value], after: &[&Value]) -> RootChange {
             .map(|value| Object::new((*value).clone()))
             .collect()
     };
+
     RootChange {
         path: RepoPath::parse("pxc").unwrap(),
         before: objects(before),

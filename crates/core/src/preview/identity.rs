@@ -44,6 +44,7 @@ pub(crate) fn pair_manifests(root_change: &RootChange) -> Vec<ManifestPair<'_>> 
             after: None,
         });
     }
+
     for object in &root_change.after {
         let index = *indexes.entry(object.id.key()).or_insert(pairs.len());
         if index == pairs.len() {
@@ -56,6 +57,7 @@ pub(crate) fn pair_manifests(root_change: &RootChange) -> Vec<ManifestPair<'_>> 
         pairs[index].id = &object.id;
         pairs[index].after = Some(&object.value);
     }
+
     pairs
 }
 
@@ -67,6 +69,7 @@ pub(crate) fn find_reading<'a>(live: &'a LiveData, id: &ObjectId) -> Option<&'a 
             .find(|(other, _)| is_same(other, id))
             .map(|(_, reading)| reading)
     };
+
     // If Git leaves the namespace to the controller, the result may be stored under an ID without one.
     let id_without_namespace = ObjectId {
         namespace: None,
@@ -78,6 +81,7 @@ pub(crate) fn find_reading<'a>(live: &'a LiveData, id: &ObjectId) -> Option<&'a 
             .find(|(other, _)| is_same(other, &id_without_namespace))
             .map(|(_, found)| found)
     };
+
     live.objects
         .get(id)
         .or_else(by_key)

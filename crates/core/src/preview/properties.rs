@@ -29,6 +29,7 @@ fn any_value() -> impl Strategy<Value = Value> {
         "[a-c]{1,2}".prop_map(Value::from),
         prop::collection::vec((0_i64..4).prop_map(Value::from), 0..3).prop_map(Value::from),
     ];
+
     leaf.prop_recursive(3, 20, 4, |inner| {
         // Maps are never empty: an emptied map becomes null on the first apply and empty on the second.
         prop::collection::btree_map("[a-d]", inner, 1..4)
@@ -89,6 +90,7 @@ fn predict_apply(controller: &RootController, manifest: &Value, live: &Value) ->
         schema: &schema,
         controller,
     };
+
     prediction::predict(&input).value
 }
 
@@ -114,6 +116,7 @@ fn record_apply(method: ApplyMethod, manifest: &Value, mut after: Value) -> Valu
         after["metadata"]["annotations"][normalize::LAST_APPLIED] =
             fresh["metadata"]["annotations"][normalize::LAST_APPLIED].clone();
     }
+
     after
 }
 
@@ -277,6 +280,7 @@ fn distinguishes_an_absent_owner_from_an_unread_one() {
             ApplyMethod::Flux,
             &default_options(),
         );
+
         (
             preview.has_failure(),
             preview
@@ -286,6 +290,7 @@ fn distinguishes_an_absent_owner_from_an_unread_one() {
                 .collect::<Vec<_>>(),
         )
     };
+
     let git = "assuming its settings from Git, the live ones may differ";
     let forbidden = ReadResult::Unread(RequestError::new(ErrorReason::Forbidden, "no right"));
     let id = "`Kustomization flux-system/pxc`";
@@ -300,6 +305,7 @@ fn distinguishes_an_absent_owner_from_an_unread_one() {
             vec![format!("{id} was not read (not requested): {git}")]
         )
     );
+
     let absent = format!("{id} is not in the cluster: assuming its settings from Git");
     assert_eq!(
         outcome_with(Some(ReadResult::Absent(Absence::Object))),
@@ -319,6 +325,7 @@ fn secret_objects(secret: &str) -> Vec<Value> {
     let data = json!({"key": normalize::encode_base64(secret.as_bytes())});
     let template = json!({"target": {"template": {"data": {"key": secret}}}});
     let env = json!({"env": [{"name": "AWS_SECRET_ACCESS_KEY", "value": secret}], "note": format!("uses {secret} here")});
+
     vec![
         with(
             manifest("Secret", "v1"),
@@ -357,6 +364,7 @@ fn secret_that_is_a_common_word_does_not_garble_messages() {
         ReadResult::Unread(RequestError::new(ErrorReason::NotAsked, "no")),
     );
     let words = ["happen", "manual", "change", "intended", "leaves"].map(secret);
+
     for word in &words {
         let root_change = changed_root(&[&before, word], &[&after, word]);
         let controller = find_controller(&[owner.clone()], &reading, &root_change, None);
@@ -386,6 +394,7 @@ fn a_changed_secret_shows_as_changed() {
         ApplyMethod::Flux,
         &digest,
     );
+
     let object = &preview.objects[0];
     assert_eq!(object.action, ObjectAction::Change);
     assert_eq!(object.effective.len(), 2);
@@ -395,6 +404,7 @@ fn a_changed_secret_shows_as_changed() {
             .iter()
             .all(|change| change.before.is_some() && change.before != change.after)
     );
+
     let preview = run_preview(
         &changed_root(&[before], &[after]),
         &live,
@@ -402,10 +412,12 @@ fn a_changed_secret_shows_as_changed() {
         &default_options(),
     );
     let object = &preview.objects[0];
+
     assert_eq!(
         (object.action, object.effective.len()),
         (ObjectAction::CannotTell, 0)
     );
+
     let values: Vec<_> = object
         .intended
         .iter()

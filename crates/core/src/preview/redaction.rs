@@ -68,10 +68,12 @@ impl PreviewRedactor {
                 self.redactor.redact_json(value)
             };
         }
+
         if is_changed && change.before.is_some() && change.before == change.after {
             label_redacted(&mut change.before, "before");
             label_redacted(&mut change.after, "after");
         }
+
         change
             .texts_mut()
             .for_each(|text| *text = self.redactor.redact(text));
@@ -101,6 +103,7 @@ impl PreviewRedactor {
         let Some(key) = &self.key else {
             return REDACTED.to_owned();
         };
+
         let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("any length is a key");
         mac.update(text.as_bytes());
         let digest = mac.finalize().into_bytes();
@@ -108,6 +111,7 @@ impl PreviewRedactor {
             .iter()
             .take(4)
             .fold(0_u32, |number, byte| (number << 8) | u32::from(*byte));
+
         format!("{REDACTED} ({number:08x})")
     }
 }
@@ -122,6 +126,7 @@ fn label_redacted(value: &mut Option<Value>, side: &str) {
             _ => {}
         }
     }
+
     if let Some(value) = value {
         walk(value, side);
     }

@@ -55,6 +55,7 @@ pub fn preview_among(
             after: None,
         }),
     );
+
     let after: Vec<ObjectId> = pairs
         .iter()
         .filter(|pair| pair.after.is_some())
@@ -69,6 +70,7 @@ pub fn preview_among(
         shared,
         after: &after,
     };
+
     let mut objects: Vec<ObjectPreview> = pairs
         .iter()
         .map(|pair| preview_object(*pair, &context))
@@ -93,6 +95,7 @@ pub fn preview_among(
                     &mut objects,
                 ));
             }
+
             findings.extend(inventory::omitted_objects_finding(
                 &in_git,
                 root_change,
@@ -103,6 +106,7 @@ pub fn preview_among(
             findings.insert(0, finding);
         }
     }
+
     shared.redactor.redact_findings(&mut findings);
     let mut error = match &controller.trouble {
         Some(owner_error) if owner_error.reason.is_failure() || related_error.is_none() => {
@@ -113,6 +117,7 @@ pub fn preview_among(
     if let Some(error) = &mut error {
         shared.redactor.redact_messages(error.texts_mut());
     }
+
     RootPreview {
         path: root_change.path.clone(),
         method: controller.method,
@@ -150,6 +155,7 @@ pub fn objects_to_dry_run(
         }
     };
     let mut objects = Vec::new();
+
     for pair in pair_manifests(root_change) {
         let Some(manifest) = pair.after else { continue };
         let live_object = find_reading(live, pair.id).and_then(ReadResult::found);
@@ -161,6 +167,7 @@ pub fn objects_to_dry_run(
             });
         }
     }
+
     objects
 }
 
@@ -177,12 +184,14 @@ fn root_findings(
         .iter()
         .filter(|object| object.action == ObjectAction::Delete)
         .count();
+
     if count > 0 {
         findings.push(Finding::warn(
             "deletes-objects",
             format!("{DELETES}{count} objects"),
         ));
     }
+
     findings
 }
 
@@ -197,6 +206,7 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
     } else {
         ""
     };
+
     match controller.method {
         ApplyMethod::Flux if controller.flux.is_suspended => {
             let message = format!("{caveat}`{owner}`{SUSPENDED}");
@@ -212,6 +222,7 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
                             quoted_operand(namespace)?
                         ))
                     });
+
             Some(Finding::warn("suspended", message).optional_hint(hint))
         }
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {

@@ -59,6 +59,7 @@ impl<'a> SharedPreviewData<'a> {
                 .entry(schema_key(id))
                 .or_insert_with(|| load_schema(id, live, options));
         }
+
         let roots = roots
             .iter()
             .map(|&(root, controller)| ControlledRoot { root, controller })

@@ -30,6 +30,7 @@ fn with_edit(
     for step in path.steps().iter().rev() {
         set = json!({format!("f:{step}"): set});
     }
+
     let entry = json!({"manager": manager, "operation": operation, "time": "2026-11-20T08:00:00Z", "fieldsV1": set});
     live["metadata"]["managedFields"]
         .as_array_mut()
@@ -66,6 +67,7 @@ fn reapply_after(method: ApplyMethod, change: impl Fn(Value) -> Value) -> Vec<St
         method,
         &default_options(),
     );
+
     assert_eq!(preview.objects[0].trouble, None);
     effective(&preview.objects[0])
 }
@@ -88,6 +90,7 @@ fn only_flux_removes_a_storage_added_with_kubectl() {
             &json!({"type": "s3"}),
         )
     };
+
     assert_eq!(
         reapply_after(ApplyMethod::Flux, add),
         ["spec.backup.storages.b {\"type\":\"s3\"} → none"]
@@ -108,6 +111,7 @@ fn a_storage_that_another_manager_added_stays() {
                 &json!({"type": "s3"}),
             )
         };
+
         for method in METHODS {
             assert_eq!(reapply_after(method, add), [""; 0], "{method:?}");
         }
@@ -140,6 +144,7 @@ fn a_list_is_reset_and_a_removed_key_comes_back() {
             &list,
         )
     };
+
     let remove = |mut live: Value| {
         live["spec"]["pxc"].as_object_mut().unwrap().remove("size");
         live
@@ -165,6 +170,7 @@ fn only_flux_removes_an_annotation_added_with_kubectl() {
             &json!("x"),
         )
     };
+
     assert_eq!(
         reapply_after(ApplyMethod::Flux, add),
         ["metadata.annotations {\"note\":\"x\"} → none"]
@@ -186,6 +192,7 @@ fn a_storage_that_leaves_git_leaves_the_cluster() {
             &default_options(),
         );
         let object = &preview.objects[0];
+
         assert_eq!(
             effective(object),
             ["spec.backup.storages.b {\"type\":\"s3\"} → none"],
@@ -217,12 +224,14 @@ fn manual_change_is_reported_as_drift_with_a_revert_warning() {
             method,
             &default_options(),
         );
+
         let object = &preview.objects[0];
         let drift: Vec<_> = object
             .drift
             .iter()
             .map(|change| (change.path.as_str(), change.by.as_deref()))
             .collect();
+
         assert_eq!(drift, [("spec.pxc.size", Some("kubectl-edit, 2026-11-20"))]);
         assert_eq!(
             object
@@ -232,12 +241,14 @@ fn manual_change_is_reported_as_drift_with_a_revert_warning() {
                 .collect::<Vec<_>>(),
             ["spec.backup.storages.b"]
         );
+
         let messages: Vec<_> = object
             .findings
             .iter()
             .map(|finding| (finding.id, finding.message.as_str()))
             .collect();
         let message = "merging this also reverts a manual change: spec.pxc.size 5 → 3 (kubectl-edit, 2026-11-20)";
+
         assert_eq!(messages, [("effective-beyond-intended", message)]);
     }
 }
@@ -258,6 +269,7 @@ fn without_last_applied_nothing_is_removed_and_that_is_a_warning() {
         ApplyMethod::ArgoCd,
         &default_options(),
     );
+
     let ids: Vec<_> = preview.objects[0]
         .findings
         .iter()
@@ -293,6 +305,7 @@ fn unread_object_has_an_unknown_outcome() {
             ApplyMethod::Flux,
             &default_options(),
         );
+
         let object = &preview.objects[0];
         assert_eq!(
             (object.action, object.basis, object.intended.len()),
@@ -317,6 +330,7 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
                 method,
                 &default_options(),
             );
+
             let ids: Vec<&str> = preview.objects[0]
                 .findings
                 .iter()
@@ -324,20 +338,24 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
                 .collect();
             (preview.objects[0].action, ids)
         };
+
         assert_eq!(
             outcome_with(&|_| {}),
             (ObjectAction::Delete, vec!["deletes-data"])
         );
+
         let keep = |object: &mut Value| {
             object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/prune"] =
                 "disabled".into();
             object["metadata"]["annotations"]["argocd.argoproj.io/sync-options"] =
                 "Prune=false".into();
         };
+
         assert_eq!(
             outcome_with(&keep),
             (ObjectAction::Unchanged, vec!["not-pruned"])
         );
+
         let ignore = |object: &mut Value| {
             object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/ssa"] = "Ignore".into();
         };
@@ -346,6 +364,7 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
         } else {
             ObjectAction::Delete
         };
+
         assert_eq!(outcome_with(&ignore).0, expected);
         let add_owner = |object: &mut Value| {
             object["metadata"]["ownerReferences"] =
@@ -356,6 +375,7 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
         } else {
             ObjectAction::Unchanged
         };
+
         assert_eq!(outcome_with(&add_owner).0, expected);
         let remove_tracking = |object: &mut Value| {
             drop((
@@ -363,6 +383,7 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
                 object["metadata"]["annotations"].take(),
             ))
         };
+
         assert_eq!(
             outcome_with(&remove_tracking),
             (ObjectAction::Unchanged, vec!["not-pruned"])
@@ -378,6 +399,7 @@ fn a_refused_change_stops_the_stage_in_flux() {
     };
     let before = cluster(3, &json!({}));
     let after = cluster(5, &json!({}));
+
     for (method, expected) in METHODS.into_iter().zip([
         ObjectAction::Unchanged,
         ObjectAction::Change,
@@ -391,6 +413,7 @@ fn a_refused_change_stops_the_stage_in_flux() {
             method,
             &default_options(),
         );
+
         let actions: Vec<ObjectAction> =
             preview.objects.iter().map(|object| object.action).collect();
         assert_eq!(actions, [expected, ObjectAction::Unchanged], "{method:?}");
@@ -428,6 +451,7 @@ fn absent_object_is_created_with_warnings_about_missing_prerequisites() {
             ApplyMethod::Flux,
             &default_options(),
         );
+
         let object = &preview.objects[0];
         assert_eq!(
             object
@@ -437,6 +461,7 @@ fn absent_object_is_created_with_warnings_about_missing_prerequisites() {
                 .collect::<Vec<_>>(),
             ids
         );
+
         let paths: Vec<&str> = object
             .effective
             .iter()
@@ -464,6 +489,7 @@ fn defaults_in_the_items_of_a_list_are_no_drift() {
             method,
             &default_options(),
         );
+
         assert!(
             !has_differences(&preview),
             "{method:?} {:?}",
@@ -488,6 +514,7 @@ fn flux_build_metadata_is_not_a_difference() {
         &live,
         &default_options(),
     );
+
     assert!(!has_differences(&preview), "{:?}", preview.objects[0]);
 }
 
@@ -512,6 +539,7 @@ fn argo_cd_does_not_track_crds_and_keeps_the_installation_id() {
         ApplyMethod::ArgoCdSsa,
         &default_options(),
     );
+
     assert!(!has_differences(&preview), "{:?}", preview.objects);
     assert!(
         preview
@@ -543,6 +571,7 @@ fn a_hook_that_is_gone_since_the_last_sync_is_no_difference() {
             ApplyMethod::ArgoCd,
             &default_options(),
         );
+
         assert_eq!(
             has_differences(&preview),
             !is_hook,
@@ -566,11 +595,13 @@ fn argo_cd_does_not_prune_its_last_object_by_itself() {
             &live,
             &default_options(),
         );
+
         preview
             .findings
             .iter()
             .any(|finding| finding.id == "not-automated")
     };
+
     assert!(warns(false) && !warns(true));
 }
 
@@ -584,6 +615,7 @@ fn a_map_that_git_empties_is_refused_on_the_server() {
         operator: Some("1.20.0".into()),
         merge_target: MergeTarget::default(),
     };
+
     for (method, expected) in METHODS.into_iter().zip([
         ObjectAction::Unchanged,
         ObjectAction::Change,
@@ -597,6 +629,7 @@ fn a_map_that_git_empties_is_refused_on_the_server() {
             &with_schema,
         );
         let object = &preview.objects[0];
+
         assert_eq!(object.action, expected, "{method:?}");
         let is_refused = object
             .findings
@@ -628,6 +661,7 @@ fn missing_tracking_metadata_is_not_a_manual_change() {
                 !keys.contains(&key.as_str()) && key != "argocd.argoproj.io/tracking-id"
             });
         }
+
         metadata.retain(|_, value| value.as_object().is_none_or(|fields| !fields.is_empty()));
         let preview = run_preview(
             &changed_root(&[&manifest], &[&manifest]),
@@ -640,6 +674,7 @@ fn missing_tracking_metadata_is_not_a_manual_change() {
             .iter()
             .map(|finding| finding.id)
             .collect();
+
         assert_eq!(ids, ["marks-missing"], "{method:?}");
     }
 }
@@ -661,12 +696,14 @@ fn warns_about_a_terminating_object_and_lists_its_finalizers() {
             method,
             &default_options(),
         );
+
         let finding = preview.objects[0]
             .findings
             .iter()
             .find(|finding| finding.id == "being-deleted")
             .unwrap();
         let message = "`PerconaXtraDBCluster pxc/cluster1` is being deleted since 2026-11-22T10:00:00Z and waits for `percona.com/delete-pvc`: changes to it will be lost";
+
         assert_eq!(
             (finding.level, finding.message.as_str()),
             (crate::model::finding::Level::Warn, message),

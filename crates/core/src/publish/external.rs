@@ -119,6 +119,7 @@ fn resolve_field<'a>(spec: &'a Value, field: &'a str) -> Result<RemoteRef<'a>, S
     {
         return Err(format!("it reads `{field}` with `{option}`"));
     }
+
     for (option, neutral) in [
         ("version", "latest"),
         ("decodingStrategy", "None"),

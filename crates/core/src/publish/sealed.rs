@@ -25,6 +25,7 @@ pub(super) fn update(
             "seal the key yourself, and remove the old `{SESSION_TOKEN}`"
         ));
     }
+
     if KEY_FIELDS
         .iter()
         .any(|field| spec["template"]["data"].get(field).is_some())
@@ -46,6 +47,7 @@ pub(super) fn update(
             .namespace
             .as_deref()
             .is_some_and(|namespace| Some(namespace) != request.namespace);
+
     if is_shared || (is_renamed && scope != Some("cluster-wide")) {
         let steps = seal(request, &deployed.id.name, &scope_flag)?;
         return Ok(

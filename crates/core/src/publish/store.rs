@@ -58,6 +58,7 @@ fn write_to_vault(vault: &Value, reference: &RemoteRef<'_>) -> Result<String, St
     if vault.get("version").is_some_and(|version| version != "v2") {
         return Err("only version 2 of Vault's KV engine can change a single value".to_owned());
     }
+
     let property = reference.property;
     if property.is_empty()
         || !property
@@ -132,6 +133,7 @@ fn write_to_aws(aws: &Value, key: &str) -> Result<String, String> {
                 .to_owned(),
         );
     }
+
     // The aws CLI would read the name from such a URL.
     if id.contains("://") {
         return Err("the name of the entry is a URL".to_owned());

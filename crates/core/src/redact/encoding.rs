@@ -37,6 +37,7 @@ pub(super) fn encodings(secret: &str) -> Vec<String> {
             Some((code, rest)) if index > 0 => format!("%{}{rest}", code.to_lowercase()),
             _ => part.to_owned(),
         });
+
     let base64 = STANDARD.encode(secret);
     let mut forms = vec![
         with_lowercase_escapes.collect(),
@@ -58,6 +59,7 @@ pub(super) fn encodings(secret: &str) -> Vec<String> {
         ]);
         forms.push(json[1..json.len() - 1].to_owned());
     }
+
     forms
 }
 
@@ -76,5 +78,6 @@ pub(super) fn decodings(text: &str) -> Vec<String> {
         current = percent::percent_decode(&current);
         steps.push(current.clone());
     }
+
     steps
 }

@@ -28,12 +28,14 @@ impl SecretFinder {
                 .any(|range| range.start <= found.start && found.end <= range.end)
         };
         let mut ranges: Vec<Range<usize>> = Vec::new();
+
         for mut found in self.longest_matches(text).filter(|found| !is_exempt(found)) {
             while let Some(last) = ranges.pop_if(|last| last.end > found.start) {
                 found.start = found.start.min(last.start);
             }
             ranges.push(found);
         }
+
         ranges
     }
 

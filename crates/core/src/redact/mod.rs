@@ -144,10 +144,12 @@ impl Redactor {
             let Event::Scalar(value, style, ..) = event else {
                 continue;
             };
+
             let redacted = self.redact(&value);
             if *value == *redacted {
                 continue;
             }
+
             if let (Some(&start), Some(&end)) = (
                 offsets.get(span.start.index()),
                 offsets.get(span.end.index()),
@@ -157,6 +159,7 @@ impl Redactor {
                 else {
                     return String::new();
                 };
+
                 let indent = before.rsplit('\n').next().unwrap_or_default();
                 let redacted = match style {
                     ScalarStyle::Literal | ScalarStyle::Folded => redacted
@@ -166,9 +169,11 @@ impl Redactor {
                 };
                 let trailing_space = &source_text[source_text.trim_end().len()..];
                 output.extend([before, &redacted, trailing_space]);
+
                 copied_to = end;
             }
         }
+
         output + text.get(copied_to..).unwrap_or_default()
     }
 
@@ -180,6 +185,7 @@ impl Redactor {
         if known.forms.contains(text) {
             return REDACTED.to_owned();
         }
+
         let exempt_ranges: Vec<Range<usize>> = exempt_phrases
             .iter()
             .flat_map(|phrase| text.match_indices(*phrase))
@@ -191,6 +197,7 @@ impl Redactor {
             output.extend([&text[end..range.start], REDACTED]);
             end = range.end;
         }
+
         output + &text[end..]
     }
 }

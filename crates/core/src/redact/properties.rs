@@ -123,6 +123,7 @@ fn a_message_is_one_line_without_controls_and_credentials() {
     ] {
         assert_eq!(redactor.external_message(input, 99), expected);
     }
+
     assert_eq!(
         redactor
             .external_message(&"ä".repeat(99), 9)

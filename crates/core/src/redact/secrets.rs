@@ -123,6 +123,7 @@ fn secret_data(object: &Value) -> Vec<String> {
     let templates = fields.filter(|(key, _)| key.to_lowercase().ends_with("template"));
     found.extend(templates.flat_map(|(_, template)| texts(&template["data"])));
     found.retain(|text| !text.contains("{{") || is_secret(object));
+
     for text in texts(&object["data"])
         .into_iter()
         .filter(|_| is_secret(object))
@@ -137,6 +138,7 @@ fn secret_data(object: &Value) -> Vec<String> {
         );
         found.push(text);
     }
+
     found
 }
 
@@ -171,6 +173,7 @@ fn option_secrets(name: &str, value: &str) -> Vec<String> {
         .into_iter()
         .flatten()
         .filter(|part| !part.is_empty());
+
     variable_secret(name, value)
         .into_iter()
         .chain(parts)
@@ -184,6 +187,7 @@ fn collect_from_text(text: &str, found: &mut Vec<String>) {
     {
         collect_from_value(&value, found);
     }
+
     let trimmed = |word: &str| word.trim_matches(['"', '\'', '`', ',', ';']).to_owned();
     for line in text.lines() {
         let words: Vec<String> = line.split_whitespace().map(trimmed).collect();
@@ -195,6 +199,7 @@ fn collect_from_text(text: &str, found: &mut Vec<String>) {
                 .trim_start_matches(['"', '\'']);
             word.eq_ignore_ascii_case("bearer")
         });
+
         let mut candidates: Vec<String> = bearer_pairs.map(|pair| pair[1].clone()).collect();
         // A list item that is a single option was already handled by `collect_from_arguments`.
         if words.len() > 1 && !words[0].contains('=') && !words[0].starts_with('-') {
@@ -211,6 +216,7 @@ fn collect_from_text(text: &str, found: &mut Vec<String>) {
         } else if text.contains('\n') {
             collect_from_arguments(&[line.trim()], &mut candidates);
         }
+
         found.extend(
             candidates
                 .into_iter()
@@ -234,6 +240,7 @@ fn field_secret(key: &str, value: &Value) -> Option<String> {
         }
         _ => return None,
     };
+
     (is_secret_key && may_be_secret(&text)).then_some(text)
 }
 
@@ -265,6 +272,7 @@ fn url_secrets(url: &str) -> Vec<String> {
     let Some((user, _)) = rest.rsplit_once('@') else {
         return Vec::new();
     };
+
     let password = user.split_once(':').map(|(_, password)| password);
     [Some(user), password]
         .into_iter()

@@ -124,6 +124,7 @@ pub fn render_copy_restore(
         #[serde(flatten)]
         source: &'a RestoreSource,
     }
+
     let destination = format!(
         "s3://{}/{object_prefix}",
         source
@@ -132,6 +133,7 @@ pub fn render_copy_restore(
             .and_then(Value::as_str)
             .unwrap_or_default()
     );
+
     let name = restore_name("copy", cluster, &format!("{namespace}/{backup}"));
     let context = RestoreContext {
         backup,
@@ -141,6 +143,7 @@ pub fn render_copy_restore(
         destination,
         source,
     };
+
     Ok(String::from_utf8(template::render(
         "restore-copy.yaml.j2",
         &context,

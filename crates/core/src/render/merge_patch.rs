@@ -126,6 +126,7 @@ impl MergePatch {
         } else {
             SCHEDULES_COMMENT
         };
+
         [&title, note, &write_document(document)]
             .concat()
             .into_bytes()
@@ -147,6 +148,7 @@ fn move_schedule(schedules: &mut Value, old: &Schedule, new: &Schedule) -> Resul
         .flatten()
         .find(is_moved)
         .and_then(Value::as_object_mut);
+
     let schedule = schedule.ok_or_else(|| {
         refused(format!(
             "schedule `{}` is not in the cluster as the patch sees it",

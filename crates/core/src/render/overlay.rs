@@ -88,6 +88,7 @@ pub fn render_overlay(
             target: Some(target),
         },
     };
+
     Ok(Overlay { files, item })
 }
 
@@ -100,6 +101,7 @@ pub fn patch_target(object: &ObjectId) -> PatchTarget {
             .replace('{', r"\{")
             .replace('}', r"\}")
     };
+
     PatchTarget {
         group: object.group.clone(),
         // An upgrade of the operator to 1.12 changes `v1-11-0` to `v1`: the patch has to go on matching.

@@ -60,12 +60,14 @@ pub fn render_backup_patch(
     if steps.is_empty() {
         steps.push(no_op_step(cluster));
     }
+
     let context = json!({
         "id": incident.id,
         "stage": incident.stage,
         "summary": summary(incident, cluster_name),
         "steps": steps,
     });
+
     template::render("backup-patch.yaml.j2", &context)
 }
 
@@ -140,6 +142,7 @@ fn merge_steps(steps: Vec<PatchStep>) -> Vec<PatchStep> {
             None => merged.push(step),
         }
     }
+
     merged
 }
 
@@ -195,6 +198,7 @@ impl PatchBuilder<'_> {
                 "A buffer: the operator makes one volume per backup, so nothing else has to be mounted.".to_owned()
             }
         };
+
         let mut ops = self.create_parents(&["storages"]);
         ops.push(storage::add_operation(
             &child_pointer(&format!("{}/storages", self.spec_pointer), name),
@@ -224,6 +228,7 @@ impl PatchBuilder<'_> {
                 "A location of its own, apart from that of the cluster whose base this one shares."
             }
         };
+
         let mut path = vec!["storages", storage];
         path.extend(field.iter().map(String::as_str));
         let mut ops = self.create_parents(&path[..path.len() - 1]);
@@ -249,6 +254,7 @@ impl PatchBuilder<'_> {
                 old.name
             ))
         };
+
         let index = position(&old.name)
             .or_else(|| position(&new.name))
             .ok_or_else(not_found)?;
@@ -256,6 +262,7 @@ impl PatchBuilder<'_> {
         let index = index.to_string();
         let new = &new.value;
         let mut ops = Vec::new();
+
         if is_renamed {
             // The overlay of a shared base already moved the schedule. This patch must fail if that overlay is removed.
             let path = format!("{}/schedule/{index}/name", self.spec_pointer);
@@ -265,12 +272,14 @@ impl PatchBuilder<'_> {
                 value: new["name"].clone(),
             });
         }
+
         for field in ["name", "storageName"] {
             ops.extend(
                 self.set(&["schedule", &index, field], &new[field])
                     .unwrap_or_default(),
             );
         }
+
         ops.extend(self.set_retention(&index, new));
         let comment = if old.name == new["name"] {
             format!(
@@ -283,6 +292,7 @@ impl PatchBuilder<'_> {
                 old.name, old.storage
             )
         };
+
         Ok(PatchStep { comment, ops })
     }
 
@@ -297,6 +307,7 @@ impl PatchBuilder<'_> {
                 (None, None) => {}
             }
         }
+
         for op in &mut ops {
             op.kind = match (op.kind, op.value.is_object()) {
                 ("add", true) => "add-retention",
@@ -304,6 +315,7 @@ impl PatchBuilder<'_> {
                 (kind, _) => kind,
             };
         }
+
         ops
     }
 
@@ -319,6 +331,7 @@ impl PatchBuilder<'_> {
             }
             _ => "Binlogs go to the new place, beside the full backups that they follow.".to_owned(),
         };
+
         let mut ops = self.create_parents(&["pitr"]);
         // Set the value even if the overlay of a shared base already did, because that overlay changes independently.
         let set_again = || {
@@ -328,6 +341,7 @@ impl PatchBuilder<'_> {
                 value: new.clone(),
             }]
         };
+
         ops.extend(self.set(&["pitr", field], new).unwrap_or_else(set_again));
         PatchStep { comment, ops }
     }
@@ -344,6 +358,7 @@ impl PatchBuilder<'_> {
             path: full_path.clone(),
             value: value.clone(),
         };
+
         match self.current_value(path) {
             Some(old) if old == new => None,
             Some(old) => Some(vec![op("test", old), op("replace", new)]),
@@ -357,6 +372,7 @@ impl PatchBuilder<'_> {
         let Some(old) = self.current_value(path) else {
             return Vec::new();
         };
+
         vec![
             PatchOperation {
                 kind: "test",
@@ -382,6 +398,7 @@ impl PatchBuilder<'_> {
                 .value
                 .pointer(&parent)
                 .is_some_and(|value| !value.is_null());
+
             if !exists && !self.created_parents.contains(&parent) {
                 ops.push(PatchOperation {
                     kind: "add",
@@ -391,6 +408,7 @@ impl PatchBuilder<'_> {
                 self.created_parents.push(parent);
             }
         }
+
         ops
     }
 }

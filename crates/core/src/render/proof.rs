@@ -76,9 +76,11 @@ pub fn prove(input: &ProofInput) -> Result<(), Box<Mismatch>> {
                 found: None,
             })
         })?;
+
         let found = object.value.pointer(&carrier.block).unwrap_or(&Value::Null);
         check_backup_spec(input, plan, found)?;
     }
+
     check_rest_unchanged(input, &after)
 }
 
@@ -120,6 +122,7 @@ fn check_backup_spec(
             None,
         ));
     }
+
     for storage in backup.storages.values() {
         if backup.uses(&storage.name) && !storage.has_location() {
             return Err(mismatch(
@@ -130,6 +133,7 @@ fn check_backup_spec(
             ));
         }
     }
+
     if let Some(secret) = find_unknown_secret(input, plan, &backup) {
         return Err(mismatch(
             SECRETS_KNOWN,
@@ -138,6 +142,7 @@ fn check_backup_spec(
             None,
         ));
     }
+
     if let Some(difference) = find_unplanned_schedule_change(plan, &backup) {
         return Err(mismatch(
             OTHER_SCHEDULES_UNCHANGED,
@@ -146,6 +151,7 @@ fn check_backup_spec(
             difference.found,
         ));
     }
+
     Ok(())
 }
 
@@ -177,6 +183,7 @@ fn find_unknown_secret(
     let is_known = |name: &String| {
         produced.contains(name) || input.declared.contains(name) || before.contains(name)
     };
+
     referenced(backup).into_iter().find(|name| !is_known(name))
 }
 
@@ -218,6 +225,7 @@ fn find_unplanned_schedule_change<'a>(
         .flat_map(|incident| &incident.schedules)
         .map(|moved| moved.new_name.as_str())
         .collect();
+
     for (index, (old, new)) in plan
         .cluster
         .backup
@@ -235,6 +243,7 @@ fn find_unplanned_schedule_change<'a>(
             });
         }
     }
+
     None
 }
 
@@ -253,12 +262,14 @@ fn check_rest_unchanged(
             )
         })
         .collect();
+
     let before: BTreeMap<&ObjectId, &Object> = input
         .before
         .iter()
         .map(|object| (&object.id, *object))
         .collect();
     let ids: BTreeSet<&ObjectId> = before.keys().chain(after.keys()).copied().collect();
+
     for id in ids.into_iter().filter(|id| before.get(id) != after.get(id)) {
         let strip =
             |object: &&Object| without_backup_spec(&object.value, spec_pointers.get(id).copied());
@@ -274,6 +285,7 @@ fn check_rest_unchanged(
             }));
         }
     }
+
     Ok(())
 }
 

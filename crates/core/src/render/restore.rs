@@ -95,6 +95,7 @@ mod tests {
             ],
         )
         .unwrap();
+
         let expected = "\
 # Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
 # One restore at a time: the first is as it would be applied, the other has a mark before each line.
@@ -124,6 +125,7 @@ spec:
 #   pxcCluster: \"cluster1\"
 #   backupName: \"on\"
 ";
+
         assert_eq!(String::from_utf8(file).unwrap(), expected);
         assert!(
             render_restores(

@@ -67,6 +67,7 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
             default_auto_escape_callback(name)
         }
     });
+
     environment.set_formatter(|output, state, value| match state.auto_escape() {
         AutoEscape::Custom(_) if value.is_safe() => Ok(output.write_str(&value.to_string())?),
         AutoEscape::Custom(_) => Ok(output.write_str(&quoted(&value.to_string()))?),
@@ -77,6 +78,7 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
             .add_template(name, source)
             .expect("the templates are constant");
     }
+
     environment
 });
 
@@ -95,6 +97,7 @@ pub(super) fn render(name: &str, context: &impl Serialize) -> anyhow::Result<Vec
             error.line().unwrap_or_default()
         )
     });
+
     Ok(text
         .with_context(|| format!("failed to render template `{name}`"))?
         .into_bytes())

@@ -37,6 +37,7 @@ impl Variables<'_> {
                 BackupChange::SetPitr { .. } => {}
             }
         }
+
         changes
     }
 

@@ -203,6 +203,7 @@ fn describe_retention(retained: &RetainedBackup) -> String {
         }
         (RetentionReason::NoLimit, ..) => format!("you delete it: {schedule} keeps all"),
     };
+
     let keeps_data = retained.reason == RetentionReason::Retention && retained.leaves_data;
     if keeps_data {
         format!("{description}; its data stays")
@@ -222,6 +223,7 @@ impl Report for BackupsReport {
         if let Some(script) = &self.script {
             return StyledText::plain(script.clone());
         }
+
         let mut writer = TextWriter::default();
         if self.backups.is_empty() {
             writer.line(&format!("No backup of {} on {}.", self.cluster, self.live));
@@ -229,6 +231,7 @@ impl Report for BackupsReport {
         for storage in self.storages.iter().filter(|storage| !storage.is_used) {
             writer.sentence(&storage.describe_remaining_backups());
         }
+
         let age = |line: &RetainedBackupLine| {
             line.created
                 .map(|time| format_duration(self.at.duration_since(time).as_secs()))
@@ -247,9 +250,11 @@ impl Report for BackupsReport {
                 line.until.clone(),
             ]
         };
+
         if !self.backups.is_empty() {
             writer.table(&HEADERS, self.backups.iter().map(row));
         }
+
         writer.rows("unchecked", &self.trouble);
         writer.next_commands(&self.next);
         writer.finish()
@@ -279,6 +284,7 @@ mod tests {
                 secrets: Vec::new(),
             })
         };
+
         let day = Some("2026-11-23T03:00:00Z");
         assert_eq!(
             describe(RetentionReason::Retention, Some(1), day, false),

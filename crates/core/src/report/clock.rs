@@ -66,6 +66,7 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
             .filter_map(describe_missed_runs)
             .map(|text| ("missed", text)),
     );
+
     let next_run = |schedule: &ScheduleClock| {
         Some(format!(
             "`{}` {}",
@@ -77,6 +78,7 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
     if !next_runs.is_empty() {
         entries.push(("due next", next_runs.join(", ")));
     }
+
     entries.extend(clock.warnings.iter().map(|text| ("warning", text.clone())));
     if !clock.being_deleted.is_empty() {
         entries.push((
@@ -87,6 +89,7 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
             ),
         ));
     }
+
     if clock
         .schedules
         .iter()
@@ -95,6 +98,7 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
         let retention = "deletes nothing while backups fail";
         entries.push(("retention", retention.to_owned()));
     }
+
     entries.extend(describe_bucket_lifecycle(clock).map(|text| ("lifecycle", text)));
     entries.extend(describe_binlog_expiry(clock).map(|text| ("binlogs", text)));
     entries.extend(clock.unknown.iter().map(|text| ("not known", text.clone())));
@@ -104,6 +108,7 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
             .iter()
             .map(|text| ("assumed", text.clone())),
     );
+
     entries
         .into_iter()
         .map(|(topic, text)| format!("{topic}: {text}"))
@@ -125,6 +130,7 @@ pub(super) fn write_summary<'a>(
         .filter(lacks_backup)
         .map(|report| report.cluster.as_str())
         .collect();
+
     let lists_unprotected = clocks.len() > 1 && !unprotected.is_empty();
     writer.rows(
         "at risk",
@@ -138,6 +144,7 @@ pub(super) fn write_summary<'a>(
             .as_ref()
             .map_or(Timestamp::MAX, |deadline| deadline.at)
     };
+
     if let Some(most_urgent) = clocks.iter().min_by_key(deadline) {
         let prefix = if clocks.len() > 1 {
             format!("{}: ", most_urgent.cluster)
@@ -147,11 +154,13 @@ pub(super) fn write_summary<'a>(
         let risk = describe_risk(&most_urgent.clock)
             .filter(|_| !(lists_unprotected && lacks_backup(most_urgent)));
         writer.rows("at risk", risk.map(|text| format!("{prefix}{text}")));
+
         writer.rows(
             "act by",
             describe_deadline(&most_urgent.clock).map(|text| format!("{prefix}{text}")),
         );
     }
+
     let warnings: BTreeSet<&String> = clocks
         .iter()
         .flat_map(|report| &report.clock.warnings)
@@ -194,6 +203,7 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
     let Some((seconds, point)) = clock.at_risk_seconds.zip(clock.restorable.as_ref()) else {
         return Some(NO_BACKUP.to_owned());
     };
+
     let describe_point = |point: &RestorePoint| {
         let source = if point.by_binlogs {
             "binlogs after"
@@ -202,6 +212,7 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
         };
         format!("{} ({source} `{}`)", format_time(point.at), point.backup)
     };
+
     let risk = format!(
         "the changes of the last {}. You can restore to {}",
         format_duration(seconds),
@@ -210,6 +221,7 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
     let Some(failed_storage) = &point.needs else {
         return Some(risk);
     };
+
     let fallback = clock.restorable_without_failed.as_ref();
     let otherwise = fallback.map_or_else(
         || "nothing can be restored".to_owned(),
@@ -233,6 +245,7 @@ fn describe_newest_backup(clock: &RiskClock) -> Option<String> {
             backup.storage
         )
     };
+
     let newest = describe_backup(clock.newest_backup.as_ref()?);
     let is_on_failed = clock
         .restorable
@@ -268,6 +281,7 @@ fn describe_pitr(clock: &RiskClock) -> String {
         (PitrState::Unknown, ..) => "on; no Backup shows how far it reaches".to_owned(),
         _ => "on".to_owned(),
     };
+
     reach + &failed_storage_note
 }
 
@@ -285,6 +299,7 @@ fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
         "backups failed",
         missed.first_failed,
     );
+
     let not_started = describe_runs(
         missed.without_backup,
         "run did not start",
@@ -292,6 +307,7 @@ fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
         missed.first_without,
     );
     let parts: Vec<String> = failed.into_iter().chain(not_started).collect();
+
     (!parts.is_empty()).then(|| format!("`{}`: {}", schedule.name, parts.join(", ")))
 }
 
@@ -317,6 +333,7 @@ fn describe_binlog_expiry(clock: &RiskClock) -> Option<String> {
     else {
         return Some("the nodes never purge them by age".to_owned());
     };
+
     let safe = binlogs
         .safe_until
         .map(|time| format!(", the ones that are needed until {}", format_time(time)));

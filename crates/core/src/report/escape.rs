@@ -21,6 +21,7 @@ pub(super) fn escaped_json(text: String) -> String {
     if !text.contains(needs_escape) {
         return text;
     }
+
     let escape = |c: char| {
         if needs_escape(c) {
             format!("\\u{:04x}", u32::from(c))
@@ -28,6 +29,7 @@ pub(super) fn escaped_json(text: String) -> String {
             c.into()
         }
     };
+
     text.chars().map(escape).collect()
 }
 

@@ -53,6 +53,7 @@ impl FindingLine {
             message: fact,
             hint,
         } = finding.clone();
+
         Self {
             id: id.to_owned(),
             level: level.as_str().to_owned(),

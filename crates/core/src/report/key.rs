@@ -96,6 +96,7 @@ impl KeyReport {
                 .flat_map(|folder| &folder.calls)
                 .any(|call| call.answer == answer)
         };
+
         if any_call_is("refused") {
             Some(false)
         } else {
@@ -120,6 +121,7 @@ impl KeyReport {
             "refused"
         };
         let grouped = group_by_key(calls);
+
         let Some((call, folders)) = grouped
             .iter()
             .find(|(call, _)| call.answer == deciding_answer)
@@ -132,6 +134,7 @@ impl KeyReport {
                 _ => format!("The key in {file} works on {storage}, in {folders}"),
             };
         };
+
         let folders = if folders.len() == places.len() && places.len() > 1 {
             "every folder"
         } else {
@@ -139,6 +142,7 @@ impl KeyReport {
         };
         let operation = call.operation;
         let why = call.why.as_deref().unwrap_or_default();
+
         match self.works {
             None => {
                 format!(
@@ -167,6 +171,7 @@ impl KeyReport {
         if with_details {
             writer.rows("read", [self.secrets.join(", ")]);
         }
+
         writer.finish()
     }
 
@@ -175,6 +180,7 @@ impl KeyReport {
         if self.deliveries.is_empty() {
             return;
         }
+
         let is_in_git = self
             .deliveries
             .iter()
@@ -195,6 +201,7 @@ impl KeyReport {
         } else {
             MAX_LISTED_SECRETS.min(self.deliveries.len())
         });
+
         for delivery in listed {
             writer.sentence(&format!("  {}", delivery.summary()));
             delivery
@@ -202,6 +209,7 @@ impl KeyReport {
                 .iter()
                 .for_each(|command| writer.line(&format!("    {command}")));
         }
+
         if !omitted.is_empty() {
             writer.line(&format!("  … and {} more: --details", omitted.len()));
         }
@@ -219,12 +227,14 @@ impl Report for KeyReport {
         if matches!(self.operation, "revoked" | "already-revoked") {
             return self.describe_revocation(with_details);
         }
+
         let mut writer = TextWriter::default();
         writer.sentence(&self.describe_verdict());
         if self.operation == "made" && self.works == Some(false) {
             let note = "a key can do no more than the admin credentials that made it: use others, and another file";
             writer.rows("note", [note]);
         }
+
         if self
             .places
             .iter()
@@ -235,6 +245,7 @@ impl Report for KeyReport {
                 ["the key can also list names outside these folders"],
             );
         }
+
         let leftovers: Vec<&str> = self
             .places
             .iter()
@@ -249,6 +260,7 @@ impl Report for KeyReport {
                 )],
             );
         }
+
         if with_details {
             writer.rows(
                 "clusters",
@@ -256,6 +268,7 @@ impl Report for KeyReport {
                     .iter()
                     .filter(|names| !names.is_empty()),
             );
+
             // Folders with the same results share a table.
             for ((calls, is_wider), folders) in group_by_key(
                 self.places
@@ -274,6 +287,7 @@ impl Report for KeyReport {
                 );
             }
         }
+
         writer.rows(WARNING, &self.warnings);
         self.write_deliveries(&mut writer, with_details);
         writer.next_commands(&self.next);
@@ -296,6 +310,7 @@ mod tests {
             is_wider: None,
             left: None,
         };
+
         let places: Vec<KeyFolder> = answers.iter().enumerate().map(folder).collect();
         let report = KeyReport {
             operation: "tested",
@@ -310,6 +325,7 @@ mod tests {
             warnings: Vec::new(),
             next: None,
         };
+
         report
             .text(false)
             .split_whitespace()

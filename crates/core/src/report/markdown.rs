@@ -67,6 +67,7 @@ fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
     if short == details {
         return vec![first];
     }
+
     let collapse = |part: &String| {
         format!(
             "<details><summary>Details</summary>\n\n{}\n</details>\n",
@@ -78,6 +79,7 @@ fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
         .map(collapse)
         .collect();
     parts[0].insert_str(0, &format!("{first}\n"));
+
     parts
 }
 
@@ -92,6 +94,7 @@ fn split(text: &str, limit: usize) -> Vec<String> {
         } else {
             format!("{line}\n")
         };
+
         match parts
             .last_mut()
             .filter(|part| part.is_empty() || part.len() + line.len() <= capacity)
@@ -100,5 +103,6 @@ fn split(text: &str, limit: usize) -> Vec<String> {
             None => parts.push(line),
         }
     }
+
     parts
 }

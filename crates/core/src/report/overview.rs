@@ -45,8 +45,10 @@ pub fn render_overview(report: &Overview) -> String {
                 )
             }
         };
+
         writer.sentence(&format!("No open incident. {clusters}"));
     }
+
     report
         .expiring_keys
         .iter()
@@ -54,10 +56,12 @@ pub fn render_overview(report: &Overview) -> String {
     for cluster in &report.unmanaged {
         writer.sentence(&format!("leeward cannot change {cluster}."));
     }
+
     for OverviewError { message, hint } in &report.read_errors {
         writer.sentence(&format!("not read: {message}"));
         writer.hint(0, hint.as_ref());
     }
+
     writer.line("Do backups fail? Find the cause:");
     report
         .next

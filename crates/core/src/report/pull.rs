@@ -21,6 +21,7 @@ pub fn pull_title(report: &PlanReport) -> String {
     };
     let action = report.action.as_str();
     let from = &report.storage;
+
     escaped(&format!(
         "backup: {action} of {clusters} from {from}{to}, stage {}",
         report.stage.as_str()
@@ -45,6 +46,7 @@ pub fn pull_body(
         preview.requests = None;
         preview
     });
+
     let text = |report: &PlanReport, with_details: bool| {
         let live = preview
             .as_ref()
@@ -54,12 +56,14 @@ pub fn pull_body(
     let short = text(&report, false);
     let closing_sections = follow_up.to_markdown(&report);
     let max_bytes = max_bytes.saturating_sub(closing_sections.len());
+
     if short.len() + text(&report, true).len() + markdown::MARKUP_BYTES > max_bytes {
         report
             .clusters
             .iter_mut()
             .for_each(|cluster| cluster.diff.clear());
     }
+
     markdown::page(&report.heading(), &short, &text(&report, true), max_bytes) + &closing_sections
 }
 

@@ -69,6 +69,7 @@ impl Report for WithdrawalReport {
                 .chain(remote.map(|remote| format!("on {}", remote.name)))
                 .collect::<Vec<_>>()
         };
+
         // Many forges close a pull request themselves when its branch is deleted.
         let is_closed = |pull: &&PullRequestResult| {
             pull.state == "closed" && (self.commit.is_some() || pull.operation == "closed")
@@ -96,9 +97,11 @@ impl Report for WithdrawalReport {
             }
             None => {}
         }
+
         if let Some(pull) = closed {
             writer.line(&format!("closed    {}", pull.url));
         }
+
         writer.next_commands(&self.next);
         writer.finish()
     }
@@ -127,6 +130,7 @@ mod tests {
             open: Vec::new(),
             next: None,
         };
+
         let text = |report: WithdrawalReport| report.text(false);
         let id = Some("1234567890");
         assert_eq!(
@@ -141,6 +145,7 @@ mod tests {
             text(report(None, Removal::Absent, remote(Removal::Absent))),
             "nothing to withdraw: no open proposal on leeward/a-1122/protect here or on origin\n"
         );
+
         // An unreachable remote is not reported as lacking the branch.
         assert_eq!(
             text(report(None, Removal::Absent, remote(Removal::Left))),

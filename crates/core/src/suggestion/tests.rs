@@ -26,6 +26,7 @@ fn a_shell_reads_the_same_arguments_from_the_line() {
         "\\",
         "\"ä\" #",
     ];
+
     let mut command = SuggestedCommand::program("printf").operand("%s\\0");
     for value in values {
         command = command.operand(value);

@@ -78,6 +78,7 @@ pub fn check_applied(
                 namespace,
                 ..
             } = Object::new((*manifest).clone()).id;
+
             let describe = namespace
                 .and_then(|namespace| kubectl_command("describe", &kind, &name, Some(&namespace)));
             Check::failed(CheckName::Applied, message).optional_hint(describe)

@@ -121,6 +121,7 @@ impl<'a> ArgoApplication<'a> {
             self.object.get("operation").is_some() || matches!(phase, "Running" | "Terminating");
         let sync_has_change =
             revision_has_change(self.synced_revision()) == Some(ContainsChange::Yes);
+
         if sync_has_change && phase == "Succeeded" && self.sync_includes_cluster(operation) {
             return self.passed(
                 "synced",
@@ -128,6 +129,7 @@ impl<'a> ArgoApplication<'a> {
                 time_at(operation, "/finishedAt"),
             );
         }
+
         if revision_has_change(self.deployed_revision()) == Some(ContainsChange::Yes) {
             let check = self.passed(
                 "deployed",
@@ -140,11 +142,13 @@ impl<'a> ArgoApplication<'a> {
             } else {
                 String::new()
             };
+
             return Check {
                 message: check.message + &later_failure,
                 ..check
             };
         }
+
         let is_synced = text_at(self.object, "/status/sync/status") == "Synced";
         if is_synced
             && revision_has_change(self.compared_revision()) == Some(ContainsChange::Yes)
@@ -157,6 +161,7 @@ impl<'a> ArgoApplication<'a> {
             );
             return Check::passed(CheckName::Applied, message);
         }
+
         if sync_has_change && matches!(phase, "Failed" | "Error") && !is_syncing {
             let message = format!(
                 "{} does not apply {}{}",
@@ -166,6 +171,7 @@ impl<'a> ArgoApplication<'a> {
             );
             return self.with_sync_hint(Check::failed(CheckName::Applied, message));
         }
+
         self.explain_not_applied(is_syncing, &revision_has_change)
     }
 
@@ -174,12 +180,14 @@ impl<'a> ArgoApplication<'a> {
         if is_dry_run(operation) {
             return false;
         }
+
         let selected = operation
             .pointer("/operation/sync/resources")
             .and_then(Value::as_array);
         if selected.is_none_or(Vec::is_empty) {
             return true;
         }
+
         let results = operation
             .pointer("/syncResult/resources")
             .and_then(Value::as_array);
@@ -188,6 +196,7 @@ impl<'a> ArgoApplication<'a> {
                 && resource["name"] == self.cluster
                 && resource["status"] == "Synced"
         };
+
         results.is_some_and(|results| results.iter().any(is_synced_cluster))
     }
 
@@ -204,6 +213,7 @@ impl<'a> ArgoApplication<'a> {
             display_revision(revision),
             object_status::time_suffix(when)
         );
+
         Check::passed(CheckName::Applied, message)
     }
 
@@ -221,6 +231,7 @@ impl<'a> ArgoApplication<'a> {
             || text_at(operation, "/message"),
             |cluster_result| text_at(cluster_result, "/message"),
         );
+
         format!(
             "; the last sync {}: {}",
             text_at(operation, "/phase"),
@@ -247,17 +258,20 @@ impl<'a> ArgoApplication<'a> {
                 )
             })
             .unwrap_or_default();
+
         if is_syncing {
             return waiting(format!(
                 "{name} syncs {}{error}",
                 display_revision(self.synced_revision().or(self.compared_revision()))
             ));
         }
+
         if text_at(self.object, SKIP_RECONCILE) == "true" {
             let message = format!("{name} is skipped (`skip-reconcile`) at {compared}");
             return Check::failed(CheckName::Applied, message)
                 .hint("remove the annotation `skip-reconcile`");
         }
+
         match revision_has_change(self.compared_revision()) {
             Some(ContainsChange::Yes) => self.explain_out_of_sync(&error),
             Some(ContainsChange::No) => waiting(format!(
@@ -287,6 +301,7 @@ impl<'a> ArgoApplication<'a> {
             .pointer("/spec/syncPolicy/automated")
             .filter(|automated| automated.is_object());
         let is_automated = automated.is_some_and(|automated| automated["enabled"] != false);
+
         if is_automated {
             let operation = self
                 .object
@@ -299,9 +314,11 @@ impl<'a> ArgoApplication<'a> {
             } else {
                 "; the last sync included only other objects"
             };
+
             return Check::waiting(CheckName::Applied, message + note)
                 .hint(Hint::switch("--reconcile"));
         }
+
         self.with_sync_hint(Check::failed(
             CheckName::Applied,
             format!("{message}, and it does not sync by itself"),

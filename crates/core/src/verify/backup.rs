@@ -123,6 +123,7 @@ fn no_backup_yet(storages: &[String], since: Option<Timestamp>, now: Timestamp) 
         "no backup was made on `{}` since the change{since}",
         storages.join("`, `")
     );
+
     Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch("--test-backup"))
 }
 
@@ -141,6 +142,7 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
         let message = format!("`{name}` {earlier_state}is being deleted since {since}");
         return Check::failed(CheckName::Backup, message).hint(Hint::switch("--test-backup"));
     }
+
     match backup.state {
         BackupState::Succeeded => {
             let took = duration_suffix(backup);
@@ -153,12 +155,14 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
         BackupState::Failed => return explain_failure(backup, pods),
         _ => {}
     }
+
     let age = backup
         .meta
         .created
         .map(|created| format!(", since {}", format_elapsed(created, now)))
         .unwrap_or_default();
     let progress = describe_progress(backup, pods);
+
     match pods.failing.first() {
         Some(failing) => {
             let message = format!(
@@ -206,6 +210,7 @@ fn explain_failure(backup: &BackupObject, pods: &BackupPods) -> Check {
         }
         (error, None) => format!(": {}", object_status::quote_message(error)),
     };
+
     let check = Check::failed(CheckName::Backup, format!("`{name}` Failed{details}"));
     let hint = pods
         .failing
@@ -236,6 +241,7 @@ pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
         (failed, 0) => format!(", {failed} tries{tries} failed"),
         (failed, _) => format!(", {failed} tries{tries} failed, the next runs"),
     };
+
     state + &pods
 }
 
@@ -289,6 +295,7 @@ mod tests {
             is_permanent,
             hint,
         };
+
         BackupPods {
             failing: vec![failing],
             failed: 2,
@@ -306,6 +313,7 @@ mod tests {
             BackupPods::default(),
         ));
         let message = "`b1` Succeeded in 4 min 12 s, s3://b/c1-x-full".to_owned();
+
         assert_eq!(succeeded, (Outcome::Passed, message, None));
         let error = json!({"state": "Failed", "error": "running deadline seconds exceeded"});
         let message = "`b1` Failed: running deadline seconds exceeded".to_owned();
@@ -317,6 +325,7 @@ mod tests {
             )),
             (Outcome::Failed, message, hint)
         );
+
         let without_error =
             FollowedBackup::Found(object(&json!({"state": "Failed"})), failing(true));
         let message = "`b1` Failed; pod xb-b1-x: AccessDenied: the key may not".to_owned();
@@ -361,6 +370,7 @@ mod tests {
             ));
             assert_eq!((actual, actual_message.as_str()), (outcome, message));
         }
+
         let (outcome, message, _) = run_check(&FollowedBackup::Found(
             object(&json!({})),
             BackupPods::default(),
@@ -385,6 +395,7 @@ mod tests {
         ));
         let message =
             "`b1` is Running, since 5 min 0 s; its pods were not read: user `ci` may not `list` `pods`".to_owned();
+
         assert_eq!(
             running,
             (
@@ -393,12 +404,14 @@ mod tests {
                 Some("grant verb `list`".to_owned())
             )
         );
+
         let failed = run_check(&FollowedBackup::Found(
             object(&json!({"state": "Failed"})),
             unread(),
         ));
         let message =
             "`b1` Failed; its pods were not read: user `ci` may not `list` `pods`".to_owned();
+
         assert_eq!(
             failed,
             (
@@ -420,10 +433,12 @@ mod tests {
         let (outcome, message, hint) = check_since("2026-11-22T09:00:00Z");
         let expected =
             "no backup was made on `minio-b-daily` since the change at 2026-11-22T09:00:00Z";
+
         assert_eq!((outcome, message.as_str()), (Outcome::CannotTell, expected));
         assert_eq!(hint.as_deref(), Some("--test-backup"));
         let skew_note = "no backup was made on `minio-b-daily` since the change at 2026-11-22T10:15:00Z, which is in the future for this machine's clock: until then, only a backup of `--test-backup` counts";
         assert_eq!(check_since("2026-11-22T10:15:00Z").1, skew_note);
+
         let error = RequestError::new(ErrorReason::Forbidden, "user `ci` may not `create` it")
             .hint("grant verb `create`");
         let (outcome, message, hint) = run_check(&FollowedBackup::CreationFailed(error));

@@ -58,6 +58,7 @@ pub fn check_binlog_coverage(
                 .created
                 .is_some_and(|created| created.as_second() >= first_event)
     });
+
     if covers_a_backup {
         return passed;
     }

@@ -167,6 +167,7 @@ fn check_available(name: &str, storage: &Storage, pod: &CollectorPod) -> Check {
                 || format!("`{name}` has been running"),
                 |before| format!("`{name}`: {before}"),
             );
+
             waiting(format!(
                 "{message} for {age} s; it has to run for {min_uptime} s, because it stops if its storage refuses it"
             ))
@@ -188,6 +189,7 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
     if storage.kind() != "s3" {
         return None;
     }
+
     let containers = deployment
         .pointer("/spec/template/spec/containers")
         .and_then(Value::as_array);
@@ -202,16 +204,19 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
             .map(|variable| text_at(variable, pointer))
             .unwrap_or_default()
     };
+
     let actual = env_field("ACCESS_KEY_ID", SECRET_NAME_POINTER);
     let expected = storage.credentials_secret().unwrap_or_default();
     if actual != expected {
         return Some(format!("still reads Secret `{actual}`, not `{expected}`"));
     }
+
     let (url, bucket) = storage.url_and_bucket();
     let normalize = |url: &str| url.trim_end_matches('/').to_ascii_lowercase();
     if normalize(env_field("ENDPOINT", "/value")) != normalize(url.unwrap_or_default()) {
         return Some("still uploads to another endpoint".to_owned());
     }
+
     // The operator ignores `s3.prefix` for the collector (docs/operator.md 12.1), so only `bucket` is compared.
     let actual = env_field("S3_BUCKET_URL", "/value");
     let expected = bucket.unwrap_or_default();
@@ -234,11 +239,13 @@ fn rollout_problem(deployment: &Value) -> Option<&'static str> {
     if count("/status/observedGeneration") < count("/metadata/generation") {
         return Some("is not rolled out yet");
     }
+
     let updated = count("/status/updatedReplicas");
     let available = count("/status/availableReplicas");
     if updated < expected || count("/status/replicas") > updated {
         return Some("is being rolled out");
     }
+
     (available < expected).then_some("has no ready pod")
 }
 
@@ -310,6 +317,7 @@ mod tests {
             run_check(&CollectorDeployment::Absent),
             (Outcome::Passed, off)
         );
+
         let still = "`c1-pitr` still runs, although Git turns it off".to_owned();
         assert_eq!(
             run_check(&CollectorDeployment::Found(&json!({}), CollectorPod::None)),
@@ -326,6 +334,7 @@ mod tests {
             run_check(&CollectorDeployment::Absent),
             (Outcome::Waiting, not_created)
         );
+
         let good = deployment(
             "keys-b",
             "https://MINIO.b.example:9000/",
@@ -336,10 +345,12 @@ mod tests {
             Outcome::Passed,
             "`c1-pitr` runs and uploads to `minio-b-binlogs`".to_owned(),
         );
+
         assert_eq!(
             run_check(&CollectorDeployment::Found(&good, up(10, None))),
             runs
         );
+
         for ((secret, endpoint, bucket), message) in [
             (
                 ("keys-a", ENDPOINT, BUCKET),
@@ -362,6 +373,7 @@ mod tests {
                 assert_eq!(state, (Outcome::Waiting, message.to_owned()));
             }
         }
+
         let silent = json!({"spec": {"template": {"spec": {"containers": [{"name": "pitr"}]}}}});
         assert_eq!(
             run_check(&CollectorDeployment::Found(&silent, up(600, None))).0,
@@ -381,9 +393,11 @@ mod tests {
             runs,
             "an old crash is ignored"
         );
+
         let waits = |message: &str| (Outcome::Waiting, message.to_owned());
         let young = "`c1-pitr` has been running for 3 s; it has to run for 10 s, because it stops if its storage refuses it";
         assert_eq!(check_with_pod(1, up(3, None)), waits(young));
+
         let again = "`c1-pitr`: pod x: the key may not write; it has been running again for 3 s; it has to run for 10 s, because it stops if its storage refuses it";
         assert_eq!(check_with_pod(1, up(3, Some(failure(true)))), waits(again));
         assert_eq!(
@@ -422,6 +436,7 @@ mod tests {
         let silent =
             "`c1-pitr` has been running for 300 s, but `minio-b-binlogs` has not answered it yet"
                 .to_owned();
+
         assert_eq!(check_with_pod(1, up(Ok(false))), (Outcome::Waiting, silent));
         let error = RequestError::new(ErrorReason::Forbidden, "`ci` may not");
         let unread = "`c1-pitr` runs; its log was not read: `ci` may not".to_owned();
@@ -433,6 +448,7 @@ mod tests {
             b"2026/11/22 10:00:00 ERROR: new collector: new storage manager: failed to check\n"
         ));
         assert!(!has_reached_storage(b""));
+
         for line in [
             "initializing collector",
             "run binlog collector",
@@ -453,6 +469,7 @@ mod tests {
             check_with_pod(1, CollectorPod::Unread(error.clone())),
             (Outcome::CannotTell, unread)
         );
+
         let waits = "`c1-pitr` has no ready pod; why was not read: `ci` may not".to_owned();
         assert_eq!(
             check_with_pod(0, CollectorPod::Unread(error)),

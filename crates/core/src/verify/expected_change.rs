@@ -98,6 +98,7 @@ impl ExpectedChange<'_> {
             let Some(storage) = self.backup_spec().storages.get(name) else {
                 continue;
             };
+
             if storage.kind() == "s3"
                 && let Some(secret) = storage.credentials_secret()
             {

@@ -44,6 +44,7 @@ impl FluxKustomization<'_> {
             text_at(self.object, "/status/lastAttemptedRevision"),
             source,
         ];
+
         revisions
             .into_iter()
             .filter_map(commit_id)
@@ -84,6 +85,7 @@ impl FluxKustomization<'_> {
             None if !applied.is_empty() => return self.not_a_commit(applied),
             _ => {}
         }
+
         let attempted = text_at(self.object, "/status/lastAttemptedRevision");
         if revision_has_change(attempted) == Some(ContainsChange::Yes)
             && let Some(ready) = ready.as_ref().filter(|ready| ready.status == "False")
@@ -97,6 +99,7 @@ impl FluxKustomization<'_> {
                 );
                 return Check::passed(CheckName::Applied, message);
             }
+
             let is_transient = TRANSIENT_ERRORS
                 .iter()
                 .any(|phrase| ready.message.contains(phrase));
@@ -110,6 +113,7 @@ impl FluxKustomization<'_> {
                 return Check::failed(CheckName::Applied, message);
             }
         }
+
         if revision_has_change(applied) == Some(ContainsChange::Unknown) {
             let message = format!(
                 "{} applied {}, which is not in this clone",
@@ -119,6 +123,7 @@ impl FluxKustomization<'_> {
             return Check::cannot_tell(CheckName::Applied, message)
                 .hint(SuggestedCommand::git("fetch"));
         }
+
         self.explain_not_applied(applied, ready.as_ref(), &revision_has_change)
     }
 
@@ -132,6 +137,7 @@ impl FluxKustomization<'_> {
             abbreviate(applied),
             object_status::time_suffix(when)
         );
+
         let not_ready = ready.filter(|ready| ready.status == "False");
         let later_error = not_ready
             .map(|ready| format!(", then {}", describe_condition(ready)))
@@ -162,6 +168,7 @@ impl FluxKustomization<'_> {
                 abbreviate(applied)
             ),
         };
+
         if self.object.pointer("/spec/suspend") == Some(&Value::Bool(true)) {
             let check = Check::failed(
                 CheckName::Applied,
@@ -169,12 +176,14 @@ impl FluxKustomization<'_> {
             );
             return check.optional_hint(resume_command(&["kustomization"], self.object));
         }
+
         if let Some(check) = self
             .source
             .and_then(|source| self.check_source(source, &progress, revision_has_change))
         {
             return check;
         }
+
         let reason = ready
             .filter(|ready| ready.status == "False")
             .map(describe_condition);
@@ -185,6 +194,7 @@ impl FluxKustomization<'_> {
                 .map(|reason| format!("; {reason}"))
                 .unwrap_or_default()
         );
+
         Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"))
     }
 
@@ -202,6 +212,7 @@ impl FluxKustomization<'_> {
         if revision_has_change(revision) == Some(ContainsChange::Yes) {
             return None;
         }
+
         if source.pointer("/spec/suspend") == Some(&Value::Bool(true)) {
             let message = format!(
                 "{}: {progress}, and its source {source_name} is suspended",
@@ -210,6 +221,7 @@ impl FluxKustomization<'_> {
             let check = Check::failed(CheckName::Applied, message);
             return Some(check.optional_hint(resume_command(&["source", "git"], source)));
         }
+
         let ready = condition(source, "Ready").filter(|ready| ready.status == "False");
         let reason = ready
             .as_ref()

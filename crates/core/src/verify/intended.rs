@@ -58,6 +58,7 @@ pub fn check_intended(comparison: &SpecComparison, apply_status: ApplyStatus) ->
             if missing.is_empty() {
                 return check_without_drift(unsure, summary);
             }
+
             let fields: Vec<String> = missing.iter().take(4).map(describe_field).collect();
             let more = missing.len().saturating_sub(fields.len());
             let more = if more == 0 {
@@ -66,6 +67,7 @@ pub fn check_intended(comparison: &SpecComparison, apply_status: ApplyStatus) ->
                 format!(" and {more} more")
             };
             let message = format!("the cluster differs from Git: {}{more}", fields.join(", "));
+
             match apply_status {
                 ApplyStatus::Applied => {
                     Check::failed(CheckName::Intended, message).hint(Hint::switch("--reconcile"))
@@ -118,6 +120,7 @@ mod tests {
                 changed_by: by.as_ref().map(owned),
             })
             .collect();
+
         let unsure = unsure
             .iter()
             .map(|(path, reason)| (owned(path), owned(reason)))
@@ -130,6 +133,7 @@ mod tests {
             },
             apply_status,
         );
+
         (check.outcome, check.message)
     }
 
@@ -148,11 +152,13 @@ mod tests {
             run_check(&missing, &[], ApplyStatus::Unknown),
             (Outcome::Waiting, message.to_owned())
         );
+
         let matching = "the cluster has `spec.backup` as in Git: 2 storages";
         assert_eq!(
             run_check(&[], &[], ApplyStatus::Unknown),
             (Outcome::Passed, matching.to_owned())
         );
+
         let unsure = "what the controller does with `spec.backup` is not known: `spec.patches[0]`";
         assert_eq!(
             run_check(
@@ -174,6 +180,7 @@ mod tests {
             ("e", None),
             ("f", None),
         ];
+
         assert_eq!(
             run_check(&missing, &[], ApplyStatus::Applied).1,
             "the cluster differs from Git: `a`, `b`, `c`, `d` and 2 more"

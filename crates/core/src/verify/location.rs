@@ -45,6 +45,7 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
             return Check::cannot_tell(CheckName::Place, message);
         }
     }
+
     match location_mismatch(&backup.destination, backup.endpoint(), storage) {
         Some(reason) => Check::failed(CheckName::Place, format!("it {reason}")),
         None => Check::passed(
@@ -69,6 +70,7 @@ pub fn location_mismatch(
             "gives `{destination}` as its location, which is not in a bucket"
         ));
     };
+
     let prefix = destination_prefix(storage);
     let name = format!("s3://{}/{}", parsed.bucket, parsed.path);
     if name
@@ -80,6 +82,7 @@ pub fn location_mismatch(
             storage.name
         ));
     }
+
     let other = endpoint.filter(|endpoint| *endpoint != storage.endpoint())?;
     Some(format!(
         "gives `{other}` as its location, not `{}`",
@@ -121,6 +124,7 @@ mod tests {
             ),
             &storage,
         );
+
         (check.outcome, check.message)
     }
 
@@ -136,6 +140,7 @@ mod tests {
                 "{bucket}"
             );
         }
+
         for destination in [
             "s3://old/c1-x-full",
             "s3://dr/c1-x-full",
@@ -150,12 +155,14 @@ mod tests {
                 (Outcome::Failed, message)
             );
         }
+
         let message = "it gives `minio.a.example:9000` as its location, not `minio.b.example:9000`"
             .to_owned();
         assert_eq!(
             run_check("s3://dr/prod/c1/x", other, "dr/prod/c1", ""),
             (Outcome::Failed, message)
         );
+
         let message = "it gives `` as its location, which is not in a bucket".to_owned();
         assert_eq!(
             run_check("", endpoint, "dr", ""),
@@ -181,6 +188,7 @@ mod tests {
             )
             .outcome
         };
+
         assert_eq!(
             (outcome_for("pvc/xb-1"), outcome_for("s3://a/b")),
             (Outcome::Passed, Outcome::CannotTell)

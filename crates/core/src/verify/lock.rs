@@ -51,6 +51,7 @@ pub fn check_lock(
         BackupLock::Found(lease) if lease.holder.is_empty() => return Some(lock_is_free()),
         BackupLock::Found(lease) => lease,
     };
+
     let backups = match backups {
         Ok(backups) => backups,
         Err(error) => {
@@ -61,6 +62,7 @@ pub fn check_lock(
             return Some(Check::unread(CheckName::Lock, &subject, error));
         }
     };
+
     Some(
         match backups.iter().find(|backup| lease.is_held_by(backup)) {
             Some(backup) if Some(backup.meta.name.as_str()) == followed_backup => Check::passed(
@@ -94,6 +96,7 @@ fn held_by_finished_backup(
     if backup.state == BackupState::Succeeded {
         return with_release_hint(lease, Check::waiting(CheckName::Lock, message));
     }
+
     match inspect_holder(Some(backup)) {
         LockHolder::Working | LockHolder::Stuck => {
             let message =
@@ -121,6 +124,7 @@ fn held_by_active_backup(lease: &LeaseState, backup: &BackupObject, holder: &Loc
     let message = format!(
         "backup `{name}` on `{storage}` is {state} and holds the backup lock, so a new backup has to wait"
     );
+
     match holder {
         LockHolder::Stuck => {
             let message = format!("{message}; you can end its Job, but never delete the backup");
@@ -204,6 +208,7 @@ mod tests {
         ]
         .map(|(name, state)| backup(name, state));
         let check = check_lock(state, Ok(&backups), Some("mine"), &|_| holder.clone()).unwrap();
+
         (
             check.outcome,
             check.message,
@@ -226,6 +231,7 @@ mod tests {
             check_lock(&BackupLock::NotUsed, Ok(&[]), None, &|_| LockHolder::Idle),
             None
         );
+
         let free = summary(Outcome::Passed, "no other backup holds the lock", None);
         assert_eq!(
             (
@@ -247,12 +253,14 @@ mod tests {
             run_check(&held_by("old-u-1"), &LockHolder::Working),
             summary(Outcome::Waiting, held, None)
         );
+
         let stuck = format!("{held}; you can end its Job, but never delete the backup");
         let stop_job = r#"kubectl patch job xb-old -n pxc --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
         assert_eq!(
             run_check(&held_by("old-u-1"), &LockHolder::Stuck),
             summary(Outcome::Waiting, &stuck, Some(stop_job))
         );
+
         let unread = format!("{held}; whether it makes progress is not known: `ci` may not");
         let holder = LockHolder::Unread(forbidden());
         assert_eq!(
@@ -269,6 +277,7 @@ mod tests {
             &format!("{leaked}, and nothing releases it"),
             Some(RELEASE_COMMAND),
         );
+
         assert_eq!(run_check(&held_by("done-u-1"), &LockHolder::Idle), freed);
         let still_running =
             format!("{leaked}; its Job still runs: end it first, then release the lock");
@@ -277,12 +286,14 @@ mod tests {
             run_check(&held_by("done-u-1"), &LockHolder::Working),
             summary(Outcome::Failed, &still_running, Some(stop_job))
         );
+
         let unread = format!("{leaked}; its Job was not read: `ci` may not");
         let holder = LockHolder::Unread(forbidden());
         assert_eq!(
             run_check(&held_by("done-u-1"), &holder),
             summary(Outcome::CannotTell, &unread, Some("grant it"))
         );
+
         let leaked = "backup `good` is Succeeded and still holds the backup lock";
         assert_eq!(
             run_check(&held_by("good-u-1"), &LockHolder::Working),
@@ -297,11 +308,13 @@ mod tests {
             run_check(&held_by("other-u-9"), &LockHolder::Idle),
             summary(Outcome::Failed, gone, Some(RELEASE_COMMAND))
         );
+
         let released = "`other-u-9` released the backup lock during the check";
         assert_eq!(
             run_check(&held_by("other-u-9"), &LockHolder::Changed),
             summary(Outcome::Waiting, released, None)
         );
+
         let unread =
             "`other-u-9` is not an existing backup; the backup lock was not read: `ci` may not";
         let holder = LockHolder::Unread(forbidden());
@@ -309,6 +322,7 @@ mod tests {
             run_check(&held_by("other-u-9"), &holder),
             summary(Outcome::CannotTell, unread, Some("grant it"))
         );
+
         let error = forbidden();
         let unlisted = |state: &BackupLock| {
             let check = check_lock(state, Err(&error), None, &|_| LockHolder::Idle).unwrap();
@@ -318,12 +332,14 @@ mod tests {
                 check.hint.map(|hint| hint.to_string()),
             )
         };
+
         let unread =
             "`old-u-1` holds the backup lock; the list of backups was not read: `ci` may not";
         assert_eq!(
             unlisted(&held_by("old-u-1")),
             summary(Outcome::CannotTell, unread, Some("grant it"))
         );
+
         let free = summary(Outcome::Passed, "no other backup holds the lock", None);
         assert_eq!(
             unlisted(&held_by("")),

@@ -23,11 +23,13 @@ fn schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
             .schedules
             .iter()
             .find(|moved| !is_restored(moved))?;
+
         return Some(format!(
             "the build has no schedule `{}` on `{}`, to which it returned",
             unrestored.original_name, unrestored.original_storage
         ));
     }
+
     if !incident.has_moved() {
         return None;
     }
@@ -39,6 +41,7 @@ fn schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
                 moved.new_name, moved.original_name
             ));
         };
+
         if !incident.to.storages.contains(&schedule.storage) {
             let expected = incident.to.storages.join("`, `");
             return Some(format!(
@@ -47,6 +50,7 @@ fn schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
             ));
         }
     }
+
     None
 }
 
@@ -86,16 +90,19 @@ fn storage_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
             "the build has no storage `{name}`, to which {content} were moved"
         ));
     }
+
     // In a key rotation, `to.target` is the name of the new Secret, or empty if the name stays the same.
     if !incident.has_new_keys() || to.target.is_empty() {
         return None;
     }
+
     let mut rotated = to
         .storages
         .iter()
         .filter_map(|name| spec.storages.get(name));
     let old = rotated.find(|storage| storage.credentials_secret() != Some(to.target.as_str()))?;
     let secret = old.credentials_secret().unwrap_or_default();
+
     Some(format!(
         "storage `{}` has Secret `{secret}` in the build, not `{}`",
         old.name, to.target
@@ -160,6 +167,7 @@ confirmed_backup: null
             let spec = json!({"schedule": [schedule], "pitr": pitr, "storages": storages});
             find_missing_change(&incident, &BackupSpec::from_value(&spec).unwrap())
         };
+
         let binlogs = "minio-b-binlogs";
         assert_eq!(
             mismatch("protect", "daily-x", "minio-b", (false, binlogs)),
@@ -169,6 +177,7 @@ confirmed_backup: null
             mismatch("resume", "daily-x", "minio-b", (true, binlogs)),
             None
         );
+
         let stayed = Incident::parse(&INCIDENT.replace("\"minio-b-binlogs\"", "\"\"")).unwrap();
         let on = json!({"schedule": [{"name": "daily-x", "schedule": "0 0 * * *", "storageName": "minio-b"}],
             "pitr": {"enabled": true, "storageName": "archive"}, "storages": {"minio-b": {"type": "s3"}}});
@@ -177,6 +186,7 @@ confirmed_backup: null
             None,
             "binlogs of another storage stay on"
         );
+
         let message = |found: Option<String>| found.unwrap();
         let renamed = mismatch("protect", "daily", "minio-b", (false, binlogs));
         let back = mismatch("protect", "daily-x", "minio-a", (false, binlogs));
@@ -196,6 +206,7 @@ confirmed_backup: null
             message(mismatch("resume", "daily-x", "minio-b", (false, binlogs))),
             "point-in-time recovery is off in the build"
         );
+
         let elsewhere =
             "point-in-time recovery has storage `minio-a` in the build, not `minio-b-binlogs`";
         assert_eq!(
@@ -218,6 +229,7 @@ confirmed_backup: null
                 &BackupSpec::from_value(&spec).unwrap(),
             )
         };
+
         let storages_with_secret = |secret: &str| {
             let storage = json!({"type": "s3", "s3": {"credentialsSecret": secret}});
             json!({"minio-b": storage, "minio-b-binlogs": storage})
@@ -226,12 +238,14 @@ confirmed_backup: null
             mismatch("failover", "minio-b", storages_with_secret("keys")),
             None
         );
+
         let gone =
             "the build has no storage `minio-b-binlogs`, to which binlogs were moved".to_owned();
         assert_eq!(
             mismatch("failover", "minio-b", json!({"minio-b": {"type": "s3"}})),
             Some(gone)
         );
+
         let gone = "the build has no storage `minio-b`, to which backups were moved".to_owned();
         assert_eq!(mismatch("failover", "minio-b", json!({})), Some(gone));
         assert_eq!(
@@ -239,13 +253,16 @@ confirmed_backup: null
             None
         );
         assert_eq!(mismatch("rotate", "", storages_with_secret("keys")), None);
+
         let mut rolled = storages_with_secret("keys");
         rolled["minio-a"] =
             json!({"type": "s3", "annotations": {"leeward/credentials-revision": "minio-a-1122"}});
         assert_eq!(mismatch("rotate", "", rolled.clone()), None);
+
         rolled["minio-a"]["annotations"]["leeward/credentials-revision"] = json!("other");
         let unrolled = "storage `minio-a` lacks `leeward/credentials-revision: minio-a-1122` in the build, which restarts its binlog collector";
         assert_eq!(mismatch("rotate", "", rolled).as_deref(), Some(unrolled));
+
         let old = "storage `minio-b` has Secret `keys` in the build, not `keys-2`".to_owned();
         assert_eq!(
             mismatch("rotate", "keys-2", storages_with_secret("keys")),

@@ -57,6 +57,7 @@ pub(super) fn condition<'a>(object: &'a Value, kind: &str) -> Option<Condition<'
         message: text_at(value, "/message"),
         since: time_at(value, "/lastTransitionTime"),
     };
+
     conditions
         .iter()
         .filter(|value| value["type"] == kind)
@@ -75,6 +76,7 @@ mod tests {
             quote_message(&"x".repeat(400)),
             format!("{}…", "x".repeat(300))
         );
+
         for message in [
             "Secret/pxc/keys dry-run failed: sesame",
             "secrets \"keys\" is invalid: sesame",

@@ -90,6 +90,7 @@ pub fn format_size(bytes: u64) -> String {
     if bytes < 1024 {
         return format!("{bytes} bytes");
     }
+
     let mut tenths = bytes * 10 / 1024;
     let mut unit = units[0];
     for next in &units[1..] {
@@ -99,6 +100,7 @@ pub fn format_size(bytes: u64) -> String {
         tenths /= 1024;
         unit = next;
     }
+
     format!("{}.{} {unit}", tenths / 10, tenths % 10)
 }
 
@@ -118,6 +120,7 @@ mod tests {
             .unwrap();
             (check.outcome, check.message)
         };
+
         let expected = |outcome, message: &str| (outcome, message.to_owned());
         let complete = expected(Outcome::Passed, "1204 objects, 38.1 GiB, `.md5` there");
         assert_eq!(run_check(1204, 41_000_000_000, Some(90_000)), complete);
@@ -129,11 +132,13 @@ mod tests {
             run_check(3, 0, Some(1)),
             expected(Outcome::Failed, "there are 3 objects, all of them empty")
         );
+
         let no_md5 = expected(
             Outcome::Failed,
             "1 object, 1.0 KiB, but no `.md5`, which a backup writes last",
         );
         assert_eq!(run_check(1, 1024, None), no_md5);
+
         let small = expected(
             Outcome::Passed,
             "2 objects, 900 bytes, `.md5` there (of 66 bytes, less than a real backup's)",

@@ -34,6 +34,7 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
             format!("the cluster is being deleted since {since}"),
         );
     }
+
     if let Ok([(name, state), ..]) = input.restores {
         let state = if state.is_empty() { "new" } else { state };
         return Check::waiting(
@@ -41,10 +42,12 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
             format!("restore `{name}` of the cluster is {state}"),
         );
     }
+
     if cluster.is_paused {
         let message = "the cluster is paused (`spec.pause`), so no backup runs";
         return Check::failed(CheckName::Observed, message).hint("`spec.pause` in Git");
     }
+
     let generations = describe_generations(cluster);
     if let Some(reason) = known_panic_cause(cluster).filter(|_| cluster.is_observed()) {
         let message = format!(
@@ -53,6 +56,7 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
         );
         return Check::cannot_tell(CheckName::Observed, message).hint("`spec.backup` in Git");
     }
+
     if cluster.is_observed() && cluster.is_ready() {
         return match input.restores {
             Err(error) => Check::unread(CheckName::Observed, "whether a restore runs", error),
@@ -62,6 +66,7 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
             ),
         };
     }
+
     let state = if cluster.state.is_empty() {
         "without a state"
     } else {
@@ -73,9 +78,11 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
             format!("{message}; backups still run, because of `unsafeFlags.backupIfUnhealthy`");
         return Check::passed(CheckName::Observed, message);
     }
+
     if cluster.state == "error" {
         return check_error_state(input, &generations);
     }
+
     Check::waiting(CheckName::Observed, message)
 }
 
@@ -93,6 +100,7 @@ fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check
     } else {
         format!(": {}", messages.join("; "))
     };
+
     if let Some(grace) = input.grace_until.filter(|grace| input.now < *grace) {
         let message = format!(
             "the cluster is in error while the binlog collector starts, which may take until {}, {generations}{details}",
@@ -100,6 +108,7 @@ fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check
         );
         return Check::waiting(CheckName::Observed, message);
     }
+
     let message = format!("the cluster is in error, {generations}{details}");
     let since = condition(&cluster.value, "error")
         .filter(|error| error.status == "True")
@@ -112,12 +121,14 @@ fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check
             .iter()
             .any(|phrase| message.contains(phrase))
     });
+
     if input.grace_until.is_some() || is_newer && is_validation_error {
         let name = &cluster.meta.name;
         let namespace = cluster.meta.namespace.as_str();
         let command = kubectl_command("describe", "pxc", name, Some(namespace));
         return Check::failed(CheckName::Observed, message).optional_hint(command);
     }
+
     Check::waiting(CheckName::Observed, message)
 }
 
@@ -129,6 +140,7 @@ fn known_panic_cause(cluster: &ClusterState) -> Option<String> {
         .iter()
         .find(|schedule| find_hazard(&schedule.cron) == Some(CronHazard::Every));
     let cron = every.map(|schedule| format!("`@every` of schedule `{}`", schedule.name));
+
     cron.or_else(|| {
         backup
             .pitr
@@ -187,6 +199,7 @@ mod tests {
             (every.outcome, every.message.as_str()),
             (Outcome::CannotTell, message)
         );
+
         let pitr = |is_on: bool, requests: &Value| json!({"pitr": {"enabled": is_on, "resources": {"requests": requests}}});
         let cpu = json!({"cpu": "1"});
         assert_eq!(run_check(&pitr(true, &cpu)).outcome, Outcome::CannotTell);
@@ -211,8 +224,10 @@ mod tests {
                 grace_until: None,
                 now: Timestamp::UNIX_EPOCH,
             };
+
             check_observed(&input).outcome
         };
+
         assert_eq!(run_check(json!({})), Outcome::Waiting);
         assert_eq!(
             run_check(json!({"unsafeFlags": {"backupIfUnhealthy": true}})),

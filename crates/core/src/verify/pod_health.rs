@@ -118,6 +118,7 @@ pub fn explain_crash(
             likeliest.confidence.as_str()
         ),
     };
+
     let is_permanent =
         likeliest.confidence == Confidence::Certain && persists_after_retry(likeliest.cause);
     FailingPod {

@@ -52,18 +52,21 @@ impl ProofCriteria<'_> {
         if let Some(since) = backup.meta.deleted {
             return Some(format!("is being deleted since {since}"));
         }
+
         let Some(storage) = self.spec.storages.get(&backup.storage) else {
             return Some(format!(
                 "went to `{}`, which Git no longer lists",
                 backup.storage
             ));
         };
+
         if storage.kind() != "s3" || !backup.destination.starts_with("s3://") {
             return Some(format!(
                 "is at `{}`: only a backup on S3 proves that binlogs can be stored",
                 backup.destination
             ));
         }
+
         location_problem(backup, storage)
     }
 
@@ -83,6 +86,7 @@ impl ProofCriteria<'_> {
         if backup.cluster != self.cluster {
             return Some(format!("belongs to cluster `{}`", backup.cluster));
         }
+
         if !self.storages.contains(&backup.storage) {
             return Some(format!(
                 "went to `{}`, not to `{}`",
@@ -90,6 +94,7 @@ impl ProofCriteria<'_> {
                 self.storages.join("`, `")
             ));
         }
+
         self.outdated_reason(backup)
     }
 
@@ -108,6 +113,7 @@ impl ProofCriteria<'_> {
         {
             return Some(format!("used Secret `{used}`, not `{expected}`"));
         }
+
         if let Some(labels) = backup
             .tested_change
             .as_ref()
@@ -117,10 +123,12 @@ impl ProofCriteria<'_> {
                 "belongs to an earlier state of the change, so it does not prove the current one";
             return (labels.change != self.change_digest).then(|| other.to_owned());
         }
+
         let since = self.since?;
         if backup.meta.created.is_some_and(|created| created >= since) {
             return None;
         }
+
         let created = backup.meta.created.map_or_else(
             || "an unknown time".to_owned(),
             |created| created.to_string(),
@@ -159,6 +167,7 @@ mod tests {
             change_digest: "0a",
             spec: &spec,
         };
+
         let mut backup = json!({
             "metadata": {"name": "x", "creationTimestamp": "2026-11-22T10:00:00Z", "labels": {}},
             "spec": {"pxcCluster": "c1", "storageName": "b"},
@@ -168,6 +177,7 @@ mod tests {
         *backup.pointer_mut(pointer).unwrap() = value.clone();
         let backup = BackupObject::from_value(&backup);
         let reason = proof.rejection_reason(&backup);
+
         assert_eq!(proof.is_met_by(&backup), reason.is_none());
         reason
     }
@@ -227,6 +237,7 @@ mod tests {
         let after = json!("2026-11-22T10:00:00Z");
         let other =
             "belongs to an earlier state of the change, so it does not prove the current one";
+
         for time in [&before, &after, &Value::Null] {
             assert_eq!(rejection_for(time.clone(), "i", "0a"), None, "{time}");
             assert_eq!(
@@ -235,12 +246,14 @@ mod tests {
                 "{time}"
             );
         }
+
         let too_early = |time: &str| {
             format!(
                 "was made at {time}, before the change at 2026-11-22T10:00:00Z by the clock of its commit"
             )
         };
         let other_incident = rejection_for(before, "j", "0a");
+
         assert_eq!(
             other_incident,
             Some(too_early("2026-11-22T09:59:59Z by the API server's clock"))

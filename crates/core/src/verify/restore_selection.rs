@@ -87,6 +87,7 @@ fn pitr_on_new_storage<'a>(
     } else {
         return Pitr::Included { storage };
     };
+
     Pitr::Omitted {
         reason: reason.to_owned(),
     }
@@ -108,6 +109,7 @@ fn pitr_on_failed_storage(change: &ExpectedChange<'_>, backup: &BackupObject) ->
     } else {
         BINLOG_GAP.to_owned()
     };
+
     Pitr::Omitted { reason }
 }
 

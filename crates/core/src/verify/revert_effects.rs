@@ -41,6 +41,7 @@ fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     } else {
         ""
     };
+
     Some(format!(
         "`{}` back up to `{}` again{failed}",
         names.join("`, `"),
@@ -86,6 +87,7 @@ fn credentials_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> 
         .filter_map(|name| spec.storages.get(name));
     let old = rotated.find(|storage| storage.credentials_secret() != Some(new_secret.as_str()))?;
     let secret = old.credentials_secret().unwrap_or_default();
+
     Some(format!(
         "`{}` uses Secret `{secret}` again, not `{new_secret}`",
         old.name
@@ -107,6 +109,7 @@ mod tests {
             "to": {"target": "new", "storages": ["new"], "binlogs": "new-binlogs"}, "schedules": [],
             "pitr": {"was_enabled": true, "storage_was": "minio-a-binlogs"}, "confirmed_backup": null,
         });
+
         let keys = json!({"type": "s3", "s3": {"credentialsSecret": "old"}});
         let schedules = ["daily", "weekly"]
             .map(|name| json!({"name": name, "schedule": "0 0 * * *", "storageName": storage}));
@@ -129,12 +132,14 @@ mod tests {
             effects_of("failover", "protect", "minio-a", &on).as_deref(),
             Some(all)
         );
+
         let moved = effects_of("move", "resume", "minio-a", &on).unwrap();
         assert!(
             moved.starts_with("`daily`, `weekly` back up to `minio-a` again; "),
             "{moved}"
         );
         assert!(moved.contains("its binlogs end at the move"), "{moved}");
+
         // The first stage of a move only adds a storage.
         assert_eq!(effects_of("move", "protect", "minio-a", &on), None);
         let stopped =
@@ -144,6 +149,7 @@ mod tests {
             Some(stopped)
         );
         assert_eq!(effects_of("failover", "protect", "new", &off), None);
+
         let keys = effects_of("rotate", "protect", "minio-a", &off).unwrap();
         assert_eq!(keys, "`minio-a` uses Secret `old` again, not `new`");
     }

@@ -44,6 +44,7 @@ mod tests {
         ] {
             assert_eq!(commit_id(&text), Some(id), "{text}");
         }
+
         assert_eq!(abbreviate(&format!("main@sha1:{id}")), "main@sha1:77aa0e3");
         let digest = format!("latest@sha256:{id}{}", "0".repeat(24));
         for text in [digest.as_str(), "main", "", "main@sha1:77aa0e3", "zz"] {

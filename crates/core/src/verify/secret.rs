@@ -62,6 +62,7 @@ pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>
         ""
     };
     let verb = if secrets.len() == 1 { "is" } else { "are" };
+
     Some(Check::passed(
         CheckName::Secret,
         format!("{names} {verb} there{detail}"),
@@ -84,6 +85,7 @@ fn find_failure(secrets: &[ObservedSecret]) -> Option<Check> {
             "does not exist, so pods that need it do not start",
         ));
     }
+
     for secret in secrets {
         if let SecretState::MissingKeys(keys) = &secret.state
             && !keys.is_empty()
@@ -94,6 +96,7 @@ fn find_failure(secrets: &[ObservedSecret]) -> Option<Check> {
             ));
         }
     }
+
     None
 }
 
@@ -105,6 +108,7 @@ fn check_unread(secrets: &[ObservedSecret], names: &str, successful_backup: Opti
             format!("backup `{backup}` succeeded with {names}"),
         );
     }
+
     for secret in secrets {
         if let SecretState::Unread(error) = &secret.state {
             return Check::unread(
@@ -114,6 +118,7 @@ fn check_unread(secrets: &[ObservedSecret], names: &str, successful_backup: Opti
             );
         }
     }
+
     Check::cannot_tell(CheckName::Secret, format!("not checked: {names}"))
         .hint(Hint::flag("--secrets", "metadata"))
 }
@@ -156,16 +161,19 @@ mod tests {
             run_check([NotChecked, NotChecked], None),
             (Outcome::CannotTell, unchecked)
         );
+
         let proven = "backup `b1` succeeded with `pxc/keys`, `pxc/ca`".to_owned();
         assert_eq!(
             run_check([NotChecked, NotChecked], Some("b1")),
             (Outcome::Passed, proven)
         );
+
         let absent = "Secret `pxc/ca` does not exist, so pods that need it do not start".to_owned();
         assert_eq!(
             run_check([Exists, Absent], Some("b1")),
             (Outcome::Failed, absent)
         );
+
         let lacks = "Secret `pxc/keys` lacks `AWS_SECRET_ACCESS_KEY`".to_owned();
         assert_eq!(
             run_check(
@@ -181,6 +189,7 @@ mod tests {
             run_check([Exists, Exists], None),
             (Outcome::Passed, "`pxc/keys`, `pxc/ca` are there".to_owned())
         );
+
         let complete = "`pxc/keys`, `pxc/ca` are there with every key".to_owned();
         assert_eq!(
             run_check([MissingKeys(Vec::new()), MissingKeys(Vec::new())], None),
@@ -203,6 +212,7 @@ mod tests {
         let check = check_secrets(&[observed], None).unwrap();
         let message =
             "Secret `pxc/keys` was not read: user `ci` may not `get` `secrets` in namespace `pxc`";
+
         assert_eq!(
             (check.outcome, check.message.as_str()),
             (Outcome::CannotTell, message)

@@ -37,6 +37,7 @@ pub fn find_blocking_check(checks: &[(CheckName, Outcome)]) -> Option<BlockingCh
             .find(|(other, _)| *other == name)
             .map(|(_, outcome)| *outcome)
     };
+
     for name in MUST_PASS {
         match outcome_of(name) {
             Some(Outcome::Passed) => {}
@@ -92,16 +93,19 @@ mod tests {
                     Some(BlockingCheck::NotPassed(name, outcome))
                 );
             }
+
             let expected = MUST_PASS
                 .contains(&name)
                 .then_some(BlockingCheck::NotPassed(name, CannotTell));
             assert_eq!(blocker_if(name, CannotTell), expected, "{}", name.as_str());
+
             let rest: Vec<_> = ALL
                 .iter()
                 .filter(|other| **other != name)
                 .map(|other| (*other, Passed))
                 .collect();
             let is_needed = MUST_PASS.contains(&name) || name == Applied;
+
             assert_eq!(
                 find_blocking_check(&rest),
                 is_needed.then_some(BlockingCheck::Missing(name)),

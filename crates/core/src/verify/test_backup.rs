@@ -106,6 +106,7 @@ impl TestBackup<'_> {
             })
             .collect();
         tests.sort_by_key(|object| self.sequence_number(object));
+
         tests
             .into_iter()
             .rev()
@@ -177,12 +178,14 @@ impl TestBackup<'_> {
             ("runningDeadlineSeconds", RUNNING_DEADLINE_SECONDS),
             ("activeDeadlineSeconds", ACTIVE_DEADLINE_SECONDS),
         ];
+
         for (field, seconds) in deadlines
             .into_iter()
             .filter(|(field, _)| self.rules.honours(field))
         {
             spec[field] = seconds.into();
         }
+
         let id = ObjectId::namespaced(PXC_GROUP, "v1", KIND, self.namespace, name);
         let object = json!({
             "apiVersion": id.api_version(),
@@ -203,6 +206,7 @@ impl TestBackup<'_> {
             },
             "spec": spec,
         });
+
         (id, object)
     }
 }

@@ -200,6 +200,7 @@ mod tests {
             .outcome();
             (outcome, outcome.exit_code())
         };
+
         assert_eq!(combine(&[Passed, Passed]), (Passed, 0));
         assert_eq!(combine(&[Passed, CannotTell, Passed]), (CannotTell, 4));
         assert_eq!(combine(&[CannotTell, Waiting]), (Waiting, 1));

@@ -31,6 +31,7 @@ impl LogStream {
         let Some(line_filter) = &self.line_filter else {
             return self.sink.feed(block);
         };
+
         self.partial_line.extend_from_slice(block);
         while let Some(end) = self.partial_line.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = self.partial_line.drain(..=end).collect();
@@ -38,6 +39,7 @@ impl LogStream {
                 self.sink.feed(&line);
             }
         }
+
         if self.partial_line.len() > MAX_LINE_BYTES {
             self.partial_line.clear();
         }
@@ -64,6 +66,7 @@ pub(super) fn read(
         let sink = LogSink::new(&name, observed.log_context(origin), file);
         let line_filter =
             (origin.role == PodRole::Operator).then(|| OperatorLogFilter::new(observed));
+
         streams.push(LogStream {
             sink,
             line_filter,
@@ -71,6 +74,7 @@ pub(super) fn read(
             received_bytes: 0,
         });
     }
+
     let results = client.stream_logs(&requests, &mut |index, block| streams[index].feed(block));
 
     let mut logs = Vec::new();
@@ -87,6 +91,7 @@ pub(super) fn read(
                 trouble: error,
             });
         }
+
         logs.push(stream.sink.finish()?);
     }
 
@@ -100,6 +105,7 @@ pub(super) fn read(
             ),
         });
     }
+
     for log in logs.iter().filter(|log| log.lines >= MAX_LINES) {
         gaps.push(FailedRead {
             what: format!("the start of the log of {}", log.name),
@@ -109,6 +115,7 @@ pub(super) fn read(
             ),
         });
     }
+
     Ok((logs, gaps))
 }
 

@@ -58,6 +58,7 @@ pub(super) fn collect(
         name,
         ..ClusterSnapshot::default()
     };
+
     let mut snapshot = objects::read(&client, empty)?;
     snapshot.mask();
 
@@ -72,6 +73,7 @@ pub(super) fn collect(
     } else {
         StorageSecrets::default()
     };
+
     snapshot.mask();
     Ok(LiveEvidence {
         snapshot,

@@ -57,6 +57,7 @@ pub(super) fn read(
         }
         None => {}
     }
+
     read_dependent_objects(client, &mut snapshot);
     Ok(snapshot)
 }
@@ -94,6 +95,7 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
             destination: |snapshot| &mut snapshot.events,
         },
     ];
+
     for labels in &backup_selectors {
         let jobs = list("batch", "Job", labels);
         let pods = list("", "Pod", labels);
@@ -102,12 +104,14 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
             listing: jobs,
             destination: |snapshot| &mut snapshot.jobs,
         });
+
         queries.push(ListQuery {
             description: PodRole::Backup.pods_label(),
             listing: pods,
             destination: |snapshot| &mut snapshot.pods,
         });
     }
+
     queries
 }
 
@@ -132,6 +136,7 @@ fn read_round(
     });
     let listings: Vec<ListRequest> = queries.iter().map(|query| query.listing.clone()).collect();
     let (mut readings, lists) = client.read_and_list(wanted.as_slice(), &listings);
+
     for (query, list) in queries.into_iter().zip(lists) {
         match list {
             Ok(objects) => (query.destination)(snapshot).extend(objects),
@@ -143,6 +148,7 @@ fn read_round(
             }
         }
     }
+
     readings.remove(id?)
 }
 
@@ -160,6 +166,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
             destination: |snapshot| &mut snapshot.claims,
         });
     }
+
     for namespace in storage_namespaces(&observed) {
         let listing = ListRequest::in_namespace("", "v1", "Pod", &namespace);
         queries.push(ListQuery {
@@ -168,6 +175,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
             destination: |snapshot| &mut snapshot.servers,
         });
     }
+
     // The operator may run in another namespace.
     let is_operator_unreadable = |gap: &FailedRead| {
         gap.what == PodRole::Operator.pods_label() && gap.trouble.reason != ErrorReason::Forbidden
@@ -183,6 +191,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
             ..ListRequest::in_namespace("", "v1", "Pod", "")
         }));
     }
+
     // Backups wait for a Lease unless they may run in parallel.
     let uses_lease = observed
         .backup_spec
@@ -196,11 +205,13 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
         &observed.namespace,
         &lock,
     );
+
     match read_round(client, snapshot, uses_lease.then_some(&lease), queries) {
         Some(ReadResult::Found(object)) => snapshot.lease = Some(object),
         Some(ReadResult::Unread(error)) => snapshot.unseen.push(gap("the lock of backups", error)),
         Some(ReadResult::Absent(_)) | None => {}
     }
+
     let has_waiting_container = |pod: &Value| {
         PodState::from_value(pod)
             .containers
@@ -208,6 +219,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
             .any(|container| container.waiting.is_some())
     };
     snapshot.servers.retain(has_waiting_container);
+
     if snapshot.operators.is_empty()
         && !snapshot
             .unseen
@@ -240,6 +252,7 @@ fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
             _ => None,
         }
     };
+
     storages
         .filter(|storage| storage.kind() == "s3")
         .filter_map(namespace)

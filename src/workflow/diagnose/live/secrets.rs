@@ -32,6 +32,7 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
         .map_or("", |cluster| cluster.cr_version.as_str());
     let mut secrets = BTreeMap::new();
     let mut gaps = Vec::new();
+
     for (id, reading) in client.read(&requests.collect::<Vec<_>>()) {
         match reading {
             ReadResult::Found(secret) => {
@@ -46,6 +47,7 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
             }),
         }
     }
+
     (secrets, gaps)
 }
 

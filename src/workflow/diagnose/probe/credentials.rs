@@ -118,6 +118,7 @@ impl KeySources<'_> {
             return failing.name == storage.name
                 || (secret.is_some() && failing.credentials_secret() == secret);
         }
+
         self.spec
             .storages
             .values()

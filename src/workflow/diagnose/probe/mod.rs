@@ -115,9 +115,11 @@ pub(super) fn probe_live_cluster(
     else {
         return Ok(Vec::new());
     };
+
     if subject.storage.is_none() {
         subject.storage = diagnose::failing_storage(observed);
     }
+
     probe_storages(spec, secrets, logs, options, subject, now)
 }
 

@@ -48,6 +48,7 @@ pub(super) fn probe_storages(
         spec,
         failing_storage: subject.storage.as_deref(),
     };
+
     let ca_pem = read_ca_file(options.ca_file.as_deref())?;
     let mut requests = Vec::new();
     let mut plans = Vec::new();
@@ -66,12 +67,14 @@ pub(super) fn probe_storages(
         if !is_relevant(spec, storage) {
             log.push_finding(ProbeFinding::UnusedStorage, "");
         }
+
         let result = match plan {
             PlannedProbe::Request(index) => results[index]
                 .clone()
                 .unwrap_or_else(|failure| skipped_log(&failure.message)),
             PlannedProbe::Skipped(reason) => reason,
         };
+
         probes.push((storage.name.as_str(), log.followed_by(result)));
     }
 
@@ -103,6 +106,7 @@ fn check_storage_names(
             names.join("`, `")
         ))
     };
+
     if let Some(name) = subject
         .storage
         .as_deref()
@@ -111,6 +115,7 @@ fn check_storage_names(
         let suggestion = ArgumentValue::known_or(closest_name(name, names.iter().copied()), "NAME");
         return Err(unknown_storage(name).hint(Hint::flag("--storage", suggestion)));
     }
+
     for name in options
         .credentials
         .iter()
@@ -121,6 +126,7 @@ fn check_storage_names(
                 .hint(Hint::flag("--credentials", placeholder("STORAGE=FILE"))));
         }
     }
+
     Ok(())
 }
 
@@ -178,6 +184,7 @@ fn plan_probe(
     } else {
         None
     };
+
     Ok(PlannedProbe::Request(add_request(
         requests,
         StorageProbe {

@@ -60,6 +60,7 @@ impl BaseState<'_> {
                 .string_field("endpointUrl")
                 .map(str::to_owned)
         });
+
         words.extend(endpoints);
         words.sort();
         words.dedup();
@@ -78,8 +79,10 @@ impl BaseState<'_> {
                     format!("`{root}` is left out: {message}"),
                 )
             };
+
             Finding { hint, ..finding }
         };
+
         broken.iter().map(describe).collect()
     }
 
@@ -94,6 +97,7 @@ impl BaseState<'_> {
         if let Ok(files) = discovery::list_build_inputs(self.files, &root.path) {
             return files.iter().any(contains_any);
         }
+
         // The root's inputs cannot be listed, so search its whole folder.
         let paths = self
             .paths

@@ -60,6 +60,7 @@ impl BaseState<'_> {
                     .iter()
                     .any(|cluster| cluster.matches_selector(key))
         };
+
         let unused = self
             .config
             .clusters

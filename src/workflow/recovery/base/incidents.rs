@@ -43,6 +43,7 @@ pub(super) fn parse_incidents(
             }
         }
     }
+
     Ok((incidents, warnings))
 }
 
@@ -109,6 +110,7 @@ impl BaseState<'_> {
             "if its name or namespace changed, correct `cluster` in {}/incident.yaml",
             found.folder
         );
+
         Some(refused(message).hint(hint))
     }
 
@@ -131,6 +133,7 @@ impl BaseState<'_> {
                 .filter(|incident| incident.id == *id)
                 .collect();
         }
+
         match stage {
             Stage::Protect => self
                 .known_incidents()
@@ -144,6 +147,7 @@ impl BaseState<'_> {
                 let waiting: Vec<&Incident> = merged_at(Stage::Protect)
                     .filter(|incident| has_resume_stage(incident))
                     .collect();
+
                 if waiting.is_empty() {
                     merged_at(Stage::Resume).collect()
                 } else {

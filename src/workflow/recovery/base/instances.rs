@@ -23,6 +23,7 @@ pub(crate) fn find_instances(
     {
         return Vec::new();
     }
+
     let Some(manifest) = built
         .objects
         .iter()
@@ -51,6 +52,7 @@ pub(crate) fn find_instances(
             ""
         };
         let description = format!("`{}` {site}{repetition}", owner.object);
+
         distinct.entry(key).or_insert(ClusterInstance {
             description,
             backup,
@@ -85,5 +87,6 @@ fn apply_installation(manifest: &BuiltObject, installation: &Installation) -> Ob
         }],
         text: String::new(),
     };
+
     built.with_flux_changes(&root).objects.remove(0).object
 }

@@ -42,11 +42,13 @@ impl<'a> BaseState<'a> {
             Some(named) => discover_named_roots(&discovered, tree, &paths, &deployed, named)?,
             None => discovered.discover()?,
         };
+
         for root in &roots {
             if let Some(created) = CreatedKustomization::read(tree, &root.path)? {
                 findings.extend(created.check_complete(&discovered)?);
             }
         }
+
         let inventory = discovered.inventory(&roots)?;
         // Free the text of all kustomizations before the builds start.
         drop(discovered);
@@ -79,6 +81,7 @@ impl<'a> BaseState<'a> {
             broken: Vec::new(),
             created: FileChanges::new(),
         };
+
         state.build_roots(roots)?;
         state.findings.extend(state.find_unused_contexts());
         Ok(state)
@@ -95,12 +98,14 @@ impl<'a> BaseState<'a> {
         } = *self;
         let creates_kustomization = request.create_kustomization;
         let root_paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
+
         for root in &mut roots {
             root.restrictor = request.restrictor.unwrap_or(root.restrictor);
             // A root inside a folder of plain manifests is part of it only if the folder gets a kustomization.
             root.manifests
                 .retain(|path| creates_kustomization || !root_paths.contains(path));
         }
+
         let results = map_in_parallel(repository, base, builder, &roots, |tree, builder, roots| {
             roots
                 .iter()
@@ -108,11 +113,13 @@ impl<'a> BaseState<'a> {
                 .collect()
         });
         let mut included: BTreeSet<RepoPath> = BTreeSet::new();
+
         for (root, result) in roots.into_iter().zip(results?) {
             // A kustomization that is created for the folder around it includes this one.
             if creates_kustomization && self.has_all_roots && included.contains(&root.path) {
                 continue;
             }
+
             match result.or_else(|error| self.load_with_stale_overlays(&root).ok_or(error)) {
                 Ok(loaded) => {
                     if loaded.conversion_refusal.is_none() {
@@ -123,11 +130,13 @@ impl<'a> BaseState<'a> {
                 Err(error) => self.broken.push(BrokenRoot { root, error }),
             }
         }
+
         // A broken root is skipped, unless the user named it or no other root has a cluster.
         if !self.broken.is_empty() && (!self.has_all_roots || self.clusters.is_empty()) {
             let error = self.broken.swap_remove(0).error;
             return Err(error.context(format!("failed to read the clusters of {}", base.name)));
         }
+
         Ok(())
     }
 
@@ -140,6 +149,7 @@ impl<'a> BaseState<'a> {
             conversion_refusal,
             unset_variables,
         } = loaded;
+
         self.unset_variables.extend(unset_variables);
         for cluster in &clusters {
             *self
@@ -192,6 +202,7 @@ fn discover_named_roots(
             });
         }
     }
+
     Ok(RepoDiscovery {
         roots,
         findings: Vec::new(),

@@ -114,6 +114,7 @@ impl BaseState<'_> {
         let in_root = self.incidents[first..]
             .iter()
             .take_while(|overlay| overlay.folder.as_str().starts_with(&folder));
+
         in_root
             .filter(|overlay| overlay.incident.cluster.matches_id(cluster))
             .collect()

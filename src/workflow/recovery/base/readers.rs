@@ -38,6 +38,7 @@ impl ReaderIndex {
             if found.kind != PathKind::File {
                 continue;
             }
+
             let Ok(kustomization) = Kustomization::parse(&file, &files.read(found.real.as_str())?)
             else {
                 continue;
@@ -72,6 +73,7 @@ impl ReaderIndex {
                     .insert(folder.clone());
             }
         }
+
         Ok(readers)
     }
 

@@ -64,6 +64,7 @@ impl LoadedRoot {
                 };
                 let built = build_manifests(files, &root, &root.cluster_manifests, builder)
                     .map_err(|_| error)?;
+
                 Ok(Self {
                     conversion_refusal: Some(refusal),
                     ..Self::from_build(root, built)?
@@ -103,6 +104,7 @@ fn explain_build_error(
     if root.restrictor == Restrictor::None || !builds_unrestricted() {
         return error;
     }
+
     let failure =
         refused(error.root_cause().to_string()).hint(Hint::flag("--load-restrictor", "none"));
     anyhow::Error::from(failure).context(format!("failed to build `{}`", root.path))

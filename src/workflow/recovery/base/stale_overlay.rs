@@ -24,6 +24,7 @@ impl BaseState<'_> {
             )
             .ok()
         };
+
         let stage = self.request.incident.stage;
         if stage == Stage::Protect {
             return read(removal);
@@ -38,6 +39,7 @@ impl BaseState<'_> {
                 Extent::Whole,
             )
             .ok()?;
+
         let clusters = read_clusters(root, &built.with_flux_changes(root)).ok()?;
         if let Some(rebased) = self
             .rebase_overlays(&clusters)
@@ -70,6 +72,7 @@ impl BaseState<'_> {
             )?;
             changes.insert(file, Some(patch));
         }
+
         Some(changes)
     }
 
@@ -83,6 +86,7 @@ impl BaseState<'_> {
             .map(|overlay| &overlay.incident);
         let mut incidents =
             incidents.filter(|incident| !(is_resume && incident.stage == Stage::Protect));
+
         incidents.any(|incident| {
             incident.has_moved()
                 && incident
@@ -117,6 +121,7 @@ impl BaseState<'_> {
         );
         self.findings
             .push(Finding::warn("root-unbuildable", message));
+
         Some(loaded)
     }
 }

@@ -61,6 +61,7 @@ impl BaseWithoutIncident<'_> {
         if clusters.len() == 1 {
             return Ok(folder);
         }
+
         if clusters
             .iter()
             .filter(|other| other.id.name == *name)
@@ -91,6 +92,7 @@ impl BaseState<'_> {
             .flat_map(IncidentCluster::matching_ids)
             .collect();
         let mut changes = self.created.clone();
+
         for merged in self
             .incidents
             .iter()
@@ -107,12 +109,14 @@ impl BaseState<'_> {
                     .iter()
                     .any(is_other_selected_root)
             };
+
             if is_selected || (stage == Stage::Protect && is_inherited()) {
                 let kustomization =
                     self.kustomization(&RepoPath::parse(&merged.incident.cluster.root)?)?;
                 remove_overlay(merged, &kustomization, self.files, &mut changes)?;
             }
         }
+
         let mut prerequisites = Vec::new();
         match stage {
             Stage::Failback => self.remove_later_overlays(id, selected, &mut changes)?,
@@ -121,12 +125,14 @@ impl BaseState<'_> {
             }
             Stage::Protect | Stage::Resume => {}
         }
+
         let files = with_changes(self.files, &changes);
         let changed_files: Vec<&RepoPath> = changes
             .keys()
             .filter(|path| !self.created.contains_key(path))
             .collect();
         let mut rebuilt = BTreeMap::new();
+
         for path in self
             .readers
             .find_readers(changed_files)
@@ -144,6 +150,7 @@ impl BaseState<'_> {
                 .with_flux_changes(root);
             rebuilt.insert(path, read_clusters(root, &built)?);
         }
+
         Ok(BaseWithoutIncident {
             state: self,
             rebuilt,
@@ -167,6 +174,7 @@ impl BaseState<'_> {
             else {
                 continue;
             };
+
             let mut earlier = self.incidents_of(cluster);
             earlier.retain(|overlay| {
                 overlay.incident.id != current.id && overlay.incident.opened_at <= current.opened_at
@@ -174,6 +182,7 @@ impl BaseState<'_> {
             if earlier.is_empty() || current.stage == Stage::Failback {
                 continue;
             }
+
             let root = &self.root(&cluster.root)?.root;
             let kustomization = self.kustomization(&cluster.root)?;
             let remove_earlier = |changes: &mut FileChanges| {
@@ -187,11 +196,13 @@ impl BaseState<'_> {
             let built = self
                 .builder
                 .build(&files, &root.path, root.restrictor, Extent::Whole);
+
             if built.is_err_and(|error| kind_of(&error) == FailureKind::Refused) {
                 remove_earlier(changes)?;
                 prerequisites.extend(earlier);
             }
         }
+
         Ok(prerequisites)
     }
 
@@ -207,6 +218,7 @@ impl BaseState<'_> {
             let Some(merged) = self.merged_overlay(id, cluster) else {
                 continue;
             };
+
             let mut others = self.incidents_of(cluster);
             others.retain(|other| other.incident.opened_at > merged.incident.opened_at);
             others.sort_by_key(|other| &other.incident.opened_at);
@@ -226,6 +238,7 @@ impl BaseState<'_> {
                 }
             }
         }
+
         Ok(())
     }
 
@@ -254,6 +267,7 @@ impl BaseState<'_> {
         let Some(later) = later.filter(|_| kind_of(&error) == FailureKind::Refused) else {
             return error;
         };
+
         let message = format!(
             "incident `{}` builds on incident `{id}`, which therefore cannot change",
             later.id

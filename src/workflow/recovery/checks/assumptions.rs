@@ -44,6 +44,7 @@ pub(crate) fn note_unread_roots(
             .clusters
             .iter()
             .any(|text| text.contains(':'));
+
     let message = "not checked: whether clusters in other roots write to this storage";
     is_unread.then(|| {
         Finding::note("clusters-unread", message).hint("name the cluster without its root")

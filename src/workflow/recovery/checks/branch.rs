@@ -64,6 +64,7 @@ impl Recovery {
                 .collect();
             let after = after.with_flux_changes(root);
             let baseline = if is_shared { &after } else { before };
+
             prove_plans(&plans, baseline, &after).map_err(|mismatch| {
                 let message = format!(
                     "with the other commits on the branch, `{}` differs from the plan at `{}`",
@@ -73,6 +74,7 @@ impl Recovery {
                 refused(message).hint(SuggestedCommand::git("log").operand(range))
             })?;
         }
+
         Ok(())
     }
 }

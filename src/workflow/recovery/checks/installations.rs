@@ -40,6 +40,7 @@ pub(crate) fn check_installations(state: &BaseState, plan: &mut Plan) -> anyhow:
             .extend(check_revisions(installations, &trunk));
         planned.findings.sort_by_key(|finding| finding.level);
     }
+
     Ok(())
 }
 

@@ -72,6 +72,7 @@ pub(crate) fn find_left_behind(
         .iter()
         .map(|root| &root.path)
         .collect();
+
     let mut unselected: BTreeMap<Usage, Vec<String>> = BTreeMap::new();
     for (clusters, built) in roots {
         for cluster in clusters
@@ -96,6 +97,7 @@ pub(crate) fn find_left_behind(
             }
         }
     }
+
     for (usage, names) in unselected {
         let message = format!(
             "not selected, and {}: {}",
@@ -111,6 +113,7 @@ pub(crate) fn find_left_behind(
             unmanaged.entry(usage).or_default().push(cluster);
         }
     }
+
     for (usage, clusters) in unmanaged {
         let message = format!(
             "left out, and {}: {}",
@@ -121,6 +124,7 @@ pub(crate) fn find_left_behind(
             Finding::warn(FINDING_ID, message).hint(manual_change_advice(&clusters, plan.action)),
         );
     }
+
     Ok(findings)
 }
 
@@ -136,6 +140,7 @@ fn read_other_roots(
         ..
     } = &state.inventory;
     let mut roots = unowned.clone();
+
     if !state.has_all_roots {
         roots.extend(survey.roots.iter().cloned());
         findings.extend(
@@ -208,6 +213,7 @@ impl<'a> OldStorage<'a> {
                 );
             }
         }
+
         old
     }
 
@@ -227,6 +233,7 @@ impl<'a> OldStorage<'a> {
         } else {
             " with a Secret of the same name"
         };
+
         redact::url_credentials(&format!(
             "{certainty} backing up to `{}`{secret}",
             locations.join("`, `")

@@ -49,6 +49,7 @@ impl Neighbours {
             .map(|plan| &plan.cluster.id.root)
             .collect();
         let mut neighbours = Self::default();
+
         for folder in state
             .readers
             .find_readers(changes.keys())
@@ -69,6 +70,7 @@ impl Neighbours {
             if known_root.is_none() && state.readers.is_included(&folder) {
                 continue;
             }
+
             let root = known_root.cloned().unwrap_or_else(|| Root {
                 path: folder.clone(),
                 ..Root::default()
@@ -92,6 +94,7 @@ impl Neighbours {
                 }
             }
         }
+
         neighbours
     }
 
@@ -122,6 +125,7 @@ impl Neighbours {
         if changed.iter().all(|changed| changed.clusters.is_empty()) {
             return Err(failure.into());
         }
+
         let planned = plan.clusters.iter().map(|plan| &plan.cluster.id);
         let clusters = planned.chain(changed.iter().flat_map(|changed| &changed.clusters));
         Err(failure.hint(request.propose_command_for(clusters)).into())
@@ -150,6 +154,7 @@ impl Neighbour {
                 }));
             }
         };
+
         let moved = before
             .into_iter()
             .filter(|(id, backup)| after.get(id) != Some(backup));
@@ -162,6 +167,7 @@ impl Neighbour {
         };
         let message =
             format!("this would also change `{affected}`, because `{path}` shares an edited file");
+
         Ok(Some(UnintendedChange { clusters, message }))
     }
 
@@ -181,6 +187,7 @@ impl Neighbour {
             let cluster = Cluster::from_partial_object(&self.root.path, &built.object, namespace)?;
             specs.insert(cluster.id, cluster.backup);
         }
+
         Ok(specs)
     }
 }

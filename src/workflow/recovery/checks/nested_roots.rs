@@ -33,6 +33,7 @@ pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> a
             return Err(nested_roots_error(state.request, plan, outer, &nested).into());
         }
     }
+
     Ok(())
 }
 

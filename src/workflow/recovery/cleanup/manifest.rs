@@ -38,6 +38,7 @@ impl PermanentWriter<'_> {
         ) else {
             return Ok(());
         };
+
         let objects: Vec<Value> = built
             .objects
             .iter()
@@ -68,9 +69,11 @@ impl PermanentWriter<'_> {
                     YamlFile::parse(&read_with_changes(self.state.files, &path, changes)?),
                 );
             }
+
             let Some(Some(manifest)) = manifests.get_mut(&path) else {
                 continue;
             };
+
             if edit_backup_spec(manifest, id, before, &after).is_some() {
                 edits.has_edited_manifest = true;
                 edits.replaced_variables = find_replaced(before, &after);

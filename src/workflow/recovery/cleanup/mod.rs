@@ -90,6 +90,7 @@ fn write_root(
             merged: None,
         })
         .collect();
+
     let root = PlannedRoot {
         built: state.root(path)?,
         kustomization: state.kustomization(path)?,
@@ -122,6 +123,7 @@ fn write_root_keeping_storages(
         let Some(warning) = explain_kept_storages(state, plan)? else {
             continue;
         };
+
         let current = state
             .cluster(&plan.cluster.id)
             .context("the cluster is gone from the base")?;

@@ -34,6 +34,7 @@ pub(crate) fn explain_kept_storages(
         storages.join("`, `"),
         files.join("`, `")
     );
+
     let hint = SuggestedCommand::leeward(Subcommand::Propose)
         .flag("--stage", "cleanup")
         .flag("--cluster", id)

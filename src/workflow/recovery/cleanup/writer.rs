@@ -86,6 +86,7 @@ impl PermanentWriter<'_> {
                 result => return result,
             }
         }
+
         self.try_strategy(Strategy::JsonPatch, changes)
     }
 
@@ -125,6 +126,7 @@ impl PermanentWriter<'_> {
                 ),
                 findings: edits.warnings(),
             });
+
         Ok(written.collect())
     }
 
@@ -151,6 +153,7 @@ impl PermanentWriter<'_> {
                 self.write_patch(&remaining, strategy, changes, edits)?;
             }
         }
+
         Ok(all_edits)
     }
 
@@ -168,6 +171,7 @@ impl PermanentWriter<'_> {
                 || roots.contains_key(folder)
                 || deployed.iter().any(|root| root.path == *folder)
         };
+
         readers
             .find_readers([file])
             .iter()

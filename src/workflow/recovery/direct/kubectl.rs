@@ -36,6 +36,7 @@ impl Kubectl<'_> {
                 .into_iter()
                 .flat_map(|path| ["--kubeconfig", path]),
         );
+
         words.extend(arguments);
 
         // A terminal acts on pasted control characters even inside quotes.

@@ -161,12 +161,14 @@ fn write_block(
         "{}: stop the controller, then patch the cluster if it has the old values.",
         current.id
     ));
+
     if site.context.is_none() {
         block.notes.push(
             "These commands use the current context. To name one, plan with --context NAME."
                 .to_owned(),
         );
     }
+
     if object.namespace.is_none() {
         block.notes.push(
             "Git names no namespace for this cluster, so that of the context is used.".to_owned(),

@@ -53,6 +53,7 @@ pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String
             .flat_map(|block| &block.show_revision)
             .map(String::as_str),
     ));
+
     lines.extend(later_step(
         "Only when the merge is in the branch that the controller follows: resume the controller.",
         blocks

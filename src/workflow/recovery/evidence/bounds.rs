@@ -47,6 +47,7 @@ pub fn find_backup_bounds(
         let Some(Entry::File { .. }) = tree.entry(file.as_str())? else {
             continue;
         };
+
         let current = tree.read(file.as_str())?;
         let settings = destination_settings(&current, incident.action);
         let has_same_settings = |bytes: &[u8]| {
@@ -58,10 +59,12 @@ pub fn find_backup_bounds(
         else {
             continue;
         };
+
         if let Some(landed) = merge.or(commit) {
             since = since.max(Some(repository.commit_time(&landed)?));
         }
     }
+
     Ok(BackupBounds {
         since,
         change: overlay_digest(&tree, folder, incident.action)?,
@@ -80,14 +83,17 @@ pub(crate) fn overlay_digest(
         let Some(Entry::File { .. }) = tree.entry(file.as_str())? else {
             continue;
         };
+
         let bytes = tree.read(file.as_str())?;
         let content = destination_settings(&bytes, action).map_or_else(
             || bytes.to_vec(),
             |content| content.to_string().into_bytes(),
         );
         digest.update(format!("{name} {}\n", content.len()));
+
         digest.update(&content);
     }
+
     // Sixteen hex digits fit into a label, and are enough to tell the versions of one overlay apart.
     let digest = digest.finalize();
     let first = digest.first_chunk().expect("a digest has 32 bytes");
@@ -107,6 +113,7 @@ fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
             fields.remove(field);
         }
     }
+
     if let Some(operations) = value.as_array_mut() {
         let is_storage = |path: &Value| {
             path.as_str()
@@ -117,6 +124,7 @@ fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
             _ => operation["path"] != PITR_ENABLED && operation["path"] != NO_OP_PATH,
         });
     }
+
     Some(value)
 }
 
@@ -134,6 +142,7 @@ mod tests {
         };
         let disable_pitr = "- {op: test, path: /spec/backup/pitr/enabled, value: true}\n\
                    - {op: replace, path: /spec/backup/pitr/enabled, value: false}\n";
+
         assert_eq!(patch("dr", disable_pitr), patch("dr", ""));
         assert_ne!(patch("dr", ""), patch("dr-2", ""));
         let file = |stage: &str, proof: &str, reason: &str, to: &str| {
@@ -142,6 +151,7 @@ mod tests {
             );
             destination_settings(text.as_bytes(), Action::Failover).unwrap()
         };
+
         assert_eq!(
             file("protect", "null", "disks", "b"),
             file("resume", "x-1", "fire", "b")

@@ -64,6 +64,7 @@ pub(crate) fn attach_backup_proofs(
         } else {
             requirement.check_verdict(verdicts, confirmed_backup)?
         };
+
         proofs.insert(requirement.cluster.id.clone(), proof);
     }
 
@@ -88,12 +89,14 @@ fn find_requirement<'a>(
     else {
         return Ok(None);
     };
+
     let bounds = find_backup_bounds(
         state.repository,
         &state.base.commit,
         &merged.folder,
         &merged.incident,
     )?;
+
     Ok(Some(BackupRequirement {
         stage: incident.stage,
         repository: state.repository,

@@ -36,6 +36,7 @@ pub(crate) fn find_failed_storages<'a>(
             bucket: storage.bucket().map(str::to_owned),
         })
     };
+
     // An incident that moved backups to a location after it failed has already proven that it works again.
     let mut last_moved_to: BTreeMap<BucketLocation, &str> = BTreeMap::new();
     for incident in &current.known {
@@ -49,12 +50,14 @@ pub(crate) fn find_failed_storages<'a>(
             *last = (*last).max(&incident.opened_at);
         }
     }
+
     let mut seen = BTreeSet::new();
     let mut failed = Vec::new();
     let others = current
         .known
         .iter()
         .filter(|incident| incident.id != current.id.as_str());
+
     for incident in others.filter(|incident| incident.action.is_outage()) {
         for name in &incident.from.storages {
             let endpoint = incident.from.endpoint.clone();
@@ -78,6 +81,7 @@ pub(crate) fn find_failed_storages<'a>(
             }
         }
     }
+
     failed
 }
 
@@ -116,6 +120,7 @@ pub(crate) fn find_repair_evidence(
             return Ok(StorageRecovery::Seen(backup.name.clone()));
         }
     }
+
     let is_listed = cluster
         .backup
         .storages
@@ -135,12 +140,14 @@ pub(crate) fn find_repair_evidence(
             }));
         }
     };
+
     let proof = backups.iter().find(|backup| {
         backup.state == BackupState::Succeeded
             && backup.meta.created > opened_at
             && is_failed_storage(&backup.storage)
             && confirmed_backup.is_none_or(|name| *name == backup.meta.name)
     });
+
     Ok(proof.map_or(StorageRecovery::Unproven, |backup| {
         StorageRecovery::Seen(backup.meta.name.clone())
     }))

@@ -168,6 +168,7 @@ fn unknown_or_error<'a>(
                 .hint
                 .get_or_insert_with(|| Hint::flag("--verdict", placeholder("FILE")));
         }
+
         return Err(failure).with_context(|| {
             format!(
                 "failed to look for a backup of `{}`",

@@ -49,6 +49,7 @@ impl BackupRequirement<'_> {
                 && cluster.name == name.name
                 && cluster.namespace == self.namespace()
         };
+
         let Some(SavedVerdict {
             file,
             report: verdict,
@@ -59,6 +60,7 @@ impl BackupRequirement<'_> {
                 name.to_selector()
             )));
         };
+
         let reject = |reason: String| refuted(format!("verdict `{file}` {reason}"));
         if let Some(reason) = self
             .find_identity_mismatch(verdict)
@@ -66,6 +68,7 @@ impl BackupRequirement<'_> {
         {
             return Ok(reject(reason));
         }
+
         let Some(backup) = verdict
             .backup
             .as_ref()
@@ -73,18 +76,21 @@ impl BackupRequirement<'_> {
         else {
             return Ok(reject("names no successful Backup".to_owned()));
         };
+
         if let Some(other) = confirmed_backup.filter(|name| *name != backup.name) {
             return Ok(reject(format!(
                 "is for Backup `{}`, not for `{other}`",
                 backup.name
             )));
         }
+
         if let Some(reason) = self.find_location_mismatch(backup) {
             return Ok(reject(format!(
                 "is for Backup `{}`, which {reason}",
                 backup.name
             )));
         }
+
         let completed_at = backup.completed.as_ref().and_then(|at| at.parse().ok());
         let age_problem = self
             .find_age_problem(completed_at)
@@ -110,16 +116,19 @@ impl BackupRequirement<'_> {
                 "is for incident `{id}` ({opened_at}), not for {expected}"
             ));
         }
+
         if self.stage == Stage::Resume && verdict.stage != Stage::Protect {
             return Some(format!(
                 "is for stage {}, not for protect",
                 verdict.stage.as_str()
             ));
         }
+
         let verified_at: Timestamp = verdict.at.parse().ok()?;
         if verified_at > self.now.saturating_add(MAX_CLOCK_SKEW).unwrap_or(self.now) {
             return Some(format!("is dated {verified_at}, which is in the future"));
         }
+
         let opened_at: Timestamp = incident.opened_at.parse().ok()?;
         (verified_at
             < opened_at
@@ -155,6 +164,7 @@ impl BackupRequirement<'_> {
                 self.incident().action,
             )?,
         };
+
         let message =
             format!("is for commit `{short_id}`: the storages or their keys changed since then");
         Ok((digest != self.bounds.change).then_some(message))
@@ -175,6 +185,7 @@ impl BackupRequirement<'_> {
             change_digest: &self.bounds.change,
             spec: &self.cluster.backup,
         };
+
         let accept = |backup: &BackupObject| BackupProof::Seen {
             backup: backup.meta.name.clone(),
             storage: backup.storage.clone(),
@@ -186,6 +197,7 @@ impl BackupRequirement<'_> {
                     self.cluster.id.name
                 ));
             };
+
             return match criteria
                 .rejection_reason(backup)
                 .or_else(|| self.find_age_problem(backup.meta.created))
@@ -194,6 +206,7 @@ impl BackupRequirement<'_> {
                 None => accept(backup),
             };
         }
+
         let valid = backups.iter().filter(|backup| criteria.is_met_by(backup));
         if let Some(backup) =
             valid.max_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)))
@@ -203,6 +216,7 @@ impl BackupRequirement<'_> {
                 None => accept(backup),
             };
         }
+
         let since = self.bounds.since.map_or_else(
             || self.incident().opened_at.clone(),
             |since| since.to_string(),
@@ -221,6 +235,7 @@ impl BackupRequirement<'_> {
             ..
         } = backup;
         let accepted_storages = self.accepted_storages();
+
         if !accepted_storages.contains(storage) {
             return Some(format!(
                 "is on `{}`, not on `{}`",
@@ -228,6 +243,7 @@ impl BackupRequirement<'_> {
                 accepted_storages.join("`, `")
             ));
         }
+
         let s3_storage = self
             .cluster
             .backup
@@ -238,6 +254,7 @@ impl BackupRequirement<'_> {
             return verify::location_mismatch(destination, None, s3_storage)
                 .map(|reason| sanitize_line(&reason));
         }
+
         let destination = sanitize_line(destination);
         Some(format!(
             "is at `{destination}`: only a backup on S3 proves a storage for binlogs"
@@ -258,6 +275,7 @@ impl BackupRequirement<'_> {
             .filter(|_| moves_binlogs)?;
         let age = self.now.duration_since(taken_at?).as_secs();
         let expiry_seconds = expiry_seconds.cast_signed();
+
         (age > expiry_seconds / 2).then(|| {
             format!(
                 "is {} old, and the nodes purge binlogs after {}",
@@ -309,6 +327,7 @@ fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
             .map(|check| sanitize_line(&check.message))
             .unwrap_or_default()
     };
+
     match verify::find_blocking_check(&checks) {
         Some(BlockingCheck::Missing(name)) => {
             Some(format!("does not have check `{}`", name.as_str()))

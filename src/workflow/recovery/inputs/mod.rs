@@ -59,6 +59,7 @@ pub(crate) fn collect_subjects(
                 selected_cluster.id.namespaced_name()
             )
         })?;
+
         subjects.push(subject);
     }
 
@@ -115,6 +116,7 @@ fn build_subject(
         }
         _ => None,
     };
+
     let targets = state
         .config
         .targets
@@ -129,6 +131,7 @@ fn build_subject(
                 ..storage.clone()
             })
         });
+
     Ok(PlanSubject {
         storage: selected_cluster.storage.clone(),
         rules: resolve_operator_rules(state.request.operator_version, &state.config, &current)?,
@@ -183,6 +186,7 @@ pub fn resolve_operator_rules(
             .ok()
             .filter(|_| requested.or(configured).is_none())
     };
+
     VersionRules::new(
         requested.or(configured),
         parse(cluster.cr_version.as_ref())?.or_else(from_api_version),
@@ -201,12 +205,14 @@ pub(crate) fn planner_request(
             .hint("leave out --retention")
             .into());
     }
+
     let confirmed = request
         .incident
         .confirmed_backup
         .as_deref()
         .map(|name| parse_object_name("Backup", name))
         .transpose()?;
+
     Ok(plan::StageRequest {
         action: incident.action,
         stage: incident.stage,

@@ -54,5 +54,6 @@ pub(super) fn find_renamed_secrets(
             renamed.push((name.clone(), built.clone()));
         }
     }
+
     renamed
 }

@@ -25,6 +25,7 @@ pub(super) fn resolve_target(
     if resolved.action == Action::Rotate || resolved.stage != Stage::Protect {
         return Ok(None);
     }
+
     let find_configured = |name: &str| state.config.target(&cluster.id, name);
     if let Some(inline) = &state.request.target.inline {
         let named = state
@@ -33,6 +34,7 @@ pub(super) fn resolve_target(
             .name
             .as_deref()
             .and_then(find_configured);
+
         if matches!(inline, Target::Filesystem(_))
             && named.is_some_and(|named| named.r#type == TargetType::S3)
         {
@@ -42,8 +44,10 @@ pub(super) fn resolve_target(
                     .into(),
             );
         }
+
         return Ok(Some(keep_buffer_name(state, resolved, inline.clone())));
     }
+
     if state.request.target.credentials_secret.is_some() {
         return Err(
             usage("`--credentials-secret` needs `--endpoint`, or a rotation")
@@ -51,6 +55,7 @@ pub(super) fn resolve_target(
                 .into(),
         );
     }
+
     let name = state.target.as_deref().context("no target was found out")?;
     let definition = find_configured(name)
         .cloned()
@@ -59,6 +64,7 @@ pub(super) fn resolve_target(
         Some(definition) => definition.to_target(name, TargetSyntax::Fields)?,
         None => Target::Listed(name.to_owned()),
     };
+
     match (&target, resolved.action) {
         (Target::Filesystem(_), Action::Move) => Err(usage(format!(
             "target `{name}` is for volumes, but a move needs S3"
@@ -93,6 +99,7 @@ fn action_mismatch_hint(state: &BaseState, resolved: &ResolvedIncident, target: 
             .find(is_current)
             .map(|incident| &incident.from.storages)
     });
+
     match storages.and_then(|storages| storages.first()) {
         Some(storage) => SuggestedCommand::leeward(Subcommand::Plan)
             .flag("--storage", storage)
@@ -134,6 +141,7 @@ fn read_target_from_overlay(
     let patch = yaml::parse_documents(std::str::from_utf8(&patch).ok()?)
         .ok()?
         .pop()?;
+
     target_from_patch(&patch, &merged.incident, &cluster.id, has_name_clash)
         .filter(|_| !cluster.backup.storages.contains_key(target))
 }

@@ -88,6 +88,7 @@ impl RootEditor<'_> {
             else {
                 return Ok(None);
             };
+
             let candidate = Candidate {
                 method,
                 keeps_position: overlay.merged.is_some(),
@@ -158,6 +159,7 @@ impl RootEditor<'_> {
                 Rejection::Unrenderable(message) => message,
             });
         }
+
         Err(refused("no activation was tried").into())
     }
 
@@ -206,6 +208,7 @@ impl RootEditor<'_> {
             Ok(built) => built,
             Err(error) => return reject_or_fail(error.context("failed to build the result")),
         };
+
         if let Err(mismatch) = self.prove_build(overlays, &built) {
             return Ok(AttemptOutcome::Rejected(Rejection::Mismatch(
                 mismatch,
@@ -242,6 +245,7 @@ impl RootEditor<'_> {
                 cluster_name: &cluster_name,
                 target,
             };
+
             render_overlay(
                 &site,
                 incident,
@@ -250,6 +254,7 @@ impl RootEditor<'_> {
                 candidate.method,
             )
         };
+
         let kustomization = &self.root.kustomization;
         let prior_changes = if candidate.keeps_position {
             changes
@@ -336,6 +341,7 @@ impl RootEditor<'_> {
                     .into());
             }
         }
+
         Ok(())
     }
 }

@@ -71,6 +71,7 @@ impl RootEditor<'_> {
                 .map(|built| (built.text.clone(), secret_values(&built.object.value)))
                 .unwrap_or_default()
         };
+
         let (before, mut secrets) = find_yaml_and_secrets(&self.root.built.built);
         let (after, secrets_after) = find_yaml_and_secrets(built);
         secrets.extend(secrets_after);

@@ -109,6 +109,7 @@ pub(crate) fn find_proposed_repairs<'a>(
                 .kustomization(&incident.cluster.id().root)
                 .is_ok_and(|file| is_pending(file.as_str()))
         };
+
         branch == branch_name(&incident.id, incident.stage)
             && !proposed.contains(&format!("{folder}/incident.yaml"))
             && state
@@ -116,6 +117,7 @@ pub(crate) fn find_proposed_repairs<'a>(
                 .is_none_or(|cluster| find_missing_change(incident, &cluster.backup).is_some())
             && (changes_overlay() || changes_root())
     };
+
     Ok(state
         .incidents
         .iter()
@@ -137,6 +139,7 @@ fn inspect_overlay(
         .iter()
         .map(|other| other.incident.clone())
         .collect();
+
     if history
         .iter()
         .any(|later| later.opened_at > incident.opened_at && later.affects_target_of(incident))
@@ -161,6 +164,7 @@ fn inspect_overlay(
             level,
             format!("{message}; a cleanup makes that permanent"),
         );
+
         return Some(IneffectiveOverlay {
             finding: finding.hint(repair_command(incident)),
             actual,
@@ -180,6 +184,7 @@ fn inspect_overlay(
         }
         later => later == incident.stage || later == Stage::Failback,
     };
+
     if !needs_effect {
         return None;
     }
@@ -210,6 +215,7 @@ fn build_with_overlay(
         reader_count: 1,
         overlays: Vec::new(),
     };
+
     let editor = RootEditor {
         files: state.files,
         builder: state.builder,

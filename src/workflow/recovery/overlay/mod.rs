@@ -40,6 +40,7 @@ pub(crate) fn prove_overlays(
             .collect();
         state.remove_later_overlays(&plan.incident, &ids, &mut changes)?;
     }
+
     let mut ordered = Vec::new();
     for (path, plans) in &roots {
         let mut overlays = Vec::new();
@@ -54,6 +55,7 @@ pub(crate) fn prove_overlays(
                 merged,
             });
         }
+
         let kustomization = state.kustomization(path)?;
         let reader_count = state.readers.find_readers([&kustomization]).len();
         ordered.push(PlannedRoot {
@@ -63,6 +65,7 @@ pub(crate) fn prove_overlays(
             overlays,
         });
     }
+
     // An included root has more readers than the roots that include it. It goes first, because they build on its
     // result. The roots that nothing includes run in parallel at the end.
     ordered.sort_by_key(|root| Reverse(root.reader_count));
@@ -93,12 +96,14 @@ pub(crate) fn prove_overlays(
                     .collect()
             },
         );
+
         for result in results? {
             let (root_clusters, root_changes) = result?;
             activated.extend(root_clusters);
             changes.extend(root_changes);
         }
     }
+
     let positions = ordered.iter().flat_map(|root| {
         roots[&root.built.root.path]
             .iter()
@@ -107,6 +112,7 @@ pub(crate) fn prove_overlays(
     let clusters: BTreeMap<usize, ActivatedCluster> = positions.zip(activated).collect();
     let before = state.drop_unchanged(&mut changes)?;
     check_changed_paths(state, plan, &changes)?;
+
     Ok(Proven {
         changes,
         clusters: clusters.into_values().collect(),
@@ -125,6 +131,7 @@ fn check_changed_paths(
         let root = &cluster.cluster.id.root;
         allowed.insert(state.kustomization(root)?);
         allowed.insert(root.join("recovery")?.join(plan.incident.as_str())?);
+
         // A failback also removes the overlays of later incidents.
         if plan.stage == Stage::Failback {
             allowed.extend(
@@ -135,6 +142,7 @@ fn check_changed_paths(
             );
         }
     }
+
     let is_allowed = |path: &&RepoPath| {
         allowed.contains(path) || path.ancestors().any(|folder| allowed.contains(&folder))
     };

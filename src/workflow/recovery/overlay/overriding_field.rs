@@ -53,6 +53,7 @@ pub(crate) fn explain_mismatch(
         describe(&mismatch.wanted),
         mismatch.condition
     );
+
     let file = &editor.root.kustomization;
     let bytes = read_with_changes(editor.files, file, changes)?;
     Ok(
@@ -88,6 +89,7 @@ fn find_overriding_field(
     let file = &editor.root.kustomization;
     let kustomization =
         Kustomization::parse(file, &read_with_changes(editor.files, file, changes)?)?;
+
     // If the overlay is one of the patches, a build without them proves nothing about the others.
     let contains_overlay =
         |field: &str| field == "patches" && editor.methods != [ActivationMethod::Component];
@@ -98,11 +100,13 @@ fn find_overriding_field(
         let Some(edited) = remove_field(&kustomization, field)? else {
             continue;
         };
+
         let mut changes = changes.clone();
         changes.insert(file.clone(), Some(edited));
         let Ok(built) = editor.build(&changes, Extent::Whole) else {
             continue;
         };
+
         let is_fixed = match editor.prove_build(overlays, &built) {
             Ok(()) => true,
             Err(next) => is_next_mismatch(&next, mismatch),
@@ -111,6 +115,7 @@ fn find_overriding_field(
             return Ok(Some(field.to_owned()));
         }
     }
+
     Ok(None)
 }
 

@@ -89,6 +89,7 @@ impl RootEditor<'_> {
             .filter(|built| built.object.is_cluster());
         let objects =
             objects.map(|built| read_unsubstituted(&self.root.built.root.path, &built.object));
+
         Ok(objects.collect::<Result<_, _>>()?)
     }
 
@@ -102,6 +103,7 @@ impl RootEditor<'_> {
         if let [only] = candidates {
             return Ok(Ok(only.clone()));
         }
+
         let file = &self.root.kustomization;
         let kustomization =
             Kustomization::parse(file, &read_with_changes(self.files, file, changes)?)?;
@@ -112,6 +114,7 @@ impl RootEditor<'_> {
                 .unwrap_or_default()
                 .to_owned()
         };
+
         let prefix = read_field("namePrefix");
         let suffix = read_field("nameSuffix");
         let namespace = read_field("namespace");
@@ -128,6 +131,7 @@ impl RootEditor<'_> {
                 |substitution| substitution.apply_to_str(value),
             )
         };
+
         let mut owners = self.root.built.root.owners();
         let has_target_namespace =
             owners.any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
@@ -142,6 +146,7 @@ impl RootEditor<'_> {
             substitute(&format!("{prefix}{}{suffix}", cluster.id.name)) == id.name
                 && (own_namespace.is_none() || own_namespace == id.namespace)
         };
+
         let matching: Vec<&Cluster> = candidates.iter().filter(becomes_cluster).collect();
         Ok(match matching.as_slice() {
             [only] => Ok((*only).clone()),

@@ -50,5 +50,6 @@ fn declared_secrets(plan: &ClusterPlan) -> Vec<String> {
             secrets.extend(ca_secret.map(str::to_owned));
         }
     }
+
     secrets
 }

@@ -62,6 +62,7 @@ pub(crate) fn remove_created_kustomizations(
             Err(error) => return Err(error),
         }
     }
+
     Ok(findings)
 }
 
@@ -84,6 +85,7 @@ fn find_created(state: &BaseState, plan: &Plan) -> anyhow::Result<Vec<RepoPath>>
             files.extend(state.root(folder)?.root.kustomization.clone());
         }
     }
+
     Ok(files)
 }
 
@@ -133,6 +135,7 @@ fn check_removable(
     {
         return Err(refused(format!("the kustomization in `{reader}` includes it")).into());
     }
+
     if let Some(owner) = root.find_owner_requiring_kustomization() {
         return Err(refused(format!(
             "`{}` has `kustomize` settings, which require it",
@@ -168,6 +171,7 @@ fn check_removable(
     {
         return Err(has_settings().into());
     }
+
     match objects.compare(&built) {
         Some(difference) => Err(refused(difference.to_string()).into()),
         None => Ok(()),

@@ -67,6 +67,7 @@ pub(crate) fn build_branch_roots<'a>(
         }
         _ => builder.build(files, &root.path, root.restrictor, Extent::Whole),
     };
+
     roots.map(build_root).collect()
 }
 
@@ -164,6 +165,7 @@ pub(crate) fn check_nested_incidents(files: &dyn Files, root: &Root) -> anyhow::
             return Err(refused(message).hint(hint).into());
         }
     }
+
     Ok(())
 }
 
@@ -187,6 +189,7 @@ fn check_links(files: &dyn Files, root: &Root) -> anyhow::Result<()> {
                 .into());
         }
     }
+
     Ok(())
 }
 
@@ -227,5 +230,6 @@ fn describe_conversion(root: &Root) -> Vec<Finding> {
         );
         findings.push(Finding::warn("controller-assumed", message));
     }
+
     findings
 }

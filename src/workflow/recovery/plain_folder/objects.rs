@@ -85,6 +85,7 @@ impl PlainObjects {
                 }
             }
         }
+
         Ok(Self {
             objects,
             is_flux_only,
@@ -99,6 +100,7 @@ impl PlainObjects {
                     id: object.id.clone(),
                 });
             };
+
             if !self.is_flux_only
                 && let Some(pointer) = find_changed_field(&plain.object.value, &object.value, "")
             {
@@ -151,12 +153,14 @@ fn read_resource(
     {
         return Err(refuse(format!("`{path}` is not a Kubernetes manifest")).into());
     }
+
     if objects.iter().any(|object| object.id.name.is_empty()) {
         return Err(refuse(format!(
             "`{path}` has an object without `metadata.name`, which kustomize requires"
         ))
         .into());
     }
+
     Ok(objects)
 }
 
@@ -208,6 +212,7 @@ impl Difference {
                 )
             }
         };
+
         refused(format!(
             "a kustomization would change the objects of `{folder}`: {self}"
         ))

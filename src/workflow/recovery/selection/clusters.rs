@@ -46,6 +46,7 @@ pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelect
             .unwrap_or_else(|| refused(message).hint(Hint::flag("--base", placeholder("REV"))))
             .into());
     }
+
     let options = &state.request.selection;
     let named = find_named_clusters(state)?;
     let are_named = named.is_some();
@@ -54,9 +55,11 @@ pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelect
         let excluded = find_by_name(state, name)?;
         clusters.retain(|cluster| cluster.id != excluded.id);
     }
+
     if clusters.is_empty() {
         return Err(all_excluded_error().into());
     }
+
     let (outage, question) = match options
         .storage
         .as_ref()
@@ -145,6 +148,7 @@ fn skip_clusters_without_kustomization(
             }
         }
     }
+
     Ok(selection)
 }
 
@@ -160,6 +164,7 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
             named.push(cluster);
         }
     }
+
     let incident = &state.request.incident;
     let selects_by_incident =
         incident.id.is_some() || (incident.stage != Stage::Protect && options.storage.is_none());
@@ -176,9 +181,11 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
             .filter(|cluster| incident_clusters.contains(&cluster.id))
             .collect();
     }
+
     if named.is_empty() && !options.all && state.clusters.len() == 1 {
         named = state.clusters.iter().collect();
     }
+
     Ok(if named.is_empty() { None } else { Some(named) })
 }
 
@@ -192,9 +199,11 @@ fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Fai
     {
         return found;
     }
+
     if let Some(refusal) = refuse_unmanaged(state, |cluster| cluster.matches_selector(name)) {
         return Err(refusal);
     }
+
     if let Some(broken) = state.find_broken_root(name) {
         let failure = broken.failure();
         let message = format!(
@@ -204,6 +213,7 @@ fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Fai
         );
         return Err(Failure { message, ..failure });
     }
+
     found.map_err(|failure| {
         mention_unmanaged(
             state,
@@ -254,6 +264,7 @@ pub fn select_one_cluster<'a>(
         Some(name) if is_unknown => closest_cluster_name(name, &ids).unwrap_or(ids[0]),
         _ => ids[0],
     };
+
     Err(
         refused(format!("{problem}: there are `{}`", ids.join("`, `")))
             .hint(Hint::flag("--cluster", suggested)),

@@ -51,6 +51,7 @@ impl SavedDiagnosis {
                     .hint(Self::source_command()),
             );
         }
+
         redact_strings(&mut value);
         Ok(Self(serde_json::from_value(value).map_err(refusal)?))
     }
@@ -74,6 +75,7 @@ impl SavedDiagnosis {
             all_storages().find(|(_, storage)| is_host_of(endpoint, &storage.endpoint()))
         };
         let (name, storage) = named.or_else(on_endpoint)?;
+
         Some(Outage {
             storage: name.clone(),
             endpoint: Some(storage.endpoint()),
@@ -113,11 +115,13 @@ impl SavedDiagnosis {
         if is_recommended {
             return None;
         }
+
         if cause == Cause::CannotTell {
             let message =
                 "the diagnosis names no cause, so it neither supports nor contradicts this action";
             return Some(Finding::note("diagnosis-open", message).hint(Self::source_command()));
         }
+
         let message = format!(
             "the diagnosis is {} ({confidence}), which calls for {}, not for a {}: {}",
             cause.name(),
@@ -126,6 +130,7 @@ impl SavedDiagnosis {
             cause.advice()
         );
         let finding = Finding::warn("diagnosis-contradicts", message);
+
         Some(match remedy.action() {
             Some(Action::Rotate) => finding.hint(Hint::flag("--action", "rotate")),
             Some(other) => finding.hint(
@@ -157,6 +162,7 @@ pub(crate) fn check_diagnosis_subject(
         );
         Finding::warn("diagnosis-foreign", message).hint(hint.clone())
     };
+
     let is_diagnosed = |selected_cluster: &&SelectedCluster| {
         subject.clusters.is_empty()
             || subject
@@ -165,6 +171,7 @@ pub(crate) fn check_diagnosis_subject(
                 .any(|text| matches_name(&selected_cluster.id, text))
     };
     let matching: Vec<&SelectedCluster> = selected.iter().filter(is_diagnosed).collect();
+
     if matching.is_empty() {
         let diagnosed = format!("cluster `{}`", subject.clusters.join("`, `"));
         return Some(warn(
@@ -172,6 +179,7 @@ pub(crate) fn check_diagnosis_subject(
             &format!("`{}`", state.display_name(&first.id)),
         ));
     }
+
     let find_endpoint = |selected_cluster: &SelectedCluster, storage: &str| {
         state
             .cluster(&selected_cluster.id)
@@ -189,6 +197,7 @@ pub(crate) fn check_diagnosis_subject(
             !endpoints.is_empty() && !endpoints.iter().any(|endpoint| is_host_of(host, endpoint));
         return is_other.then(|| warn(&format!("`{host}`"), &format!("`{}`", endpoints[0])));
     }
+
     let is_failed_storage = |selected_cluster: &SelectedCluster, storage: &String| {
         let endpoint = find_endpoint(selected_cluster, storage);
         *storage == selected_cluster.storage
@@ -201,6 +210,7 @@ pub(crate) fn check_diagnosis_subject(
             .iter()
             .any(|storage| is_failed_storage(selected_cluster, storage))
     };
+
     if matching.iter().any(has_diagnosed_storage) {
         return None;
     }

@@ -54,6 +54,7 @@ pub(crate) fn resolve_incident(
         .iter()
         .map(|selected_cluster| &selected_cluster.storage)
         .collect();
+
     // A storage that fails again after a failback starts a new incident.
     let is_over = |incident: &Incident| {
         incident.stage == Stage::Failback && state.request.incident.stage == Stage::Protect
@@ -71,6 +72,7 @@ pub(crate) fn resolve_incident(
         .as_deref()
         .map(IncidentId::parse)
         .transpose()?;
+
     let mut taken_ids = branches.used_ids.clone();
     taken_ids.extend(known.iter().map(|incident| incident.id.clone()));
     let id = match (requested_id, open) {
@@ -78,6 +80,7 @@ pub(crate) fn resolve_incident(
         (None, Some(open)) => IncidentId::parse(&open.id)?,
         (None, None) => generate_incident_id(&selected[0].storage, now, &taken_ids)?,
     };
+
     if let Some(open) = open.filter(|open| open.action != action) {
         let message = format!(
             "incident `{id}` is a {}, not a {}",
@@ -86,6 +89,7 @@ pub(crate) fn resolve_incident(
         );
         return Err(refused(message).hint("leave out --incident").into());
     }
+
     refuse_dropping_clusters(state, &id, selected)?;
 
     let mut findings = describe_open_incidents(&known, open, &endpoint);
@@ -102,6 +106,7 @@ pub(crate) fn resolve_incident(
     };
     let cause = resolve_cause(state.request, open);
     let clock = diagnosis.map(SavedDiagnosis::clock).unwrap_or_default();
+
     Ok(ResolvedIncident {
         id,
         action,
@@ -150,6 +155,7 @@ fn resolve_cause(request: &RecoveryRequest, open: Option<&Incident>) -> Incident
         .chain(diagnosed)
         .filter(|reason| !reason.is_empty())
         .collect();
+
     IncidentCause {
         name: request
             .diagnosis
@@ -190,6 +196,7 @@ fn refuse_dropping_clusters(
         .iter()
         .flat_map(|selected_cluster| IncidentCluster::matching_ids(&selected_cluster.id))
         .collect();
+
     // A deleted cluster needs no recovery. Its absence is certain only if all roots were read.
     let still_exists =
         |incident: &&Incident| !state.has_all_roots || state.find_cluster(incident).is_some();
@@ -199,9 +206,11 @@ fn refuse_dropping_clusters(
         .filter(still_exists)
         .map(|incident| incident.cluster.to_selector())
         .collect();
+
     if dropped.is_empty() {
         return Ok(());
     }
+
     if state.request.incident.confirmed_backup.is_some() {
         // `--confirmed-backup` covers one cluster, so selecting all of them would be refused too.
         let message = format!(
@@ -212,6 +221,7 @@ fn refuse_dropping_clusters(
             .hint(SuggestedCommand::leeward(Subcommand::Status).flag("--incident", id))
             .into());
     }
+
     let mut flags = Arguments::new();
     for cluster in selected
         .iter()
@@ -220,6 +230,7 @@ fn refuse_dropping_clusters(
     {
         flags = flags.flag("--cluster", cluster);
     }
+
     let message = format!(
         "branch `{branch}` also recovers `{}`, which this run would remove",
         dropped.join("`, `")
@@ -242,6 +253,7 @@ fn describe_open_incidents(
             ),
         )
     });
+
     let is_other = |incident: &&Incident| {
         let is_open =
             !incident.stage.has_reached(Stage::Failback) && incident.from.endpoint == endpoint;
@@ -283,6 +295,7 @@ pub(crate) fn target_action(state: &BaseState, cluster: &Cluster) -> Option<Acti
             Action::Failover
         });
     }
+
     let name = state.target.as_ref()?;
     if let Some(entry) = state.config.target(&cluster.id, name) {
         return Some(if entry.r#type == TargetType::S3 {
@@ -291,6 +304,7 @@ pub(crate) fn target_action(state: &BaseState, cluster: &Cluster) -> Option<Acti
             Action::Buffer
         });
     }
+
     let is_volume = cluster
         .backup
         .storages
@@ -317,6 +331,7 @@ pub(crate) fn find_failed_endpoint(
     let mut endpoints: Vec<String> = selected.iter().filter_map(find_endpoint).collect();
     endpoints.sort();
     endpoints.dedup();
+
     match endpoints.as_slice() {
         [] => Ok(String::new()),
         [endpoint] => Ok(endpoint.clone()),

@@ -44,6 +44,7 @@ impl Outage {
             .collect();
         endpoints.sort();
         endpoints.dedup();
+
         match endpoints.as_slice() {
             [endpoint] => Ok(Self {
                 storage: storage.to_owned(),
@@ -61,6 +62,7 @@ impl Outage {
                     .iter()
                     .find(has_storage)
                     .map(|cluster| cluster.id.to_string());
+
                 Err(refused(message).hint(Hint::flag("--cluster", first.unwrap_or_default())))
             }
         }
@@ -97,6 +99,7 @@ impl Outage {
                 )),
             ));
         };
+
         let names: Vec<&str> = outages
             .iter()
             .map(|outage| outage.storage.as_str())
@@ -107,6 +110,7 @@ impl Outage {
             reason: format!("backups go to `{}`", names.join("`, `")),
             example: Arguments::new().flag("--storage", &first.storage),
         });
+
         Ok((first.clone(), question))
     }
 
@@ -129,6 +133,7 @@ impl Outage {
         if let Some(used) = used {
             return Some(named.unwrap_or(used).clone());
         }
+
         // A cleanup removes a storage that is no longer in use.
         if named.is_some() && state.request.incident.stage == Stage::Cleanup {
             return named.cloned();
@@ -187,6 +192,7 @@ fn outage_of_open_incident(
             .find_cluster(incident)
             .is_some_and(|cluster| ids.contains(&cluster.id))
     });
+
     let Some(first) = open.first() else {
         let message = "no merged incident has point-in-time recovery to turn on again: merge stage protect first";
         return match state.request.incident.stage {
@@ -198,6 +204,7 @@ fn outage_of_open_incident(
             Stage::Failback | Stage::Cleanup => Err(no_merged_incident_error()),
         };
     };
+
     if state.request.incident.stage != Stage::Protect
         && open.iter().any(|incident| incident.id != first.id)
     {
@@ -213,12 +220,14 @@ fn outage_of_open_incident(
         return Err(usage("several incidents are open")
             .hint(Hint::flag("--incident", &suggested.unwrap_or(first).id)));
     }
+
     if open
         .iter()
         .any(|incident| incident.from.endpoint != first.from.endpoint)
     {
         return Ok(None);
     }
+
     let endpoint = Some(first.from.endpoint.clone());
     Ok(first
         .original_storages()
@@ -245,6 +254,7 @@ fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
             .keys()
             .any(|name| is_used(cluster, name))
     });
+
     let mut usages: BTreeMap<String, EndpointUsage> = BTreeMap::new();
     for cluster in clusters {
         let counted = cluster
@@ -260,6 +270,7 @@ fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
             endpoint_usage.clusters.insert(cluster.id.clone());
         }
     }
+
     let mut usages: Vec<EndpointUsage> = usages.into_values().collect();
     usages.sort_by_key(|endpoint| Reverse(endpoint.schedules.values().sum::<usize>()));
     usages
@@ -294,6 +305,7 @@ fn unknown_storage_error(state: &BaseState, storage: &str) -> Failure {
     if names.is_empty() {
         return refused("no cluster lists a storage: there are no backups to move");
     }
+
     let message = format!(
         "no storage `{}`; the clusters have `{}`",
         storage.escape_debug(),

@@ -26,10 +26,12 @@ pub(crate) fn infer_target_name(
     if needs_no_target || request.target.name.is_some() || request.target.inline.is_some() {
         return Ok(request.target.name.clone());
     }
+
     let failed_endpoint = find_failed_endpoint(state, selected).unwrap_or_default();
     if let Some(name) = target_of_open_incident(state, selected, action, &failed_endpoint) {
         return Ok(Some(name));
     }
+
     let s3 = suitable_targets(state, selected, TargetType::S3, &failed_endpoint);
     let volumes = suitable_targets(state, selected, TargetType::Filesystem, &failed_endpoint);
     // Volumes are preferred only on request, or if there is no S3 target.
@@ -39,6 +41,7 @@ pub(crate) fn infer_target_name(
         None if s3.is_empty() => (volumes, Vec::new()),
         None => (s3, volumes),
     };
+
     match preferred.as_slice() {
         [only] => Ok(Some(only.value.clone())),
         [] => Err(missing_target_question(action)),
@@ -95,6 +98,7 @@ fn target_of_open_incident(
             && incident.action != Action::Rotate
             && action.is_none_or(|action| incident.action == action)
     };
+
     let newest = state
         .known_incidents()
         .filter(is_continued)
@@ -128,6 +132,7 @@ fn suitable_targets(
             .cluster(&cluster.id)
             .map(|entry| entry.targets.keys())
     };
+
     let names: BTreeSet<&String> = state
         .config
         .targets
@@ -140,6 +145,7 @@ fn suitable_targets(
                 .canonical_endpoint()
                 .is_none_or(|endpoint| endpoint != failed_endpoint)
     };
+
     let mut targets = Vec::new();
     for name in names {
         let entries: Option<Vec<&TargetEntry>> = clusters
@@ -157,6 +163,7 @@ fn suitable_targets(
             });
         }
     }
+
     targets
 }
 

@@ -73,6 +73,7 @@ pub(crate) fn manual_change_advice(clusters: &[&UnmanagedCluster], action: Actio
             }
         });
     }
+
     Vec::from_iter(advice).join("; ")
 }
 

@@ -66,6 +66,7 @@ fn a_later_successful_backup_marks_older_errors_as_resolved() {
         "Succeeded",
     ));
     let run = live.diagnose_json();
+
     assert_eq!(run.code, 0, "{run:?}");
     assert_eq!(cause_and_confidence(&run), "Healthy (likely)", "{run:?}");
     assert_eq!(field(&run, "/over/0/cause"), "EndpointUnreachable");
@@ -113,8 +114,10 @@ fn a_successful_backup_resolves_collector_errors_only_if_the_collector_runs_agai
         live.collector_pods = vec![collector_pod(
             &json!({"restartCount": 12, "state": state, "lastState": ended}),
         )];
+
         diagnosed_cause(&live)
     };
+
     let crash_loop = json!({"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 5m0s"}});
     assert_eq!(
         cause_with_collector_state(&crash_loop),
@@ -143,6 +146,7 @@ fn the_latest_failed_backup_decides_the_cause() {
         "Failed",
         &failed_container("2026-11-22T08:01:00Z"),
     ));
+
     let full = "An error occurred (XMinioStorageFull) when calling the PutObject operation: full\n";
     live.logs
         .push(ContainerLog::new("xb-later-1", "xtrabackup", full));
@@ -213,6 +217,7 @@ fn object_statuses_and_events_count_as_evidence() {
         "message": "MountVolume.SetUp failed for volume \"ca\" : secret \"minio-ca\" not found",
         "lastTimestamp": "2026-11-22T09:30:00Z",
     })];
+
     let run = with_warning_event.diagnose_json();
     assert_eq!(cause_and_confidence(&run), "SecretMissing (certain)");
     assert_eq!(field(&run, "/evidence/0/source"), "event of Pod xb-b-1");
@@ -228,6 +233,7 @@ fn object_statuses_and_events_count_as_evidence() {
         "spec": {"storageClassName": "gone"},
         "status": {"phase": "Pending"},
     })];
+
     assert_eq!(cause_name(&pending.diagnose_json()), "VolumeUnschedulable");
 }
 
@@ -241,6 +247,7 @@ fn a_held_or_leaked_lease_is_reported_with_a_fix() {
         "2026-11-22T03:00:00Z",
         "Running",
     )];
+
     live.jobs = vec![backup_job("one", None)];
     live.backup_pods = vec![backup_pod(
         "xb-one-1",
@@ -249,6 +256,7 @@ fn a_held_or_leaked_lease_is_reported_with_a_fix() {
         "Failed",
         &failed_container("2026-11-22T03:01:00Z"),
     )];
+
     live.logs = vec![ContainerLog::new("xb-one-1", "xtrabackup", BACKUP_LOG)];
     live.lease = Some(backup_lease("one-uid-one"));
     let finding = |live: &LiveCluster| {
@@ -259,6 +267,7 @@ fn a_held_or_leaked_lease_is_reported_with_a_fix() {
             field(&run, "/site/findings/0/hint"),
         )
     };
+
     let end_job = "kubectl patch job xb-one -n pxc --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'";
     assert_eq!(finding(&live), ("lease-held".into(), end_job.into()));
 
@@ -283,6 +292,7 @@ fn a_due_run_without_a_backup_is_evidence() {
     live.backup_pods.clear();
     live.cluster["status"]["state"] = "initializing".into();
     let run = live.diagnose_json();
+
     assert_eq!(
         cause_and_confidence(&run),
         "DatabaseSide (likely)",
@@ -313,6 +323,7 @@ fn status_messages_count_only_while_the_cluster_is_in_error() {
         "2026-11-22T09:00:00Z",
         "Succeeded",
     )];
+
     live.cluster["status"]["message"] =
         json!(["wrong PXC options: validate cr: storage gone doesn't exist"]);
     assert_eq!(diagnosed_cause(&live), "Healthy (certain)");
@@ -341,6 +352,7 @@ fn of_two_failing_storages_the_latest_failure_is_reported_first() {
         "Failed",
         &failed_container("2026-11-22T05:01:00Z"),
     ));
+
     let unknown =
         "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\n";
     live.logs
@@ -353,6 +365,7 @@ fn of_two_failing_storages_the_latest_failure_is_reported_first() {
             field(&run, "/elsewhere/0/storages/0"),
         )
     };
+
     assert_eq!(
         leading_and_other_cause(&[]),
         (
@@ -401,6 +414,7 @@ fn only_operator_log_lines_about_this_cluster_count() {
         FAILED_BACKUP,
         "create backup job: secret \\\"keys\\\" not found",
     );
+
     live.add_operator(&log);
     let run = live.diagnose_json();
     assert_eq!(
@@ -426,6 +440,7 @@ fn a_backup_without_a_pod_counts_as_stuck() {
     live.clear_jobs_and_logs();
     live.jobs.push(backup_job("b", None));
     let run = live.diagnose_json();
+
     assert_eq!(run.code, 4, "{run:?}");
     assert_eq!(field(&run, "/site/since/unfinished"), 1, "{run:?}");
 
@@ -439,6 +454,7 @@ fn a_backup_without_a_pod_counts_as_stuck() {
         "message": "Error creating: pods \"xb-b-x\" is forbidden: exceeded quota: few, requested: pods=1, used: pods=9, limited: pods=9",
         "lastTimestamp": "2026-11-22T09:30:00Z",
     })];
+
     assert_eq!(diagnosed_cause(&live), "VolumeUnschedulable (certain)");
 
     // A Backup that is only two minutes old is not stuck yet.
@@ -460,6 +476,7 @@ fn a_full_volume_is_reported_without_an_endpoint() {
         "2026-11-22T09:00:00Z",
         "Failed",
     )];
+
     live.jobs = vec![backup_job("b", Some("BackoffLimitExceeded"))];
     live.backup_pods = vec![backup_pod(
         "xb-b-1",
@@ -468,6 +485,7 @@ fn a_full_volume_is_reported_without_an_endpoint() {
         "Failed",
         &failed_container("2026-11-22T09:01:00Z"),
     )];
+
     let full = "xbstream: Can't write 8192 bytes: No space left on device\n";
     live.logs
         .push(ContainerLog::new("xb-b-1", "xtrabackup", full));
@@ -503,8 +521,10 @@ fn thousands_of_old_backups_do_not_change_the_diagnosis() {
             1 + number / 28 % 12,
             1 + number % 28
         );
+
         scheduled_backup(&format!("old-{number}"), "minio-a", &day, state)
     };
+
     live.backups.extend((0..2_000).map(old));
 
     // On a busy machine, an unoptimized build needs longer than the default timeout for this list.
@@ -534,6 +554,7 @@ fn a_minio_image_that_docker_hub_no_longer_has_gets_a_hint_for_quay() {
             "metadata": {"name": "minio-0", "namespace": "storage"},
             "status": {"phase": "Pending", "containerStatuses": [waiting]},
         });
+
         let list = json!({"apiVersion": "v1", "kind": "PodList", "metadata": {}, "items": [pod]});
         let path = "/api/v1/namespaces/storage/pods?limit=500";
         let run = live
@@ -547,8 +568,10 @@ fn a_minio_image_that_docker_hub_no_longer_has_gets_a_hint_for_quay() {
             .iter()
             .find(|finding| finding["id"] == "server-image-gone")
             .cloned();
+
         hint.map(|finding| finding["hint"].as_str().unwrap().to_owned())
     };
+
     let image = "minio/minio:RELEASE.2025-09-07T16-13-09Z";
     let hint = Some(format!("image: quay.io/{image}"));
     assert_eq!(

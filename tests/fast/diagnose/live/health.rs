@@ -18,12 +18,14 @@ fn healthy_cluster() -> LiveCluster {
         "2026-11-22T08:00:00Z",
         "Succeeded",
     )];
+
     live.clear_jobs_and_logs();
     live.logs.push(ContainerLog::new(
         COLLECTOR_POD,
         "pitr",
         "successfully wrote binlog file binlog.000007\n",
     ));
+
     live
 }
 
@@ -46,6 +48,7 @@ fn cluster_with_running_backup(created: &str, state: &str) -> LiveCluster {
         "Running",
         &json!({"restartCount": 0, "state": {"running": {}}}),
     )];
+
     live.logs.push(ContainerLog::new(
         "xb-long-1",
         "xtrabackup",
@@ -174,6 +177,7 @@ fn operator_errors_about_other_hosts_are_only_notes() {
     );
     live.add_operator(&log);
     let run = live.diagnose_json();
+
     assert_eq!(run.code, 0, "{run:?}");
     assert_eq!(cause_and_confidence(&run), "Healthy (certain)", "{run:?}");
     assert_eq!(field(&run, "/next"), Value::Null);

@@ -30,6 +30,7 @@ pub(super) fn diagnose_with_api(api: &FakeKubeApi, flags: &[&str]) -> Run {
         kubeconfig.to_str().unwrap(),
     ];
     let run = run_leeward(api, &[&command, flags].concat());
+
     Run {
         stdout: api.mask_url(&run.stdout),
         stderr: api.mask_url(&run.stderr),

@@ -43,6 +43,7 @@ fn each_missing_permission_is_named_and_the_remaining_evidence_decides() {
             "EndpointUnreachable",
         ),
     ];
+
     for (verb, resource, paths, expected_cause) in &cases {
         let restricted = live.clone().forbid(verb, resource, paths);
         let run = restricted.diagnose_json();
@@ -67,6 +68,7 @@ fn each_missing_permission_is_named_and_the_remaining_evidence_decides() {
             .iter()
             .filter(names_permission)
             .count();
+
         assert!(mentions > 0, "{resource}: {unseen}");
 
         let text = restricted.diagnose(&[]).stdout;
@@ -75,10 +77,12 @@ fn each_missing_permission_is_named_and_the_remaining_evidence_decides() {
             "{text}"
         );
     }
+
     let mut all_forbidden = live;
     for (verb, resource, paths, _) in &cases {
         all_forbidden = all_forbidden.forbid(verb, resource, paths);
     }
+
     let run = all_forbidden.diagnose(&[]);
     assert!(
         run.code == 4 && run.stdout.starts_with("CannotTell: "),
@@ -221,6 +225,7 @@ fn a_truncated_log_is_used_and_reported_as_incomplete() {
         .find(|line| line["what"] == subject.as_str())
         .unwrap()
         .clone();
+
     assert_eq!(line["reason"], "unreachable");
 }
 
@@ -252,6 +257,7 @@ fn an_unknown_cluster_or_storage_is_refused_with_the_known_ones() {
         let run = diagnose_with_api(&api, &[flags, &["--format", "json"]].concat());
         assert_eq!(cause_name(&run), "EndpointUnreachable", "{flags:?}");
     }
+
     let run = diagnose_with_api(&api, &["--cluster", "a,b"]);
     assert_eq!(
         (run.code, run.stderr.as_str()),
@@ -289,6 +295,7 @@ fn a_log_at_the_line_limit_is_reported_as_incomplete() {
         .iter()
         .find(|line| line["what"] == subject.as_str())
         .unwrap();
+
     assert_eq!(line["reason"], "not-asked");
     assert_eq!(line["fact"], "the last 20000 lines of a log are read");
 }

@@ -36,6 +36,7 @@ fn diagnose_with_probes(api: &FakeKubeApi, args: &[&str]) -> Run {
         "--kubeconfig",
         kubeconfig.to_str().unwrap(),
     ];
+
     run_leeward(api, &[&command[..], args].concat())
 }
 
@@ -48,6 +49,7 @@ fn a_storage_that_only_the_pods_cannot_reach_is_a_contradiction() {
         .on(|_| true, page_not_found());
     let api = cluster_with_endpoint(&storage.endpoint()).start_api();
     let run = diagnose_with_probes(&api, &["--save", "bundle"]);
+
     assert_eq!(run.code, 0, "{run:?}");
     assert_eq!(
         cause_and_confidence(&run),
@@ -123,6 +125,7 @@ fn a_failed_probe_confirms_a_failed_backup_and_contradicts_a_successful_one() {
         "Succeeded",
     ));
     let run = diagnose_with_probes(&recovered.start_api(), &[]);
+
     assert_eq!(
         field(&run, "/contradiction/kind"),
         "only-the-probe",
@@ -148,6 +151,7 @@ fn keys_are_read_from_secrets_only_with_read_secrets() {
             .get("authorization")
             .is_some_and(|value| value.contains("Credential=sesame-id/"))
     };
+
     let live = cluster_with_endpoint(&storage.endpoint())
         .with_route(SECRET_PATH, Response::json(200, &secret));
     let api = live.start_api();
@@ -193,6 +197,7 @@ fn a_missing_secret_is_distinguished_from_a_forbidden_one() {
             &["--read-secrets"],
         )
     };
+
     let run = diagnose_with_secret(not_found);
     assert_eq!(field(&run, "/places/0/cause"), "SecretMissing", "{run:?}");
 
@@ -205,6 +210,7 @@ fn a_missing_secret_is_distinguished_from_a_forbidden_one() {
         .iter()
         .find(|line| line["what"] == "Secret `keys`")
         .unwrap();
+
     assert_eq!(
         line["hint"],
         "grant verb `get` on `secrets` in namespace `pxc`"

@@ -27,6 +27,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
                 format,
             ],
         );
+
         assert_eq!(first.code, 0, "{first:?}");
         assert_eq!(
             live.diagnose(&["--format", format]).stdout,
@@ -53,6 +54,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
                 &copy,
             ],
         );
+
         assert_eq!(copied.stdout, first.stdout);
 
         for file in [
@@ -67,6 +69,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
             assert_eq!(saved, saved_again, "{file}");
             assert!(!saved.contains("sesame"), "{file}: {saved}");
         }
+
         assert!(!first.stdout.contains("sesame"), "{first:?}");
     }
 }
@@ -92,6 +95,7 @@ fn an_invalid_objects_file_is_refused() {
             "{run:?}"
         );
     };
+
     assert_refused("{");
     assert_refused("[]");
     assert_refused(&valid.replace(
@@ -124,6 +128,7 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
         &["diagnose", "--log", "pod.log", "--cluster", "pxc/cluster1"],
         &variables,
     );
+
     assert!(
         run.code == 0 && run.stdout.starts_with("EndpointUnreachable: "),
         "{run:?}"
@@ -147,6 +152,7 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
             "json",
         ],
     );
+
     assert_eq!(field(&run, "/others/0/cause"), "StorageFull", "{run:?}");
 
     let empty_list = Response::json(
@@ -157,6 +163,7 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
             "items": [],
         }),
     );
+
     let api = LiveCluster::during_outage()
         .with_route(
             "/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500",
@@ -164,6 +171,7 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
         )
         .start_api();
     let run = diagnose_with_api(&api, &[]);
+
     assert_eq!(
         (run.code, run.stderr.as_str()),
         (

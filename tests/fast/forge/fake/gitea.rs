@@ -13,6 +13,7 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
     let Some(path) = request.path.strip_prefix("/api/v1/") else {
         return state.reject_invalid(request, "path");
     };
+
     let segments: Vec<&str> = path.split('/').collect();
     match (request.method.as_str(), segments.as_slice()) {
         ("GET", ["user"]) if state.forbids_user_lookup => json_response(
@@ -54,6 +55,7 @@ fn list_pulls(state: &mut ForgeState, request: &Request) -> Response {
     if request.parameter("limit") != Some("50") || request.parameter("head").is_some() {
         return state.reject_invalid(request, "query");
     }
+
     let is_open = request.parameter("state").unwrap() == "open";
     let newest_first: Vec<Value> = state
         .pulls
@@ -62,6 +64,7 @@ fn list_pulls(state: &mut ForgeState, request: &Request) -> Response {
         .filter(|pull| pull.is_open == is_open)
         .map(pull_json)
         .collect();
+
     page_with_links(request, &newest_first)
 }
 
@@ -74,6 +77,7 @@ fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
     ) {
         return state.reject_invalid(request, &problem);
     }
+
     let text = |name: &str| body[name].as_str().unwrap().to_owned();
     let ids: Vec<u64> = serde_json::from_value(body["labels"].clone()).unwrap_or_default();
     match state.create_pull(&text("title"), &text("body"), &text("head"), &text("base")) {
@@ -179,10 +183,12 @@ fn handle_comments(state: &mut ForgeState, request: &Request, rest: &[&str]) -> 
             else {
                 return error_response(404, "not found");
             };
+
             if request.method == "DELETE" {
                 state.comments.remove(index);
                 return Response::new(204, "");
             }
+
             state.comments[index].body = text();
             json_response(200, &comment_json(&state.comments[index]))
         }

@@ -11,6 +11,7 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
     let Some(path) = request.path.strip_prefix("/api/v3/") else {
         return state.reject_invalid(request, "path");
     };
+
     let segments: Vec<&str> = path.split('/').collect();
     let method = request.method.as_str();
     match (method, segments.as_slice()) {
@@ -52,12 +53,14 @@ fn list_pulls(state: &mut ForgeState, request: &Request) -> Response {
         ("direction", "desc"),
         ("per_page", "100"),
     ];
+
     if expected
         .iter()
         .any(|(name, value)| request.parameter(name) != Some(value))
     {
         return state.reject_invalid(request, "query");
     }
+
     let head = request
         .parameter("head")
         .unwrap()
@@ -84,6 +87,7 @@ fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
     ) {
         return state.reject_invalid(request, &problem);
     }
+
     let text = |name: &str| body[name].as_str().unwrap().to_owned();
     let validation_error = |error: Value| {
         let docs = "https://docs.github.com/rest/pulls/pulls#create-a-pull-request";
@@ -92,6 +96,7 @@ fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
             &json!({"message": "Validation Failed", "errors": [error], "documentation_url": docs, "status": "422"}),
         )
     };
+
     let Some(pull) = state.create_pull(&text("title"), &text("body"), &text("head"), &text("base"))
     else {
         let message = format!("A pull request already exists for o:{}.", text("head"));
@@ -99,6 +104,7 @@ fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
             json!({"resource": "PullRequest", "code": "custom", "message": message}),
         );
     };
+
     let created = state.pull_mut(&pull.number.to_string());
     created.is_draft = body["draft"].as_bool().unwrap();
     json_response(201, &pull_json(created))
@@ -123,6 +129,7 @@ fn request_reviewers(state: &mut ForgeState, request: &Request, number: &str) ->
     if let Some(problem) = find_field_error(&body, &["reviewers", "team_reviewers"], &[]) {
         return state.reject_invalid(request, &problem);
     }
+
     if body["reviewers"]
         .as_array()
         .unwrap()
@@ -130,6 +137,7 @@ fn request_reviewers(state: &mut ForgeState, request: &Request, number: &str) ->
     {
         return error_response(422, "Reviews may only be requested from collaborators.");
     }
+
     let pull = state.pull_mut(number);
     let names = body["reviewers"]
         .as_array()
@@ -138,6 +146,7 @@ fn request_reviewers(state: &mut ForgeState, request: &Request, number: &str) ->
         .chain(body["team_reviewers"].as_array().unwrap());
     pull.reviewers
         .extend(names.map(|name| name.as_str().unwrap().to_owned()));
+
     json_response(201, &pull_json(pull))
 }
 
@@ -162,6 +171,7 @@ fn create_label(state: &mut ForgeState, request: &Request) -> Response {
             &json!({"message": "Validation Failed", "errors": [error]}),
         );
     }
+
     state.labels.push((id, name));
     json_response(201, &body)
 }
@@ -194,10 +204,12 @@ fn handle_comments(state: &mut ForgeState, request: &Request, rest: &[&str]) -> 
             else {
                 return error_response(404, "Not Found");
             };
+
             if request.method == "DELETE" {
                 state.comments.remove(index);
                 return Response::new(204, "");
             }
+
             state.comments[index].body = text();
             json_response(200, &comment_json(&state.comments[index]))
         }

@@ -11,6 +11,7 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
     let Some(path) = request.path.strip_prefix("/api/v4/") else {
         return state.reject_invalid(request, "path");
     };
+
     let segments: Vec<&str> = path.split('/').collect();
     match (request.method.as_str(), segments.as_slice()) {
         ("GET", ["user"]) if state.forbids_user_lookup => {
@@ -57,12 +58,14 @@ fn list_pulls(state: &mut ForgeState, request: &Request) -> Response {
         ("sort", "desc"),
         ("per_page", "100"),
     ];
+
     if expected
         .iter()
         .any(|(name, value)| request.parameter(name) != Some(value))
     {
         return state.reject_invalid(request, "query");
     }
+
     let head = request
         .parameter("source_branch")
         .unwrap()
@@ -74,6 +77,7 @@ fn list_pulls(state: &mut ForgeState, request: &Request) -> Response {
         .filter(|pull| pull.head == head)
         .map(pull_json)
         .collect();
+
     page_with_links(request, &newest_first)
 }
 
@@ -86,9 +90,11 @@ fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
         "description",
         "labels",
     ];
+
     if let Some(problem) = find_field_error(&body, &required, &["reviewer_ids"]) {
         return state.reject_invalid(request, &problem);
     }
+
     let text = |name: &str| body[name].as_str().unwrap().to_owned();
     let head = text("source_branch");
     let Some(created) = state.create_pull(
@@ -108,12 +114,14 @@ fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
         );
         return json_response(409, &json!({"message": [message]}));
     };
+
     let pull = state.pull_mut(&created.number.to_string());
     pull.labels = text("labels")
         .split(',')
         .filter(|label| !label.is_empty())
         .map(str::to_owned)
         .collect();
+
     json_response(201, &pull_json(pull))
 }
 
@@ -132,6 +140,7 @@ fn update_pull(state: &mut ForgeState, request: &Request, number: &str) -> Respo
     ) {
         return state.reject_invalid(request, &problem);
     }
+
     let pull = state.pull_mut(number);
     let text = |name: &str| body[name].as_str().map(str::to_owned);
     pull.title = text("title").unwrap_or(pull.title.clone());
@@ -143,6 +152,7 @@ fn update_pull(state: &mut ForgeState, request: &Request, number: &str) -> Respo
     if let Some(ids) = body["reviewer_ids"].as_array() {
         pull.reviewers = ids.iter().map(ToString::to_string).collect();
     }
+
     json_response(200, &pull_json(pull))
 }
 
@@ -174,10 +184,12 @@ fn handle_comments(
             else {
                 return error_response(404, "404 Not found");
             };
+
             if request.method == "DELETE" {
                 state.comments.remove(index);
                 return Response::new(204, "");
             }
+
             state.comments[index].body = text();
             json_response(200, &comment_json(&state.comments[index]))
         }

@@ -45,6 +45,7 @@ impl FakeForge {
                 respond(kind, &mut server_state.lock().unwrap(), request)
             }
         });
+
         Self {
             kind,
             server,
@@ -191,6 +192,7 @@ fn has_valid_headers(kind: ForgeKind, request: &Request) -> bool {
                 && header("accept") == "application/json"
         }
     };
+
     let has_content_type = request.body.is_empty() || header("content-type") == "application/json";
 
     has_forge_headers && has_content_type && header("user-agent").starts_with("leeward/")

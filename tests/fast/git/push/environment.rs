@@ -52,6 +52,7 @@ fn never_prompts_for_credentials() {
             .env("DISPLAY", ":0"),
     )
     .value();
+
     assert!(
         result.starts_with("AuthFailed") && result.contains("could not read Username"),
         "{result}"
@@ -111,6 +112,7 @@ fn takes_a_credential_from_a_helper() {
         "credential.helper",
         helper.to_str().unwrap(),
     ]);
+
     assert_eq!(
         run_child(&mut push_command(&[], &setup.local.path())).value(),
         "Pushed"
@@ -149,6 +151,7 @@ fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
         )
         .env("GIT_TRACE_CURL", "1")
         .env("GIT_TRACE_REDACT", "0");
+
     command
         .env("GIT_CONFIG_COUNT", "1")
         .env("GIT_CONFIG_KEY_0", "http.extraHeader");
@@ -204,6 +207,7 @@ fn no_argument_of_any_child_holds_a_token() {
         "-o",
         log.to_str().unwrap(),
     ];
+
     let header = authorization();
 
     let mut command = push_command(&strace, &setup.local.path());
@@ -241,6 +245,7 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
     ] {
         install_hook(&setup.local, name, &touch);
     }
+
     let folder = setup.local.path().join("hooks");
     std::fs::create_dir(&folder).unwrap();
     write_script(&folder.join("pre-push"), &touch);
@@ -268,6 +273,7 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
         "-m",
         "content",
     ]);
+
     setup.local.git(&[
         "-c",
         "core.hooksPath=/dev/null",
@@ -276,6 +282,7 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
         "origin",
         "main",
     ]);
+
     for (key, value) in [
         ("core.hooksPath", "hooks"),
         ("core.fsmonitor", ".git/hooks/fsmonitor-watchman"),
@@ -289,6 +296,7 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
     ] {
         setup.local.git(&["config", key, value]);
     }
+
     setup.local.git(&[
         "-c",
         "core.hooksPath=/dev/null",
@@ -303,6 +311,7 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
     if marker.exists() {
         std::fs::remove_file(&marker).unwrap();
     }
+
     let mut command = push_command(&[], &setup.local.path());
     command.env("PATH", prepend_to_path("."));
     assert_eq!(run_child(&mut command).value(), "Pushed");
@@ -352,6 +361,7 @@ fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
     for name in ["ssh", "own-ssh"] {
         write_script(&bin.join(name), &ssh);
     }
+
     setup.local.git(&[
         "remote",
         "set-url",
@@ -359,6 +369,7 @@ fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
         &format!("git@host.invalid:{}", setup.origin.path().display()),
     ]);
     let path = prepend_to_path(bin.to_str().unwrap());
+
     assert_eq!(
         run_child(push_command(&[], &setup.local.path()).env("PATH", &path)).value(),
         "Pushed"
@@ -379,6 +390,7 @@ fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
     setup
         .local
         .git(&["config", "core.sshCommand", "own-ssh -F none"]);
+
     assert_eq!(
         run_child(push_command(&[], &setup.local.path()).env("PATH", &path)).value(),
         "Pushed"

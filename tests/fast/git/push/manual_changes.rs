@@ -93,6 +93,7 @@ fn discards_an_unpushed_leeward_commit_but_not_a_manual_one() {
     setup.local.git(&["checkout", "-q", "main"]);
     setup.push_as_colleague(BRANCH, "docs/there.md", "only there\n");
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
+
     assert_fails(
         setup.publish("one\n"),
         FailureKind::Refused,
@@ -113,6 +114,7 @@ fn keeps_a_locally_amended_commit() {
     setup.local.git(&["checkout", "-q", "main"]);
     let local_commit = setup.local.rev_parse(BRANCH);
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
+
     assert_fails(
         setup.publish("two\n"),
         FailureKind::Refused,

@@ -58,6 +58,7 @@ fn a_push_that_did_not_arrive_is_reported_as_failed() {
         assert!(!setup.is_published());
         assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id);
     }
+
     assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::Pushed, 1);
 }
 
@@ -81,6 +82,7 @@ fn the_result_is_unclear_if_the_remote_cannot_be_read_after_the_push() {
         matches!(publication.push, PushOutcome::Unconfirmed { .. }),
         "{publication:?}"
     );
+
     let PushError { hint, message } = push_error(&publication);
     assert_eq!(
         hint,
@@ -149,6 +151,7 @@ fn keeps_the_local_commit_if_the_connection_is_refused() {
         matches!(publication.push, PushOutcome::Unreachable { .. }),
         "{publication:?}"
     );
+
     let PushError { hint, message } = push_error(&publication);
     assert_eq!(
         hint,
@@ -193,6 +196,7 @@ fn distinguishes_wrong_credentials_from_a_wrong_url() {
         }
     });
     let publication = setup.publish("one\n").unwrap();
+
     assert!(
         matches!(publication.push, PushOutcome::AuthFailed { .. }),
         "{publication:?}"

@@ -28,6 +28,7 @@ fn publish_to(repo: &Repository, branch: &str, base: &str) -> anyhow::Result<Opt
                 incident: INCIDENT,
             };
             let prepared = repo.prepare_on_base(&draft)?;
+
             Ok(Some(offer_without_inputs(repo.commit(
                 prepared,
                 MESSAGE,

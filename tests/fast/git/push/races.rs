@@ -62,6 +62,7 @@ fn schedule_race(setup: &PushSetup, race: Race, round: usize) -> Receiver<Option
                 "by a person\n",
             )
         };
+
         let commit = match race {
             Race::CommitBeforePush | Race::CommitDuringPush => Some(commit_to(BRANCH)),
             Race::CommitToBase => Some(commit_to("main")),
@@ -70,6 +71,7 @@ fn schedule_race(setup: &PushSetup, race: Race, round: usize) -> Receiver<Option
                 None
             }
         };
+
         sender.send(commit).unwrap();
     });
 
@@ -99,6 +101,7 @@ fn no_race_loses_or_overwrites_a_commit() {
         "post-receive",
         &format!("cat >> '{}'", log.display()),
     );
+
     assert_push(
         &setup.publish("round none\n").unwrap(),
         &PushOutcome::Pushed,
@@ -120,10 +123,12 @@ fn no_race_loses_or_overwrites_a_commit() {
         commits.extend(race_result.try_recv().expect("the race took place"));
         commits.push(publication.commit.id);
     }
+
     let history = setup.origin.git(&["rev-list", BRANCH, "main"]);
     for id in &commits {
         assert!(history.contains(id), "commit {id} is lost");
     }
+
     let pushes = std::fs::read_to_string(log).unwrap();
     for line in pushes.lines() {
         let [old, new, _] = line.split(' ').collect::<Vec<_>>()[..] else {
@@ -136,6 +141,7 @@ fn no_race_loses_or_overwrites_a_commit() {
             "{line} overwrites commits"
         );
     }
+
     assert!(pushes.lines().count() > round_count());
     setup.origin.assert_fsck_passes();
     setup.local.assert_fsck_passes();
@@ -159,6 +165,7 @@ fn gives_up_after_the_last_attempt_and_names_the_new_tip() {
         }
         ServerAction::Serve
     });
+
     let repo = setup.local.open();
     let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
     let destination = PushDestination {
@@ -175,6 +182,7 @@ fn gives_up_after_the_last_attempt_and_names_the_new_tip() {
     });
     let publication = result.unwrap().unwrap();
     let tip = setup.remote_tip();
+
     assert_push(
         &publication,
         &PushOutcome::Moved {
@@ -182,6 +190,7 @@ fn gives_up_after_the_last_attempt_and_names_the_new_tip() {
         },
         3,
     );
+
     let PushError { hint, message } = push_error(&publication);
     assert_eq!(hint, "run the command again");
     assert!(
@@ -205,6 +214,7 @@ fn does_not_retry_if_an_input_file_changed_on_the_base() {
         );
         commit_and_push(&colleague, BRANCH, "docs/README.md", "meanwhile\n");
     });
+
     let repo = setup.local.open();
     let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
     let before = setup.remote_tip();
@@ -221,6 +231,7 @@ fn does_not_retry_if_an_input_file_changed_on_the_base() {
             inputs,
         }))
     });
+
     let fragments = [
         "`clusters/prod/cr.yaml` changed at `origin` while leeward was running; nothing was pushed",
     ];
@@ -249,9 +260,11 @@ fn concurrent_runs_in_separate_clones_publish_one_commit() {
                 "origin",
                 &setup.server().url("bare.git"),
             ]);
+
             clone
         })
         .collect();
+
     let results = publish_concurrently(&clones);
     assert!(
         results.iter().all(|result| result.push.is_success()),
@@ -304,5 +317,6 @@ fn concurrent_runs_in_one_clone_publish_one_commit() {
             .git(&["rev-list", "--count", &format!("main..{BRANCH}")]),
         "1"
     );
+
     setup.local.assert_fsck_passes();
 }

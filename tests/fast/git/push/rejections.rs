@@ -25,12 +25,14 @@ fn publish_rejected(setup: &PushSetup, hook_script: &str) -> Rejection {
     let PushOutcome::Refused { reason, .. } = publication.push else {
         panic!("{publication:?}")
     };
+
     assert!(!setup.is_published());
     assert_eq!(
         setup.local.rev_parse(BRANCH),
         publication.commit.id,
         "the local commit is kept"
     );
+
     let PushError { hint, message } = push_error(&publication);
     Rejection {
         reason,
@@ -111,6 +113,7 @@ fn a_rejected_shallow_update_suggests_unshallowing() {
         push_target.to_str().unwrap(),
         &format!("{first}:refs/heads/main"),
     ]);
+
     shallow.git(&[
         "remote",
         "set-url",
@@ -169,6 +172,7 @@ fn a_branch_name_conflict_is_not_retried() {
     else {
         panic!("{publication:?}")
     };
+
     assert_eq!(publication.attempts, 1);
     let PushError { hint, message } = push_error(&publication);
     assert_eq!(hint, "--push-to BRANCH");
@@ -191,6 +195,7 @@ fn a_stale_lock_on_the_server_is_retried_and_then_reported() {
         "",
     )
     .unwrap();
+
     let repository = setup.local.open();
     let remote = repository.open_remote(None, GIT_TIMEOUT).unwrap();
     let destination = PushDestination {
@@ -206,12 +211,14 @@ fn a_stale_lock_on_the_server_is_retried_and_then_reported() {
         )?)))
     });
     let publication = result.unwrap().unwrap();
+
     assert!(
         matches!(publication.push, PushOutcome::Refused { .. }),
         "{publication:?}"
     );
     assert_eq!(publication.attempts, 2);
     assert_eq!(setup.remote_tip(), tip);
+
     let PushError { hint, message } = push_error(&publication);
     assert!(
         hint.contains(" push origin ") && message.contains("File exists"),

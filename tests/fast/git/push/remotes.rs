@@ -22,6 +22,7 @@ fn refuses_an_unknown_or_ambiguous_remote() {
             .open_remote(name, GIT_TIMEOUT)
             .map(|_| ())
     };
+
     assert_fails(
         select_remote(Some("nowhere")),
         FailureKind::Refused,
@@ -73,6 +74,7 @@ fn applies_url_rewrites_and_hides_credentials() {
     setup
         .local
         .git(&["config", &format!("url.{folder}/.insteadOf"), "host:"]);
+
     assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::Pushed, 1);
     assert_eq!(
         setup
@@ -118,6 +120,7 @@ fn reads_and_writes_the_branch_at_the_push_url() {
             setup.origin.path().to_str().unwrap(),
         ],
     );
+
     setup.local.git(&[
         "remote",
         "set-url",
@@ -145,6 +148,7 @@ fn reads_and_writes_the_branch_at_the_push_url() {
         "origin",
         setup.origin.path().to_str().unwrap(),
     ]);
+
     assert_fails(
         setup.publish("two\n"),
         FailureKind::Refused,
@@ -166,6 +170,7 @@ fn pushes_to_the_requested_remote() {
             setup.origin.path().to_str().unwrap(),
         ],
     );
+
     setup
         .local
         .git(&["remote", "add", "second", second.path().to_str().unwrap()]);
@@ -179,6 +184,7 @@ fn pushes_to_the_requested_remote() {
             now(),
         )?)))
     });
+
     assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed, 1);
     assert_eq!(
         second.rev_parse(BRANCH),
@@ -199,6 +205,7 @@ fn refuses_to_give_an_empty_remote_its_first_branch() {
         "origin",
         empty.path().to_str().unwrap(),
     ]);
+
     let fragments = ["remote `origin` is empty"];
     assert_fails(
         setup.publish("one\n"),
@@ -219,6 +226,7 @@ fn refuses_to_give_an_empty_remote_its_first_branch() {
     let result = remote.publish(&destination, |_| {
         Ok(Some(offer_without_inputs(main.clone())))
     });
+
     assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed, 1);
     assert_eq!(
         empty.git(&["for-each-ref", "--format=%(refname)"]),
@@ -237,6 +245,7 @@ fn keeps_the_commit_if_the_remote_is_gone_and_suggests_a_working_push() {
         matches!(publication.push, PushOutcome::Unreachable { .. }),
         "{publication:?}"
     );
+
     let PushError { hint, message } = push_error(&publication);
     assert!(
         message.starts_with("cannot reach `origin`, so the commit is only in this repository: "),
@@ -286,6 +295,7 @@ fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
             setup.origin.path().to_str().unwrap(),
         ],
     );
+
     let repo = mirror.open();
     let remote = repo.open_remote(Some("origin"), GIT_TIMEOUT).unwrap();
     let result = remote.publish(&proposal_destination(), |_| {
@@ -297,14 +307,17 @@ fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
             changes: &changes,
             incident: "minio-a",
         };
+
         let commit = repo.commit(
             repo.prepare(&draft)?,
             MESSAGE,
             now(),
             leeward::git::Signing::Never,
         )?;
+
         Ok(Some(offer_without_inputs(commit)))
     });
+
     assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed, 1);
     assert_eq!(setup.origin.parents(BRANCH), [second.commit.id.as_str()]);
 }

@@ -54,6 +54,7 @@ fn assert_push_rerun_and_update(setup: &PushSetup) {
         "work tree, index and head are as they were"
     );
     assert_eq!(setup.origin.rev_parse("main"), main);
+
     setup.local.assert_fsck_passes();
     setup.origin.assert_fsck_passes();
 }

@@ -30,6 +30,7 @@ fn extract_patch(script: &str, object: &str) -> Value {
         .rsplit_once('\'')
         .unwrap()
         .0;
+
     serde_json::from_str(text).unwrap()
 }
 
@@ -47,6 +48,7 @@ fn apply_json_patch(mut object: Value, steps: &Value) -> Value {
             object.pointer_mut(parent).unwrap()[key] = step["value"].clone();
         }
     }
+
     object
 }
 
@@ -62,6 +64,7 @@ fn the_commands_change_the_cluster_as_the_proposal_does() {
         extract_patch(&run.stdout, flux)["spec"],
         json!({"suspend": true})
     );
+
     let live = apply_json_patch(
         before,
         &extract_patch(
@@ -91,6 +94,7 @@ fn the_commands_change_the_cluster_as_the_proposal_does() {
             backup_list(&[]),
         ),
     ];
+
     let kubeconfig = serve_json(&repo, responses);
 
     let status_args = [

@@ -38,6 +38,7 @@ fn create_sites(configured: &[&str]) -> TestRepo {
             &flux_kustomization("apps", site).to_string(),
         );
     }
+
     sites.repo.git(&["rm", "-rq", "base"]);
     sites.repo
 }
@@ -84,6 +85,7 @@ fn execute(repo: &TestRepo, plan: &Run, setup: &str) -> Execution {
         .current_dir(repo.temp_dir())
         .output()
         .unwrap();
+
     let calls = String::from_utf8(output.stdout)
         .unwrap()
         .lines()
@@ -321,6 +323,7 @@ fn a_folder_that_two_sites_deploy_is_refused() {
         "--credentials-secret",
         "new",
     ];
+
     let run = repo.leeward(&[&rotate[..], &ONLY_EU].concat());
     assert!(
         run.code == 3 && run.stderr.contains("the script would change only one"),

@@ -16,6 +16,7 @@ fn names_the_field_that_adds_a_cluster_as_a_component() {
     let mut spec = site_variable("eu");
     spec["components"] = json!(["../mysql"]);
     write(&repo, "sync.yaml", &flux_kustomization("app", "app", spec));
+
     assert_output(
         &plan(&repo),
         3,
@@ -35,6 +36,7 @@ fn names_the_field_that_adds_a_cluster_as_a_component() {
         "app/kustomization.yaml",
         &json!({"resources": ["object.yaml"], "components": ["../mysql"]}),
     );
+
     assert_output(&plan(&repo), 0, &["db/orders-eu"]);
 }
 
@@ -51,6 +53,7 @@ fn warns_about_the_revision_of_the_deploying_site_only() {
         );
         write(&repo, &format!("{site}/source.yaml"), &source);
     };
+
     write(
         &repo,
         "eu/orders.yaml",
@@ -58,6 +61,7 @@ fn warns_about_the_revision_of_the_deploying_site_only() {
     );
     follow("eu", json!({"branch": "main"}));
     follow("us", json!({"branch": "stable"}));
+
     assert_succeeds_without(&plan(&repo), "owner-follows-other");
 
     follow("eu", json!({"branch": "main", "tag": "v3"}));
@@ -72,6 +76,7 @@ fn warns_about_the_revision_of_the_deploying_site_only() {
             "eu",
         ),
     );
+
     assert_output(&plan(&repo), 0, &["follows `stable`"]);
     repo.git(&["branch", "stable"]);
     assert_succeeds_without(
@@ -92,6 +97,7 @@ fn reads_variables_from_the_patches_that_select_the_owner() {
             json!({"postBuild": {"substitute": {"tier": "gold"}}}),
         ),
     );
+
     let patches =
         |name: &str| json!([patch(name, "/spec/postBuild/substitute/site", &json!("eu"))]);
 

@@ -50,12 +50,14 @@ fn helm_release_with_a_chart_reference_and_a_variable() {
                 &source,
             ),
         );
+
         let mut release = helm_release(json!({}));
         release["spec"] = json!({"chartRef": {"kind": "OCIRepository", "name": "mysql"}, "values": {"backup": backup("${site}", "wiki")}});
         write_root(repo, "wiki", &release);
         let endpoint = values["backup"]["storages"]["old"]["s3"]["endpointUrl"]
             .as_str()
             .unwrap();
+
         write(
             repo,
             "sync.yaml",
@@ -107,6 +109,7 @@ fn helm_release_with_an_overlay() {
             "eu/patch.yaml",
             &helm_release(json!({"values": values})),
         );
+
         write(
             repo,
             "eu/kustomization.yaml",
@@ -159,6 +162,7 @@ fn umbrella_chart_with_an_alias() {
             &json!({"mysql": {"backup": backup(OLD, "default")}}),
         );
         write(repo, "wiki/eu.yaml", &json!({"mysql": values}));
+
         write(
             repo,
             "app.yaml",
@@ -213,6 +217,7 @@ fn unreadable_settings_count_as_possibly_affected() {
         helm_release(json!({"values": {"backup": {"s3": {"config": {"endpointUrl": OLD}}}}}))
             .to_string();
     let valid_yaml_template = cluster("{{ .Release.Name }}", &json!({})).to_string();
+
     for (file, text) in [
         ("release.yaml", from_secret.as_str()),
         ("release.yaml", &other_shape),

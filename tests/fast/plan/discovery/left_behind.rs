@@ -15,6 +15,7 @@ fn names_every_unselected_cluster_on_the_endpoint() {
             &cluster("orders", &backup("https://OLD.example:443/", site)),
         );
     }
+
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let excluded = run(&repo, &format!("plan {FAILOVER} --exclude {}", names[0]));
     assert_output(
@@ -29,6 +30,7 @@ fn names_every_unselected_cluster_on_the_endpoint() {
         "unaffected",
         &cluster("orders", &backup(HEALTHY, "orders")),
     );
+
     for flags in [
         "first",
         "orders:db/orders",
@@ -90,6 +92,7 @@ fn names_an_unreferenced_manifest_but_not_a_patch() {
         "orders/kustomization.yaml",
         "resources: [object.yaml]\npatches:\n- path: patch.yaml\n",
     );
+
     assert_succeeds_without(&plan(&repo), "cluster-left-behind");
 
     write(
@@ -102,6 +105,7 @@ fn names_an_unreferenced_manifest_but_not_a_patch() {
         0,
         &["possibly still", "--cluster manual:db/wiki"],
     );
+
     let named = run(
         &repo,
         &format!("plan {FAILOVER} --cluster manual:db/wiki --create-kustomization"),

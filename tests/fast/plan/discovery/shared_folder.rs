@@ -28,6 +28,7 @@ fn refuses_owners_with_identical_names_but_allows_a_buffer() {
             &[REFUSED, "sites/eu", "sites/us", "a folder of its own"],
         );
     }
+
     assert_eq!(repo.git(&["branch", "--list", "leeward/*"]), "");
     assert_output(
         &run(&repo, "plan --storage old --action buffer --size 1Gi"),
@@ -45,6 +46,7 @@ fn refuses_one_owner_that_two_sites_include_until_each_has_a_folder() {
         "common",
         &flux_kustomization("orders", "orders", json!({})),
     );
+
     for site in ["eu", "us"] {
         write(
             &repo,
@@ -52,6 +54,7 @@ fn refuses_one_owner_that_two_sites_include_until_each_has_a_folder() {
             &json!({"resources": ["../../common"]}),
         );
     }
+
     assert_output(&plan(&repo), 3, &[REFUSED, "sites/eu", "sites/us"]);
 
     for site in ["eu", "us"] {
@@ -61,12 +64,14 @@ fn refuses_one_owner_that_two_sites_include_until_each_has_a_folder() {
             &format!("sites/{site}/kustomization.yaml"),
             &kustomization,
         );
+
         write(
             &repo,
             &format!("{site}/kustomization.yaml"),
             &json!({"resources": ["../orders"]}),
         );
     }
+
     merge_stage(&repo, "protect", FAILOVER);
     for name in ["new", "new-binlogs"] {
         let buckets = ["eu", "us"]
@@ -123,6 +128,7 @@ fn two_owners_on_one_site_share_only_if_they_create_two_clusters() {
         "site/b.yaml",
         &flux_kustomization("b", "orders", json!({})),
     );
+
     assert_succeeds_without(&plan(&repo), REFUSED);
 
     for spec in [
@@ -252,6 +258,7 @@ fn a_merged_incident_cannot_resume_but_can_fail_back() {
                 .unwrap(),
         )
     };
+
     assert_output(
         &run_unchecked(&format!("plan {FAILOVER}")),
         0,

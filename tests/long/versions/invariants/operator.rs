@@ -17,6 +17,7 @@ pub(crate) fn no_schedule_keeps_its_name(case: &MergedStage) -> Result<(), Strin
         .iter()
         .map(|schedule| text(&schedule["name"]))
         .collect();
+
     for (old, new) in case.affected_schedules() {
         let is_new = !before.contains(text(&new["name"]));
         ensure(
@@ -24,12 +25,14 @@ pub(crate) fn no_schedule_keeps_its_name(case: &MergedStage) -> Result<(), Strin
             format!("{} is now {}", old["name"], new["name"]),
         )?;
     }
+
     let names: BTreeSet<&str> = case
         .after
         .schedules()
         .iter()
         .map(|schedule| text(&schedule["name"]))
         .collect();
+
     ensure(
         names.len() == case.after.schedules().len(),
         "two schedules have one name",
@@ -48,6 +51,7 @@ pub(crate) fn binlogs_go_to_s3(case: &MergedStage) -> Result<(), String> {
     let Some(binlogs) = case.after.binlog_storage() else {
         return Ok(());
     };
+
     ensure(
         ["s3", "azure"].contains(&storage_type(binlogs)),
         format!("binlogs go to {binlogs}, a {}", storage_type(binlogs)),
@@ -73,6 +77,7 @@ pub(crate) fn volumes_are_as_declared(case: &MergedStage) -> Result<(), String> 
     let mut volumes = added
         .values()
         .filter(|storage| storage["type"] == "filesystem");
+
     match (case.kind, volumes.next()) {
         (RecoveryKind::Buffer, Some(storage)) => ensure(
             storage["volume"]["persistentVolumeClaim"] == claim,
@@ -106,6 +111,7 @@ pub(crate) fn simultaneous_backups_do_not_collide(case: &MergedStage) -> Result<
             )?;
         }
     }
+
     let binlogs = case
         .after
         .binlog_storage()
@@ -113,6 +119,7 @@ pub(crate) fn simultaneous_backups_do_not_collide(case: &MergedStage) -> Result<
     let shared = schedules
         .iter()
         .find(|schedule| binlogs.is_some() && location(schedule) == binlogs);
+
     ensure(
         shared.is_none(),
         format!("{shared:?} writes where binlogs go"),
@@ -134,6 +141,7 @@ pub(crate) fn old_backups_stay_readable(case: &MergedStage) -> Result<(), String
             .cloned()
             .collect::<Vec<_>>()
     };
+
     let old = secrets(&case.before.0);
     let new = secrets(&case.after.0);
     ensure(
@@ -157,6 +165,7 @@ pub(crate) fn names_fit(case: &MergedStage) -> Result<(), String> {
             format!("{} is too long for a label", schedule["name"]),
         )?;
     }
+
     let is_label = |name: &str| {
         name.len() <= 63
             && !name.starts_with('-')
@@ -165,6 +174,7 @@ pub(crate) fn names_fit(case: &MergedStage) -> Result<(), String> {
                 .chars()
                 .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
     };
+
     let added = case.new_storages();
     let invalid = added.keys().find(|name| !is_label(name));
     ensure(invalid.is_none(), format!("{invalid:?} is not a DNS label"))
@@ -183,6 +193,7 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
             expected["name"] = new["name"].clone();
             expected["storageName"] = new["storageName"].clone();
         }
+
         if moves
             && new.get("retention").is_some()
             && let Some(count) = old.get("keep")
@@ -191,6 +202,7 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
                 json!({"type": "count", "count": count, "deleteFromStorage": true});
             expected.as_object_mut().unwrap().remove("keep");
         }
+
         if moves && case.kind == RecoveryKind::Buffer {
             match expected.get("keep") {
                 Some(_) => expected["keep"] = json!(2),
@@ -200,11 +212,13 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
                 }
             }
         }
+
         ensure(
             *new == expected,
             format!("schedule is {new}, not {expected}"),
         )?;
     }
+
     Ok(())
 }
 
@@ -218,6 +232,7 @@ pub(crate) fn binlogs_connect_like_backups(case: &MergedStage) -> Result<(), Str
     if !binlogs_move && case.stage == ScenarioStage::Protect {
         return Ok(());
     }
+
     let storages = case.after.storages();
     let connection = |name: &str| {
         let storage = &storages[name];
@@ -226,6 +241,7 @@ pub(crate) fn binlogs_connect_like_backups(case: &MergedStage) -> Result<(), Str
         (s3_fields, storage.get("verifyTLS").cloned())
     };
     let binlogs = text(&case.after.backup()["pitr"]["storageName"]);
+
     for (_, new) in case.affected_schedules() {
         let storage = text(&new["storageName"]);
         ensure(
@@ -233,6 +249,7 @@ pub(crate) fn binlogs_connect_like_backups(case: &MergedStage) -> Result<(), Str
             format!("{binlogs} is not like {storage}"),
         )?;
     }
+
     Ok(())
 }
 

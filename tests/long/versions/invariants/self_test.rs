@@ -148,6 +148,7 @@ fn run_failover(steps: usize) -> MergedStage {
         steps: &scenario.steps[..steps],
         ..*scenario
     };
+
     run_scenario(
         &ClusterCrd::load("1.19.0"),
         &RepoSpec::new("1.19.0"),

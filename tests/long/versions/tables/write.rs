@@ -84,8 +84,10 @@ pub(crate) fn strip_unused(schema: &Value) -> Value {
             name if KEPT_KEYWORDS.contains(&name) => value.clone(),
             _ => continue,
         };
+
         kept.insert(name.clone(), value);
     }
+
     Value::Object(kept)
 }
 
@@ -130,6 +132,7 @@ impl Deduplicator {
                 return;
             }
         }
+
         let fields = schema
             .get("properties")
             .and_then(Value::as_object)
@@ -139,6 +142,7 @@ impl Deduplicator {
         let inner = ["items", "additionalProperties"]
             .into_iter()
             .filter_map(|name| schema.get(name));
+
         fields.chain(inner).for_each(|child| self.count(child));
     }
 
@@ -158,11 +162,13 @@ impl Deduplicator {
         {
             *child = self.deduplicate(child, name);
         }
+
         for name in ["items", "additionalProperties"] {
             if let Some(child) = schema.get_mut(name) {
                 *child = self.deduplicate(child, field);
             }
         }
+
         schema
     }
 
@@ -177,6 +183,7 @@ impl Deduplicator {
         {
             return self.deduplicate_children(schema, field);
         }
+
         if !self.names.contains_key(&key) {
             let numbered = (2..).map(|number| format!("{field}{number}"));
             let mut names = std::iter::once(field.to_owned()).chain(numbered);
@@ -186,12 +193,14 @@ impl Deduplicator {
             self.names.insert(key.clone(), name.clone());
             self.add(&name, &type_schema);
         }
+
         let mut reference = schema.clone();
         reference
             .as_object_mut()
             .unwrap()
             .retain(|name, _| FIELD_KEYWORDS.contains(&name.as_str()));
         reference["$ref"] = format!("{REF_PREFIX}{}", self.names[&key]).into();
+
         reference
     }
 }

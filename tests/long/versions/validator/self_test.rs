@@ -70,6 +70,7 @@ fn finds_invalid_values() {
         errors(json!({"forcePathStyle": "yes"}), json!({})),
         format!("{s3}/forcePathStyle: not of type \"boolean\"")
     );
+
     let wrong = errors(
         json!({}),
         json!({"retention": {"type": "days", "count": -1}}),
@@ -96,6 +97,7 @@ fn finds_invalid_values() {
         "/spec/backup/pitr/resources/limits/cpu: not of type null",
         "/spec/backup/schedule/0: `storageName` is missing",
     ];
+
     assert!(
         expected
             .iter()

@@ -64,16 +64,19 @@ impl MysqlConnection {
         let Some(row) = result_row(query) else {
             return self.write_packet(&OK_PACKET);
         };
+
         let columns = row.len().max(1);
         self.write_packet(&[u8::try_from(columns).unwrap()])?;
         for _ in 0..columns {
             self.write_packet(&column_definition())?;
         }
+
         self.write_packet(&EOF_PACKET)?;
         if !row.is_empty() {
             let row: Vec<u8> = row.iter().flat_map(|value| encode_string(value)).collect();
             self.write_packet(&row)?;
         }
+
         self.write_packet(&EOF_PACKET)
     }
 

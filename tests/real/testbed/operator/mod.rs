@@ -76,6 +76,7 @@ impl RunningOperator {
         for port in bind_mysql_ports().as_ref().map_err(String::clone)? {
             fake_mysql::serve_in_background(port.try_clone().map_err(|error| error.to_string())?);
         }
+
         create_operator_pod(&cluster)?;
         let operator = Mutex::new(start_operator(&sandbox, &cluster, "pxc-operator")?);
         Ok(Self {
@@ -114,6 +115,7 @@ impl RunningOperator {
                 Err(cluster["status"].to_string())
             }
         });
+
         result.map_err(|error| format!("{error}\n--- the operator's log ---\n{}", self.log_tail()))
     }
 
@@ -202,6 +204,7 @@ fn create_operator_pod(cluster: &ControlPlane) -> Result<(), String> {
         "metadata": {"name": "operator", "namespace": OPERATOR_NAMESPACE},
         "spec": {"containers": [container]},
     });
+
     cluster.apply(&pod.to_string()).map(drop)
 }
 
@@ -236,6 +239,7 @@ fn operator_command(
         .env_remove("TMPDIR")
         .env("OWN_NAMESPACE", OPERATOR_NAMESPACE)
         .env("KUBECONFIG", cluster.kubeconfig());
+
     // Watch all namespaces. With one cache per namespace, the operator times out while it fills them.
     operator
         .env("WATCH_NAMESPACE", "")
@@ -246,6 +250,7 @@ fn operator_command(
     operator
         .env("LOG_STRUCTURED", "true")
         .env("PXCO_LEADER_ELECTION_ENABLED", "false");
+
     Ok(operator)
 }
 
@@ -261,6 +266,7 @@ fn hosts_file() -> String {
             )
             .unwrap();
         }
+
         for pod in 0..3 {
             let name = format!("{CLUSTER}-pxc-{pod}.{CLUSTER}-pxc.{namespace}");
             writeln!(
@@ -270,6 +276,7 @@ fn hosts_file() -> String {
             .unwrap();
         }
     }
+
     hosts
 }
 

@@ -50,6 +50,7 @@ impl SimulatedNodes {
             }
             cluster.apply(&manifest)?;
         }
+
         // The operator reads the database's log before it reports a cluster as ready.
         // The binlog collector logs its line after it has reached its storage.
         let database_log = write_log(sandbox, "database.log", "{}");
@@ -66,6 +67,7 @@ impl SimulatedNodes {
         for number in 0..3 {
             cluster.kubectl_with_input(&["create", "-f", "-"], &node(number).to_string())?;
         }
+
         wait_until(START_TIMEOUT, || {
             let nodes = cluster.read("/api/v1/nodes")?;
             let ready = nodes["items"]
@@ -73,12 +75,14 @@ impl SimulatedNodes {
                 .into_iter()
                 .flatten()
                 .filter(|node| is_ready(node));
+
             if ready.count() == 3 {
                 Ok(())
             } else {
                 Err(format!("the nodes: {nodes}"))
             }
         })?;
+
         Ok(Self { kwok, scheduler })
     }
 
@@ -155,6 +159,7 @@ fn missing_secret_stage() -> serde_json::Value {
         {"key": ".spec.nodeName", "operator": "Exists"},
         {"key": ".status.containerStatuses", "operator": "DoesNotExist"},
     ]);
+
     json!({
         "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "Stage", "metadata": {"name": "pod-without-secret"},
         "spec": {
@@ -218,6 +223,7 @@ fn start_scheduler(
         "--leader-elect=false",
         &format!("--cert-dir={}", sandbox.folder("scheduler").display()),
     ]);
+
     ServerProcess::start(sandbox, "kube-scheduler", scheduler)
 }
 
@@ -240,6 +246,7 @@ fn start_kwok(sandbox: &Arc<Sandbox>, cluster: &ControlPlane) -> Result<ServerPr
         "--cidr=10.244.0.0/16",
         "--node-ip=127.0.0.1",
     ]);
+
     let mut kwok = ServerProcess::start(sandbox, "kwok", kwok)?;
     kwok.wait_until_ready(START_TIMEOUT, || check_health(port, "/healthz"))?;
     Ok(kwok)

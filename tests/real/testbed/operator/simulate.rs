@@ -98,12 +98,14 @@ impl RunningOperator {
         for line in lines.lines() {
             writeln!(text, "2026-11-22T00:00:00.000000000Z stdout F {line}").unwrap();
         }
+
         std::fs::write(&file, text).map_err(|error| error.to_string())?;
         let logs = json!({
             "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "Logs",
             "metadata": {"name": name, "namespace": namespace},
             "spec": {"logs": [{"logsFile": file, "follow": false}]},
         });
+
         self.kubernetes.apply(&logs.to_string()).map(drop)
     }
 
@@ -132,6 +134,7 @@ impl RunningOperator {
             "-p",
             &patch,
         ];
+
         self.kubernetes.kubectl(&args).map(drop)
     }
 
@@ -148,6 +151,7 @@ impl RunningOperator {
             "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "Exec", "metadata": {"name": name, "namespace": namespace},
             "spec": {"execs": [{"containers": ["pitr"], "local": local}]},
         });
+
         self.kubernetes.apply(&exec.to_string()).map(drop)
     }
 
@@ -164,6 +168,7 @@ impl RunningOperator {
                 "state": {"terminated": {"exitCode": code, "reason": reason}},
             })
         };
+
         let containers: Vec<Value> = pod["spec"]["containers"]
             .as_array()
             .into_iter()
@@ -183,6 +188,7 @@ impl RunningOperator {
             "-p",
             &patch,
         ];
+
         self.kubernetes.kubectl(&args).map(drop)
     }
 }

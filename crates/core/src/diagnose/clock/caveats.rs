@@ -18,6 +18,7 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
             "which backups exist and which were missed: Git does not show it, and {reason}"
         ));
     }
+
     if let Some(live) = &facts.live {
         if live.is_paused {
             unknown.push(
@@ -25,6 +26,7 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
                     .to_owned(),
             );
         }
+
         for Schedule { name, .. } in &facts.backup.schedules {
             let has_backup = facts
                 .backups()
@@ -37,6 +39,7 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
             }
         }
     }
+
     if facts.bucket.lifecycle_days.is_none()
         && facts
             .backup
@@ -46,6 +49,7 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
     {
         unknown.push("whether lifecycle rules of a bucket delete old backups".to_owned());
     }
+
     unknown
 }
 
@@ -58,6 +62,7 @@ pub fn warnings(facts: &ClockFacts<'_>) -> Vec<String> {
     if facts.backup.schedules.is_empty() {
         warnings.push("there is no schedule: no backup will run by itself".to_owned());
     }
+
     for schedule in &facts.backup.schedules {
         let reason = match find_hazard(&schedule.cron) {
             Some(CronHazard::Every) => "it crashes the operator, and no later schedule runs",
@@ -70,11 +75,13 @@ pub fn warnings(facts: &ClockFacts<'_>) -> Vec<String> {
             None if is_never_due(facts, schedule) => "that day does not exist",
             None => continue,
         };
+
         warnings.push(format!(
             "cron `{}` of `{}`: {reason}",
             schedule.cron, schedule.name
         ));
     }
+
     warnings
 }
 
@@ -96,16 +103,20 @@ pub fn assumptions(facts: &ClockFacts<'_>) -> Vec<String> {
         assumptions
             .push("the operator's container runs in UTC, and so do crons without a time zone");
     }
+
     if crons.iter().any(|cron| cron.zone().is_some()) {
         assumptions.push("the operator's container knows the time zones of the crons");
     }
+
     if facts.backup.pitr.storage.is_some() {
         assumptions.extend(binlog_expiry_assumption(facts.binlogs.from));
         assumptions.push("no node lost its binlogs through a full volume or by hand");
     }
+
     if facts.live.is_some() {
         assumptions.push("no Backup object was deleted by hand");
     }
+
     assumptions.into_iter().map(str::to_owned).collect()
 }
 

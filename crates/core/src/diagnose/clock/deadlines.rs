@@ -83,6 +83,7 @@ fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Opt
         .lock_days
         .map(|days| SignedDuration::from_hours(24 * i64::from(days)));
     let by_lock = locked.and_then(|locked| written.checked_add(locked).ok());
+
     Some(by_lock.map_or(by_rule, |by_lock| by_lock.max(by_rule)))
 }
 
@@ -102,6 +103,7 @@ pub(super) fn binlog_clock(
         (Some(point), Some(retention)) => point.at.checked_add(retention).ok(),
         _ => None,
     };
+
     Some(BinlogClock { expiry, safe_until })
 }
 
@@ -118,6 +120,7 @@ pub(super) fn earliest_deadline(
         .and_then(|expiries| expiries.newest)
         .map(|time| (time, FirstLoss::NewestExpires));
     let (time, reason) = [purged, expired].into_iter().flatten().min()?;
+
     Some(ActBefore {
         at: time,
         reason,

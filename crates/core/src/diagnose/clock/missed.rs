@@ -78,6 +78,7 @@ pub(super) fn count_missed_runs(
             _ => unfinished += 1,
         }
     }
+
     let count = |runs: &[Timestamp]| u32::try_from(runs.len()).unwrap_or(u32::MAX);
     Some(MissedRuns {
         since,
@@ -122,6 +123,7 @@ fn runs_without_backup(
             skipped.push(due);
         }
     }
+
     skipped
 }
 
@@ -143,6 +145,7 @@ fn period_start(
             .and_then(|(created, _)| created.checked_sub(GRACE).ok())
     };
     let schedule_start = live.schedule_starts.get(&schedule.name).copied();
+
     last_success
         .or_else(before_first_backup)
         .max(schedule_start)

@@ -117,6 +117,7 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
             .max(SignedDuration::ZERO)
             .as_secs()
     };
+
     RiskClock {
         at: facts.now,
         from: if facts.live.is_some() {
@@ -157,6 +158,7 @@ fn schedule_clock(
         Some(cron) if !facts.is_paused() => cron.runs_after(facts.now).next(),
         _ => None,
     };
+
     ScheduleClock {
         name: schedule.name.clone(),
         storage: schedule.storage.clone(),
@@ -197,6 +199,7 @@ fn replaced_schedule_clock(
     if missed.count() == 0 || replacement_succeeded {
         return None;
     }
+
     Some(ScheduleClock {
         missed: Some(missed),
         next: None,

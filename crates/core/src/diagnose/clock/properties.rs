@@ -68,6 +68,7 @@ fn backup_objects(start: &str, runs: &[Run]) -> Vec<BackupObject> {
             ),
         }
     };
+
     runs.iter().map(to_object).collect()
 }
 
@@ -98,6 +99,7 @@ fn count_missed_by_brute_force(
         .collect();
     let mut minute = Timestamp::from_second(since.as_second() / 60 * 60).unwrap();
     let mut missed = 0;
+
     while minute + SignedDuration::from_mins(2) <= now {
         let next = minute + SignedDuration::from_mins(1);
         let end = if due.contains(&next) {
@@ -110,8 +112,10 @@ fn count_missed_by_brute_force(
             .map(created)
             .any(|time| time > since && time >= minute && time < end);
         missed += usize::from(minute > since && due.contains(&minute) && !has_backup);
+
         minute = next;
     }
+
     Some(missed)
 }
 
@@ -129,6 +133,7 @@ fn runs() -> impl Strategy<Value = Vec<Run>> {
             outcome,
         },
     );
+
     proptest::collection::vec(run, 0..12)
 }
 

@@ -81,6 +81,7 @@ pub(super) fn successful_backups(facts: &ClockFacts<'_>) -> Vec<SuccessfulBackup
         schedule: backup.schedule.as_deref().map(str::to_owned),
         storage: backup.storage.clone(),
     };
+
     let mut backups: Vec<SuccessfulBackup> = usable_backups(facts).map(summarize).collect();
     backups.sort_by(|a, b| (a.at, &a.name).cmp(&(b.at, &b.name)));
     backups
@@ -116,12 +117,14 @@ pub(super) fn newest_restore_points(
             point.backup.clone(),
         )
     };
+
     let newest = points.iter().max_by_key(sort_key).cloned();
     let needs_failed = newest.as_ref().is_some_and(|point| point.needs.is_some());
     let available = points
         .iter()
         .filter(|point| needs_failed && point.needs.is_none())
         .max_by_key(sort_key);
+
     (newest, available.cloned())
 }
 
@@ -138,6 +141,7 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
             by_binlogs: false,
             needs: failed_storage.cloned(),
         });
+
         if let Some(time) = backup.latest_restorable_time
             && backup.pitr_ready != Some(false)
         {
@@ -149,6 +153,7 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
             });
         }
     }
+
     points
 }
 
@@ -171,6 +176,7 @@ pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
         (None, Some(until)) => (PitrState::Until, Some(until), None),
         (None, None) => (PitrState::Unknown, None, None),
     };
+
     let failed = facts
         .failed_storages
         .iter()

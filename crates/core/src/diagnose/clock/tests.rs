@@ -23,6 +23,7 @@ pub(super) fn backup_spec(schedules: &[(&str, &str)], pitr: bool) -> BackupSpec 
     let storage =
         json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": "https://minio.a.example:9000"}});
     let pitr = json!({"enabled": pitr, "storageName": "minio-a"});
+
     BackupSpec::from_value(
         &json!({"schedule": schedules, "storages": {"minio-a": storage}, "pitr": pitr}),
     )
@@ -103,6 +104,7 @@ fn counts_skipped_failed_and_unfinished_runs() {
             &json!({"state": "Running"}),
         ),
     ];
+
     backups[1].latest_restorable_time = Some(time("2026-11-21T03:01:00Z"));
 
     let clock = compute(&live_facts("2026-11-24T10:13:00Z", &spec, &backups));
@@ -133,6 +135,7 @@ fn counts_skipped_failed_and_unfinished_runs() {
         (point.at, point.by_binlogs),
         (time("2026-11-21T03:01:00Z"), true)
     );
+
     let pitr = &clock.point_in_time;
     assert_eq!(
         (pitr.state, pitr.until),
@@ -156,6 +159,7 @@ fn a_run_has_two_minutes_to_make_its_backup() {
             .unwrap()
             .count()
     };
+
     assert_eq!(
         [
             "2026-11-22T03:00:30Z",
@@ -181,6 +185,7 @@ fn git_alone_gives_due_times_but_no_backups() {
         &spec,
         BinlogExpiry::from_cluster(&Value::Null),
     ));
+
     assert_eq!(
         (clock.from, &clock.newest_backup, &clock.restorable),
         (ClockFrom::Git, &None, &None)
@@ -221,6 +226,7 @@ fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
             BinlogExpiry::from_cluster(&Value::Null),
         );
         let clock = compute(&ClockFacts { is_paused, ..facts });
+
         (
             clock.warnings,
             clock
@@ -230,6 +236,7 @@ fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
                 .collect::<Vec<_>>(),
         )
     };
+
     let unreadable = "the operator cannot read it, and makes no backup for it";
     for (cron, reason) in [
         (
@@ -249,6 +256,7 @@ fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
             )
         );
     }
+
     let (short, due) = warnings_and_due(&[("daily", "54 9 * * 5")], false);
     assert!(
         short[0]
@@ -256,11 +264,13 @@ fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
             && due[0],
         "{short:?}"
     );
+
     let paused = "the cluster is paused (`spec.pause`): no backup runs".to_owned();
     assert_eq!(
         warnings_and_due(&[("daily", "0 3 * * *")], true),
         (vec![paused], vec![false])
     );
+
     let none = "there is no schedule: no backup will run by itself".to_owned();
     assert_eq!(warnings_and_due(&[], false), (vec![none], vec![]));
     assert_eq!(
@@ -282,6 +292,7 @@ fn reports_a_failed_read_as_the_reason_for_unknown_backups() {
         ..facts
     });
     let expected = "which backups exist and which were missed: Git does not show it, and the cluster could not be read";
+
     assert_eq!(clock.unknown[0], expected);
 }
 
@@ -296,6 +307,7 @@ fn binlog_deadline_is_newest_restore_point_plus_expiry() {
         });
         (clock.binlogs.unwrap().safe_until, clock.act_before)
     };
+
     let until = time("2026-11-21T03:07:10Z");
     let deadline = |is_past| {
         Some(ActBefore {
@@ -304,6 +316,7 @@ fn binlog_deadline_is_newest_restore_point_plus_expiry() {
             is_past,
         })
     };
+
     assert_eq!(
         deadlines(BinlogExpiry::from_user(10), "2026-11-21T03:07:09Z"),
         (Some(until), deadline(false))
@@ -316,6 +329,7 @@ fn binlog_deadline_is_newest_restore_point_plus_expiry() {
         deadlines(BinlogExpiry::from_user(0), "2026-11-22T03:00:00Z"),
         (None, None)
     );
+
     let without_pitr = BackupSpec::from_value(&json!({"schedule": [], "storages": {}})).unwrap();
     assert_eq!(
         compute(&live_facts("2026-11-22T03:00:00Z", &without_pitr, &backups)).binlogs,
@@ -340,11 +354,13 @@ fn backups_expire_at_midnight_unless_object_lock_lasts_longer() {
             ..live_facts("2026-11-22T03:00:00Z", &spec, &backups)
         });
         let expiries = clock.lifecycle.unwrap();
+
         (
             expiries.oldest.unwrap().to_string(),
             expiries.newest.unwrap().to_string(),
         )
     };
+
     assert_eq!(
         expiry_times(7, None),
         (
@@ -373,6 +389,7 @@ fn backups_expire_at_midnight_unless_object_lock_lasts_longer() {
         reason: FirstLoss::NewestExpires,
         is_past: false,
     };
+
     assert_eq!(clock.act_before, Some(first));
 }
 
@@ -387,6 +404,7 @@ fn binlog_gap_limits_restore_to_the_full_backup() {
     backups[1].pitr_ready = Some(false);
     let clock = compute(&live_facts("2026-11-21T10:07:00Z", &spec, &backups));
     let pitr = &clock.point_in_time;
+
     assert_eq!(
         (pitr.state, pitr.backup.as_deref()),
         (PitrState::Gap, Some("cron-daily-2026-11-21T03:00:00Z"))
@@ -404,6 +422,7 @@ fn ignores_terminating_backups_and_those_of_other_clusters() {
     backups[0].meta.deleted = Some(time("2026-11-21T04:00:00Z"));
     backups[1].cluster = "cluster2".to_owned();
     let clock = compute(&live_facts("2026-11-21T10:07:00Z", &spec, &backups));
+
     assert_eq!(
         (clock.from, clock.newest_backup, clock.at_risk_seconds),
         (ClockFrom::Cluster, None, None)
@@ -427,6 +446,7 @@ fn finds_newest_backup_on_a_working_storage() {
         })
         .newest_elsewhere
     };
+
     assert_eq!(
         elsewhere(&failed).map(|backup| backup.storage).as_deref(),
         Some("minio-b")
@@ -497,11 +517,13 @@ fn missed_runs_of_a_replaced_schedule_count_until_the_replacement_succeeds() {
         let missed = |(schedule, missed): (&ScheduleClock, &MissedRuns)| {
             (schedule.name.clone(), missed.count())
         };
+
         (
             clock.missed_runs().map(missed).collect::<Vec<_>>(),
             first_missed_run(&clock),
         )
     };
+
     let old = successful_backup("daily", "2026-11-23T03:00:12Z");
     let new = successful_backup("daily-x", "2026-11-26T03:00:12Z");
     let since = Some(time("2026-11-24T03:00:00Z"));
@@ -532,6 +554,7 @@ fn reports_restore_points_with_and_without_the_failed_storage() {
         let point = clock.restorable.unwrap();
         let fallback = clock.restorable_without_failed;
         let failed = clock.point_in_time.failed_storage;
+
         (
             point.at.to_string(),
             point.needs,
@@ -539,6 +562,7 @@ fn reports_restore_points_with_and_without_the_failed_storage() {
             failed,
         )
     };
+
     let newest = "2026-11-21T03:07:00Z".to_owned();
     let name = "minio-a".to_owned();
     // The binlogs are on the failed storage, so the older backup can only be restored to its own end.

@@ -168,6 +168,7 @@ fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestC
         "{}\n{matches:?}",
         String::from_utf8(masked.clone()).expect("what is saved is text")
     );
+
     for part in secret.as_bytes().windows(MIN_LEAK_LENGTH) {
         let part = std::str::from_utf8(part).expect("secrets are ASCII");
         let offset = output.find(part);
@@ -176,6 +177,7 @@ fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestC
         });
         prop_assert!(offset.is_none(), "`{part}` of `{secret}`: {around:?}");
     }
+
     let has_no_overlong_line = log.lines().all(|line| line.len() < LINE_MAX);
     let comparable = |entry: &String| {
         if has_no_overlong_line {
@@ -184,10 +186,12 @@ fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestC
             entry.split('[').next().unwrap_or_default().to_owned()
         }
     };
+
     let masked_matches: Vec<_> = scan(&masked, block_size).iter().map(comparable).collect();
     let matches: Vec<_> = matches.iter().map(comparable).collect();
     prop_assert_eq!(masked_matches, matches);
     prop_assert_eq!(mask(&masked, block_size + 1), masked);
+
     Ok(())
 }
 
@@ -214,6 +218,7 @@ fn every_template_is_masked() {
             .err()
             .map(|error| format!("{template}: {error}"))
     };
+
     let leaks: Vec<String> = TEMPLATES.iter().filter_map(find_leak).collect();
     assert!(leaks.is_empty(), "{}", leaks.join("\n"));
 }

@@ -44,6 +44,7 @@ pub(super) fn read_releases(
             };
             release.layers.push(layer);
         }
+
         release.add_inline(helm.get("valuesObject").unwrap_or(&helm["values"]));
         release.add_overrides(helm, &["parameters", "fileParameters"]);
 
@@ -57,8 +58,10 @@ pub(super) fn read_releases(
                     .push(ValuesLayer::unread(format!("`{folder}/{name}`")));
             }
         }
+
         releases.push(release);
     }
+
     Ok(releases)
 }
 
@@ -77,9 +80,11 @@ fn chart_of<'a>(scan: &TreeScan<'_>, source: &'a Value) -> anyhow::Result<Option
     else {
         return Ok(None);
     };
+
     let Ok(folder) = RepoPath::parse(path) else {
         return Ok(None);
     };
+
     let is_chart = source.get("helm").is_some()
         || has_file(scan, &folder, "Chart.yaml")
         || folder.name() == CHART && scan.files.entry(folder.as_str())?.is_none();

@@ -47,6 +47,7 @@ impl Dependency {
                 return is_enabled;
             }
         }
+
         true
     }
 }
@@ -65,6 +66,7 @@ impl LocalCharts {
             if !["Chart.yaml", "requirements.yaml"].contains(&file.name()) {
                 continue;
             }
+
             let metadata = ValuesLayer::parse(file, text).values;
             for entry in items(&metadata["dependencies"])
                 .iter()
@@ -142,6 +144,7 @@ impl LocalCharts {
                 }
             }
         }
+
         Ok(releases)
     }
 }

@@ -57,6 +57,7 @@ pub(super) fn find_releases(
             let Some(file) = sources.find(object) else {
                 continue;
             };
+
             match object.id.kind.as_str() {
                 "HelmRelease" => releases.push(reader.read(object, file, &build)?),
                 "Application" => releases.extend(argo::read_releases(scan, object, file)?),
@@ -77,6 +78,7 @@ pub(super) fn find_releases(
             }
         }
     }
+
     Ok(releases)
 }
 
@@ -111,6 +113,7 @@ fn find_release_objects(
             written.insert(file.clone(), objects);
         }
     }
+
     written
 }
 

@@ -51,6 +51,7 @@ impl<'a> HelmReleaseReader<'a> {
                 for text in data.filter_map(|(_, value)| value.as_str()) {
                     files_by_text.entry(text.to_owned()).or_default().push(file);
                 }
+
                 if let Some(chart) = object
                     .string_at("/spec/chart")
                     .or(object.string_at("/spec/url"))
@@ -62,6 +63,7 @@ impl<'a> HelmReleaseReader<'a> {
                 }
             }
         }
+
         Self {
             scan,
             config: ConfigObjects::new(scan),
@@ -90,6 +92,7 @@ impl<'a> HelmReleaseReader<'a> {
                 .layers
                 .push(ValuesLayer::read(self.scan, &RepoPath::default(), path)?);
         }
+
         for entry in items(&spec["valuesFrom"]) {
             let kind = entry["kind"].as_str().unwrap_or_default();
             let name = entry["name"].as_str().unwrap_or_default();
@@ -100,6 +103,7 @@ impl<'a> HelmReleaseReader<'a> {
                 file,
                 entry_point: &build.entry_point,
             };
+
             if entry["targetPath"]
                 .as_str()
                 .is_none_or(|path| path.contains("backup"))
@@ -126,6 +130,7 @@ impl<'a> HelmReleaseReader<'a> {
             unread: None,
         });
         release.add_overrides(spec, &["postRenderers"]);
+
         Ok(release)
     }
 
@@ -156,6 +161,7 @@ impl<'a> HelmReleaseReader<'a> {
             .into_iter()
             .flatten()
             .copied();
+
         let text = config_maps
             .find(|object| object.id.namespace.as_deref() == reference.namespace)
             .or(written.map(|(_, object)| object))

@@ -123,5 +123,6 @@ fn unexplained_clusters(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster> {
             file,
         ));
     }
+
     clusters
 }

@@ -67,6 +67,7 @@ impl ValuesLayer {
                 return Ok(Self::parse(&file, &read_text(scan.files, &file)?));
             }
         }
+
         // A URL can contain a token.
         Ok(Self::unread(if path.contains("://") {
             "a remote values file".to_owned()
@@ -151,6 +152,7 @@ impl Release {
                     ClusterOrigin::Chart(CHART.to_owned()),
                 );
             }
+
             if let Some(template) = &chart.template {
                 let pointer = find_backup_values(&values, "")
                     .into_iter()
@@ -179,6 +181,7 @@ impl Release {
             {
                 cluster.backup = None;
             }
+
             if let Some(key) = pointer
                 .rsplit('/')
                 .nth(1)
@@ -190,8 +193,10 @@ impl Release {
                         .map_or_else(|| key.to_owned(), |name| format!("{name}-{key}")),
                 );
             }
+
             clusters.push(cluster);
         }
+
         clusters
     }
 
@@ -252,6 +257,7 @@ fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
         .iter()
         .enumerate()
         .map(|(index, child)| (index.to_string(), child));
+
     fields
         .chain(elements)
         .filter(|(key, _)| key != SIMILAR_CHART)

@@ -27,6 +27,7 @@ pub(super) fn find_releases(
             {
                 releases.push(read_helmfile_release(scan, file, entry)?);
             }
+
             let chart_home = document["helmGlobals"]["chartHome"]
                 .as_str()
                 .unwrap_or("charts");
@@ -35,6 +36,7 @@ pub(super) fn find_releases(
             }
         }
     }
+
     Ok(releases)
 }
 
@@ -67,6 +69,7 @@ fn read_helmfile_release(
         entry,
         &["set", "setString", "jsonPatches", "strategicMergePatches"],
     );
+
     Ok(release)
 }
 
@@ -84,6 +87,7 @@ fn read_kustomize_release(
             entry["name"].as_str().unwrap_or_default()
         ),
     );
+
     release.name = entry["releaseName"]
         .as_str()
         .map(|name| qualified_name(entry["namespace"].as_str(), name));
@@ -96,6 +100,7 @@ fn read_kustomize_release(
             .layers
             .push(ValuesLayer::read(scan, &file.parent(), path)?);
     }
+
     release.add_inline(&entry["valuesInline"]);
     if entry["valuesMerge"] == "merge" {
         release.layers.reverse();

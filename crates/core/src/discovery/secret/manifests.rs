@@ -139,6 +139,7 @@ impl Manifests {
                 objects,
             });
         }
+
         Ok(manifests)
     }
 
@@ -199,6 +200,7 @@ impl Manifests {
                     .push(position);
             }
         }
+
         self.units.push(unit);
     }
 
@@ -214,6 +216,7 @@ impl Manifests {
             })
             .values
         };
+
         let objects: Vec<_> = values
             .into_iter()
             .map(Object::new)
@@ -321,6 +324,7 @@ fn read_generators(text: &str) -> Vec<Value> {
         let metadata = json!({"name": entry["name"], "namespace": namespace});
         json!({"kind": GENERATOR, "metadata": metadata, "envs": entry["envs"], "env": entry["env"]})
     };
+
     kustomization
         .field("secretGenerator")
         .and_then(Value::as_array)

@@ -83,6 +83,7 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
                 .is_some_and(|content| holds_key(content, deployed))
         })
         .collect();
+
     if let [file] = &env_files[..] {
         let is_encrypted = manifests.env_files[file]
             .lines()

@@ -69,6 +69,7 @@ impl SiteMap {
                 .flat_map(|root| root.owners().map(move |owner| (root, owner)))
         };
         let owner_files: BTreeSet<&RepoPath> = owners().map(|(_, owner)| &owner.file).collect();
+
         for (root, inputs) in tree.roots.iter().zip(inputs) {
             for file in inputs.iter().filter(|file| owner_files.contains(file)) {
                 for parent in root.owners().filter(|owner| owner.file != *file) {
@@ -93,6 +94,7 @@ impl SiteMap {
                         .iter()
                         .map(|name| (name.clone(), root.path.to_string())),
                 );
+
                 unique_values.extend(
                     site.context
                         .clone()
@@ -112,6 +114,7 @@ impl SiteMap {
                 }
             }
         }
+
         map
     }
 
@@ -230,6 +233,7 @@ impl SiteMap {
                 });
             }
         }
+
         entry_points
     }
 }

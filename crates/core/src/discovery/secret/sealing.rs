@@ -81,6 +81,7 @@ pub(super) fn find_certificates(
             found.entry(file.parent()).or_default().push(file);
         }
     }
+
     Ok(found)
 }
 
@@ -109,6 +110,7 @@ fn read_controller(candidate: Candidate<'_>) -> Option<SealingController> {
         None if release.contains(chart) => release,
         None => format!("{release}-{chart}"),
     };
+
     Some(SealingController {
         namespace: target.or(candidate.namespace())?.to_owned(),
         name,

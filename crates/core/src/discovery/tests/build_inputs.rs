@@ -75,6 +75,7 @@ fn paths_outside_the_repository_and_unusable_entries_are_refused() {
                         .with_link("a/abs.yaml", "/etc/passwd")
                         .with_link("a/round.yaml", "round.yaml");
                 tree.links.insert("a/module".to_owned(), Entry::Submodule);
+
                 assert!(
                     tree.build_inputs_error("a").contains(expected),
                     "{text}: {}",
@@ -130,6 +131,7 @@ fn lists_exactly_the_files_that_a_build_reads() {
         ("d/one.yaml", ""),
         ("d/two.yaml", ""),
     ]);
+
     let inputs = tree.build_inputs("a");
     let all = tree.paths();
     let unused: Vec<_> = all
@@ -137,6 +139,7 @@ fn lists_exactly_the_files_that_a_build_reads() {
         .map(|(path, _)| path)
         .filter(|path| !inputs.split(' ').any(|input| input == *path))
         .collect();
+
     assert_eq!(unused, ["a/not-me.yaml", "d/two.yaml"]);
 }
 
@@ -154,6 +157,7 @@ fn a_yaml_bomb_is_refused_before_any_program_sees_it() {
     );
     let tree = TestRepo::new(&[("a/kustomization.yaml", &bomb)]);
     let started = std::time::Instant::now();
+
     assert!(
         tree.build_inputs_error("a")
             .contains("`a/kustomization.yaml`")

@@ -44,6 +44,7 @@ fn discover_with(owners: &[&str], remote: Option<&str>) -> RepoDiscovery {
     if let Some(url) = remote {
         tree = tree.with_remote(url);
     }
+
     tree.discover()
 }
 
@@ -69,6 +70,7 @@ fn object_with_another_repository_as_source_is_not_an_owner() {
         "https://github.com/example/gateway-api",
     ) + &flux_with_source("crds", "{kind: GitRepository, name: crds}", "''");
     let wiki = flux("wiki", "./apps/wiki", "");
+
     for remote in [Some(THIS_REPO), Some("/srv/gitops"), None] {
         let discovery = discover_with(&[&crds, &wiki], remote);
         assert_eq!(
@@ -77,6 +79,7 @@ fn object_with_another_repository_as_source_is_not_an_owner() {
             "{remote:?}"
         );
     }
+
     // With only the other repository's object, the root has no owner.
     let discovery = discover_with(&[&crds], Some(THIS_REPO));
     assert_eq!(
@@ -102,18 +105,21 @@ fn a_source_is_found_by_name_and_namespace_and_compared_with_the_remotes() {
             ],
             Some(remote),
         );
+
         assert_eq!(
             (owner_names(&discovery), finding_ids(&discovery)),
             (vec!["wiki"], vec![]),
             "{remote}"
         );
     }
+
     let second = flux_with_source(
         "second",
         "{kind: GitRepository, name: infra, namespace: other}",
         "./apps/wiki",
     );
     let first = wiki("{kind: GitRepository, name: infra, namespace: team}");
+
     assert_eq!(
         owner_names(&discover_with(
             &[&objects, &first, &second],
@@ -132,6 +138,7 @@ fn uncertain_source_is_assumed_to_be_this_repository_with_a_note() {
             "./apps/wiki",
         )
     };
+
     for (text, reason) in [
         (
             infra("GitRepository"),
@@ -173,6 +180,7 @@ fn uncertain_source_is_assumed_to_be_this_repository_with_a_note() {
             "{:?}",
             discovery.findings
         );
+
         // With one source and no remote there is no alternative, so no note is needed.
         assert_eq!(
             finding_ids(&discover_with(&[&text], None)),
@@ -190,6 +198,7 @@ fn uncertain_source_does_not_duplicate_a_deployment() {
         "./components/mysql",
     );
     let wiki = flux("wiki", "./apps/wiki", "");
+
     assert_eq!(
         owner_names(&discover_with(
             &[&unknown, &component, &wiki],
@@ -197,6 +206,7 @@ fn uncertain_source_does_not_duplicate_a_deployment() {
         )),
         ["wiki"]
     );
+
     let infra = flux_with_source("wiki", "{kind: GitRepository, name: infra}", "./apps/wiki");
     assert_eq!(
         owner_names(&discover_with(&[&unknown, &component, &infra], None)),
@@ -214,6 +224,7 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
         (owner_names(&discovery), finding_ids(&discovery)),
         (vec!["wiki"], vec![])
     );
+
     let second = git_repository(
         "infra",
         "flux-system",
@@ -223,6 +234,7 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
         "{kind: GitRepository, name: infra}",
         "./apps/wiki",
     );
+
     assert_eq!(
         owner_names(&discover_with(&[&bootstrap, &second], Some(THIS_REPO))),
         ["wiki", "second"]
@@ -237,6 +249,7 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
         "{repoURL: 'https://github.com/origin/fleet', path: apps/wiki}",
     );
     let discovery = discover_with(&[&charts, &app], Some(THIS_REPO));
+
     assert_eq!(
         (owner_names(&discovery), finding_ids(&discovery)),
         (vec!["wiki"], vec!["source-assumed"])
@@ -253,6 +266,7 @@ fn multi_source_application_is_matched_by_repo_url() {
     };
     let ours = sources("git@github.com:shop/gitops.git");
     let theirs = sources("git@github.com:shop/other.git").replace("name: wiki", "name: theirs");
+
     assert_eq!(
         owner_names(&discover_with(&[&ours, &theirs], Some(THIS_REPO))),
         ["wiki"]
@@ -272,10 +286,12 @@ fn a_hydrator_deploys_its_dry_source_and_may_need_a_second_merge() {
         assert_eq!(owner_names(&discovery), ["wiki"]);
         discovery.roots[0].owner.clone().unwrap().suspended
     };
+
     assert_eq!(
         suspended("syncSource: {targetBranch: live, path: wiki}"),
         None
     );
+
     let reason = "spec.sourceHydrator: somebody has to merge `next` into `live`";
     let staged = "syncSource: {targetBranch: live, path: wiki}, hydrateTo: {targetBranch: next}";
     assert_eq!(suspended(staged).as_deref(), Some(reason));
@@ -295,6 +311,7 @@ fn a_project_that_asks_for_signed_commits_keeps_a_merge_from_being_applied() {
     let keys = "{signatureKeys: [{keyID: 4AEE18F83AFDEB23}]}";
     let reason =
         "AppProject `default` takes only signed commits, the merge commit too (spec.signatureKeys)";
+
     assert_eq!(suspended(project("default", keys)).as_deref(), Some(reason));
     assert_eq!(suspended(project("other", keys)), None);
     let policies = |mode: &str| {

@@ -26,6 +26,7 @@ fn broken_file_affects_only_the_roots_that_include_it() {
             "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBClusterBackup\n",
         ),
     ];
+
     let discovery = TestRepo::new(&files).discover();
     assert_eq!(
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),
@@ -38,6 +39,7 @@ fn broken_file_affects_only_the_roots_that_include_it() {
         "a: 1\n---\nkind: PerconaXtraDBCluster\nbad: [",
     ));
     let discovery = TestRepo::new(&files).discover();
+
     assert_eq!(root_paths(&discovery), "pxc");
     let message = finding_message(&discovery, "kustomization-unreadable");
     assert!(
@@ -60,6 +62,7 @@ fn a_template_beside_the_overlays_is_left_out() {
         ),
     ])
     .discover();
+
     assert_eq!(root_paths(&discovery), "prod");
     assert!(
         finding_message(&discovery, "kustomization-unreadable")
@@ -82,6 +85,7 @@ fn base_of_a_broken_overlay_does_not_become_a_root() {
         ("prod/Kustomization", "resources: [../base]"),
         ("prod/kustomization.yml", "resources: [../base]"),
     ];
+
     for (mut files, reason) in [
         (invalid_yaml, "cannot be read"),
         (two_files, "more than one kustomization"),
@@ -126,6 +130,7 @@ fn requesting_a_root_with_two_kustomization_files_is_refused() {
         tree.discover().findings[0].hint_text().as_deref(),
         Some("git rm pxc/Kustomization")
     );
+
     let error = tree.root_at("pxc").unwrap_err();
     assert_eq!(kind_of(&error), FailureKind::Refused);
     assert_eq!(
@@ -160,6 +165,7 @@ fn kustomizations_that_include_each_other_are_left_out() {
     ];
     let cycle_message = "kustomizations include each other: `a` → `b` → `a`";
     let discovery = TestRepo::new(&files).discover();
+
     assert_eq!(root_paths(&discovery), "pxc");
     assert!(
         finding_message(&discovery, "kustomization-unreadable").ends_with(cycle_message),
@@ -187,6 +193,7 @@ fn a_named_folder_without_a_kustomization_has_its_manifests() {
         secret,
         ("docs/a.yaml", "a: 1"),
     ];
+
     assert_eq!(
         TestRepo::new(&files)
             .root_at("prod/mysql")
@@ -227,6 +234,7 @@ fn byte_order_marks_and_utf_16_do_not_change_the_result() {
         ("prod/kustomization.yaml", "resources:\n- ../base\n"),
         ("other/kustomization.yaml", "resources:\n- ../base\n"),
     ];
+
     let expected = TestRepo::new(&files).discover();
     assert_eq!(root_paths(&expected), "prod");
     for (file, text) in files {
@@ -260,12 +268,14 @@ fn utf_16_without_a_byte_order_mark_is_reported() {
             discovery.findings
         );
     }
+
     let mut tree = TestRepo::new(&files);
     tree.files.0.insert(
         "flux.yaml".to_owned(),
         utf16(&flux("pxc", "./prod", ""), ""),
     );
     let discovery = tree.discover();
+
     assert_eq!(
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),
         ("prod", vec!["root-unowned", "owner-unreadable"])

@@ -27,6 +27,7 @@ impl CronField {
             field.bits |= range.bits;
             field.is_wildcard |= range.is_wildcard;
         }
+
         Some(field)
     }
 
@@ -70,9 +71,11 @@ fn parse_range(text: &str, min: u32, max: u32, names: &str) -> Option<CronField>
             if step.is_some() { max } else { number(first)? },
         ),
     };
+
     if from < min || to > max || from > to || step == Some(0) {
         return None;
     }
+
     let step_size = step.unwrap_or(1);
     let bits = (from..=to)
         .filter(|number| (number - from) % step_size == 0)

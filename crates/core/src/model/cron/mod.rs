@@ -67,6 +67,7 @@ impl Cron {
         } else {
             fields
         };
+
         let [minute, hour, day, month, weekday] = fields
             .split_whitespace()
             .collect::<Vec<_>>()
@@ -120,6 +121,7 @@ impl Cron {
                 };
                 (days_without_run < MAX_DAYS_WITHOUT_RUN).then_some(runs)
             });
+
         days.flatten().filter(move |run| *run > after)
     }
 
@@ -137,6 +139,7 @@ impl Cron {
             };
             self.hour.numbers().flat_map(minutes)
         });
+
         let instants = times.flat_map(|time| to_timestamps(&self.time_zone, time));
         let mut runs: Vec<_> = instants
             .filter(|run| run.to_zoned(TimeZone::UTC).date() == day)
@@ -197,6 +200,7 @@ pub fn find_hazard(expression: &str) -> Option<CronHazard> {
     if Cron::parse(expression).is_none() {
         return Some(CronHazard::Unreadable);
     }
+
     // naming/backup.go:81 takes the first five characters of the checksum in base 32.
     (crc32fast::hash(expression.as_bytes()) < 1 << 20).then_some(CronHazard::ShortChecksum)
 }

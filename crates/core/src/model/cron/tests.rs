@@ -59,9 +59,11 @@ fn accepts_the_same_expressions_as_the_operator() {
         "CRON_TZ=UTC @hourly",
         " 0 3 * * * ",
     ];
+
     for text in accepted {
         assert!(Cron::parse(text).is_some(), "{text}");
     }
+
     let refused = [
         "",
         "0 0 * *",
@@ -92,6 +94,7 @@ fn accepts_the_same_expressions_as_the_operator() {
         "1.5 * * * *",
         "-0 * * * *",
     ];
+
     for text in refused {
         assert_eq!(Cron::parse(text), None, "{text}");
     }
@@ -116,6 +119,7 @@ fn days_of_month_and_week_are_either_or_unless_one_is_a_star() {
         days("0 0 ? * 5"),
         "2026-11-06 2026-11-13 2026-11-20 2026-11-27"
     );
+
     // A star with a step is not a wildcard, so matching either day field is enough.
     assert_eq!(
         days("0 0 */10 * 5"),
@@ -176,6 +180,7 @@ fn arbitrary_expression() -> impl Strategy<Value = String> {
         arbitrary_field(1, 12),
         arbitrary_field(0, 6),
     );
+
     (proptest::sample::select(&ZONES[..]), fields).prop_map(
         |(zone, (minute, hour, day, month, weekday))| {
             format!("{zone}{minute} {hour} {day} {month} {weekday}")

@@ -36,11 +36,13 @@ impl Incident {
                 "{found} is not `leeward/v1` `Incident`: written by a newer leeward?"
             )));
         }
+
         let mut incident: Self = yaml::parse(text)?;
         // leeward 0.1 recorded AWS endpoints without normalizing them.
         if let Some(endpoint) = canonical_aws_endpoint(&incident.from.endpoint, None) {
             incident.from.endpoint = endpoint;
         }
+
         IncidentId::parse(&incident.id)?;
         incident.validate()?;
         Ok(incident)
@@ -58,11 +60,13 @@ impl Incident {
                 "`opened_at` `{text}` of the incident is not an RFC 3339 time"
             )));
         }
+
         if self.stage == Stage::Cleanup {
             return Err(refused(
                 "an incident has no stage `cleanup`: its file goes then",
             ));
         }
+
         let fields = serde_json::to_value(self).map_err(|error| refused(error.to_string()))?;
         if let Some((field, text)) = find_control_character(&fields, "") {
             let text = text.escape_debug();
@@ -70,6 +74,7 @@ impl Incident {
                 "`{field}` `{text}` of the incident has a control character"
             )));
         }
+
         if RepoPath::parse(&self.cluster.root).is_err() {
             let message = format!(
                 "`cluster/root` `{}` of the incident is not a path inside the repository",
@@ -77,9 +82,11 @@ impl Incident {
             );
             return Err(refused(message));
         }
+
         if let Some(name) = &self.confirmed_backup {
             parse_object_name("`confirmed_backup`", name)?;
         }
+
         Ok(())
     }
 }
@@ -161,6 +168,7 @@ confirmed_backup: "manual-1"
                 "`confirmed_backup` `Manual 1` is not a name Kubernetes accepts",
             ),
         ];
+
         for (valid, invalid, message) in refusals {
             assert_eq!(
                 Incident::parse(&VALID_FILE.replace(valid, invalid))

@@ -158,6 +158,7 @@ impl BackupObject {
                 backup.latest_restorable_time = None;
             }
         }
+
         backups
     }
 
@@ -234,6 +235,7 @@ mod tests {
             "status": {"state": "Succeeded", "completed": "2026-11-22T03:07:00Z", "destination": "s3://a/b",
                 "s3": {"bucket": "a"}, "conditions": [{"type": "PITRReady", "status": "False"}]}
         }));
+
         assert_eq!(
             (backup.schedule.as_deref(), backup.state, backup.pitr_ready),
             (Some("daily"), BackupState::Succeeded, Some(false))
@@ -270,6 +272,7 @@ mod tests {
                 .iter()
                 .all(|backup| backup.latest_restorable_time.is_some())
         };
+
         assert!(
             has_restorable_times(["a", "a"], "1.19.0")
                 && has_restorable_times(["a", "b"], "1.20.0")
@@ -286,6 +289,7 @@ mod tests {
             backup_named(&long_name).job_name(),
             format!("xb-{}", "a".repeat(59))
         );
+
         let selector = |operator: &str, cr: &str| {
             let version = |text| Version::parse(text).ok();
             backup_named("b1")

@@ -146,6 +146,7 @@ impl ContainerState {
         let terminated = terminated
             .into_iter()
             .find(|terminated| terminated.is_object());
+
         Self {
             name: string_or_empty(&status["name"]),
             image: string_or_empty(&status["image"]),
@@ -184,6 +185,7 @@ impl ObservedEvent {
             &object["deprecatedCount"],
         ]
         .map(count_or_zero);
+
         let times = [
             &object["lastTimestamp"],
             &series["lastObservedTime"],
@@ -196,6 +198,7 @@ impl ObservedEvent {
         } else {
             &object["note"]
         };
+
         Self {
             kind: string_or_empty(&involved_object["kind"]),
             name: string_or_empty(&involved_object["name"]),
@@ -253,10 +256,12 @@ mod tests {
                     "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off"}},
                     "lastState": {"terminated": {"exitCode": 1, "reason": "Error", "finishedAt": "2026-11-22T03:00:00Z"}}}]}
         }));
+
         assert_eq!(
             (pod.backup.as_str(), pod.scheduling_error.as_str()),
             ("b1", "0/3 nodes are available")
         );
+
         let container = &pod.containers[0];
         assert_eq!(
             container.waiting,
@@ -278,6 +283,7 @@ mod tests {
             (running.failed, running.failure, running.backoff_limit),
             (3, None, Some(10))
         );
+
         let conditions =
             json!([{"type": "Failed", "status": "True", "reason": "BackoffLimitExceeded"}]);
         let failed = JobState::from_value(&json!({"status": {"conditions": conditions}}));

@@ -57,9 +57,11 @@ impl ExpansionCounter {
             }
             _ => {}
         }
+
         if self.expansion <= MAX_ALIAS_EXPANSION {
             return Ok(());
         }
+
         Err(refused(format!(
             "line {line}: aliases make it grow by more than {} MiB",
             MAX_ALIAS_EXPANSION >> 20
@@ -85,6 +87,7 @@ pub(super) fn check(text: &str) -> Result<bool, Failure> {
     if !is_deep && !may_have_aliases {
         return Ok(true);
     }
+
     let mut counter = ExpansionCounter::default();
     for event in Parser::new_from_str(text) {
         let (event, span) = match event {
@@ -98,14 +101,17 @@ pub(super) fn check(text: &str) -> Result<bool, Failure> {
             }
             Err(_) => return Ok(false),
         };
+
         if counter.open.len() > MAX_DEPTH {
             let line = span.start.line();
             return Err(refused(format!(
                 "line {line}: more than {MAX_DEPTH} nested levels"
             )));
         }
+
         counter.record(&event, span.start.line())?;
     }
+
     Ok(true)
 }
 
@@ -121,6 +127,7 @@ fn max_bracket_depth(text: &str) -> usize {
         }
         max_depth = max_depth.max(depth);
     }
+
     max_depth
 }
 
@@ -153,6 +160,7 @@ mod tests {
             let items = vec![format!("*a{}", i - 1); 9].join(", ");
             bomb.extend([format!("a{i}: &a{i} [{items}]\n")]);
         }
+
         assert!(
             check(&bomb)
                 .unwrap_err()

@@ -155,6 +155,7 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
         );
         return Finding::refuse("target-missing", message).hint(Hint::flag("--config", config));
     }
+
     let message = format!(
         "there is no target `{name}` in leeward.yaml, and no storage of that name in the cluster"
     );
@@ -178,6 +179,7 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
             .flag("--bucket", placeholder("NAME"))
             .flag("--credentials-secret", placeholder("NAME")),
     };
+
     Finding::refuse("target-missing", message).hint(hint)
 }
 
@@ -237,6 +239,7 @@ fn schedule_folder(name: &str) -> String {
         .collect::<String>()
         .trim_matches('-')
         .to_owned();
+
     if label == BINLOG_FOLDER {
         format!("{BINLOG_FOLDER}-backups")
     } else {
@@ -268,6 +271,7 @@ fn volume_value(target: &FilesystemTarget, failed: &Storage) -> Value {
     if let Some(class) = &target.storage_class {
         claim.insert("storageClassName".to_owned(), json!(class));
     }
+
     claim.insert("accessModes".to_owned(), json!(target.access_modes));
     claim.insert(
         "resources".to_owned(),
@@ -275,6 +279,7 @@ fn volume_value(target: &FilesystemTarget, failed: &Storage) -> Value {
     );
     let mut value = json!({"type": "filesystem", "volume": {"persistentVolumeClaim": claim}});
     copy_pod_fields(failed, &mut value);
+
     value
 }
 
@@ -293,9 +298,11 @@ fn subfolder_value(storage: &Storage, subfolder: &str) -> Value {
             s3.insert("endpointUrl".to_owned(), json!(url));
         }
     }
+
     if let Some(annotations) = value.get_mut("annotations").and_then(Value::as_object_mut) {
         annotations.retain(|key, _| !key.starts_with("leeward/"));
     }
+
     value
 }
 

@@ -29,6 +29,7 @@ pub fn target_from_patch(
             .and_then(Value::as_str)
             .map(str::to_owned)
     };
+
     if value["type"] == "filesystem" {
         let claim = value.pointer("/volume/persistentVolumeClaim")?;
         let modes = claim["accessModes"].as_array().into_iter().flatten();
@@ -43,6 +44,7 @@ pub fn target_from_patch(
             ..TargetEntry::default()
         });
     }
+
     let storage_path = text("/s3/bucket")?;
     // The storage for a single schedule or for binlogs is in a subfolder of the cluster's folder.
     let cluster_path = if *storage == incident.to.target {
@@ -54,6 +56,7 @@ pub fn target_from_patch(
         .strip_suffix(&cluster_folder(cluster, has_name_clash))?
         .strip_suffix('/')?;
     let (bucket, prefix) = target_path.split_once('/').unwrap_or((target_path, ""));
+
     Some(TargetEntry {
         endpoint: text("/s3/endpointUrl"),
         bucket: Some(bucket.to_owned()),

@@ -20,6 +20,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
             .hint("pause: false"),
         );
     }
+
     let rules = context.subject.rules;
     if !cluster.backup.allows_parallel()
         && rules.crd_has_field("allowParallel")
@@ -35,12 +36,15 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         let message = format!(
             "an {blocking_state} Backup on `{failed}` blocks all later ones (`allowParallel: false`)"
         );
+
         findings
             .push(Finding::warn("backup-lease", message).hint(lease_hint(cluster, counts_failed)));
     }
+
     if context.request.action == Action::Rotate && context.request.stage == Stage::Protect {
         findings.extend(check_rotated_secrets(context));
     }
+
     // See docs/operator.md 3 for this feature gate.
     let has_gate = context.request.action == Action::Buffer && rules.has(Quirk::HasSidecar);
     let gate_caveat = if has_gate {
@@ -52,6 +56,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         "not checked without access to the cluster: unfinished Backups on `{failed}`, restores, and whether the cluster is paused{gate_caveat}"
     );
     findings.push(Finding::note("not-checked", message));
+
     findings
 }
 
@@ -77,6 +82,7 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
         storage.credentials_secret().map(str::to_owned)
     };
     let original = secret_name(&subject.without_overlay).unwrap_or_default();
+
     let Some(new) = context
         .request
         .new_secret

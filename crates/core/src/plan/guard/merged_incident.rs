@@ -33,11 +33,13 @@ fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Findi
             ),
             Some(_) => continue,
         };
+
         let show_history = SuggestedCommand::git("log")
             .switch("--")
             .operand(&cluster.id.root);
         findings.push(Finding::warn("storage-changed", message).hint(show_history));
     }
+
     findings
 }
 
@@ -56,5 +58,6 @@ fn check_moved_schedules(context: &GuardContext, merged: &Incident) -> Vec<Findi
         );
         Finding::refuse("schedule-changed", message).hint(protect_command(merged))
     };
+
     changed.map(|moved| finding(&moved.new_name)).collect()
 }

@@ -82,5 +82,6 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         operator::check,
         cluster::check,
     ];
+
     guards.iter().flat_map(|guard| guard(context)).collect()
 }

@@ -187,6 +187,7 @@ fn find_overlong_storage<'a>(context: &'a GuardContext) -> Option<&'a Storage> {
             + cluster_length
             + backup_name_prefix(&storage.name).len()
             + storage.name.len();
+
         has_schedule && length > MAX_NAME_LENGTH
     })
 }
@@ -209,6 +210,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
         );
         return Some(Finding::warn("version-newer", message));
     }
+
     match (rules.operator_from, rules.cr_from) {
         (VersionSource::Assumed, _) => {
             let message = format!(
@@ -235,6 +237,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
                 15 => (Level::Warn, ": a newer one may delete no old backups"),
                 _ => (Level::Note, ""),
             };
+
             let finding = Finding::new("version-assumed", level, message + risk);
             Some(finding.hint(Hint::flag("--operator-version", rules.operator)))
         }

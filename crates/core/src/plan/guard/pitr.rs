@@ -65,6 +65,7 @@ fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
     if !context.subject.rules.has(Quirk::MarksGaps) {
         return None;
     }
+
     let schedule = schedule_on_volumes(&context.desired.backup)?;
     let is_preexisting = schedule_on_volumes(&context.subject.without_overlay.backup).is_some();
     let message = format!(
@@ -75,6 +76,7 @@ fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
     } else {
         (Level::Refuse, "choose a target on S3")
     };
+
     Some(Finding::new("filesystem-beside-pitr", level, message).hint(hint))
 }
 
@@ -87,6 +89,7 @@ fn schedule_on_volumes(backup: &BackupSpec) -> Option<&str> {
             .get(name)
             .is_some_and(|storage| storage.kind() == "filesystem")
     };
+
     backup
         .schedules
         .iter()
@@ -105,6 +108,7 @@ fn check_protect(context: &GuardContext) -> Vec<Finding> {
             .chain(check_unmoved_binlogs(context))
             .collect()
     };
+
     findings.extend(check_location_is_empty(context, Level::Note));
     findings.extend(check_credentials(context, Level::Warn));
     findings
@@ -121,12 +125,14 @@ fn gap_finding(context: &GuardContext) -> Finding {
     if cluster.binlog_expiry.seconds.is_none() {
         return Finding::note("pitr-gap", message);
     }
+
     let Some(days) = cluster.binlog_expiry.days_if_below_default() else {
         let message = format!(
             "{message}: binlogs that the nodes purge before then are lost (`binlog_expire_logs_seconds`)"
         );
         return Finding::note("pitr-gap", message);
     };
+
     let expiry = match days {
         0 => "less than a day".to_owned(),
         1 => "a day".to_owned(),
@@ -137,6 +143,7 @@ fn gap_finding(context: &GuardContext) -> Finding {
     } else {
         "SET PERSIST binlog_expire_logs_seconds = 2592000"
     };
+
     Finding::warn(
         "pitr-gap",
         format!(
@@ -228,6 +235,7 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
     };
     let incident = &context.desired.incident;
     let test_backup = test_backup_command(&incident.id, &incident.cluster);
+
     match (&context.subject.proof, &incident.confirmed_backup) {
         (BackupProof::Refuted { message }, _) => {
             Finding::refuse("unconfirmed", message.as_str()).hint(test_backup)
@@ -309,6 +317,7 @@ fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
             is_rotation || ca(proven) == ca(binlogs),
         ),
     ];
+
     let (setting, field, _) = comparisons.into_iter().find(|(_, _, is_same)| !is_same)?;
     let message = format!(
         "{setting} of `{}` differs from that of `{}`, where a backup succeeded",
@@ -343,6 +352,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
             incident.to.storages.iter().all(is_same_bucket)
         }
     };
+
     if is_proven {
         return None;
     }
@@ -357,6 +367,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
         .switch("--probe")
         .switch("--read-secrets")
         .switch("--write-probe");
+
     Some(Finding::warn("binlogs-unproven", message).hint(hint))
 }
 
@@ -373,6 +384,7 @@ fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
         "storage `{}` has no Secret, and the binlog collector cannot get its keys from a role",
         storage.name
     );
+
     Some(
         Finding::new("pitr-without-secret", level, message)
             .hint("choose a target with `credentialsSecret`"),
@@ -392,6 +404,7 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
             .get(field)
             .and_then(Value::as_f64)
     };
+
     if context.subject.rules.has(Quirk::UploadIntervalIsTimeout) {
         let seconds = number("timeBetweenUploads").unwrap_or(DEFAULT_UPLOAD_INTERVAL);
         let message = format!(
@@ -401,6 +414,7 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
         return (seconds < RECOMMENDED_UPLOAD_INTERVAL)
             .then(|| Finding::warn("pitr-timeout", message).hint(hint));
     }
+
     // The oldest collectors do not read `timeoutSeconds`.
     if context.subject.rules.has(Quirk::CollectorSkipsStorageCheck) {
         return None;

@@ -26,6 +26,7 @@ fn check_secrets(context: &GuardContext) -> Vec<Finding> {
         .iter()
         .flat_map(referenced_secrets)
         .collect();
+
     if let Some(Target::Listed(_)) = subject.target {
         names.extend(
             context
@@ -33,6 +34,7 @@ fn check_secrets(context: &GuardContext) -> Vec<Finding> {
                 .filter_map(|storage| storage.credentials_secret().map(str::to_owned)),
         );
     }
+
     names.sort();
     names.dedup();
     let missing = names
@@ -56,6 +58,7 @@ fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
         return Finding::refuse("secret-renamed", message)
             .hint(format!("credentialsSecret: {built}"));
     }
+
     if let Some((_, other_namespace)) = context
         .subject
         .foreign_secrets
@@ -68,12 +71,14 @@ fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
         return Finding::warn("secret-elsewhere", message)
             .hint(format!("namespace: {}", display_namespace(context)));
     }
+
     if matches!(context.subject.target, Some(Target::Listed(_))) {
         let message =
             format!("Secret `{name}` of this storage is neither in Git nor in leeward.yaml");
         return Finding::warn("secret-unknown", message)
             .hint("add this storage as a target to leeward.yaml");
     }
+
     Finding::note(
         "secret-declared",
         format!("assuming that Secret `{name}` exists: no access to the cluster to check it"),
@@ -179,6 +184,7 @@ fn check_variables(context: &GuardContext) -> Option<Finding> {
         .iter()
         .flat_map(written_values)
         .find_map(|value| find_variable(&value))?;
+
     let message = format!(
         "a new value contains `{text}`, which {} `{}` replaces",
         owner.controller, owner.object

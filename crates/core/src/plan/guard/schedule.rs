@@ -25,6 +25,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     } else if context.request.action == Action::Move {
         findings.extend(warn_pruning_continues(context));
     }
+
     findings
 }
 
@@ -60,6 +61,7 @@ fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
         );
         Finding::new("backup-name-shared", level, message).hint("give the target another name")
     };
+
     after.iter().map(finding).collect()
 }
 
@@ -98,6 +100,7 @@ fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Finding> {
         }
         CronHazard::Unreadable => "the operator cannot parse it as five fields",
     };
+
     let message = format!(
         "cron `{}` of schedule `{}`: {reason}",
         schedule.cron, schedule.name
@@ -120,6 +123,7 @@ fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
         "existing backups of `{}` on `{storages}` are kept and no longer pruned: delete them by hand once you no longer need them{caveat}",
         names.join("`, `")
     );
+
     (!names.is_empty()).then(|| Finding::warn("retention-frozen", message))
 }
 
@@ -141,6 +145,7 @@ fn warn_pruning_continues(context: &GuardContext) -> Option<Finding> {
         names.join("`, `"),
         storages.join("`, `")
     );
+
     (!names.is_empty()).then(|| Finding::warn("retention-continues", message))
 }
 
@@ -157,6 +162,7 @@ fn note_lifecycle_rules(context: &GuardContext) -> Option<Finding> {
         "not checked: lifecycle rules on the bucket of `{}` would go on deleting old backups while no new ones arrive",
         names.join("`, `")
     );
+
     (!names.is_empty()).then(|| Finding::note("bucket-lifecycle", message))
 }
 
@@ -205,6 +211,7 @@ fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding
             ),
         ),
     ];
+
     notes
         .into_iter()
         .filter(|(applies, _)| *applies)

@@ -43,12 +43,14 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
             .or_default()
             .push(compared);
     }
+
     let mut findings = Vec::new();
     for group in groups.values() {
         for (index, first) in group.iter().enumerate() {
             let Some(plan_index) = first.plan_index else {
                 break;
             };
+
             // Clusters with the same namespace and name must be on different API servers, so they cannot collide.
             for second in group[index + 1..]
                 .iter()
@@ -68,6 +70,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
             }
         }
     }
+
     findings
 }
 
@@ -102,6 +105,7 @@ fn collision_finding(
         backup_name_prefix(&first.cluster.id.name),
         backup_name_prefix(&first_schedule.storage),
     );
+
     let level = if is_new && is_same_root {
         Level::Refuse
     } else {

@@ -84,6 +84,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
                 after: writers,
             });
         }
+
         findings.extend(check_location(location, &users, plans.len()));
     }
 
@@ -131,6 +132,7 @@ fn check_location(location: &str, users: &[LocationUser], plan_count: usize) -> 
             });
         }
     }
+
     findings
 }
 
@@ -148,11 +150,13 @@ fn compare_users(location: &str, first: &LocationUser, second: &LocationUser) ->
             // Many clusters already keep backups and binlogs together, so this is not worth a warning.
             ClashKind::Mix => continue,
         };
+
         findings.push(ClashFinding {
             writers: [clash.first.id, clash.second.id],
             finding: describe_clash(clash, location, level),
         });
     }
+
     findings
 }
 
@@ -173,6 +177,7 @@ fn find_clashes<'a>(
             }
         }
     }
+
     clashes
 }
 
@@ -204,6 +209,7 @@ fn describe_clash(clash: &Clash, location: &str, level: Level) -> Finding {
         first.description, second.description
     );
     let hint = "add a target to leeward.yaml: there, each cluster gets its own prefix";
+
     Finding::new("place-shared", level, message).hint(hint)
 }
 
@@ -246,6 +252,7 @@ fn writers_by_location<'a>(
                     description,
                     cron,
                 };
+
                 locations
                     .entry(location)
                     .or_default()
@@ -254,6 +261,7 @@ fn writers_by_location<'a>(
                     .push(writer);
             }
         };
+
         for (position, schedule) in backup.schedules.iter().enumerate() {
             let description = format!("schedule `{}` of {name}", schedule.name);
             add_writer(
@@ -263,6 +271,7 @@ fn writers_by_location<'a>(
                 Some(schedule.cron.as_str()),
             );
         }
+
         if let Some(storage) = binlog_storage {
             add_writer(
                 backup.schedules.len(),
@@ -272,6 +281,7 @@ fn writers_by_location<'a>(
             );
         }
     }
+
     locations
 }
 

@@ -62,6 +62,7 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
         );
         let finding =
             Finding::refuse("buffer-capacity", message).hint(Hint::flag("--retention", 1));
+
         for plan_index in plan_indices {
             findings.push(PlanFinding {
                 plan_index,
@@ -69,6 +70,7 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
             });
         }
     }
+
     findings
 }
 

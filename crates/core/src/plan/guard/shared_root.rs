@@ -78,6 +78,7 @@ pub fn check_instances(
              at it, merge, and run this again; a buffer on volumes works without that"
         )
     };
+
     Some(Finding::new("sites-share-location", level, message).hint(hint))
 }
 
@@ -103,6 +104,7 @@ fn is_shared(storage: &Storage, is_added: bool, instances: &[ClusterInstance]) -
                 .get(&storage.name)
                 .unwrap_or(storage)
         };
+
         resolved
             .location()
             .is_some_and(|location| instance.is_template || !locations.insert(location))

@@ -63,6 +63,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     let mut add = |id, message: String, hint: String| {
         findings.push(Finding::new(id, level, message).hint(hint))
     };
+
     if storage.kind() == "s3" && bucket.is_none_or(|bucket| bucket.starts_with('/')) {
         let message = format!(
             "storage `{name}` has no bucket: the operator writes the backup into the pod and reports success"
@@ -73,6 +74,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
             format!("storages.{name}.s3.bucket"),
         );
     }
+
     let is_resolved = |url: &&str| !url.contains("${");
     if let Some(Err(error)) = url.filter(is_resolved).map(Endpoint::parse) {
         let url = mask_user_info(url.unwrap_or_default());
@@ -82,6 +84,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
             format!("storages.{name}.s3.endpointUrl"),
         );
     }
+
     if storage
         .string_field("prefix")
         .is_some_and(|prefix| prefix.starts_with('/'))
@@ -95,12 +98,14 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
             format!("storages.{name}.s3.prefix"),
         );
     }
+
     if !is_dns_label(name) {
         let message = format!(
             "storage name `{name}` is not a DNS label, which the names and labels of backups need"
         );
         add("storage-name", message, "rename the entry".to_owned());
     }
+
     if storage.kind() == "s3"
         && !storage.verifies_tls()
         && url.is_some_and(|url| url.starts_with("https"))
@@ -111,6 +116,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
         findings
             .push(Finding::warn("tls-unverified", message).hint("ca: {secret: NAME, key: ca.crt}"));
     }
+
     findings
 }
 
@@ -124,6 +130,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
     if !storage.verifies_tls() {
         fields.push("verifyTLS");
     }
+
     if let Some(settings) = storage.value.get(storage.kind()).and_then(Value::as_object) {
         fields.extend(
             settings
@@ -132,6 +139,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
                 .map(|(field, _)| field.as_str()),
         );
     }
+
     let finding = |field: &str| {
         let (component, version) = if rules.crd_has_field(field) {
             ("crVersion", rules.cr)
@@ -142,6 +150,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
             "`{field}` of storage `{}` has no effect: {component} {version} ignores it",
             storage.name
         );
+
         match field {
             "caBundle" if rules.crd_has_field("verifyTLS") => {
                 let component = if rules.crd_has_field(field) {
@@ -160,6 +169,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
             _ => Finding::refuse("field-dropped", message).hint(format!("leave out {field}")),
         }
     };
+
     fields
         .into_iter()
         .filter(|field| !rules.honours(field))
@@ -172,6 +182,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
     if !context.subject.rules.has(Quirk::AssumesRegion) {
         return None;
     }
+
     if let Some(Target::S3(target)) = &context.subject.target
         && target.region.is_none()
         && region_from_url(target.endpoint.url()).is_none()
@@ -184,6 +195,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
             Finding::warn("region-missing", message).hint(format!("region: {DEFAULT_REGION}")),
         );
     }
+
     let lacks_region =
         |storage: &&Storage| storage.kind() == "s3" && storage.string_field("region").is_none();
     let storage = context.target_storages().find(lacks_region)?;
@@ -191,6 +203,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
         "storage `{}` has no region: backups sign for `us-west-2`, which a server in another region refuses",
         storage.name
     );
+
     Some(Finding::warn("region-missing", message).hint("region: us-east-1"))
 }
 
@@ -217,6 +230,7 @@ fn check_copied_secrets(context: &GuardContext) -> Option<Finding> {
         "`containerOptions` of `{}` may contain a secret, which would be copied as it is",
         storage.name
     );
+
     Some(
         Finding::warn("secret-in-git", message)
             .hint("valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}"),
@@ -229,6 +243,7 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
     if context.request.action == Action::Rotate {
         return None;
     }
+
     let find_failure = |storage: &Storage| {
         context
             .subject
@@ -236,12 +251,14 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
             .iter()
             .find(|failed| failed.matches(storage))
     };
+
     let Some((storage, failed)) = context
         .target_storages()
         .find_map(|storage| Some((storage, find_failure(storage)?)))
     else {
         return check_failed_endpoint(context);
     };
+
     let location = storage.location().unwrap_or_default();
     let incident = &failed.incident;
     Some(match &failed.recovery {
@@ -283,6 +300,7 @@ fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
         "`{}` is on `{}`, where another bucket failed in incident `{}`: this one may not work either",
         storage.name, failed.endpoint, failed.incident
     );
+
     Some(Finding::warn("target-endpoint-failed-before", message))
 }
 
@@ -306,5 +324,6 @@ fn check_storage_references(context: &GuardContext) -> Vec<Finding> {
         )
         .hint(format!("storages.{name}"))
     };
+
     missing.map(finding).collect()
 }

@@ -20,6 +20,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         .filter_map(|storage| check_claim(context, storage))
         .collect();
     findings.extend(check_capacity(context));
+
     findings
 }
 
@@ -44,6 +45,7 @@ fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
         }
         Some(_) => return None,
     };
+
     let level = if context
         .target_storages()
         .any(|target| target.name == storage.name)
@@ -52,12 +54,14 @@ fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
     } else {
         Level::Warn
     };
+
     let name = &storage.name;
     let finding = Finding::new(
         "volume-unusable",
         level,
         format!("storage `{name}` {problem}"),
     );
+
     Some(finding.hint(format!("storages.{name}.volume.persistentVolumeClaim")))
 }
 
@@ -79,6 +83,7 @@ fn check_capacity(context: &GuardContext) -> Option<Finding> {
         );
         return Some(Finding::warn("buffer-unbounded", message).hint(Hint::flag("--retention", 2)));
     };
+
     let total = size.total_gib(volumes);
     let message = format!(
         "`{}` needs up to {volumes} volumes of {size}, {total} GiB, and one more for each failed backup",

@@ -51,6 +51,7 @@ pub(super) fn desired_state(
             ..kept_storages_finding(subject, &unused, &vacated)
         });
     }
+
     let mut block = current.value.clone();
     if let Some(storages) = block["storages"].as_object_mut() {
         storages.retain(|name, _| !removed.contains(name));
@@ -74,6 +75,7 @@ pub(super) fn desired_state(
         .incident_in_base
         .clone()
         .unwrap_or_else(|| new_incident(request, subject, &affected, draft()));
+
     for earlier in &subject.underlying_incidents {
         refuse_unfinished(earlier, subject)?;
         // The earlier incident ends too, so this one takes over its changes.
@@ -87,6 +89,7 @@ pub(super) fn desired_state(
                 .cloned(),
         );
     }
+
     let mut changes = diff_specs(&subject.without_overlay.backup, current, &incident)?;
     changes.retain(
         |change| !matches!(change, BackupChange::AddStorage { name, .. } if removed.contains(name)),
@@ -96,6 +99,7 @@ pub(super) fn desired_state(
             .iter()
             .map(|name| BackupChange::RemoveStorage { name: name.clone() }),
     );
+
     Ok(DesiredState {
         affected,
         backup: parse_spec(&block)?,
@@ -155,6 +159,7 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
                 .flag("--stage", stage.as_str()),
         )
     };
+
     let (message, hint) = match merged.action {
         _ if merged.stage == Stage::Failback && state.is_pitr_paused => (
             "point-in-time recovery is still off: stage failback turns it on after a backup at home",
@@ -175,6 +180,7 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
         ),
         _ => return Ok(()),
     };
+
     Err(Finding::refuse("cleanup-early", message).hint(hint))
 }
 
@@ -207,6 +213,7 @@ fn find_vacated_storages(
                 == Some(current.storages[name].endpoint())
         }
     };
+
     let vacated: Vec<String> = current
         .storages
         .keys()
@@ -223,12 +230,14 @@ fn find_vacated_storages(
             Finding::refuse("storage-used", format!("backups still go to `{used}`")).hint(status),
         );
     }
+
     if vacated.is_empty() {
         return Err(Finding::refuse(
             "storage-missing",
             format!("the cluster has no storage `{}`", subject.storage),
         ));
     }
+
     Ok(vacated)
 }
 
@@ -262,12 +271,14 @@ pub(in crate::plan) fn check(
         .values()
         .filter_map(Storage::credentials_secret)
         .collect();
+
     for secret in secrets_before.difference(&secrets_after) {
         let message = format!(
             "no storage of this cluster uses Secret `{secret}` now: delete it if nothing else needs it"
         );
         findings.push(Finding::note("secret-unused", message));
     }
+
     for earlier in &subject.underlying_incidents {
         let message = format!(
             "this incident builds on earlier ones, so `{}` ends too",
@@ -275,6 +286,7 @@ pub(in crate::plan) fn check(
         );
         findings.push(Finding::warn("incident-ends-too", message));
     }
+
     findings
 }
 
@@ -296,6 +308,7 @@ fn kept_storages_finding(
         };
         return Finding::warn("backups-not-read", message).optional_hint(hint);
     };
+
     let count: usize = vacated.iter().filter_map(|name| counts.get(name)).sum();
     let message = format!("storages stay while Backups need them, {count} now: `{names}`");
     let storage = vacated
@@ -305,5 +318,6 @@ fn kept_storages_finding(
     let list_backups = SuggestedCommand::leeward(Subcommand::Backups)
         .flag("--cluster", &subject.current.id)
         .flag("--storage", storage);
+
     Finding::warn("backups-held", message).hint(list_backups)
 }

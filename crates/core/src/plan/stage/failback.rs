@@ -30,9 +30,11 @@ pub(super) fn desired_state(
         return Err(Finding::refuse("stage-order", message)
             .hint(SuggestedCommand::leeward(Subcommand::Status)));
     };
+
     if !merged.action.is_outage() {
         refuse_superseded(merged, &subject.history)?;
     }
+
     let without_overlay = &subject.without_overlay.backup;
     let current = &subject.current.backup;
     let mut block = without_overlay.value.clone();
@@ -42,6 +44,7 @@ pub(super) fn desired_state(
     if must_pause_pitr(merged, subject) {
         block["pitr"]["enabled"] = Value::Bool(false);
     }
+
     // A backup that was made with the new Secret proves nothing about the old one.
     let confirmed_backup = if restores_old_secret(merged) {
         None
@@ -52,6 +55,7 @@ pub(super) fn desired_state(
             .map(str::to_owned)
             .or(request.confirmed_backup.clone())
     };
+
     let incident = Incident {
         stage: Stage::Failback,
         confirmed_backup,
@@ -63,6 +67,7 @@ pub(super) fn desired_state(
         storages: merged.original_storages(),
         endpoint: merged.from.endpoint.clone(),
     };
+
     Ok(DesiredState {
         affected,
         backup,
@@ -125,6 +130,7 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
         }
         _ => vec![check_backup_proof(subject, &desired.incident)],
     };
+
     findings.extend(
         subject
             .terminating_backups
@@ -132,6 +138,7 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
             .map(|name| pending_deletion_warning(name, subject, &desired.incident)),
     );
     findings.extend(check_pruning_resumes(subject, desired));
+
     findings
 }
 
@@ -150,6 +157,7 @@ fn pending_deletion_warning(name: &str, subject: &PlanSubject, incident: &Incide
         )
         .flag("--type", "merge")
         .flag("-p", r#"{"metadata":{"finalizers":null}}"#);
+
     Finding::warn("backup-ending", message).hint(keep_data)
 }
 
@@ -175,6 +183,7 @@ fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Findi
     let kept = format!(
         "keep Secret `{new}` with working keys as long as any Backup uses it (new backups use `{old}`)"
     );
+
     vec![
         Finding::warn("secret-content", content),
         Finding::warn("old-secret", kept),
@@ -201,6 +210,7 @@ fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
         .chain([incident])
         .max_by_key(|other| &other.opened_at)
         .unwrap_or(incident);
+
     let test_backup =
         test_backup_command(&latest.id, &incident.cluster).optional_flag("--storage", storage);
     match (&subject.proof, &incident.confirmed_backup) {

@@ -43,6 +43,7 @@ pub(super) fn desired_state(
             moved
         }
     };
+
     let draft = annotate_key_expiry(request, subject, draft);
     refuse_other_target(subject, &draft)?;
 
@@ -57,6 +58,7 @@ pub(super) fn desired_state(
             Finding::refuse("nothing-to-change", message).hint("put the new keys into the Secret")
         );
     }
+
     Ok(DesiredState {
         affected,
         backup,
@@ -81,6 +83,7 @@ fn annotate_key_expiry(
         let Some(entry) = draft.block["storages"].get_mut(name) else {
             continue;
         };
+
         let merged_storage = subject
             .incident_in_base
             .as_ref()
@@ -94,11 +97,14 @@ fn annotate_key_expiry(
             (None, None) if has_old_date => "never".to_owned(),
             (None, None) => continue,
         };
+
         if !entry["annotations"].is_object() {
             entry["annotations"] = json!({});
         }
+
         entry["annotations"][EXPIRY_ANNOTATION] = json!(date);
     }
+
     draft
 }
 
@@ -113,6 +119,7 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
     let Some(merged) = subject.incident_in_base.as_ref().filter(differs) else {
         return Ok(());
     };
+
     let message = format!(
         "incident `{}` has already moved the backups to `{}`: another move needs a new incident",
         merged.id, merged.to.target
@@ -131,12 +138,14 @@ fn refuse_repeated_rotation(
     let Some(merged) = &subject.incident_in_base else {
         return Ok(());
     };
+
     let is_in_place = incident.action == Action::Rotate
         && incident.to.target.is_empty()
         && merged.to.target.is_empty();
     if !is_in_place || !diff_specs(&subject.current.backup, backup, incident)?.is_empty() {
         return Ok(());
     }
+
     let taken = subject
         .history
         .iter()
@@ -146,6 +155,7 @@ fn refuse_repeated_rotation(
         "incident `{}` has already rotated the keys: another rotation needs a new incident",
         merged.id
     );
+
     Err(Finding::refuse("rotation-done", message)
         .hint(Hint::flag("--incident", next_id(&merged.id, &taken))))
 }

@@ -31,14 +31,17 @@ pub(super) fn desired_state(
         return Err(Finding::refuse("stage-order", message)
             .hint(Hint::flag("--stage", Stage::Protect.as_str())));
     };
+
     if merged.pitr.was_enabled && merged.action == Action::Buffer {
         let message = "volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again";
         return Err(Finding::refuse("buffer-resume", message).hint(leave_buffer_command(merged)));
     }
+
     if !has_resume_stage(merged) {
         let message = "nothing to resume: this incident did not turn point-in-time recovery off";
         return Err(Finding::refuse("stage-unknown", message));
     }
+
     let current = &subject.current.backup;
     refuse_missing_storage(merged, current)?;
     let mut block = current.value.clone();
@@ -54,6 +57,7 @@ pub(super) fn desired_state(
             *enabled = Value::Bool(true);
         }
     }
+
     let backup = parse_spec(&block)?;
 
     // Trust `confirmed_backup` only if stage resume wrote it.
@@ -73,6 +77,7 @@ pub(super) fn desired_state(
         schedules: remaining_schedules(merged, subject),
         ..merged.clone()
     };
+
     let affected = AffectedSet {
         storages: merged.from.storages.clone(),
         endpoint: merged.from.endpoint.clone(),
@@ -163,8 +168,10 @@ fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(),
             }
             _ => continue,
         };
+
         return Err(Finding::refuse("schedule-changed", message).hint(protect_command(merged)));
     }
+
     let binlogs = current.pitr.storage.as_deref().unwrap_or_default();
     if merged.moves_binlogs()
         && binlogs != merged.pitr.original_storage
@@ -173,6 +180,7 @@ fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(),
         let message = format!("point-in-time recovery now uses storage `{binlogs}`");
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
+
     Ok(())
 }
 
@@ -185,6 +193,7 @@ fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) 
         .and_then(Value::as_array_mut)
         .into_iter()
         .flatten();
+
     for schedule in schedules {
         let position = merged
             .schedules
@@ -197,6 +206,7 @@ fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) 
             schedule.insert("storageName".to_owned(), json!(storage));
         }
     }
+
     if merged.moves_binlogs() {
         block["pitr"]["storageName"] = json!(merged.to.binlogs);
     }
@@ -229,6 +239,7 @@ fn refuse_taken_over(
         .filter(has_binlogs)
         .find(|incident| opened_at(incident) > opened_at(merged));
     let Some(later) = later else { return Ok(()) };
+
     let message = format!(
         "the later incident `{}` moved point-in-time recovery to `{}`",
         later.id, later.to.binlogs
@@ -246,6 +257,7 @@ fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Resul
         );
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
+
     let endpoint = current
         .storages
         .get(pitr_storage)
@@ -257,5 +269,6 @@ fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Resul
         );
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
+
     Ok(())
 }

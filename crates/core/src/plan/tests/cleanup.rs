@@ -33,17 +33,20 @@ fn refuses_to_clean_up_an_unfinished_incident() {
             &format!("refuse: {message}\n  hint: {hint}"),
         );
     };
+
     assert_refused(
         PlanCase::failover(),
         "point-in-time recovery is still off: stage resume comes first",
         "--stage resume",
     );
+
     let to_s3 = "leeward propose --cluster prod:pxc-a/cluster1 --storage nas --to TARGET";
     assert_refused(
         PlanCase::buffer(),
         "backups still go to volumes: move them to S3 first",
         to_s3,
     );
+
     let moving = PlanCase::failover().with_request(|request| request.action = Action::Move);
     assert_refused(
         moving,
@@ -70,10 +73,12 @@ fn cleanup_also_ends_an_underlying_incident() {
                     pitr,
                     ..merged.clone()
                 };
+
                 subject.incident_in_base = Some(rotation);
                 subject.underlying_incidents = vec![merged];
             })
     };
+
     let id = PlanCase::failover().plan().incident.unwrap().id;
     let message = "point-in-time recovery is still off: stage resume comes first";
     let early = format!("refuse: {message}\n  hint: --incident {id} --stage resume");
@@ -93,6 +98,7 @@ fn removes_a_storage_only_if_it_has_no_backups() {
         assert_eq!(is_removed, !plan.desired.storages.contains_key("minio-a"));
         is_removed
     };
+
     let not_read = cleanup();
     assert!(!is_removed(&not_read));
     not_read.assert_findings(
@@ -100,12 +106,14 @@ fn removes_a_storage_only_if_it_has_no_backups() {
         "warn: storages stay, because their Backups were not read: `minio-a`\n  hint: --context NAME",
     );
     let needed = with_backup_counts(cleanup(), &[("minio-a", 3), ("archive", 1)]);
+
     assert!(!is_removed(&needed));
     let hint = "leeward backups --cluster prod:pxc-a/cluster1 --storage minio-a";
     let message = "storages stay while Backups need them, 3 now: `minio-a`";
     needed.assert_findings("backups-held", &format!("warn: {message}\n  hint: {hint}"));
     let empty = with_backup_counts(cleanup(), &[("minio-b", 3)]);
     assert!(is_removed(&empty));
+
     empty.assert_findings(
         "secret-unused",
         "note: no storage of this cluster uses Secret `a-keys` now: delete it if nothing else needs it",
@@ -125,6 +133,7 @@ fn cleanup_without_an_incident_refuses_a_used_or_missing_storage() {
         "storage-used",
         "refuse: backups still go to `minio-a`\n  hint: leeward status",
     );
+
     cleanup_of("other", &[]).assert_findings(
         "storage-missing",
         "refuse: the cluster has no storage `other`",

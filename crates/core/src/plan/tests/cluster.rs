@@ -15,6 +15,7 @@ fn lists_the_checks_that_need_cluster_access() {
             .findings("not-checked")
             .ends_with(gate)
     };
+
     assert!(mentions_gate("1.19.0") && !mentions_gate("1.18.0"));
 }
 
@@ -41,6 +42,7 @@ fn warns_that_an_unfinished_backup_blocks_later_ones() {
         "backup-lease",
         "warn: an unfinished or failed Backup on `minio-a` blocks all later ones (`allowParallel: false`)\n  hint: kubectl -n pxc-a get pxc-backup; kubectl -n pxc-a patch job xb-BACKUP --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'; kubectl -n pxc-a delete job xb-BACKUP",
     );
+
     PlanCase::failover()
         .patch_manifest("allowParallel: false")
         .with_operator("1.12.0")
@@ -57,6 +59,7 @@ fn a_rotation_names_the_secret_to_update_or_keep() {
         "secret-content",
         "warn: put the new keys into Secret `a-keys` before you merge this, and keep the old keys valid until then",
     );
+
     PlanCase::rotate(Some("a-keys-2")).assert_findings(
         "old-secret",
         "warn: keep Secret `a-keys` with working keys as long as any Backup uses it (new backups use `a-keys-2`)",
@@ -72,6 +75,7 @@ fn a_repeated_rotation_warns_about_both_previous_secrets() {
     };
     let merged = PlanCase::rotate(Some("a-keys-2")).merged();
     let again = merged.with_request(|request| request.new_secret = Some("a-keys-3".to_owned()));
+
     again.assert_findings(
         "old-secret",
         &format!("{}\n{}", keep_warning("a-keys-2"), keep_warning("a-keys")),

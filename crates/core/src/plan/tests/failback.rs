@@ -99,6 +99,7 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
         first.subject.without_overlay.backup.storages
     );
     assert_eq!(first.plan().state.unwrap().step_and_total().1, 2);
+
     let message = "Secret `a-keys` needs working keys before you merge this: no backup can prove them earlier";
     first.assert_findings("secret-content", &format!("warn: {message}"));
     let message = "keep Secret `a-keys-2` with working keys as long as any Backup uses it (new backups use `a-keys`)";
@@ -127,6 +128,7 @@ fn undoing_an_in_place_rotation_needs_a_backup_and_removes_the_annotation() {
         rotation.plan().desired,
         rotation.subject.without_overlay.backup
     );
+
     let message = "put the old keys into Secret `a-keys` before you merge this: the binlog collector then reads it again";
     rotation.assert_findings("secret-content", &format!("warn: {message}"));
     rotation.with_subject(|subject| subject.proof = BackupProof::Unchecked).assert_findings(
@@ -146,6 +148,7 @@ fn refuses_to_undo_a_rotation_that_a_later_incident_builds_on() {
     };
     let rotation = failback(PlanCase::rotate(Some("a-keys-2")))
         .with_subject(|subject| subject.history.push(later));
+
     rotation.assert_findings(
         "incident-moved",
         "refuse: the later incident `later` has already moved the backups\n  hint: --incident later",
@@ -159,9 +162,11 @@ fn a_planned_move_is_taken_back_from_either_stage() {
         failback(first.clone()).with_subject(|subject| subject.proof = BackupProof::Unchecked);
     assert_eq!(restored(&early), EVERYTHING);
     assert_eq!(early.plan().effect, Vec::new());
+
     let moved = first.merged().confirm_resume();
     let failed_back = failback(moved);
     assert_eq!(restored(&failed_back), EVERYTHING);
+
     failed_back.assert_findings(
         "backup-verified",
         "note: Backup `home-1` succeeded on `minio-a`",
@@ -182,6 +187,7 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
             .with_request(|request| request.stage = Stage::Cleanup);
         case.with_subject(|subject| subject.backup_counts = Some(counts))
     };
+
     let needed = clean_up(PlanCase::resume(), &[("minio-b", 2)]);
     needed.assert_findings("backups-held", "refuse: storages stay while Backups need them, 2 now: `minio-b`, `minio-b-binlogs`\n  hint: leeward backups --cluster prod:pxc-a/cluster1 --storage minio-b");
     let hint = clean_up(PlanCase::resume(), &[("minio-b-binlogs", 1)]).findings("backups-held");
@@ -189,6 +195,7 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
         hint.ends_with(" --storage minio-b-binlogs"),
         "the hint names a storage that has backups: {hint}"
     );
+
     let done = clean_up(PlanCase::resume(), &[("minio-a", 2)]);
     assert_eq!(done.plan().desired, done.subject.without_overlay.backup);
     let expected = "refuse: point-in-time recovery is still off: stage failback turns it on after a backup at home\n  hint: --stage failback";

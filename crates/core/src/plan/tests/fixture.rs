@@ -116,6 +116,7 @@ impl PlanCase {
             terminating_backups: Vec::new(),
             underlying_incidents: Vec::new(),
         };
+
         let request = StageRequest {
             action,
             stage: Stage::Protect,
@@ -128,6 +129,7 @@ impl PlanCase {
             new_secret: None,
             key_expires: None,
         };
+
         Self {
             request,
             subject,
@@ -221,6 +223,7 @@ impl PlanCase {
                 .unwrap_or_default();
             format!("{}: {}{hint}", finding.level.as_str(), finding.message)
         });
+
         lines.collect::<Vec<_>>().join("\n")
     }
 
@@ -263,9 +266,11 @@ fn apply_merge_patch(value: &mut Value, patch: Value) {
         *value = patch;
         return;
     };
+
     if !value.is_object() {
         *value = Value::Object(serde_json::Map::default());
     }
+
     for (name, patch) in fields {
         match patch {
             Value::Null => drop(value.as_object_mut().unwrap().remove(&name)),

@@ -27,6 +27,7 @@ fn read_sources() -> PlanSources {
     ))];
     let mut product = Vec::new();
     let mut tests = Vec::new();
+
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
@@ -38,6 +39,7 @@ fn read_sources() -> PlanSources {
             }
         }
     }
+
     PlanSources { product, tests }
 }
 

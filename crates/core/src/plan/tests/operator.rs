@@ -35,6 +35,7 @@ fn reports_assumed_versions() {
         "version-newer",
         "warn: operator 1.21.0 is newer than leeward knows: the rules of 1.20 were used",
     );
+
     with_rules(rules("1.20.0")).assert_findings("version-assumed", "");
 }
 
@@ -51,11 +52,13 @@ fn reports_bugs_of_old_operators_only_when_relevant() {
             .with_operator(version)
             .assert_findings("operator-fault", "");
     }
+
     for version in ["1.14.0", "1.15.0", "1.16.0", "1.17.0", "1.20.0"] {
         PlanCase::failover()
             .with_operator(version)
             .assert_findings("operator-fault", "");
     }
+
     let case = PlanCase::failover()
         .with_operator("1.13.0")
         .with_subject(|subject| subject.has_name_clash = true);
@@ -94,6 +97,7 @@ fn reports_broken_combinations_of_operator_and_cr_version() {
         .assert_findings("operator-fault", &format!("warn: {stuck}"));
     with_versions(PlanCase::resume(), "1.18.0", "1.14.0")
         .assert_findings("operator-fault", &format!("refuse: {stuck}"));
+
     with_versions(PlanCase::rotate(None), "1.15.0", "1.14.0").patch_manifest("image: percona/operator:1.15.0-pxc8.0-backup").assert_findings(
         "operator-fault",
         "warn: no backup runs with crVersion 1.14.0 and a `backup.image` of 1.15 or newer\n  hint: crVersion: 1.15.0",
@@ -110,6 +114,7 @@ fn reports_a_collector_that_ignores_verify_tls() {
         findings(PlanCase::failover().with_target("minio-b", target)),
         format!("warn: {message}")
     );
+
     let merged = PlanCase::failover().with_target("minio-b", target).merged();
     let resumed =
         merged.with_request(|request| request.stage = crate::model::incident::Stage::Resume);
@@ -126,6 +131,7 @@ fn refuses_storage_names_that_1_16_0_makes_too_long() {
             )
             .with_operator(version)
     };
+
     with_long_target("1.16.0").assert_findings(
         "operator-fault",
         "refuse: operator 1.16.0 makes the names of backups on `minio-in-b-weekly` too long, so none starts\n  hint: upgrade the operator to 1.16.1, or give the target a shorter name",

@@ -26,9 +26,11 @@ fn suggests_raising_a_short_binlog_expiry() {
         });
         case.assert_findings("pitr-gap", expected);
     };
+
     let gap = "no point-in-time recovery from the outage until the backups are on S3 again";
     let keep = "Keep them longer, on each node\n  hint: SET";
     assert_gap(false, None, &format!("note: {gap}"));
+
     let week = format!("warn: {gap}: the nodes purge binlogs after 7 days. {keep}");
     assert_gap(
         false,
@@ -87,6 +89,7 @@ fn reports_a_filesystem_schedule_while_pitr_is_on() {
     let moves = PlanCase::listed().patch_manifest(&archived).patch_manifest(
         "{pitr: {storageName: archive}, schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]}",
     );
+
     moves.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))).assert_findings(
         "filesystem-beside-pitr",
         "refuse: schedule `daily-inc1` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail\n  hint: choose a target on S3",
@@ -179,6 +182,7 @@ fn warns_about_a_short_timeout() {
         .patch_manifest("pitr: {timeBetweenUploads: 300}")
         .with_operator("1.14.0")
         .assert_findings("pitr-timeout", "");
+
     PlanCase::resume()
         .with_operator("1.13.0")
         .assert_findings("pitr-timeout", "");
@@ -199,6 +203,7 @@ fn refuses_resources_that_panic_the_operator() {
         .patch_manifest(disk)
         .assert_findings("pitr-resources", &format!("refuse: {message}"));
     let memory_limit = "pitr: {resources: {requests: {cpu: 100m}, limits: {memory: 1Gi}}}";
+
     PlanCase::resume()
         .patch_manifest(memory_limit)
         .assert_findings("pitr-resources", "");
@@ -225,5 +230,6 @@ fn warns_if_no_schedule_tests_the_new_binlog_storage() {
         "binlogs-unproven",
         "warn: no schedule writes to the storage of `minio-b-binlogs`, so only an on-demand Backup proves that it works\n  hint: storageName: minio-b-binlogs",
     );
+
     PlanCase::resume().assert_findings("binlogs-unproven", "");
 }

@@ -18,6 +18,7 @@ fn deployed_by_flux(change: impl FnOnce(&mut Owner)) -> PlanCase {
         transforms: Vec::new(),
         suspended: None,
     };
+
     change(&mut owner);
     PlanCase::failover().with_subject(|subject| subject.owners.push(owner))
 }
@@ -32,6 +33,7 @@ fn reports_a_secret_that_is_not_in_git() {
     PlanCase::failover()
         .with_subject(produced)
         .assert_findings("secret-declared", "");
+
     PlanCase::listed().assert_findings(
         "secret-unknown",
         "warn: Secret `archive-keys` of this storage is neither in Git nor in leeward.yaml\n  hint: add this storage as a target to leeward.yaml",
@@ -108,6 +110,7 @@ fn refuses_a_flux_variable_only_in_newly_written_values() {
         "substitution",
         "refuse: a new value contains `${NAME}`, which Flux `Kustomization flux-system/pxc` replaces\n  hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
     );
+
     PlanCase::failover()
         .patch_manifest(copied)
         .assert_findings("substitution", "");

@@ -18,6 +18,7 @@ fn refuses_binlogs_on_an_untested_storage() {
     let failed = "storages: {minio-b-binlogs: {s3: {endpointUrl: 'https://a:9000'}}}";
     let message =
         "point-in-time recovery would go to `minio-b-binlogs` on `a:9000`, the failed endpoint";
+
     PlanCase::resume().patch_overlay(failed).assert_findings(
         "pitr-elsewhere",
         &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"),
@@ -34,6 +35,7 @@ fn refuses_if_a_later_incident_moved_the_binlogs() {
             subject.history.push(later);
         })
     };
+
     with_other_incident("2026-11-23T10:00:00Z").assert_findings(
         "pitr-elsewhere",
         "refuse: the later incident `inc2` moved point-in-time recovery to `minio-b-binlogs`\n  hint: --incident inc2",
@@ -61,6 +63,7 @@ fn trusts_a_recorded_backup_only_if_stage_resume_wrote_it() {
         .merged()
         .with_request(|request| request.confirmed_backup = None);
     merged.assert_findings("unconfirmed", "");
+
     assert_eq!(
         merged.plan().incident.unwrap().confirmed_backup.as_deref(),
         Some("manual-1")
@@ -79,10 +82,12 @@ fn checked_evidence_overrides_the_backup_that_the_user_names() {
     });
     let expected = "note: Backup `b1` succeeded on `minio-b-daily`, according to the verdict of 2026-11-22T11:00:00Z";
     verdict.assert_findings("backup-verified", expected);
+
     assert_eq!(
         verdict.plan().incident.unwrap().confirmed_backup.as_deref(),
         Some("b1")
     );
+
     let seen = with_proof(BackupProof::Seen {
         backup: "b2".to_owned(),
         storage: "minio-b".to_owned(),
@@ -94,6 +99,7 @@ fn checked_evidence_overrides_the_backup_that_the_user_names() {
     let refuted = with_proof(BackupProof::Refuted {
         message: "Backup `manual-1` proves nothing: it is Failed".to_owned(),
     });
+
     refuted.assert_findings(
         "unconfirmed",
         "refuse: Backup `manual-1` proves nothing: it is Failed\n  \
@@ -121,6 +127,7 @@ fn a_planned_move_reports_its_binlog_assumption_and_continued_pruning() {
     let plan = moved.plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
     assert_eq!(plan.desired.active_pitr_storage(), Some("minio-b-binlogs"));
+
     moved.assert_findings(
         "binlogs-assumed",
         "note: assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones",
@@ -130,6 +137,7 @@ fn a_planned_move_reports_its_binlog_assumption_and_continued_pruning() {
         deletes.starts_with("warn: each new backup of `daily") && deletes.contains("`minio-a`"),
         "{deletes}"
     );
+
     moved.assert_findings("retention-frozen", "");
 }
 
@@ -150,6 +158,7 @@ fn refuses_a_planned_move_whose_writers_have_changed() {
     let message = "refuse: schedule `hourly` is new and would stay on `minio-a`";
     resume_after_edit(new).assert_findings("schedule-changed", &format!("{message}{hint}"));
     let off = resume_after_edit("pitr: {enabled: false}").plan();
+
     assert!(
         !off.is_refused() && !off.desired.pitr.enabled,
         "{:#?}",
@@ -165,6 +174,7 @@ fn a_planned_move_without_binlogs_has_a_second_stage_too() {
         .merged();
     let case = case.confirm_resume();
     let plan = case.plan();
+
     assert!(
         !plan.is_refused() && plan.desired.schedules[0].storage.starts_with("minio-b"),
         "{:#?}",

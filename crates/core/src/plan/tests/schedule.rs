@@ -20,6 +20,7 @@ fn refuses_names_that_are_too_long_or_taken() {
     );
     let base = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: daily-inc1, \
         schedule: 1 1 * * *, storageName: archive}]";
+
     PlanCase::failover().patch_manifest(base).assert_findings(
         "schedule-name-taken",
         "refuse: schedule name `daily-inc1` is taken: the operator prunes by name, and would delete backups on both storages\n  hint: --incident ID",
@@ -40,6 +41,7 @@ fn refuses_a_name_that_another_incident_used() {
         schedules: vec![moved],
         ..incident
     };
+
     PlanCase::failover().with_subject(|subject| subject.history.push(before)).assert_findings(
         "schedule-name-taken",
         "refuse: schedule name `daily-inc1` is taken: the operator prunes by name, and would delete backups on both storages\n  hint: --incident ID",
@@ -71,6 +73,7 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
                     subject.current.backup = plan.desired;
                 })
         };
+
         let to_buffer = |case: PlanCase, id: &str| {
             case.with_request(|request| {
                 request.action = Action::Buffer;
@@ -84,6 +87,7 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
                 .with_target("nas", volumes),
             "inc8",
         );
+
         let next = fail_over_from(first, "nas");
         let second = fail_over_from(
             to_buffer(next.clone().with_target("san", volumes), "inc9"),
@@ -94,6 +98,7 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
             .with_request(|request| request.action = Action::Move)
             .merged();
         let moved = moved.with_request(|request| request.stage = Stage::Resume);
+
         for case in [&next, &second, &moved] {
             assert_eq!(
                 case.plan().desired.schedules[0].retention(),
@@ -101,6 +106,7 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
                 "{fields}"
             );
         }
+
         let overridden = next.with_request(|request| request.retention = Some(3));
         assert_eq!(
             overridden.plan().desired.schedules[0].retention().0,
@@ -125,6 +131,7 @@ fn reports_colliding_backup_names() {
     );
     let before = "schedule: [{name: a, schedule: 0 0 * * *, storageName: archive}, {name: b, schedule: 0 0 * \
         * *, storageName: archive}, {name: daily, schedule: 1 0 * * *, storageName: minio-a}]";
+
     PlanCase::failover().patch_manifest(before).assert_findings(
         "backup-name-shared",
         "warn: schedules `a` and `b` run at the same time, and their storage names share the prefix `archive`: both backups get the same name, and one is lost\n  hint: give the target another name",
@@ -153,6 +160,7 @@ fn warns_about_crons_that_break_the_operator() {
             ))
             .assert_findings("cron-hazard", text);
     }
+
     let every = "schedule: [{name: daily, schedule: '@every 1h', storageName: minio-a}]";
     PlanCase::failover()
         .patch_manifest(every)
@@ -186,6 +194,7 @@ fn warns_that_old_backups_are_pruned_again_after_failback() {
         "retention-continues",
         "warn: retention of `daily` counts the backups from before the incident again: each new one deletes the oldest",
     );
+
     failback(with_retention("keep: 0")).assert_findings("retention-continues", "");
 }
 
@@ -208,6 +217,7 @@ fn explains_version_dependent_retention_settings() {
         "retention-meaning",
         "note: schedule `daily` has `deleteFromStorage: false`: pruned backups stay in the bucket, but lose their Backup object",
     );
+
     kept.with_subject(|subject| {
         let cr = crate::model::version::Version::parse("1.17.0").unwrap();
         subject.rules = crate::model::version::VersionRules::new(Some(subject.rules.operator), Some(cr)).unwrap();

@@ -68,10 +68,12 @@ fn adds_the_namespace_to_the_location_if_cluster_names_clash() {
         };
         [storage("minio-b"), storage("minio-b-binlogs")]
     };
+
     assert_eq!(
         bucket(&PlanCase::failover()),
         ["dr/prod/cluster1", "dr/prod/cluster1/binlogs"]
     );
+
     let shared = PlanCase::failover().with_subject(|subject| subject.has_name_clash = true);
     assert_eq!(
         bucket(&shared),

@@ -33,6 +33,7 @@ fn refuses_a_storage_that_is_not_there_or_not_in_use() {
     );
     let idle =
         PlanCase::failover().patch_manifest("storages: {idle: {type: s3, s3: {bucket: idle}}}");
+
     idle.with_subject(|subject| subject.storage = "idle".to_owned()).assert_findings(
         "storage-unused",
         "refuse: no schedule and no point-in-time recovery uses `idle`, only `archive`, `minio-a`\n  hint: --storage NAME",
@@ -48,6 +49,7 @@ fn refuses_to_leave_binlogs_on_the_failed_endpoint() {
     let case = PlanCase::failover()
         .patch_manifest(&base)
         .with_request(|request| request.scope = StorageScope::OnlyStorage);
+
     case.assert_findings(
         "pitr-left-behind",
         "refuse: point-in-time recovery would stay on `minio-a-binlogs`, on the failed endpoint, and stop every backup\n  hint: leave out --only-storage",
@@ -63,6 +65,7 @@ fn refuses_without_a_target() {
             "refuse: the target is missing\n  hint: --to TARGET",
         );
     let case = PlanCase::listed().patch_manifest("storages: {archive: null}");
+
     case.patch_manifest("schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]").assert_findings(
         "target-missing",
         "refuse: there is no target `archive` in leeward.yaml, and no storage of that name in the cluster\n  hint: --endpoint URL --bucket NAME --credentials-secret NAME",
@@ -132,6 +135,7 @@ fn refuses_resume_before_protect_and_where_there_is_nothing_to_resume() {
     let case = PlanCase::failover()
         .patch_manifest("pitr: {enabled: false}")
         .merged();
+
     case.with_request(|request| request.stage = Stage::Resume)
         .assert_findings(
             "stage-unknown",
@@ -156,12 +160,14 @@ fn refuses_resume_after_manual_edits_to_the_overlay() {
         overlay of this incident\n  \
         hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
         );
+
     PlanCase::resume().patch_overlay("storages: {archive: null}").assert_findings(
         "overlay-changed",
         "refuse: storage `archive` is gone between the cluster with and without the overlay of this \
         incident\n  \
         hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
     );
+
     PlanCase::resume()
         .patch_overlay(
             "schedule: [{name: daily-inc1, schedule: 0 0 * * *, storageName: archive}, {name: m, \
@@ -254,6 +260,7 @@ fn refuses_to_rotate_the_same_content_twice_in_one_incident() {
         subject.history.extend(subject.incident_in_base.take());
     });
     let plan = next.plan();
+
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
     assert_eq!(plan.effect.len(), 1);
 }
@@ -269,6 +276,7 @@ fn records_and_preserves_the_key_expiry_date() {
     };
     let expiring = PlanCase::rotate(Some("a-keys-2"))
         .with_request(|request| request.key_expires = Some("2027-03-01".parse().unwrap()));
+
     assert_eq!(expiry(&expiring).as_deref(), Some("2027-03-01"));
     assert_eq!(
         expiry(
@@ -279,6 +287,7 @@ fn records_and_preserves_the_key_expiry_date() {
         .as_deref(),
         Some("2027-03-01")
     );
+
     let old = "storages: {minio-a: {annotations: {leeward/key-expires: '2026-12-01'}}}";
     assert_eq!(
         expiry(&PlanCase::rotate(Some("a-keys-2")).patch_manifest(old)).as_deref(),

@@ -31,6 +31,7 @@ fn an_invalid_endpoint_is_refused_only_on_the_target() {
         "warn: endpoint `https://c:9000/archive` of storage `archive` has a path: bucket and prefix have fields of their own\n  hint: storages.archive.s3.endpointUrl",
     );
     let with_key = "storages: {archive: {s3: {endpointUrl: 'https://key:sesame@c:9000'}}}";
+
     PlanCase::listed().patch_manifest(with_key).assert_findings(
         "endpoint-unusable",
         "refuse: endpoint `https://***@c:9000` of storage `archive` contains a user or password, which would be committed\n  hint: storages.archive.s3.endpointUrl",
@@ -97,6 +98,7 @@ fn refuses_fields_that_the_operator_drops() {
         "prefix-dropped",
         "refuse: `prefix` of storage `archive` has no effect: operator 1.19.1 ignores it\n  hint: bucket: BUCKET/PREFIX",
     );
+
     case.with_operator("1.19.1").assert_findings(
         "field-dropped",
         "refuse: `forcePathStyle` of storage `archive` has no effect: operator 1.19.1 ignores it\n  hint: leave out forcePathStyle",
@@ -119,8 +121,10 @@ fn writes_no_field_that_the_operator_does_not_know() {
             .unwrap()
             .keys()
             .cloned();
+
         fields.collect::<Vec<_>>().join(" ")
     };
+
     assert_eq!(
         written("1.14.0"),
         "containerOptions nodeSelector s3 topologySpreadConstraints type verifyTLS"
@@ -149,12 +153,14 @@ fn reports_copied_container_options_and_secrets_in_them() {
             "container-options-copied",
             "note: `containerOptions` of `minio-b` are copied from the failed storage",
         );
+
     PlanCase::failover().patch_manifest(options).assert_findings(
         "secret-in-git",
         "warn: `containerOptions` of `minio-b` may contain a secret, which would be copied as it is\n  hint: valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}",
     );
     let harmless =
         "storages: {minio-a: {containerOptions: {env: [{name: VERIFY_TLS, value: 'false'}]}}}";
+
     PlanCase::failover()
         .patch_manifest(harmless)
         .assert_findings("secret-in-git", "");
@@ -170,6 +176,7 @@ fn refuses_a_reference_to_a_missing_storage() {
         "refuse: schedule `lost` uses storage `gone`, which the cluster does not have\n  hint: storages.gone",
     );
     let case = PlanCase::failover().patch_manifest("pitr: {storageName: gone}");
+
     case.assert_findings(
         "storage-dangling",
         "refuse: point-in-time recovery uses storage `gone`, which the cluster does not have\n  hint: storages.gone",
@@ -213,6 +220,7 @@ fn refuses_a_listed_storage_that_two_planned_clusters_would_share() {
     );
     second.current = second.without_overlay.clone();
     case.more_subjects.push(second);
+
     case.assert_findings(
         "place-shared",
         "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `daily-inc1` of pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix\nrefuse: schedule `monthly` of pxc-a/cluster1 and schedule `daily-inc1` of pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
@@ -251,6 +259,7 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
         with_failure(failed_target(bucket, StorageRecovery::Unproven))
             .assert_findings("target-failed-before", refusal);
     }
+
     let other_bucket = with_failure(failed_target(Some("other"), StorageRecovery::Unproven));
     other_bucket.assert_findings("target-failed-before", "");
     other_bucket.assert_findings(
@@ -268,6 +277,7 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
         "target-return-not-checked",
         "warn: `b:9000/dr/prod/cluster1` failed in incident `b-1120`: whether Backup `x` succeeded there since was not checked",
     );
+
     with_failure(failed_target(Some("dr"), StorageRecovery::Seen("x".to_owned()))).assert_findings(
         "target-returned",
         "note: `b:9000/dr/prod/cluster1` failed in incident `b-1120` and works again: Backup `x` succeeded there",

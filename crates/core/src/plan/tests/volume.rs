@@ -30,6 +30,7 @@ fn warns_about_volumes_that_the_operator_cannot_make() {
         "volume-unusable",
         "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.local.volume.persistentVolumeClaim",
     );
+
     with_local_storage(
         ", volume: {persistentVolumeClaim: {accessModes: [ReadWriteOnce]}}",
         true,
@@ -99,6 +100,7 @@ fn warns_about_a_buffer_without_retention() {
             minio-a}}, {{name: local, schedule: 1 1 * * *, storageName: nas}}]}}"
     );
     let case = PlanCase::buffer().patch_manifest(&base);
+
     case.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))).assert_findings(
         "buffer-unbounded",
         "warn: a schedule on `nas` never deletes a backup, and each one takes a volume of 1Gi\n  hint: --retention 2",

@@ -57,6 +57,7 @@ pub(crate) fn apply_defaults(id: &ObjectId, schema: &KindSchema, value: &mut Val
         }
         _ => {}
     }
+
     if let Some(pod) =
         pod_template_pointer(id).and_then(|pointer| value.pointer_mut(&format!("{pointer}/spec")))
     {
@@ -140,6 +141,7 @@ mod tests {
         let mut rolling = limits.clone();
         rolling["strategy"] = json!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}});
         assert_eq!(with_defaults(object(json!({}))), object(rolling));
+
         let mut recreated = limits;
         recreated["strategy"] = json!({"type": "Recreate"});
         assert_eq!(
@@ -160,6 +162,7 @@ mod tests {
         let down =
             json!({"policies": [all], "selectPolicy": "Max", "stabilizationWindowSeconds": 60});
         let given = object(json!({"scaleDown": {"stabilizationWindowSeconds": 60}}));
+
         assert_eq!(
             with_defaults(given),
             object(json!({"scaleDown": down, "scaleUp": up}))

@@ -36,6 +36,7 @@ pub(crate) fn three_way_merge(
                 );
                 merged.insert(key.clone(), new);
             }
+
             Value::Object(merged)
         }
         (Value::Array(sent), Value::Array(live), Some(node))
@@ -62,6 +63,7 @@ fn merge_items(last: &Value, sent: &[Value], live: &[Value], node: &SchemaNode) 
         .filter(|item| !is_dropped(item))
         .cloned()
         .collect();
+
     merge_lists(&remaining, sent, merge, |live, sent| {
         let last = in_last
             .get(&item_key(sent, merge))

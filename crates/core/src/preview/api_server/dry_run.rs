@@ -31,6 +31,7 @@ pub(crate) fn verify_update(
     let Some(response) = find_response(input.id, live, preview) else {
         return;
     };
+
     // The dry run sent the whole manifest, so it is not comparable if the controller skips a part.
     if prediction.skip_reason.is_some() {
         return;
@@ -38,12 +39,14 @@ pub(crate) fn verify_update(
     let Some(expected) = &prediction.dry_run else {
         return;
     };
+
     preview.basis = Basis::ServerVerified;
     let differing = differences(
         &normalized(expected),
         &normalized(response),
         &input.schema.root,
     );
+
     correct_prediction(differing, &mut prediction.value, preview);
 }
 
@@ -75,6 +78,7 @@ fn find_response<'a>(
             .find(|(other, _)| is_same(other, id))
             .map(|(_, response)| response)
     };
+
     match live.dry_runs.get(id).or_else(by_key)? {
         Ok(response) => Some(response),
         Err(error) => {
@@ -111,6 +115,7 @@ pub(crate) fn rejection_message(
         .trouble
         .as_ref()
         .filter(|error| error.reason == ErrorReason::Rejected)?;
+
     // Both phrases are the API server's. It has no status reason for either case.
     let is_dry_run_only = error.message.contains("does not support dry run");
     let is_server_side_only = context.controller.method == ApplyMethod::ArgoCd
@@ -125,6 +130,7 @@ fn correct_prediction(differing: Vec<FieldChange>, value: &mut Value, preview: &
     if differing.is_empty() {
         return;
     }
+
     let mut paths: Vec<String> = differing
         .iter()
         .take(MAX_LISTED_PATHS)
@@ -133,6 +139,7 @@ fn correct_prediction(differing: Vec<FieldChange>, value: &mut Value, preview: &
     if differing.len() > MAX_LISTED_PATHS {
         paths.push(format!("{} more", differing.len() - MAX_LISTED_PATHS));
     }
+
     let message = format!("{RESPONSE_DIFFERS}{}{RESPONSE_WINS}", paths.join(", "));
     preview
         .findings
@@ -176,12 +183,14 @@ mod tests {
             live.objects
                 .insert(id.clone(), ReadResult::Absent(Absence::Object));
         }
+
         for other in &after[1..] {
             live.objects.insert(
                 Object::new((*other).clone()).id,
                 ReadResult::Absent(Absence::Object),
             );
         }
+
         live.dry_runs
             .insert(id, Err(RequestError::new(ErrorReason::Rejected, why)));
         let preview = run_preview(
@@ -190,6 +199,7 @@ mod tests {
             method,
             &default_options(),
         );
+
         let object = &preview.objects[0];
         (
             object.action,
@@ -209,6 +219,7 @@ mod tests {
             vec!["dry-run-refused", "intended-vanishes"],
         );
         let created = (ObjectAction::Unchanged, 0, vec!["dry-run-refused"]);
+
         for method in METHODS {
             assert_eq!(
                 refused(method, Some(&before), &[&after], why),
@@ -228,6 +239,7 @@ mod tests {
         let before = service(3306);
         let after = service(3307);
         let why = "`Service` is invalid: spec.ports[1].name: Duplicate value";
+
         assert_eq!(
             refused(ApplyMethod::ArgoCd, Some(&before), &[&after], why).0,
             ObjectAction::Change
@@ -250,6 +262,7 @@ mod tests {
                 ObjectAction::Create,
                 "{method:?}"
             );
+
             let unsupported = "a webhook rejects the object: webhook does not support dry run";
             assert_eq!(
                 refused(method, None, &[&after], unsupported).0,

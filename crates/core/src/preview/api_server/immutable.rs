@@ -36,6 +36,7 @@ fn is_refused(id: &ObjectId, live: &Value, change: &FieldChange) -> bool {
             .flatten()
             .any(|outer| is_within(&change.pointer, outer))
     };
+
     (kind == "/PersistentVolumeClaim" && is_claim_change_refused(live, change))
         || (is_listed_in(&TABLES.immutable) && !is_listed_in(&TABLES.mutable))
         || (is_listed_in(&TABLES.frozen) && live.get("immutable") == Some(&Value::Bool(true)))
@@ -56,6 +57,7 @@ fn is_claim_change_refused(live: &Value, change: &FieldChange) -> bool {
     if sets_first_class {
         return false;
     }
+
     let may_change = is_size || is_within(&change.pointer, "/spec/volumeAttributesClassName");
     is_within(&change.pointer, "/spec")
         && (!may_change || !is_bound || (is_size && shrinks(change)))
@@ -101,12 +103,14 @@ mod tests {
             refused_fields(&live, &claim("1Gi", "slow", "Bound")),
             ["spec.storageClassName"]
         );
+
         let mut without_class = live.clone();
         without_class["spec"]
             .as_object_mut()
             .unwrap()
             .remove("storageClassName");
         assert_eq!(refused_fields(&without_class, &live), [""; 0]);
+
         let pending = claim("1Gi", "fast", "Pending");
         assert_eq!(
             refused_fields(&pending, &claim("2Gi", "fast", "Pending")),

@@ -54,6 +54,7 @@ impl FieldSet {
                 set.children.insert(step, child);
             }
         }
+
         set
     }
 
@@ -82,6 +83,7 @@ impl FieldSet {
             }
             _ => {}
         }
+
         set
     }
 
@@ -128,6 +130,7 @@ impl FieldSet {
             let PathElement::Field(key) = step else {
                 return Vec::new();
             };
+
             let path = path.child(key);
             // List items have no stable JSON pointer, so a partly owned list counts as one leaf.
             let is_map = child
@@ -139,8 +142,10 @@ impl FieldSet {
             } else {
                 Vec::new()
             };
+
             if inner.is_empty() { vec![path] } else { inner }
         };
+
         self.children.iter().flat_map(child_leaves).collect()
     }
 }
@@ -232,6 +237,7 @@ mod tests {
                 && set.touches(&steps("spec.a.b"))
                 && !set.touches(&steps("spec.a.c"))
         );
+
         let list = &set.children[&PathElement::Field("spec".into())].children
             [&PathElement::Field("list".into())];
         let merge = ListMerge::Map(vec!["name".into(), "a".into()]);

@@ -24,6 +24,7 @@ pub(crate) fn refused_fields(value: &Value, node: &SchemaNode) -> Vec<String> {
             &mut paths,
         );
     }
+
     paths
 }
 

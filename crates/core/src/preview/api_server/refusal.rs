@@ -42,6 +42,7 @@ impl ApplyRefusal {
             (IMMUTABLE_ID, immutable, "cannot be changed"),
             (NULL_ID, nulls, "becomes null, which the API server rejects"),
         ];
+
         for (id, paths, problem) in reasons {
             if !paths.is_empty() {
                 return Some(Self {
@@ -51,6 +52,7 @@ impl ApplyRefusal {
                 });
             }
         }
+
         let why = dry_run?;
         // Both phrases come from the API server's validation errors.
         let is_invalid = why.contains("immutable") || why.contains("is invalid");
@@ -85,6 +87,7 @@ pub(crate) fn adjust_update(
     else {
         return prediction;
     };
+
     if is_forced(input) && is_invalid {
         let message = format!("{why}: the object is deleted and recreated (force)");
         preview.findings.push(Finding::warn(RECREATES_ID, message));
@@ -93,14 +96,17 @@ pub(crate) fn adjust_update(
             .extend(data_loss_warning(input.id).filter(|_| !input.id.is_secret()));
         let mut value = input.sent.clone();
         builtin::apply_defaults(input.id, input.schema, &mut value);
+
         return Prediction {
             value,
             ..prediction
         };
     }
+
     if id == DRY_RUN_ID {
         preview.basis = Basis::ServerVerified;
     }
+
     let message = format!("{why}: the apply fails, and nothing in this object changes");
     let finding = Finding::warn(id, message);
     preview.findings.push(if id == NULL_ID {
@@ -108,6 +114,7 @@ pub(crate) fn adjust_update(
     } else {
         finding
     });
+
     Prediction {
         value: input.live.clone(),
         skip_reason: Some(format!("the API server rejects the apply: {why}")),

@@ -90,6 +90,7 @@ pub(crate) fn merge_lists(
     let (Some(live_keys), Some(sent_keys)) = (keys_of(live), keys_of(sent)) else {
         return sent.to_vec();
     };
+
     let in_live = first_indexes(&live_keys);
     let in_sent = first_indexes(&sent_keys);
     let mut merged = Vec::new();
@@ -106,6 +107,7 @@ pub(crate) fn merge_lists(
             }
             cursor += 1;
         }
+
         let found = in_live.get(key).copied();
         merged.push(match found {
             Some(position) => merge_item(&live[position], &sent[index]),
@@ -115,11 +117,13 @@ pub(crate) fn merge_lists(
             cursor += 1;
         }
     }
+
     for (key, item) in live_keys.iter().zip(live).skip(cursor) {
         if !in_sent.contains_key(key) {
             merged.push(item.clone());
         }
     }
+
     merged
 }
 
@@ -140,6 +144,7 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
         if owned.has(step, is_declared) && !kept.has(step, is_declared) {
             return None;
         }
+
         Some(
             match owned
                 .children
@@ -156,6 +161,7 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
             },
         )
     };
+
     let remaining = match value {
         Value::Object(fields) if node.is_granular() => {
             let remaining = fields.iter().filter_map(|(key, child)| {
@@ -181,6 +187,7 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
         }
         _ => return value.clone(),
     };
+
     // A map that loses its last key is null to the API server, and so is a list that loses its last item.
     if is_empty(&remaining) && !is_empty(value) {
         Value::Null
@@ -224,6 +231,7 @@ mod tests {
             &owned,
             &json!({"f:a": {"f:x": {".": {}, "f:o": {}}}}),
         );
+
         assert_eq!(kept, json!({"a": {"x": {"o": 2}}}));
         let gone = apply_with_owners(
             &live,
@@ -231,6 +239,7 @@ mod tests {
             &owned,
             &json!({"f:a": {"f:x": {"f:o": {}}}}),
         );
+
         assert_eq!(gone, json!({"a": null}));
     }
 

@@ -63,10 +63,12 @@ pub(crate) fn mark_unknown_outcome(
     if !is_applied || is_verified || is_refused(sent, schema, controller) {
         return;
     }
+
     let fields = undeclared_fields(sent, live, schema);
     if fields.is_empty() {
         return;
     }
+
     let message = format!(
         "{} is not declared in the schema of its kind ({}): the API server may refuse the apply, or drop the field",
         quote_paths(&fields),
@@ -77,5 +79,6 @@ pub(crate) fn mark_unknown_outcome(
     preview.trouble.get_or_insert(error);
     preview.action = ObjectAction::CannotTell;
     preview.basis = Basis::Nothing;
+
     preview.effective.clear();
 }

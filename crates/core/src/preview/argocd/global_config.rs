@@ -57,6 +57,7 @@ fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &RequestError) -> Fi
     } else {
         Finding::note
     };
+
     finding("ignored-not-read", message).optional_hint(error.hint.as_ref())
 }
 

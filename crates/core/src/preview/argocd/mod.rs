@@ -87,6 +87,7 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     if let Some(hook) = hook_type(input.sent) {
         return Prediction::skipped(input.live, hook_skip_reason(hook));
     }
+
     let FilteredManifest {
         sent,
         skip_reason,
@@ -99,6 +100,7 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     } else {
         predict_client_side(input, &sent)
     };
+
     prediction.skip_reason = skip_reason.or(prediction.skip_reason);
     prediction.findings.extend(findings);
     prediction
@@ -115,12 +117,14 @@ fn predict_client_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
         value,
         simulate_server_side_apply(input, sent, &dry_run_ownership),
     );
+
     if last_applied(input.live).is_none() {
         let why = format!(
             "the live object has no `{LAST_APPLIED}`: a client-side apply removes no field"
         );
         prediction.skip_reason = Some(why);
     }
+
     prediction
 }
 
@@ -128,6 +132,7 @@ fn predict_server_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     let Some(managers) = field_managers(input.live) else {
         return predict_without_managers(input, sent);
     };
+
     let dry_run_ownership = FieldOwnership::from_managers(&managers, |manager| {
         manager.is_apply && manager.name == MANAGER
     });
@@ -143,6 +148,7 @@ fn predict_server_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
         sent,
         &FieldOwnership::from_managers(&managers, is_controller),
     );
+
     Prediction::with_defaults(
         input,
         value,
@@ -184,6 +190,7 @@ fn predict_replacement(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
             path.set(&mut value, generated.clone());
         }
     }
+
     let mut prediction = Prediction {
         dry_run: None,
         ..Prediction::with_defaults(input, value.clone(), value)
@@ -192,12 +199,14 @@ fn predict_replacement(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     prediction
         .findings
         .push(Finding::warn("replaces-object", message));
+
     if is_forced(input) {
         let message = "`Force=true` with `Replace=true`: the object is deleted and recreated";
         prediction
             .findings
             .push(Finding::warn("recreates-object", message));
     }
+
     prediction
 }
 
@@ -231,12 +240,14 @@ mod tests {
             &live,
             &default_options(),
         );
+
         let messages: Vec<String> = preview.objects[0]
             .findings
             .iter()
             .map(|finding| finding.message.clone())
             .collect();
         let why = "`spec.ignoreDifferences[0]` leaves `spec.pxc.size` alone";
+
         assert!(
             messages.iter().any(|message| message.contains(why)),
             "{messages:?}"
@@ -256,6 +267,7 @@ mod tests {
                 .retain(|_, value| !value.is_null());
             deployment
         };
+
         let action = |method: ApplyMethod, paused: bool| {
             let before = deployment(&json!(2), false);
             let after = deployment(&Value::Null, paused);
@@ -265,6 +277,7 @@ mod tests {
                 &["ServerSideApply=true"]
             };
             let live = live_state(&[applied(&before, method)], application(sync_options));
+
             run_preview(
                 &changed_root(&[&before], &[&after]),
                 &live,
@@ -274,6 +287,7 @@ mod tests {
             .objects[0]
                 .action
         };
+
         assert_eq!(
             action(ApplyMethod::ArgoCdSsa, false),
             ObjectAction::CannotTell
@@ -301,6 +315,7 @@ mod tests {
                 &live,
                 &default_options(),
             );
+
             let ids: Vec<&str> = preview.objects[0]
                 .findings
                 .iter()
@@ -311,8 +326,10 @@ mod tests {
                 ids.contains(&"immutable-field"),
                 "{ids:?}"
             );
+
             ids.contains(&"recreates-object")
         };
+
         assert!(is_recreated(&[], "Force=true"));
         assert!(is_recreated(
             &["ServerSideApply=true"],

@@ -22,6 +22,7 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
     else {
         return Vec::new();
     };
+
     let id = controller.argo.project_id();
     let unread = |why: &str| {
         format!("whether a sync window blocks the sync is not known: `{id}` was not read ({why})")
@@ -42,6 +43,7 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
             )];
         }
     };
+
     let windows = project
         .pointer("/spec/syncWindows")
         .and_then(Value::as_array)
@@ -60,6 +62,7 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
         let message = format!("`{id}` asks for signed commits (`{field}`): `{owner}` syncs neither an unsigned commit nor an unsigned merge");
         Finding::warn("signature-required", message)
     });
+
     windows.into_iter().chain(signatures).collect()
 }
 
@@ -81,6 +84,7 @@ fn window_applies(window: &Value, settings: &ArgoSettings) -> bool {
                 .any(|text| patterns.iter().any(|pattern| may_match_glob(text, pattern)))
         })
     });
+
     let needs_all = window.get("andOperator") == Some(&Value::Bool(true));
     if needs_all {
         matches.all(|is_match| is_match)
@@ -106,6 +110,7 @@ fn describe_window(window: &Value) -> String {
     } else {
         text("timeZone")
     };
+
     format!(
         "{effect} for `{}` from `{}` ({zone})",
         text("duration"),
@@ -138,6 +143,7 @@ mod tests {
             live.objects
                 .insert(Object::new(project.clone()).id, ReadResult::Found(project));
         }
+
         let root_change = changed_root(&[&before], &[&after]);
         let controller = find_controller(&[owner], &live, &root_change, None);
         let findings = preview(&root_change, &controller, &live, &default_options()).findings;
@@ -159,6 +165,7 @@ mod tests {
                 .extend(lists.as_object().unwrap().clone());
             window
         };
+
         let descriptions = findings_for_project(Some(json!({"syncWindows": [
             window("deny", json!({"applications": ["p?c"], "timeZone": "Europe/Berlin"})),
             window("allow", json!({"namespaces": ["p*"]})),
@@ -166,6 +173,7 @@ mod tests {
             window("deny", json!({"applications": ["*"], "namespaces": ["other"], "andOperator": true})),
         ]})));
         let message = "sync windows of `AppProject argocd/default` apply to `Application argocd/pxc`: denied for `1h` from `0 22 * * *` (Europe/Berlin), allowed for `1h` from `0 22 * * *` (UTC); merging changes nothing while they block its sync";
+
         assert_eq!(descriptions, [("sync-windows", message.to_owned())]);
         assert_eq!(findings_for_project(Some(json!({}))), []);
     }

@@ -99,6 +99,7 @@ impl ArgoSettings {
             .filter(|_| is_respected)
             .filter_map(IgnoreRule::not_modelled)
             .collect();
+
         Self {
             identity: text("/metadata/name").map(|name| OwnerName {
                 name: name.to_owned(),
@@ -237,6 +238,7 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
         );
         settings.push(UnmodelledSetting::new(field, target));
     }
+
     for (field, source) in sources(spec) {
         for (name, value) in source
             .get("kustomize")
@@ -250,6 +252,7 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
                 value,
             ));
         }
+
         for name in ["plugin", "helm"] {
             if source.get(name).is_some() {
                 settings.push(UnmodelledSetting::new(
@@ -259,6 +262,7 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
             }
         }
     }
+
     settings
 }
 
@@ -318,6 +322,7 @@ mod tests {
             .iter()
             .map(|setting| setting.field.as_str())
             .collect();
+
         assert_eq!(fields, ["spec.syncPolicy.managedNamespaceMetadata"]);
         assert_eq!(
             (

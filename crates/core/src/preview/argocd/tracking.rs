@@ -32,6 +32,7 @@ impl Tracking {
         let label = data("application.instanceLabelKey")
             .unwrap_or(INSTANCE_LABEL)
             .to_owned();
+
         match data("application.resourceTrackingMethod") {
             Some("label") => Self {
                 by_annotation: false,

@@ -17,9 +17,11 @@ pub fn parse_paths(paths: &[String]) -> (BTreeSet<RepoPath>, Option<Finding>) {
             invalid.push(format!("`{}`", path.escape_debug()));
         }
     }
+
     if invalid.is_empty() {
         return (valid, None);
     }
+
     let message = format!(
         "leeward does not follow changed files with these names: {}",
         invalid.join(", ")
@@ -67,5 +69,6 @@ pub fn undeployed_files_note(
     let message = format!(
         "changed files that nothing in this repository deploys are not previewed: `{first}`{more}"
     );
+
     Some(Finding::note("files-undeployed", message))
 }

@@ -106,6 +106,7 @@ fn is_tracked_by_other_application(found: &Value, owner: &Owner) -> bool {
         .pointer("/metadata/name")
         .and_then(Value::as_str)
         .unwrap_or_default();
+
     // An Application outside of Argo CD's namespace is written as `namespace_name`.
     tracking_id
         .and_then(|tracking_id| tracking_id.split(':').next())
@@ -138,12 +139,14 @@ mod tests {
             transforms: Vec::new(),
             suspended: None,
         };
+
         let root = Root {
             path: path.clone(),
             owner: Some(owner),
             restrictor: Restrictor::None,
             ..Root::default()
         };
+
         ChangedRoot {
             root,
             built: RootChange {
@@ -186,6 +189,7 @@ mod tests {
             });
             changed_root(Controller::Flux, manifest)
         };
+
         let argo = |destination: Value| {
             let manifest = json!({
                 "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
@@ -194,6 +198,7 @@ mod tests {
             changed_root(Controller::ArgoCd, manifest)
         };
         let removed = Err("nothing that changes is applied to context a: `clusters/b` is not previewed: `Owner ns/b` applies it to another cluster".to_owned());
+
         assert_eq!(finding_ids(flux(json!({})), absent(), absent()), removed);
         assert_eq!(finding_ids(flux(json!({})), unread(), absent()), Ok(vec![]));
         assert_eq!(
@@ -204,6 +209,7 @@ mod tests {
             ),
             Ok(vec![])
         );
+
         let local = json!({"server": "https://kubernetes.default.svc"});
         let remote = json!({"server": "https://b.example"});
         assert_eq!(
@@ -226,12 +232,14 @@ mod tests {
             ),
             Ok(vec![])
         );
+
         let tracked_by = |app: &str| {
             let tracking_id = format!("{app}:/ConfigMap:n/x");
             ReadResult::Found(
                 json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": tracking_id}}}),
             )
         };
+
         assert_eq!(
             finding_ids(
                 argo(remote.clone()),
@@ -267,6 +275,7 @@ mod tests {
             )
             .is_err()
         };
+
         assert!(is_removed(
             &flux("./apps/b"),
             &flux("./apps/a"),
@@ -277,6 +286,7 @@ mod tests {
             &flux("/apps/b/"),
             Controller::Flux
         ));
+
         // If the change edits the path, the live owner is compared with the base revision.
         let mut moving = changed_root(Controller::Flux, flux("./apps/b"));
         moving.owner_before = Some(flux("./apps/a"));
@@ -284,6 +294,7 @@ mod tests {
             finding_ids(moving, ReadResult::Found(flux("apps/a")), present()),
             Ok(vec![])
         );
+
         let argo = |path: &str, server: &str| {
             json!({
                 "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
@@ -293,6 +304,7 @@ mod tests {
         };
         let server_a = "https://a.example";
         let server_b = "https://b.example";
+
         assert!(is_removed(
             &argo("apps/b", server_a),
             &argo("apps/a", server_a),

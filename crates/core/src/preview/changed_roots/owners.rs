@@ -24,6 +24,7 @@ pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -
                 .get(&root.path)
                 .is_some_and(|root| is_owned_by(root, owner))
     };
+
     let mut findings = Vec::new();
     for owner in &old {
         if let Some(new_version) = new.iter().find(|other| other.is_same(owner)) {
@@ -34,6 +35,7 @@ pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -
             findings.push(removed_owner_warning(path, owner));
         }
     }
+
     if new.len() > 1 {
         let names: Vec<String> = new
             .iter()
@@ -45,6 +47,7 @@ pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -
         );
         findings.push(Finding::note("root-shared", message));
     }
+
     findings
 }
 
@@ -79,6 +82,7 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
             "once it is deleted, the objects it applied stay in the cluster, but nothing manages them"
         }
     };
+
     let message = format!(
         "`{}` no longer applies `{path}`: {consequence}; the objects below do not show that",
         owner.object
@@ -95,6 +99,7 @@ fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Optio
             .cloned()
             .unwrap_or_default()
     };
+
     let old = fields(before);
     let new = fields(after);
     let names: BTreeSet<&String> = old
@@ -111,6 +116,7 @@ fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Optio
         names.join(", "),
         after.object
     );
+
     (!names.is_empty()).then(|| Finding::warn("owner-changes", message))
 }
 
@@ -134,6 +140,7 @@ mod tests {
             transforms: Vec::new(),
             suspended: None,
         };
+
         let mut owners = owners.iter().map(owner);
         Root {
             path: path.clone(),
@@ -154,6 +161,7 @@ mod tests {
                 .map(|finding| (finding.id, finding.message))
                 .collect()
         };
+
         let pruning = ("K ns/a", json!({"spec": {"prune": true}}));
         let moved = (
             "K ns/a",
@@ -163,11 +171,13 @@ mod tests {
             compare(&root(from_ref(&pruning)), &root(from_ref(&pruning))),
             []
         );
+
         let gone = "`K ns/a` no longer applies `a`: once it is deleted, Flux deletes everything it applied (`spec.prune: true`); the objects below do not show that";
         assert_eq!(
             compare(&root(from_ref(&pruning)), &root(&[])),
             [("owner-leaves", gone.to_owned())]
         );
+
         let mut other = root(from_ref(&pruning));
         other.path = RepoPath::parse("b").unwrap();
         let moved_owner_warning =
@@ -176,11 +186,13 @@ mod tests {
             compare(&root(from_ref(&pruning)), &other),
             [("owner-moves", moved_owner_warning.to_owned())]
         );
+
         let edits = "the change also edits `spec.targetNamespace` of `K ns/a`, which applies `a`: the preview uses the current settings";
         assert_eq!(
             compare(&root(from_ref(&pruning)), &root(&[moved])),
             [("owner-changes", edits.to_owned())]
         );
+
         let shared = "several objects apply `a`, and it is previewed for each: `K ns/a`, `K ns/b`";
         let both = root(&[pruning.clone(), ("K ns/b", json!({}))]);
         assert_eq!(
@@ -202,12 +214,14 @@ mod tests {
                 .map(|root| (root.path.clone(), (*root).clone()))
                 .collect::<RootsByPath>()
         };
+
         let ids = |old: &[&Root], new: &[&Root]| -> Vec<&str> {
             compare_owners(&path, &roots(old), &roots(new))
                 .iter()
                 .map(|finding| finding.id)
                 .collect()
         };
+
         assert_eq!(ids(&[&first, &second], &[&second]), ["owner-leaves"]);
         assert_eq!(ids(&[&first], &[&second]), ["owner-moves"]);
     }

@@ -24,6 +24,7 @@ pub fn select_clusters(
     if names.is_empty() {
         return Ok(Vec::new());
     }
+
     let clusters: Vec<ClusterId> = changed.iter().flat_map(cluster_ids).collect();
     for name in names {
         if !clusters
@@ -33,6 +34,7 @@ pub fn select_clusters(
             return Err(unknown_cluster_error(name, &clusters));
         }
     }
+
     let is_selected: Vec<bool> = changed
         .iter()
         .map(|change| has_any_cluster(change, names))
@@ -61,6 +63,7 @@ pub fn select_clusters(
         );
         findings.push(Finding::note("roots-beside", message));
     }
+
     if !skipped.is_empty() {
         let message = format!(
             "these roots change too, but are not previewed: {}",
@@ -68,6 +71,7 @@ pub fn select_clusters(
         );
         findings.push(Finding::note("roots-not-chosen", message));
     }
+
     Ok(findings)
 }
 
@@ -83,6 +87,7 @@ fn add_related_roots(changed: &[ChangedRoot], mut is_kept: Vec<bool>) -> Vec<boo
             }
         }
     }
+
     is_kept
 }
 
@@ -124,6 +129,7 @@ fn unknown_cluster_error(name: &str, clusters: &[ClusterId]) -> Failure {
     let Some(nearest) = closest_cluster_name(name, &names) else {
         return refused("no root with a cluster changes").hint("leave out --cluster");
     };
+
     let short_names: BTreeSet<String> = clusters
         .iter()
         .map(|cluster| format!("`{}`", cluster.namespaced_name()))

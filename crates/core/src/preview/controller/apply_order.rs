@@ -45,6 +45,7 @@ pub(crate) fn stop_after_refusal(
         ObjectAction::Delete => is_flux,
         ObjectAction::Unchanged | ObjectAction::CannotTell => false,
     };
+
     let stopped: Vec<usize> = (0..objects.len())
         .filter(|index| is_stopped(*index))
         .collect();
@@ -61,6 +62,7 @@ pub(crate) fn stop_after_refusal(
             .findings
             .push(Finding::warn("stage-refused", message));
     }
+
     let consequence = if is_flux {
         "nothing else of its stage or later is applied or pruned"
     } else {

@@ -35,9 +35,11 @@ pub(crate) fn desired_object(
     {
         fields.remove("status");
     }
+
     if let Some(metadata) = value.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.remove("creationTimestamp");
     }
+
     let unsure = match controller.method {
         ApplyMethod::Flux => prepare_for_flux(&mut value, id, controller, live),
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
@@ -45,6 +47,7 @@ pub(crate) fn desired_object(
             Vec::new()
         }
     };
+
     DesiredObject { value, unsure }
 }
 
@@ -69,6 +72,7 @@ fn prepare_for_flux(
             why: field.reason,
         }
     });
+
     let unsure = unsure.collect();
     fold_string_data(value);
     builtin::add_empty_structs(id, value);
@@ -76,17 +80,20 @@ fn prepare_for_flux(
     {
         default_port_protocols(value);
     }
+
     for (key, text) in &settings.labels {
         set_metadata(value, "labels", key, text);
     }
     for (key, text) in &settings.annotations {
         set_metadata(value, "annotations", key, text);
     }
+
     for key in &settings.build_metadata {
         if let Some(text) = live.and_then(|live| annotation(live, key)) {
             set_metadata(value, "annotations", key, text);
         }
     }
+
     let name = format!("{FLUX_GROUP}/name");
     let namespace = format!("{FLUX_GROUP}/namespace");
     if let Some(owner) = &settings.identity {
@@ -99,6 +106,7 @@ fn prepare_for_flux(
             }
         }
     }
+
     unsure
 }
 
@@ -117,6 +125,7 @@ fn default_port_protocols(value: &mut Value) {
                     port["protocol"] = "TCP".into();
                 }
             }
+
             fields.values_mut().for_each(default_port_protocols);
         }
         Value::Array(items) => items.iter_mut().for_each(default_port_protocols),
@@ -134,10 +143,12 @@ fn prepare_for_argo(
     if id.kind == "CustomResourceDefinition" {
         return;
     }
+
     // The installation ID distinguishes several Argo CD instances on one cluster.
     if let Some(text) = live.and_then(|live| annotation(live, INSTALLATION_ID)) {
         set_metadata(value, "annotations", INSTALLATION_ID, text);
     }
+
     let tracking = &controller.argo.tracking;
     let Some(name) = controller.argo.name() else {
         if let Some(text) = live.and_then(|live| annotation(live, TRACKING_ID)) {
@@ -145,6 +156,7 @@ fn prepare_for_argo(
         }
         return;
     };
+
     if tracking.by_annotation {
         let namespace = id
             .namespace
@@ -152,12 +164,14 @@ fn prepare_for_argo(
             .or(controller.argo.namespace.as_deref())
             .unwrap_or_default();
         let text = format!("{name}:{}/{}:{namespace}/{}", id.group, id.kind, id.name);
+
         // If the live object already has a tracking ID of this Application, Argo CD wrote it, so keep it.
         let live_id = live
             .and_then(|live| annotation(live, TRACKING_ID))
             .filter(|live_id| names_application(live_id, name));
         set_metadata(value, "annotations", TRACKING_ID, live_id.unwrap_or(&text));
     }
+
     if let Some(key) = &tracking.by_label {
         set_metadata(value, "labels", key, name);
     }

@@ -59,6 +59,7 @@ impl IgnoreRule {
         if is_modelled {
             return None;
         }
+
         Some(UnmodelledSetting::new(
             format!("{}{expressions}", self.field),
             self.target.clone(),
@@ -89,6 +90,7 @@ pub(crate) fn application_ignore_rules(spec: &Value) -> Vec<IgnoreRule> {
             "jsonPointers",
         )
     };
+
     enumerate_list(spec, "ignoreDifferences")
         .map(parse_rule)
         .collect()
@@ -110,6 +112,7 @@ pub(crate) fn global_ignore_rules(config_map: Option<&Value>) -> Vec<IgnoreRule>
                 &serde_json::json!({"group": group, "kind": name}),
             ),
         };
+
         let entry = parse_documents(text.as_str()?)
             .ok()
             .and_then(|mut all| all.pop())
@@ -121,6 +124,7 @@ pub(crate) fn global_ignore_rules(config_map: Option<&Value>) -> Vec<IgnoreRule>
             "jsonPointers",
         ))
     };
+
     data.filter_map(parse_rule).collect()
 }
 
@@ -146,6 +150,7 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
     } else {
         &argo.ignored
     };
+
     for rule in ignored.iter().filter(|rule| rule.may_apply_to(input.id)) {
         if rule.has_expressions {
             let message = format!(
@@ -154,9 +159,11 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
             );
             findings.push(Finding::warn("not-modelled", message));
         }
+
         if !is_flux && !argo.respects_ignored() {
             continue;
         }
+
         let ignored_fields = live_managers
             .iter()
             .filter(|manager| rule.managers.contains(&manager.name))
@@ -168,6 +175,7 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
             }
             skip_reason = Some(format!("`{}` leaves `{}` alone", rule.field, path.dotted()));
         }
+
         if is_flux && rule.target.matches(input.id) == SelectorMatch::Unsure {
             let message = format!(
                 "whether `{}` applies to this object is not known: assuming that it does",
@@ -176,6 +184,7 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
             findings.push(Finding::warn("not-modelled", message));
         }
     }
+
     FilteredManifest {
         sent,
         skip_reason,
@@ -200,12 +209,14 @@ mod tests {
                 &json!({"metadata": {"name": "pxc"}, "spec": spec}),
                 None,
             );
+
             settings
                 .not_modelled
                 .into_iter()
                 .map(|rule| rule.field)
                 .collect::<Vec<_>>()
         };
+
         assert_eq!(unmodelled_fields(&[]), Vec::<String>::new());
         assert_eq!(
             unmodelled_fields(&["RespectIgnoreDifferences=true"]),
@@ -233,12 +244,14 @@ mod tests {
             )
             .id
         };
+
         let matching_rules = |id: &ObjectId| {
             let matching_rules = settings.ignored.iter().filter(|rule| rule.may_apply_to(id));
             matching_rules
                 .map(|rule| (rule.paths.len(), rule.managers.len(), rule.has_expressions))
                 .collect::<Vec<_>>()
         };
+
         assert_eq!(
             matching_rules(&id("pxc.percona.com/v1", "PerconaXtraDBCluster")),
             [(0, 1, false), (1, 0, false)]
@@ -248,6 +261,7 @@ mod tests {
             [(0, 1, false), (0, 0, true)]
         );
         assert_eq!(matching_rules(&id("v1", "Secret")), [(0, 1, false)]);
+
         let fields: Vec<&str> = settings
             .not_modelled
             .iter()

@@ -70,6 +70,7 @@ impl RootController {
                 .child(key)
                 .pointer()
         };
+
         match self.method {
             ApplyMethod::Flux => ["name", "namespace"]
                 .map(|name| pointer("labels", &format!("{FLUX_GROUP}/{name}")))
@@ -115,6 +116,7 @@ pub fn controller_objects_to_read(
     for application in owner_ids.iter().filter(|id| id.group == ARGO_GROUP) {
         wanted.push(config_map_id(application.namespace.as_deref()));
     }
+
     if let Some(owner) = owner {
         wanted.extend(
             FluxSettings::from_kustomization(&owner.value)
@@ -125,6 +127,7 @@ pub fn controller_objects_to_read(
             wanted.push(ArgoSettings::from_application(&owner.value, None).project_id());
         }
     }
+
     wanted.dedup();
     wanted
 }
@@ -155,6 +158,7 @@ pub fn find_controller(
     let Some(id) = id else {
         return controller_without_owner(root_change, live, forced);
     };
+
     let in_git = owner.filter(|owner| is_same_owner(&owner.id, &id));
     let owner_object = ResolvedOwner::resolve(live, &id, in_git.as_ref().map(|owner| &owner.value));
     let evidence = match (&in_git, &tracked) {
@@ -164,12 +168,14 @@ pub fn find_controller(
         (Some(_), _) => "its path in Git".to_owned(),
         _ => "the live objects".to_owned(),
     };
+
     let mut controller = controller_from_owner(owner_object, &id, root_change, live);
     controller.why = format!("`{id}`, found by {evidence}; settings {}", controller.why);
     if let Some(method) = forced.filter(|method| *method != controller.method) {
         controller.method = method;
         controller.why = format!("asked for; {}", controller.why);
     }
+
     controller
 }
 
@@ -192,6 +198,7 @@ fn controller_from_owner(
     let mut flux = FluxSettings::default();
     let mut argo = ArgoSettings::default();
     let mut findings: Vec<Finding> = owner_object.finding.into_iter().collect();
+
     // If the live owner could not be read, whether it prunes stays unknown.
     let is_prune_known = owner_object.trouble.is_none() && is_known;
     let method = if id.group == FLUX_GROUP {
@@ -209,16 +216,19 @@ fn controller_from_owner(
         if !is_prune_known {
             argo.prune = None;
         }
+
         if !is_known {
             argo.automated = None;
             argo.pause_reason = None;
         }
+
         if let Some(set) = &argo.application_set {
             let message = format!(
                 "`{id}` comes from `ApplicationSet {set}`: assuming the settings of its template"
             );
             findings.push(Finding::note("owner-generated", message));
         }
+
         if let Err(error) = global_config {
             findings.extend(infer_global_settings(
                 &mut argo,
@@ -226,6 +236,7 @@ fn controller_from_owner(
                 live_objects(git_objects(root_change), live),
             ));
         }
+
         let is_server_side = argo.has_option("ServerSideApply=true");
         if is_server_side {
             ApplyMethod::ArgoCdSsa
@@ -233,6 +244,7 @@ fn controller_from_owner(
             ApplyMethod::ArgoCd
         }
     };
+
     let why = owner_object.source.to_owned();
     let owner = Some(id.to_string());
     let target = DeployTarget::from_owner(&owner_object.manifest);
@@ -269,11 +281,13 @@ fn controller_without_owner(
             "not known: assuming a client-side apply".to_owned(),
         ),
     };
+
     let mut findings = Vec::new();
     if forced.is_none() && detected.is_none() {
         let message = "no Flux or Argo CD object is known that applies this root: choose flux, argocd or argocd-ssa";
         findings.push(Finding::warn("controller-unknown", message).hint("--controller CONTROLLER"));
     }
+
     RootController {
         method,
         why,
@@ -294,6 +308,7 @@ fn method_from_managers(value: &Value) -> Option<ApplyMethod> {
             .iter()
             .any(|manager| manager.name == method.field_manager() && manager.is_apply == *is_apply)
     };
+
     candidates
         .into_iter()
         .find(has_manager)
@@ -317,6 +332,7 @@ fn live_objects<'a>(
             NamespaceSearch::Any
         }
     };
+
     let readings: BTreeMap<&ObjectId, &ReadResult> = ids
         .into_iter()
         .flat_map(|id| live.find_in_any_version(id, within(id)))
@@ -343,6 +359,7 @@ fn find_tracked_owner(
                 evidence: format!("the labels `{name_label}` and `namespace`"),
             });
         }
+
         let app = annotation(value, TRACKING_ID)?.split(':').next()?;
         let (namespace, name) = app.split_once('_').unwrap_or(("argocd", app));
         let id = ObjectId::namespaced(ARGO_GROUP, "v1alpha1", "Application", namespace, name);

@@ -37,6 +37,7 @@ pub fn resolve_namespaces(
         }
         None => object,
     };
+
     let substitute_name = |mut object: Object| {
         if let Some(substitution) = &substitution {
             object.id.name = substitution.apply_to_str(&object.id.name);
@@ -47,6 +48,7 @@ pub fn resolve_namespaces(
         }
         object
     };
+
     objects
         .into_iter()
         .map(substitute_name)
@@ -58,6 +60,7 @@ fn with_namespace(mut object: Object, namespace: Option<String>) -> Object {
     if object.id.namespace == namespace {
         return object;
     }
+
     if let Some(metadata) = object
         .value
         .get_mut("metadata")
@@ -70,6 +73,7 @@ fn with_namespace(mut object: Object, namespace: Option<String>) -> Object {
             None => drop(metadata.remove("namespace")),
         }
     }
+
     object.id.namespace = namespace;
     object
 }
@@ -98,6 +102,7 @@ mod tests {
                 ResourceScope::Cluster
             })
         };
+
         resolve_namespaces(objects, Some(owner), &scope)
             .into_iter()
             .map(|object| object.id.namespace)

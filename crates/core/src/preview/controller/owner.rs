@@ -64,6 +64,7 @@ impl ResolvedOwner {
                 Some(error),
             ),
         };
+
         Self {
             manifest,
             trouble: error,
@@ -88,6 +89,7 @@ fn unread_finding(id: &ObjectId, error: &RequestError, is_in_git: bool) -> Findi
         return Finding::warn("owner-not-read", message)
             .hint("grant `get` on the controller's objects");
     }
+
     let message = format!(
         "`{id}` was not read ({why}): assuming its settings from Git, the live ones may differ"
     );
@@ -135,12 +137,14 @@ pub(crate) fn find_live_object<'a>(
         }
         None => live.find_in_any_version(id, NamespaceSearch::Any),
     };
+
     let readings = || candidates.iter().map(|(_, reading)| *reading);
     let found = readings().find_map(ReadResult::found);
     let unread = readings().find_map(|reading| match reading {
         ReadResult::Unread(error) => Some(error.clone()),
         ReadResult::Found(_) | ReadResult::Absent(_) => None,
     });
+
     match (found, unread) {
         (Some(found), _) => Ok(Some(found)),
         (None, Some(error)) => Err(error),

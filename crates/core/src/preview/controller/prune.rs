@@ -44,6 +44,7 @@ pub(crate) fn predict_pruning(
     } else {
         controller.argo.prune
     };
+
     match (kept, prune) {
         (Some(why), _) => PruneOutcome::Kept(why),
         (None, Some(true)) => PruneOutcome::Deleted,
@@ -64,6 +65,7 @@ fn unknown_pruning_error(controller: &RootController) -> RequestError {
         .trouble
         .as_ref()
         .map_or(ErrorReason::NotAsked, |error| error.reason);
+
     RequestError::new(
         reason,
         format!("whether the controller prunes is not known: its object was not read ({why})"),
@@ -80,12 +82,14 @@ fn kept_by_flux(id: &ObjectId, live: &Value, controller: &RootController) -> Opt
             ));
         }
     }
+
     if has_policy(live, "ssa", "Ignore") {
         let version_caveat = "kustomize-controller before 1.8.5 deletes it all the same";
         return Some(format!(
             "`{FLUX_GROUP}/ssa: Ignore` is on the live object; {version_caveat}"
         ));
     }
+
     if let Some(OwnerName { name, namespace }) = &controller.flux.identity {
         let name_label = label(live, &format!("{FLUX_GROUP}/name"));
         let namespace_label = label(live, &format!("{FLUX_GROUP}/namespace"));
@@ -95,6 +99,7 @@ fn kept_by_flux(id: &ObjectId, live: &Value, controller: &RootController) -> Opt
             ));
         }
     }
+
     let inventory = controller.flux.inventory.as_ref()?;
     (!inventory.iter().any(|other| is_same(other, id)))
         .then(|| "Flux did not apply it: it is not in Flux's inventory".into())
@@ -111,6 +116,7 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
             text("name")
         ));
     }
+
     for (option, effect) in [
         ("Prune=false", ""),
         ("Prune=confirm", ": kept until somebody confirms"),
@@ -126,6 +132,7 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
             return Some(format!("`{option}` is set{effect}{version_caveat}"));
         }
     }
+
     let name = settings.name()?;
     let by_annotation = annotation(live, TRACKING_ID)
         .is_some_and(|tracking_id| names_application(tracking_id, name));
@@ -135,6 +142,7 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
         .as_deref()
         .unwrap_or(INSTANCE_LABEL);
     let by_label = label(live, key) == Some(name);
+
     (!by_annotation && !by_label).then(|| format!("the live object is not tracked by `{name}`"))
 }
 
@@ -147,6 +155,7 @@ pub(crate) fn data_loss_warning(id: &ObjectId) -> Option<Finding> {
         ("", "Namespace") => CONTENTS_DELETED,
         _ => return None,
     };
+
     Some(Finding::warn(
         "deletes-data",
         format!("`{id}`{DELETED}{consequence}"),

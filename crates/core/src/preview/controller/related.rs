@@ -32,6 +32,7 @@ pub(crate) fn find_read_failure(
             .map(|application| application.namespace.as_str());
         required.push(config_map_id(namespace));
     }
+
     required
         .iter()
         .filter_map(|id| find_live_object(live, id).err())
@@ -68,6 +69,7 @@ mod tests {
         );
         let root_change = changed_root(&[&before], &[&after]);
         let controller = find_controller(std::slice::from_ref(owner), &live, &root_change, None);
+
         preview(&root_change, &controller, &live, &default_options())
     }
 
@@ -88,6 +90,7 @@ mod tests {
         let project = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "AppProject",
             "metadata": {"name": "default", "namespace": "argocd"}});
         let respecting = application(&["RespectIgnoreDifferences=true"]);
+
         for (owner, unread, finding) in [
             (&flux_owner, Object::new(source).id, "source-not-read"),
             (
@@ -109,6 +112,7 @@ mod tests {
                     (true, Some((Level::Warn, hint())))
                 );
             }
+
             let preview = preview_with_unread(owner, unread, ErrorReason::NotAsked);
             assert_eq!(
                 (preview.has_failure(), level_and_hint(&preview, finding)),
@@ -131,6 +135,7 @@ mod tests {
             ),
             (false, None)
         );
+
         let message = |preview: &RootPreview| {
             let mut findings = preview
                 .findings
@@ -139,6 +144,7 @@ mod tests {
             (findings.next().unwrap().message.clone(), findings.count())
         };
         let start = "`argocd-cm` was not read (no), so the differences that it ignores for all Applications are not known;";
+
         assert_eq!(
             message(&preview),
             (
@@ -146,6 +152,7 @@ mod tests {
                 0
             )
         );
+
         let preview = preview_with_unread(
             &application(&["RespectIgnoreDifferences=true"]),
             config_map_id(None),

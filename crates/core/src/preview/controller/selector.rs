@@ -43,6 +43,7 @@ impl TargetSelector {
         else {
             return Self::All;
         };
+
         let mut patterns = Vec::new();
         for (key, value) in fields {
             let known = ["group", "version", "kind", "namespace", "name"]
@@ -58,6 +59,7 @@ impl TargetSelector {
                 _ => return Self::Unsure,
             }
         }
+
         Self::Fields(patterns)
     }
 
@@ -73,6 +75,7 @@ impl TargetSelector {
             };
             patterns.push(FieldPattern { field, pattern });
         }
+
         for field in ["name", "namespace"] {
             if !text(field).is_empty() {
                 patterns.push(FieldPattern {
@@ -81,6 +84,7 @@ impl TargetSelector {
                 });
             }
         }
+
         Self::Fields(patterns)
     }
 
@@ -89,6 +93,7 @@ impl TargetSelector {
         if entry.get("target").is_some() {
             return Self::from_target(entry.get("target"));
         }
+
         let text = entry
             .get("patch")
             .and_then(Value::as_str)
@@ -108,11 +113,13 @@ impl TargetSelector {
         if id.kind.is_empty() || id.name.is_empty() {
             return Self::Unsure;
         }
+
         let mut fields = vec![("kind", id.kind), ("name", id.name)];
         // Where a patch leaves out its version or namespace, it may mean any.
         if !id.version.is_empty() {
             fields.extend([("group", id.group), ("version", id.version)]);
         }
+
         fields.extend(id.namespace.map(|namespace| ("namespace", namespace)));
         Self::Fields(
             fields
@@ -135,6 +142,7 @@ impl TargetSelector {
             .iter()
             .map(|pattern| match_field(pattern, id))
             .collect();
+
         if results.contains(&SelectorMatch::No) {
             SelectorMatch::No
         } else if results.contains(&SelectorMatch::Unsure) {
@@ -161,6 +169,7 @@ fn match_field(FieldPattern { field, pattern }: &FieldPattern, id: &ObjectId) ->
         "namespace" => id.namespace.as_deref().unwrap_or_default(),
         _ => id.name.as_str(),
     };
+
     if pattern == "*" {
         SelectorMatch::Yes
     } else {
@@ -202,6 +211,7 @@ mod tests {
             match_target(json!({"labelSelector": "a=b"})),
             SelectorMatch::Unsure
         );
+
         let patch = json!({"patch": "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: x\n"});
         assert_eq!(
             TargetSelector::from_patch(&patch).matches(&id),
@@ -223,6 +233,7 @@ mod tests {
         let named = selector(
             "# first a remark\nmetadata: {namespace: pxc, name: x.y}\nkind: 'Thing'\napiVersion: a.org/v1\n",
         );
+
         assert_eq!(named.matches(&id("a.org/v1", "pxc")), SelectorMatch::Yes);
         for (version, namespace) in [
             ("a.org/v2", "pxc"),
@@ -235,6 +246,7 @@ mod tests {
                 "{version} {namespace}"
             );
         }
+
         let indented = selector(
             "apiVersion: a.org/v1\nkind: Thing\nmetadata:\n    labels: {a: b}\n    name: x.y # here\n",
         );
@@ -246,6 +258,7 @@ mod tests {
             }),
             SelectorMatch::No
         );
+
         let several =
             selector("kind: Thing\nmetadata: {name: a}\n---\nkind: Thing\nmetadata: {name: b}\n");
         assert_eq!(
@@ -266,6 +279,7 @@ mod tests {
         };
         let selector = |entry: Value| TargetSelector::from_ignore_differences(&entry);
         let core = selector(json!({"kind": "Secret"}));
+
         assert_eq!(core.matches(&id("v1", "Secret")), SelectorMatch::Yes);
         assert_eq!(core.matches(&id("a.org/v1", "Secret")), SelectorMatch::No);
         let glob = selector(json!({"group": "*.percona.com", "kind": "*"}));
@@ -277,6 +291,7 @@ mod tests {
             glob.matches(&id("pxcXpercona.com/v1", "PerconaXtraDBCluster")),
             SelectorMatch::No
         );
+
         let named = |name: &str| {
             selector(json!({"group": "*", "kind": "Secret", "name": name, "namespace": ""}))
         };

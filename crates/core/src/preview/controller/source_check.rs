@@ -52,9 +52,11 @@ pub(crate) fn check_source(
             controller.argo.staging.as_ref().map(staging_finding),
         ),
     };
+
     let Some(origin) = origin else {
         return SourceCheck::Matches(None);
     };
+
     let owner = controller
         .owner
         .as_deref()
@@ -75,21 +77,25 @@ pub(crate) fn check_source(
                 .operand("deployed")
                 .operand(url)
         });
+
         let finding = Finding::warn("owner-of-other-repository", message);
         return SourceCheck::OtherRepository(finding.optional_hint(hint));
     }
+
     if !origin
         .revision
         .differs_from(merged.branch.as_deref(), merged.is_default)
     {
         return SourceCheck::Matches(obstacle);
     }
+
     let revision = origin.revision.describe();
     let branch = merged
         .branch
         .as_ref()
         .map_or_else(|| "a branch".to_owned(), |branch| format!("`{branch}`"));
     let message = format!("`{owner}` follows {revision}{MERGING_INTO}{branch}{UNTIL_FOLLOWED}");
+
     SourceCheck::OtherRevision(Finding::warn("owner-follows-other", message))
 }
 
@@ -125,6 +131,7 @@ fn read_flux_source(
         );
         return Err(Finding::note("source-not-git", message));
     }
+
     let unread = |why: &str| {
         format!("the revision that it follows is not known: `{source}` was not read ({why})")
     };
@@ -139,6 +146,7 @@ fn read_flux_source(
                     found.pointer("/spec/ref").unwrap_or(&Value::Null),
                 ),
             };
+
             let is_suspended = found.pointer("/spec/suspend") == Some(&Value::Bool(true));
             Ok((origin, is_suspended.then(|| suspended_finding(source))))
         }
@@ -199,6 +207,7 @@ pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [Obj
             object.drift.clear();
             object.unsure.clear();
         }
+
         if !has_failed {
             let why = "whether it applies this repository is not known";
             object.trouble = may_be_mirror.then(|| RequestError::new(ErrorReason::Undecided, why));

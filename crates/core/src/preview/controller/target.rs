@@ -93,6 +93,7 @@ fn target_cluster(owner: &Value) -> ClusterSettings {
             .filter(|value| !value.is_null() && **value != "")
             .cloned()
     };
+
     match Object::new(owner.clone()).id.group.as_str() {
         // Without `kubeConfig`, Flux applies to the cluster that it runs in. Null stands for that cluster.
         FLUX_GROUP if owner.get("spec").is_some() => [(
@@ -114,6 +115,7 @@ fn target_cluster(owner: &Value) -> ClusterSettings {
                 }
                 destination.insert(field, value);
             }
+
             destination
         }
         _ => ClusterSettings::new(),

@@ -36,12 +36,14 @@ pub(crate) fn settings_affecting(
         .filter(touches)
         .map(|setting| format!("`{}`", setting.field))
         .collect();
+
     if controller.method.is_flux()
         && controller.flux.decryption.is_some()
         && value.get("sops").is_some_and(Value::is_object)
     {
         fields.push("`spec.decryption`".to_owned());
     }
+
     (!fields.is_empty()).then(|| fields.join(", "))
 }
 
@@ -124,11 +126,13 @@ mod tests {
             }
             thing
         };
+
         for (decrypts, is_encrypted) in [(true, true), (true, false), (false, true)] {
             let mut owner = kustomization();
             if decrypts {
                 owner["spec"]["decryption"] = json!({"provider": "sops"});
             }
+
             let before = thing(1, is_encrypted);
             let after = thing(2, is_encrypted);
             let live = live_state(&[applied(&before, ApplyMethod::Flux)], owner);
@@ -138,12 +142,14 @@ mod tests {
                 ApplyMethod::Flux,
                 &default_options(),
             );
+
             let object = &preview.objects[0];
             let expected = if decrypts && is_encrypted {
                 (ObjectAction::CannotTell, Some(ErrorReason::NotModelled))
             } else {
                 (ObjectAction::Change, None)
             };
+
             assert_eq!(
                 (
                     object.action,

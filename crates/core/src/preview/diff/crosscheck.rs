@@ -48,6 +48,7 @@ impl Crosscheck<'_> {
                 format!("`{}`{WILL_NOT_CHANGE}{why}", change.path),
             )
         };
+
         ineffective
             .map(finding)
             .chain(self.unintended_changes())
@@ -106,6 +107,7 @@ impl Crosscheck<'_> {
         let reverted: Vec<&FieldChange> =
             drift.iter().filter(|drift| !self.survives(drift)).collect();
         let mut findings = Vec::new();
+
         for change in effective
             .iter()
             .filter(|change| !is_tracking_only(change, &self.tracking_pointers))
@@ -124,14 +126,17 @@ impl Crosscheck<'_> {
                 format_value(masked.before.as_ref()),
                 format_value(masked.after.as_ref())
             );
+
             let message = match drifted {
                 Some(FieldChange { by: Some(by), .. }) => format!("{REVERTS}{description} ({by})"),
                 Some(_) => format!("{REVERTS}{description}"),
                 None if is_intended => continue,
                 None => format!("{CHANGES_MORE}{description}"),
             };
+
             findings.push(Finding::warn("effective-beyond-intended", message));
         }
+
         findings
     }
 
@@ -146,6 +151,7 @@ impl Crosscheck<'_> {
             .iter()
             .filter(is_missing)
             .map(|change| format!("`{}`", change.path));
+
         let missing: Vec<String> = missing.collect();
         (!missing.is_empty()).then(|| {
             Finding::note(
@@ -227,6 +233,7 @@ fn is_tracking_only(change: &FieldChange, tracking_pointers: &[String]) -> bool 
         Some(_) => false,
         None => true,
     };
+
     is_tracking(&change.pointer)
         || (has_only_tracking(&change.before) && has_only_tracking(&change.after))
 }
@@ -241,6 +248,7 @@ pub(crate) fn format_value(value: Option<&Value>) -> String {
     if text.chars().count() <= MAX_VALUE_CHARS {
         return text;
     }
+
     format!(
         "{}…",
         text.chars().take(MAX_VALUE_CHARS).collect::<String>()

@@ -48,6 +48,7 @@ pub(crate) fn detect_drift(
     let managers = field_managers(live);
     let controller_name = method.field_manager();
     let mut drift = Drift::default();
+
     for difference in found {
         let path = FieldPath::parse(&difference.pointer);
         match (&managers, &difference.before) {
@@ -86,6 +87,7 @@ pub(crate) fn detect_drift(
             }
         }
     }
+
     drift
 }
 
@@ -119,6 +121,7 @@ impl Attribution<'_> {
             };
             is_automated && other.name == manager.name
         };
+
         let is_automated =
             !manager.name.starts_with("kubectl") && self.managers.iter().any(shows_automation);
         manager.name != self.controller_name
@@ -150,9 +153,11 @@ impl Attribution<'_> {
             .filter(is_person)
             .filter(touches)
             .peekable();
+
         if editors.peek().is_none() {
             return;
         }
+
         let is_shared = self
             .managers
             .iter()
@@ -182,6 +187,7 @@ fn classify_without_managers(
     let last = last_applied(live);
     let path = FieldPath::parse(&difference.pointer);
     let is_sent = last.as_ref().is_some_and(|last| path.get(last).is_some());
+
     // The last-applied annotation lists the controller's fields, and the schema the defaults. The rest is drift.
     match last {
         Some(_) if is_sent => {}
@@ -218,6 +224,7 @@ mod tests {
             {"manager": "manager", "operation": "Update", "fieldsV1": {"f:spec": {"f:made": {}}}},
             {"manager": "manager", "operation": "Update", "subresource": "status", "fieldsV1": {"f:status": {}}},
         ]}});
+
         let found = detect_drift(
             &id(),
             &before,
@@ -231,6 +238,7 @@ mod tests {
             .map(|difference| (difference.path.as_str(), difference.by.as_deref()))
             .collect();
         let by = Some("kubectl-edit, 2026-11-20");
+
         assert_eq!(summary, [("spec.size", by), ("spec.storages.b", by)]);
         assert_eq!(found.unsure, []);
     }
@@ -252,6 +260,7 @@ mod tests {
             .changes
             .len()
         };
+
         let counts = |name| {
             [
                 drift_with(name, "status"),
@@ -259,6 +268,7 @@ mod tests {
                 drift_with(name, ""),
             ]
         };
+
         assert_eq!(counts("some-operator"), [0, 1, 1]);
         assert_eq!(counts("controller"), [0, 1, 1]);
         assert_eq!(counts("kubectl-edit"), [1, 1, 1]);
@@ -281,12 +291,14 @@ mod tests {
                 &KindSchema::unknown(),
                 ApplyMethod::Flux,
             );
+
             drift
                 .changes
                 .into_iter()
                 .map(|difference| difference.path)
                 .collect::<Vec<_>>()
         };
+
         assert_eq!(drift_with("scale"), ["spec.paused"]);
         assert_eq!(drift_with(""), ["spec.paused", "spec.replicas"]);
         assert_eq!(drift_with("status"), Vec::<String>::new());
@@ -303,6 +315,7 @@ mod tests {
             &KindSchema::unknown(),
             ApplyMethod::Flux,
         );
+
         assert_eq!(
             found
                 .changes

@@ -40,6 +40,7 @@ pub(crate) fn stored_differences(
     if is_built_in(id) {
         return differences(before, after, node);
     }
+
     let mut changes = Vec::new();
     compare(
         before,
@@ -49,6 +50,7 @@ pub(crate) fn stored_differences(
         &|_, old, new| old == new,
         &mut changes,
     );
+
     changes
 }
 
@@ -64,6 +66,7 @@ fn compare(
     if is_same(node, before, after) {
         return;
     }
+
     match (before, after) {
         (Value::Object(old), Value::Object(new)) if node.is_granular() => {
             let mut keys: Vec<&String> = old.keys().chain(new.keys()).collect();
@@ -132,6 +135,7 @@ mod tests {
                 )
             })
             .collect();
+
         assert_eq!(
             summary,
             [

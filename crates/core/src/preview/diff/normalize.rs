@@ -17,10 +17,12 @@ pub(crate) fn normalized(value: &Value) -> Value {
             fields.retain(|name, _| !generated.contains(name));
         }
     }
+
     // The API server drops empty maps of labels and annotations.
     if let Some(metadata) = value.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.retain(|_, value| !is_empty(value));
     }
+
     fold_string_data(&mut value);
     value
 }
@@ -36,12 +38,14 @@ pub(crate) fn fold_string_data(value: &mut Value) {
     let Some(Value::Object(texts)) = fields.remove("stringData") else {
         return;
     };
+
     let data = fields
         .entry("data")
         .or_insert_with(|| Value::Object(serde_json::Map::new()));
     let Some(data) = data.as_object_mut() else {
         return;
     };
+
     for (key, text) in texts {
         let text = text
             .as_str()

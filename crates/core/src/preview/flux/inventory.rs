@@ -64,6 +64,7 @@ pub(crate) fn omitted_objects_finding(
     if count == 0 && !controller.flux.is_inventory_unclear {
         return None;
     }
+
     let objects = match count {
         0 => "objects".to_owned(),
         1 => "1 object".to_owned(),
@@ -76,6 +77,7 @@ pub(crate) fn omitted_objects_finding(
     let message = format!(
         "the inventory of `{owner}` has {objects} outside of this root, and leeward cannot tell whether they will be deleted: {why}"
     );
+
     Some(Finding::note("inventory-not-shown", message))
 }
 
@@ -107,14 +109,17 @@ mod tests {
                 ApplyMethod::Flux,
                 &default_options(),
             );
+
             let messages: Vec<String> = preview
                 .findings
                 .iter()
                 .filter(|finding| finding.id == "inventory-not-shown")
                 .map(|finding| finding.message.clone())
                 .collect();
+
             (preview.objects.len(), messages)
         };
+
         let start = "the inventory of `Kustomization flux-system/pxc` has";
         let omitted = |why: &str| {
             (
@@ -124,23 +129,27 @@ mod tests {
                 )],
             )
         };
+
         assert_eq!(preview_with(&|_| {}), (2, vec![]));
         assert_eq!(
             preview_with(&|owner| owner["spec"]["path"] = "./".into()),
             omitted("`spec.path` is not this root")
         );
+
         let substitutes =
             |owner: &mut Value| owner["spec"]["postBuild"] = json!({"substitute": {"a": "b"}});
         assert_eq!(
             preview_with(&substitutes),
             omitted("`spec.postBuild` may change names")
         );
+
         let malformed =
             |owner: &mut Value| owner["status"]["inventory"]["entries"][1]["id"] = "odd".into();
         let why = "it has entries in an unknown format";
         let messages = format!(
             "{start} objects outside of this root, and leeward cannot tell whether they will be deleted: {why}"
         );
+
         assert_eq!(preview_with(&malformed), (1, vec![messages]));
         assert_eq!(
             preview_with(&|owner| owner["spec"]["prune"] = false.into()).1,

@@ -41,6 +41,7 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     if let Some(why) = exclusion_reason(input) {
         return Prediction::skipped(input.live, why);
     }
+
     let FilteredManifest {
         sent,
         skip_reason,
@@ -57,6 +58,7 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     let Some(managers) = field_managers(input.live) else {
         return predict_without_managers(input, &sent);
     };
+
     let dry_run_ownership = FieldOwnership::from_managers(&managers, |manager| {
         manager.is_apply && manager.name == MANAGER
     });
@@ -83,6 +85,7 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
         predicted.value = input.live.clone();
         predicted.skip_reason = Some(why.to_owned());
     }
+
     predicted
 }
 
@@ -101,6 +104,7 @@ fn exclusion_reason(input: &ApplyInput<'_>) -> Option<String> {
             }
         }
     }
+
     let is_create_only = has_policy(input.sent, "ssa", "IfNotPresent");
     is_create_only.then(|| {
         format!("`{FLUX_GROUP}/ssa: IfNotPresent`: Flux does not apply it again once it exists")
@@ -140,5 +144,6 @@ fn detects_change(input: &ApplyInput<'_>, predicted: &Value) -> bool {
         &normalized(predicted),
         &input.schema.root,
     );
+
     changes.iter().any(|change| is_compared(&change.pointer))
 }

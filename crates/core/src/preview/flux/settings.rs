@@ -76,6 +76,7 @@ impl FluxSettings {
         let listed = owner
             .pointer("/status/inventory/entries")
             .and_then(Value::as_array);
+
         // An unparsable entry could be any object, so it invalidates the whole inventory.
         let inventory: Option<Vec<ObjectId>> =
             listed.and_then(|listed| listed.iter().map(parse_inventory_entry).collect());
@@ -130,6 +131,7 @@ fn parse_source_ref(reference: &Value, namespace: &str) -> Option<ObjectId> {
             .filter(|text| !text.is_empty())
     };
     let namespace = text("namespace").unwrap_or(namespace);
+
     Some(ObjectId::namespaced(
         SOURCE_GROUP,
         "v1",
@@ -171,6 +173,7 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
             ));
         }
     }
+
     for name in ["images", "namePrefix", "nameSuffix", "components"] {
         let is_given = spec.get(name).is_some_and(|value| match value {
             Value::Array(items) => !items.is_empty(),
@@ -181,12 +184,14 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
             settings.push(UnmodelledSetting::kustomize_option("spec", name));
         }
     }
+
     if spec.get("kubeConfig").is_some_and(Value::is_object) {
         settings.push(UnmodelledSetting::new(
             "spec.kubeConfig".to_owned(),
             TargetSelector::Unsure,
         ));
     }
+
     settings
 }
 
@@ -195,6 +200,7 @@ fn parse_inventory_entry(entry: &Value) -> Option<ObjectId> {
     let mut parts = entry.get("id")?.as_str()?.split('_');
     let namespace = parts.next()?;
     let name = parts.next()?;
+
     // Flux encodes a colon, which RBAC names may contain, as two underscores.
     let rest: Vec<&str> = parts.collect();
     let kind = rest.last()?;
@@ -203,6 +209,7 @@ fn parse_inventory_entry(entry: &Value) -> Option<ObjectId> {
         .iter()
         .map(|part| if part.is_empty() { ":" } else { *part })
         .collect();
+
     Some(ObjectId {
         group: (*group).to_owned(),
         version: entry
@@ -233,6 +240,7 @@ mod tests {
             )
         );
         assert_eq!(parse("_pxc__Namespace").to_string(), "Namespace pxc");
+
         let role = parse("pxc_a__b_rbac.authorization.k8s.io_Role");
         assert_eq!((role.name.as_str(), role.kind.as_str()), ("a:b", "Role"));
     }
@@ -249,6 +257,7 @@ mod tests {
             .iter()
             .map(|setting| setting.field.as_str())
             .collect();
+
         assert_eq!(fields, ["spec.patches[0]", "spec.images"]);
         assert_eq!(
             (settings.prune, settings.is_suspended, settings.inventory),
@@ -269,6 +278,7 @@ mod tests {
                 settings.is_inventory_unclear,
             )
         };
+
         assert_eq!(
             parse("./a//b/", &["_pxc__Namespace"]),
             (Some("a/b".into()), Some(1), false)

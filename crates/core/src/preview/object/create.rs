@@ -28,6 +28,7 @@ pub(crate) fn preview_creation(
         preview.action = ObjectAction::Unchanged;
         return;
     };
+
     let skip_reason = if context.controller.method.is_flux() {
         flux::is_excluded(after).then(|| "an annotation tells Flux not to apply it".to_owned())
     } else {
@@ -38,6 +39,7 @@ pub(crate) fn preview_creation(
         preview.findings.push(Finding::note("left-alone", why));
         return;
     }
+
     let desired = desired_object(after, pair.id, context.controller, None);
     let mut value = desired.value;
     schema.apply_defaults(&mut value);
@@ -51,6 +53,7 @@ pub(crate) fn preview_creation(
             .findings
             .push(Finding::warn("gone-from-cluster", RECREATED));
     }
+
     preview
         .findings
         .extend(check_prerequisites(pair.id, absence, context));
@@ -81,17 +84,20 @@ fn check_prerequisites(
             context.creates_kind(id),
         ),
     };
+
     if is_created {
         return Some(Finding::note(
             "made-in-order",
             format!("{prerequisite} is created first, by the same root"),
         ));
     }
+
     let message =
         format!("unverified: {prerequisite} does not exist, and this root does not create it");
     if absence == Absence::Kind {
         return Some(Finding::warn("kind-missing", message));
     }
+
     let hint = kubectl_command("create", "namespace", namespace, None);
     Some(Finding::warn("namespace-missing", message).optional_hint(hint))
 }

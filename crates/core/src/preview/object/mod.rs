@@ -64,6 +64,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         }
         Ok(ReadResult::Found(live)) => previewer.preview_existing(live, &mut preview),
     }
+
     if preview.action != ObjectAction::Delete
         && let Some(message) = previewer.unmodelled_reason()
     {
@@ -74,6 +75,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         preview.basis = Basis::Nothing;
         preview.effective.clear();
     }
+
     if let Some(after) = pair.after {
         let live = previewer.reading().ok().and_then(ReadResult::found);
         undeclared::mark_unknown_outcome(
@@ -84,6 +86,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
             &mut preview,
         );
     }
+
     context.shared.redactor.redact_object(&mut preview);
     preview
 }
@@ -162,12 +165,14 @@ impl ObjectPreviewer<'_> {
             .map_or(controller, |old_root| old_root.controller);
         let before = desired(self.pair.before, old_controller);
         let after = desired(self.pair.after, controller);
+
         if let Some(before) = &before {
             let detected =
                 detect_drift(id, &before.value, live, &self.schema, old_controller.method);
             preview.drift = detected.changes;
             preview.unsure = detected.unsure;
         }
+
         let handover = self
             .old_root
             .map(|old_root| moved::predict_handover(id, live, old_root, self.current_root()));
@@ -201,11 +206,13 @@ impl ObjectPreviewer<'_> {
             }
             (None, _) => self.preview_removal(live, preview),
         }
+
         if let Some((old_root, handover)) = self.old_root.zip(handover) {
             preview
                 .findings
                 .push(moved::finding(COMES_FROM, &old_root.root.path, &handover));
         }
+
         preview.findings.extend(terminating_finding(id, live));
         if id.is_secret() && self.context.options.secrets == SecretReading::Metadata {
             discard_secret_values(preview);
@@ -227,6 +234,7 @@ impl ObjectPreviewer<'_> {
             }
             None => predict_pruning(self.pair.id, live, self.context.controller),
         };
+
         match outcome {
             PruneOutcome::Deleted => {
                 let live = normalized(live);
@@ -262,6 +270,7 @@ fn terminating_finding(id: &ObjectId, live: &Value) -> Option<Finding> {
         "`{id}` is being deleted since {since} and waits for `{}`: changes to it will be lost",
         names.join("`, `")
     );
+
     Some(Finding::warn("being-deleted", message))
 }
 
@@ -284,6 +293,7 @@ fn discard_secret_values(preview: &mut ObjectPreview) {
     if preview.action == ObjectAction::Delete || !values_differ {
         return;
     }
+
     preview.unsure.push(UnsureField {
         pointer: "/data".into(),
         path: "data".into(),

@@ -81,6 +81,7 @@ pub(crate) fn predict_handover(
     if is_same_owner && !old.root.in_head && !new.root.in_base {
         return PruneOutcome::Kept(format!("{}{APPLIES_BOTH}", name(old)));
     }
+
     match predict_pruning(id, live, old.controller) {
         PruneOutcome::Kept(why) => {
             PruneOutcome::Kept(format!("{} does not delete it: {why}", name(old)))
@@ -106,6 +107,7 @@ pub(crate) fn predict_handover(
             };
             let hint =
                 kubectl_command_for("annotate", id).map(|command| command.operand(annotation));
+
             PruneOutcome::Unsure(
                 RequestError::new(ErrorReason::Undecided, message).optional_hint(hint),
             )
@@ -119,6 +121,7 @@ fn is_adopted_first(old: &RootController, new: &RootController) -> Option<bool> 
     if old.method.is_flux() != new.method.is_flux() {
         return Some(false);
     }
+
     let is_paused = |controller: &RootController| {
         if controller.method.is_flux() {
             controller.flux.is_suspended
@@ -126,6 +129,7 @@ fn is_adopted_first(old: &RootController, new: &RootController) -> Option<bool> 
             controller.argo.pause_reason.is_some()
         }
     };
+
     match (is_paused(old), is_paused(new)) {
         (true, false) => Some(true),
         (false, true) => Some(false),

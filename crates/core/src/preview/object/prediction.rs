@@ -65,6 +65,7 @@ impl Prediction {
             builtin::apply_defaults(input.id, input.schema, &mut value);
             value
         };
+
         Self {
             value: add_defaults(value),
             dry_run: Some(add_defaults(dry_run)),
@@ -97,6 +98,7 @@ pub(crate) fn predict_without_managers(input: &ApplyInput<'_>, sent: &Value) -> 
             others: FieldSet::default(),
         },
     );
+
     Prediction {
         unsure: fields_with_unknown_owner(input),
         ..Prediction::with_defaults(input, value.clone(), value)
@@ -124,6 +126,7 @@ fn fields_with_unknown_owner(input: &ApplyInput<'_>) -> Vec<UnsureField> {
             .filter(|change| change.before.is_none())
             .collect::<Vec<_>>()
     };
+
     let missing_from_base = input.before.map(live_fields_missing_from);
     let is_missing_from_base = |change: &FieldChange| {
         missing_from_base
@@ -131,6 +134,7 @@ fn fields_with_unknown_owner(input: &ApplyInput<'_>) -> Vec<UnsureField> {
             .is_none_or(|missing| missing.iter().any(|field| field.pointer == change.pointer))
     };
     let why = "the live object was read without `metadata.managedFields`, so the owner of this field is not known";
+
     live_fields_missing_from(input.sent)
         .into_iter()
         .filter(is_missing_from_base)

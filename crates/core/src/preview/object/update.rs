@@ -65,6 +65,7 @@ fn record_changes(
     if apply_method_for(input.sent, input.controller.method) == ApplyMethod::ArgoCdSsa {
         mark_delayed_defaults(input, preview);
     }
+
     preview.effective.retain(|change| {
         !preview
             .unsure
@@ -78,6 +79,7 @@ fn record_changes(
     } else {
         ObjectAction::Unchanged
     };
+
     let redactor = &context.shared.redactor;
     let skip_reason = prediction.skip_reason.as_deref();
     let findings = Crosscheck {
@@ -89,6 +91,7 @@ fn record_changes(
         tracking_pointers: input.controller.tracking_pointers(),
     }
     .findings();
+
     preview.findings.extend(findings);
     let has_no_effect = preview.effective.is_empty()
         && !preview.intended.is_empty()
@@ -122,6 +125,7 @@ fn find_refusal(
         context,
         preview,
     );
+
     let dry_run_error = if dry_run::is_representative(input, prediction) {
         dry_run::rejection_message(input.id, preview, context)
     } else {
@@ -156,6 +160,7 @@ fn mark_possible_defaults(
         let Some((last, parent_steps)) = path.steps().split_last() else {
             return false;
         };
+
         let parent = schema.root.descendant(parent_steps);
         let is_scalar = change
             .before
@@ -166,6 +171,7 @@ fn mark_possible_defaults(
             && is_within(&change.pointer, "/spec")
             && parent.declares(last)
     };
+
     mark_unsure(
         preview,
         is_unsure,
@@ -182,6 +188,7 @@ fn mark_delayed_defaults(input: &ApplyInput<'_>, preview: &mut ObjectPreview) {
             && input.before.is_some_and(|git| path.get(git).is_some());
         is_removed_from_git && change.before.is_some() && change.after.is_some()
     };
+
     mark_unsure(
         preview,
         is_reset_to_default,
@@ -204,6 +211,7 @@ fn mark_unsure(
             .cloned()
             .map(|change| change.into_unsure(&error.message)),
     );
+
     if preview.effective.is_empty() && !unsure.is_empty() {
         preview.trouble.get_or_insert(error);
         preview.basis = Basis::Nothing;

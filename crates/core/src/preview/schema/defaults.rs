@@ -13,6 +13,7 @@ pub(super) fn apply_defaults(value: &mut Value, node: &SchemaNode) {
             }
         }
     }
+
     for_each_child(value, node, &|value, node| {
         if let Some(default) = node
             .default
@@ -37,6 +38,7 @@ pub(super) fn remove_nulls(value: &mut Value, node: &SchemaNode) {
                 .is_some_and(|field| is_dropped(field, value))
         });
     }
+
     for_each_child(value, node, &remove_nulls);
 }
 

@@ -81,6 +81,7 @@ pub(super) fn find_schema(
     } else {
         root
     };
+
     Some((root, document["info"]["title"].as_str().unwrap_or_default()))
 }
 

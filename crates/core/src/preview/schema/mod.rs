@@ -87,6 +87,7 @@ impl KindSchema {
             .find(|entry| entry["name"] == version)?
             .pointer("/schema/openAPIV3Schema")?;
         let root = openapi::parse_crd(schema);
+
         Some(Self {
             root,
             source: SchemaSource::Crd {

@@ -43,6 +43,7 @@ pub(super) fn parse_document(document: &Value, id: &ObjectId) -> Option<SchemaNo
     };
     let mut root = parser.parse_node(schema, origin);
     Arc::make_mut(&mut root.shape).is_resource = true;
+
     Some(root)
 }
 
@@ -101,6 +102,7 @@ impl<'a> SchemaParser<'a> {
         if schema["x-kubernetes-map-type"] == "atomic" && node.shape.map == MapMerge::Granular {
             Arc::make_mut(&mut node.shape).map = MapMerge::Atomic;
         }
+
         let is_go_zero = |value: &&Value| origin == DefinitionOrigin::Compiled && is_zero(value);
         node.default = schema
             .get("default")
@@ -110,6 +112,7 @@ impl<'a> SchemaParser<'a> {
         if node.shape.value_type == ValueType::List {
             node.server_merge = list_merge(schema);
         }
+
         node.client_merge = client_merge(schema);
         node
     }
@@ -119,12 +122,14 @@ impl<'a> SchemaParser<'a> {
         if let Some(node) = self.cache.get(name) {
             return node.clone();
         }
+
         let schema = self
             .definitions
             .and_then(|definitions| definitions.get(name));
         let Some(schema) = schema.filter(|_| !self.in_progress.contains(&name)) else {
             return SchemaNode::anything();
         };
+
         self.in_progress.push(name);
         // Only the embedded documents have named definitions for custom resources, and those names have no dot.
         let origin = if name.contains('.') {
@@ -137,12 +142,14 @@ impl<'a> SchemaParser<'a> {
         let has_no_fields = node.shape.value_type == ValueType::Object
             && node.shape.fields.is_empty()
             && node.shape.inner.is_none();
+
         if name == QUANTITY {
             node = SchemaNode::new(Arc::new(TypeShape::new(ValueType::Quantity)));
         } else if has_no_fields {
             // `RawExtension`, `FieldsV1`: a Go type without fields writes its own JSON.
             node = SchemaNode::anything();
         }
+
         self.cache.insert(name, node.clone());
         node
     }
@@ -157,6 +164,7 @@ impl<'a> SchemaParser<'a> {
                 .fields
                 .insert(name.clone(), self.parse_node(field, origin));
         }
+
         shape.inner = match (&schema["additionalProperties"], schema.get("items")) {
             (values @ Value::Object(_), None) => Some(self.parse_node(values, origin)),
             (Value::Bool(true), None) => Some(SchemaNode::anything()),
@@ -174,6 +182,7 @@ fn reference(schema: &Value) -> Option<&str> {
             .filter(|all| all.len() == 1)
             .and_then(|all| all[0].get("$ref"))
     };
+
     schema
         .get("$ref")
         .or_else(wrapped)?
@@ -193,6 +202,7 @@ fn value_type(schema: &Value) -> ValueType {
             ValueType::IntOrString
         };
     }
+
     match schema["type"].as_str() {
         Some("string") => ValueType::String,
         Some("integer") => ValueType::Integer,
@@ -215,6 +225,7 @@ fn list_merge(schema: &Value) -> ListMerge {
             .map(str::to_owned)
             .collect()
     };
+
     match schema["x-kubernetes-list-type"].as_str() {
         Some("map") => ListMerge::Map(keys()),
         Some("set") => ListMerge::Set,

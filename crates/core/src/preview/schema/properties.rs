@@ -21,6 +21,7 @@ fn schema(depth: usize) -> Value {
         fields["h"] = inner;
         fields["h"]["default"] = json!({});
     }
+
     json!({"type": "object", "properties": fields, "required": ["a", "c"]})
 }
 
@@ -44,6 +45,7 @@ fn values() -> impl Strategy<Value = Value> {
         json!({}),
         json!([]),
     ];
+
     let leaf = select([scalars, others].concat());
     let deeper = |inner: BoxedStrategy<Value>| {
         let names =
@@ -52,6 +54,7 @@ fn values() -> impl Strategy<Value = Value> {
             .prop_map(|map| Value::Object(map.into_iter().collect::<Map<_, _>>()));
         prop_oneof![2 => object, 1 => prop::collection::vec(inner, 0..3).prop_map(Value::from)]
     };
+
     leaf.boxed()
         .prop_recursive(4, 40, 6, deeper)
         .prop_map(|spec| json!({"kind": "K", "spec": spec}))

@@ -76,6 +76,7 @@ fn null_is_defaulted_or_dropped_unless_nullable() {
         "map": {"type": "object", "additionalProperties": {"type": "string"}},
         "free": {"type": "object", "x-kubernetes-preserve-unknown-fields": true},
     }});
+
     let given = json!({"default": null, "either": null, "nullable": null, "plain": null, "list": [null],
         "map": {"a": null}, "free": {"a": null}});
     let expected = json!({"default": "x", "either": null, "nullable": null, "list": [null], "map": {}, "free": {"a": null}});
@@ -106,6 +107,7 @@ fn lists_undeclared_fields() {
         "pod.spec",
     ]
     .map(|path| format!("spec.{path}"));
+
     assert_eq!(
         found,
         [vec!["other".to_owned()], below_spec.to_vec()].concat()
@@ -123,6 +125,7 @@ fn only_declared_quantities_are_compared_numerically() {
     let is_same = |name: &str, first: Value, second: Value| {
         spec(&schema).are_equivalent(&json!({name: first}), &json!({name: second}))
     };
+
     assert!(is_same("amount", json!("1Gi"), json!("1024Mi")));
     assert!(is_same("amount", json!(0.5), json!("500m")));
     assert!(is_same("amount", json!(2), json!("2")));
@@ -158,6 +161,7 @@ fn lists_and_maps_merge_as_the_schema_says() {
     let spec = spec(&schema);
     let list = |name: &str| spec.child(name).unwrap().server_merge.clone();
     let keys = ["a", "b"].map(str::to_owned).to_vec();
+
     assert_eq!(
         [list("plain"), list("set"), list("map")],
         [ListMerge::Atomic, ListMerge::Set, ListMerge::Map(keys)]
@@ -183,9 +187,11 @@ fn a_document_is_read_through_its_references() {
         "io.k8s.apimachinery.pkg.api.resource.Quantity": {"oneOf": [{"type": "string"}, {"type": "number"}]},
         "io.k8s.apimachinery.pkg.runtime.RawExtension": {"type": "object"},
     }}});
+
     let schema = KindSchema::from_openapi(&document, &id("g", "v1", "Thing")).unwrap();
     let list = schema.root.child("list").unwrap();
     assert_eq!(list.client_merge, ListMerge::Map(vec!["name".to_owned()]));
+
     let mut value = json!({"list": [{"part": {"any": 1}}], "raw": {"kept": 1}});
     schema.apply_defaults(&mut value);
     assert_eq!(
@@ -234,9 +240,11 @@ fn embedded_tables_are_found_by_kind_and_operator() {
         cluster(Some("v1.17")).unwrap(),
         "operator 1.17.0 (embedded)"
     );
+
     for unknown in [None, Some("1.11.0"), Some("1.2.0"), Some("1"), Some("main")] {
         assert_eq!(cluster(unknown), None, "{unknown:?}");
     }
+
     assert_eq!(
         source("", "Secret", None).unwrap(),
         "Kubernetes 1.34 (embedded)"
@@ -246,6 +254,7 @@ fn embedded_tables_are_found_by_kind_and_operator() {
         "Kubernetes 1.34 (embedded)"
     );
     assert_eq!(source("example.com", "Deployment", None), None);
+
     let operator = KindSchema::embedded(
         &id("pxc.percona.com", "v1", "PerconaXtraDBCluster"),
         Some("1.20.0"),

@@ -103,6 +103,7 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
     if looks_like_encoded_key(line.trim()) {
         found.push(line.len() - line.trim_start().len()..line.trim_end().len());
     }
+
     for index in RULE_SET.matches(line.as_bytes()) {
         let (pattern, extent) = &RULES[index];
         for captures in COMPILED_RULES[index]
@@ -112,6 +113,7 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
             add_secret_range(line, &captures, *extent, &mut found);
         }
     }
+
     userinfo::find_userinfo(line, &mut found);
     found.retain(|range| !range.is_empty());
     found.sort_by_key(|range| (range.start, range.end));
@@ -122,6 +124,7 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
         }
         overlaps
     });
+
     found
 }
 
@@ -170,6 +173,7 @@ fn add_secret_range(
             .map_or(matched.end..matched.end, |group| group.range()),
         SecretExtent::TwoArguments => return add_two_arguments(line, &matched, found),
     };
+
     if !is_false_positive(line, &matched, &range, extent) {
         found.push(range);
     }
@@ -199,6 +203,7 @@ fn add_two_arguments(line: &str, matched: &Range<usize>, found: &mut Vec<Range<u
         if !word.starts_with(REDACTED) {
             found.push(start..end);
         }
+
         // In a JSON list, skip the closing quote so that it does not open the next argument.
         from = end + usize::from(line[end..].starts_with(['"', '\'']));
         if !line[from..].starts_with(|c: char| c.is_whitespace() || ",\\".contains(c)) {
@@ -220,6 +225,7 @@ fn is_false_positive(
     {
         return true;
     }
+
     let is_unquoted = unquoted.len() == value.len();
     match extent {
         SecretExtent::ValueUnlessProse => {
@@ -278,6 +284,7 @@ fn looks_like_encoded_key(word: &str) -> bool {
     if !ENCODED_KEY_LENGTHS.contains(&body.len()) || word.len() > body.len() + 2 || !is_base64 {
         return false;
     }
+
     let has = |predicate: fn(&u8) -> bool| word.bytes().any(|byte| predicate(&byte));
     let slashes = word.bytes().filter(|byte| *byte == b'/').count();
     has(u8::is_ascii_digit)

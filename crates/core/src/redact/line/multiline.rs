@@ -107,20 +107,25 @@ impl MultilineRedactor {
                 let Some(found) = OPENERS.find(&lines[offset..]) else {
                     break;
                 };
+
                 let found = offset + found.start();
                 let start =
                     memrchr(b'\n', &lines[offset..found]).map_or(offset, |end| offset + end + 1);
+
                 // The previous line may hold the name for a `value: |`.
                 if start > offset {
                     self.advance(&decode_log_line(last_line(&lines[offset..start])));
                 }
+
                 offset = start;
             }
+
             let end = memchr(b'\n', &lines[offset..]).map_or(lines.len(), |end| offset + end);
             self.advance(&decode_log_line(&lines[offset..end]));
             offset = end + 1;
             processed_to = offset;
         }
+
         // A variable name or an open quote only affects the next line, so only the last line matters.
         if processed_to < lines.len() {
             self.advance(&decode_log_line(last_line(&lines[processed_to..])));

@@ -39,9 +39,11 @@ fn userinfo_end(after_scheme: &str) -> Option<usize> {
     {
         return None;
     }
+
     if authority.contains('@') {
         return url.rfind('@');
     }
+
     // The authority may list several hosts. A "port" that is not a number is the start of a password.
     let has_path = authority.len() < url.len();
     let is_port =
@@ -51,6 +53,7 @@ fn userinfo_end(after_scheme: &str) -> Option<usize> {
     };
     let end = word.rfind('@')?;
     let has_only_hosts = authority.split([',', ';']).all(is_host);
+
     // In `user:12/3@host.example`, the password looks like a port, but the real host follows.
     let has_later_host = authority.contains(':') && starts_with_host(&word[end + 1..]);
 
@@ -84,6 +87,7 @@ fn next_url_start(url: &str) -> Option<usize> {
             .get((offset - scheme_length).checked_sub(1)?)?;
         (scheme_length > 0 && b",;|=&".contains(before)).then_some(offset - scheme_length)
     });
+
     starts.min()
 }
 
@@ -108,6 +112,7 @@ mod tests {
                 "{after_scheme}"
             );
         }
+
         for plain in [
             "h:9000/x@v1",
             "h",

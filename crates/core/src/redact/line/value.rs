@@ -43,6 +43,7 @@ fn quoted_end(bytes: &[u8], from: usize, quote: u8, escapes: usize) -> usize {
             backslashes += 1;
             continue;
         }
+
         if byte == quote && (backslashes < escapes || backslashes % (2 * (escapes + 1)) == escapes)
         {
             match quote_escape_length(&bytes[offset..], quote, offset == from + 1) {
@@ -50,8 +51,10 @@ fn quoted_end(bytes: &[u8], from: usize, quote: u8, escapes: usize) -> usize {
                 _ => return offset,
             }
         }
+
         backslashes = 0;
     }
+
     bytes.len()
 }
 
@@ -73,6 +76,7 @@ fn unquoted_end(text: &str, from: usize) -> usize {
         if c.is_whitespace() {
             return offset;
         }
+
         let is_closing = || {
             bytes
                 .get(offset + 1)
@@ -87,6 +91,7 @@ fn unquoted_end(text: &str, from: usize) -> usize {
             return offset - escapes;
         }
     }
+
     text.len()
 }
 

@@ -43,6 +43,7 @@ fn finds_keys_pairs_headers_and_scripts_but_no_references() {
         "configuration": "[client]\npassword = sesame-k\nforeign_key_checks=1\n",
         "last": "{\"password\":\"sesame-l\"}",
     });
+
     let found = secret_values(&object);
     for letter in 'a'..='l' {
         assert!(
@@ -50,6 +51,7 @@ fn finds_keys_pairs_headers_and_scripts_but_no_references() {
             "{letter}: {found:?}"
         );
     }
+
     assert!(
         found.iter().all(|secret| secret.contains("sesame")),
         "{found:?}"
@@ -69,6 +71,7 @@ fn recognizes_sensitive_keys_in_any_spelling() {
     ] {
         assert!(is_sensitive_key(key), "{key}");
     }
+
     for key in ["secretName", "key", "topologyKey", "namespace"] {
         assert!(!is_sensitive_key(key), "{key}");
     }

@@ -59,12 +59,14 @@ fn volume_context(value: &Value) -> Result<Value, Failure> {
         claim.as_object(),
         &["storageClassName", "accessModes", "resources"],
     );
+
     if let Some(field) = unsupported.first() {
         return Err(refused(format!(
             "field {} of a claim is not one leeward writes",
             field["name"]
         )));
     }
+
     Ok(json!({
         "storage_class": claim.get("storageClassName"),
         "access_modes": claim.get("accessModes"),

@@ -98,6 +98,7 @@ impl DiffWriter<'_> {
                 for index in removed {
                     self.editor.remove_block_entry(&entries[index], column);
                 }
+
                 let end = self.editor.end_of_block_entry(entries.last()?, column);
                 for (key, value) in added {
                     self.editor.insert_lines(
@@ -108,6 +109,7 @@ impl DiffWriter<'_> {
                 }
             }
         }
+
         Some(())
     }
 
@@ -226,6 +228,7 @@ impl DiffWriter<'_> {
                 self.editor.insert(entry.value_start, &format!(" {new}"));
             }
         }
+
         self.update_collection(&children, old, new, indentation)
     }
 
@@ -278,6 +281,7 @@ impl DiffWriter<'_> {
                 );
             }
         }
+
         Some(())
     }
 }

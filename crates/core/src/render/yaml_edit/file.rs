@@ -134,5 +134,6 @@ pub fn apply_difference(target: &mut Value, before: &Value, after: &Value) -> Op
         }
         _ => target.clone_from(after),
     }
+
     Some(())
 }

@@ -143,6 +143,7 @@ fn append_to_list(
             return Some(edited);
         }
     }
+
     None
 }
 

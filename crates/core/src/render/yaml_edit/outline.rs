@@ -58,6 +58,7 @@ impl Collection {
                 _ => {}
             }
         }
+
         Self::parse(text, start?..text.len())
     }
 
@@ -135,8 +136,10 @@ impl Collection {
                 "]" | "}" => depth -= 1,
                 _ => {}
             }
+
             current = Some(current.map_or(token.start, |span| span.start)..token.end);
         }
+
         entries.extend(current.map(to_entry));
 
         Self {
@@ -191,6 +194,7 @@ impl EntrySpan {
         let Some(found) = KEY.find(&text[span.clone()]) else {
             return Self::new(span);
         };
+
         let key_and_colon = found.as_str().trim_end();
         let key = key_and_colon
             .trim_end_matches(':')

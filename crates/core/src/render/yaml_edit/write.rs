@@ -157,6 +157,7 @@ fn format_string(text: &str) -> String {
             .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | '/' | ':'))
         && !text.ends_with(':')
         && !RESERVED_WORDS.contains(&text.to_ascii_lowercase().as_str());
+
     if is_plain {
         text.to_owned()
     } else {

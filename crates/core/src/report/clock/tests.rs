@@ -91,6 +91,7 @@ fn a_duration_has_its_two_largest_units() {
         "3 d 7 h",
         "365 d",
     ];
+
     assert_eq!(formatted, expected);
 }
 
@@ -106,16 +107,19 @@ fn all_data_is_at_risk_without_a_backup_unless_only_git_was_read() {
         act_before: None,
         ..clock().clock
     };
+
     assert_eq!(
         detail_lines(&report(without_backup.clone()))[0],
         "at risk now: all data: there is no usable backup"
     );
+
     let git = RiskClock {
         from: ClockFrom::Git,
         binlogs: None,
         lifecycle: None,
         ..without_backup
     };
+
     assert_eq!(
         detail_lines(&report(git))[0],
         "point in time: reaches to 2026-11-22 03:01 UTC"
@@ -132,11 +136,13 @@ fn describes_passed_deadlines_gaps_and_disabled_expiry() {
         "{}",
         detail_lines(&clock)[0]
     );
+
     clock.clock.act_before.as_mut().unwrap().reason = FirstLoss::NewestExpires;
     assert!(
         detail_lines(&clock)[0]
             .ends_with("the bucket's lifecycle rule may have deleted the newest good backup")
     );
+
     let state = PitrState::Gap;
     let backup = Some("cron-a".to_owned());
     clock.clock.point_in_time = PitrCoverage {
@@ -145,9 +151,11 @@ fn describes_passed_deadlines_gaps_and_disabled_expiry() {
         backup,
         failed_storage: None,
     };
+
     assert!(detail_lines(&clock).contains(
         &"point in time: binlogs after `cron-a` have a gap: it does not work until the next full backup".to_owned()
     ));
+
     clock.clock.binlogs = Some(BinlogClock {
         expiry: BinlogExpiry::from_user(0),
         safe_until: None,
@@ -170,6 +178,7 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
     clock.clock.restorable_without_failed = Some(point("2026-11-19T03:07:00Z", None));
     clock.clock.point_in_time.failed_storage = Some("minio-a-binlogs".to_owned());
     let risk = "at risk now: the changes of the last 7 h 12 min. You can restore to 2026-11-22 03:01 UTC (end of `cron-a`) once `minio-a` is back. Until then ";
+
     assert_eq!(
         detail_lines(&clock)[1],
         format!("{risk}only to 2026-11-19 03:07 UTC (end of `cron-a`)")
@@ -178,6 +187,7 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
         detail_lines(&clock)[3],
         "point in time: reaches to 2026-11-22 03:01 UTC, into `minio-a-binlogs`, which failed"
     );
+
     (
         clock.clock.restorable_without_failed,
         clock.clock.newest_elsewhere,
@@ -186,6 +196,7 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
         detail_lines(&clock)[1],
         format!("{risk}nothing can be restored")
     );
+
     let newest =
         "newest backup: 2026-11-21 03:07 UTC (`daily` on `minio-a`); none on another storage";
     assert_eq!(detail_lines(&clock)[2], newest);

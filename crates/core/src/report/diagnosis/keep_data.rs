@@ -19,6 +19,7 @@ pub(super) fn commands(namespace: &str, deleting: &[PendingDeletion]) -> Vec<Str
             .or_default()
             .push(&backup.name);
     }
+
     groups
         .into_iter()
         .filter_map(|((index, finalizer), names)| command(namespace, index, finalizer, &names))
@@ -41,6 +42,7 @@ fn command(namespace: &str, index: usize, finalizer: &str, names: &[&str]) -> Op
     let patch_command = |name: &str| {
         format!("kubectl patch {BACKUP_RESOURCE} {name} -n {namespace} --type json -p {patch}")
     };
+
     match names.as_slice() {
         [name] => Some(patch_command(name)),
         names => Some(format!(
@@ -86,6 +88,7 @@ mod tests {
                 patch(1)
             ),
         ];
+
         assert_eq!(
             commands(
                 "pxc",

@@ -212,6 +212,7 @@ impl DiagnosisReport {
             remedy if is_write_untested => (remedy, ADVICE_WRITE_UNTESTED),
             remedy => (remedy, cause.advice()),
         };
+
         let lines = |suspects: &[Suspect]| suspects.iter().map(SuspectLine::new).collect();
         let mut line = SuspectLine::new(leading);
         let site = diagnosis.context.as_ref();
@@ -223,6 +224,7 @@ impl DiagnosisReport {
             let subject = format!("storage `{storage}` of {} ", site.cluster);
             line.claim = line.claim.replacen("the storage ", &subject, 1);
         }
+
         Self {
             leading: line,
             side: cause.side(),
@@ -271,6 +273,7 @@ impl DiagnosisReport {
                 .filter(|name| Some(*name) != storage)
                 .cloned(),
         );
+
         self.subject = SubjectLine {
             clusters: clusters.to_vec(),
             storages,
@@ -319,6 +322,7 @@ impl SuspectLine {
                 evidence.push(citation.clone());
             }
         }
+
         Self {
             cause: suspect.cause,
             confidence: suspect.confidence,
@@ -344,6 +348,7 @@ impl SiteReport {
             ),
             (observed.events.len(), "warning"),
         ];
+
         let objects = counts
             .map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
         let unseen = |entry: &crate::diagnose::FailedRead| UnseenLine {
@@ -352,6 +357,7 @@ impl SiteReport {
             fact: entry.trouble.message.clone(),
             hint: entry.trouble.hint.clone(),
         };
+
         Self {
             cluster: site.cluster.clone(),
             at: observed.read_at,

@@ -11,10 +11,12 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     let mut writer = TextWriter::default();
     let leading = &report.leading;
     let site = report.site.as_ref();
+
     // Data that is about to be lost comes first.
     if let Some(site) = site.filter(|site| !site.being_deleted.is_empty()) {
         write_pending_deletions(&mut writer, site);
     }
+
     writer.sentence(&headline(leading));
     writer.rows("since", site.and_then(describe_failure_start));
     writer.rows("place", describe_location(report));
@@ -24,6 +26,7 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     );
     writer.rows("target", report.target.as_ref().map(describe_target));
     writer.rows("but", report.contradiction.iter().map(|found| &found.says));
+
     for line in &report.elsewhere {
         writer.rows(
             "elsewhere",
@@ -31,6 +34,7 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
         );
         writer.rows("elsewhere", describe_other_cause(&line.suspect));
     }
+
     if with_details {
         write_details(&mut writer, report);
     } else {
@@ -38,14 +42,17 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
             // A skipped or unclear probe is often the reason why there is no cause.
             writer.rows("from here", report.places.iter().map(describe_probe));
         }
+
         writer.important_findings(
             0,
             site.iter()
                 .flat_map(|site| &site.findings)
                 .map(|finding| ("", finding.clone())),
         );
+
         clock::write_summary(&mut writer, &report.clock);
     }
+
     write_read_errors(&mut writer, site.map_or(&[], |site| &site.unseen));
     writer.rows(
         "to do",
@@ -66,6 +73,7 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
         (!hidden.is_empty()).then(|| format!("{}: --details", hidden.join(", "))),
     );
     writer.next_commands(&report.next);
+
     writer.finish()
 }
 
@@ -87,6 +95,7 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
         let name = (report.clock.len() > 1).then(|| format!("{}:", clock.cluster));
         writer.rows("clock", name.into_iter().chain(clock::detail_lines(clock)));
     }
+
     writer.rows(
         "read",
         site.map(|site| format!("objects of {}: {}", site.cluster, site.objects)),
@@ -95,6 +104,7 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
         .looked_at
         .iter()
         .map(|log| format!("{}, {}", log.name, pluralize(log.lines, "line", "lines")));
+
     writer.rows(
         "read",
         Some(abbreviate_list(&logs.collect::<Vec<_>>())).filter(|logs| !logs.is_empty()),
@@ -114,6 +124,7 @@ fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport) {
         pluralize(site.being_deleted.len(), "Backup is", "Backups are"),
         quote_names(&storages)
     ));
+
     site.keep_commands
         .iter()
         .for_each(|command| writer.line(&format!("  {command}")));
@@ -154,9 +165,11 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
             format_time(last_success.at)
         )
     });
+
     let Some(since) = &site.since else {
         return last_success.map(|last_success| format!("nothing fails; {last_success}"));
     };
+
     let counts = [
         (since.failed, "backup failed", "backups failed"),
         (since.unfinished, "does not finish", "do not finish"),
@@ -166,6 +179,7 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
             "runs did not start",
         ),
     ];
+
     let counts = counts
         .into_iter()
         .filter(|(count, ..)| *count > 0)
@@ -198,6 +212,7 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
     let Some(site) = site else {
         return Some(from_logs).filter(|from_logs| !from_logs.is_empty());
     };
+
     let endpoint = configured
         .map(|endpoint| format!(": {endpoint}"))
         .unwrap_or_default();
@@ -206,6 +221,7 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
     } else {
         format!(" ({from_logs})")
     };
+
     Some(format!(
         "storage {}{endpoint}{from_logs}",
         quote_names(&site.storages)
@@ -223,6 +239,7 @@ fn evidence_lines(suspect: &SuspectLine, limit: usize) -> Vec<String> {
             ]
         })
         .collect();
+
     let more = suspect
         .lines
         .saturating_sub(suspect.evidence.len().min(limit) as u64);
@@ -255,6 +272,7 @@ fn describe_probe(probe: &ProbeSummary) -> String {
         Cause::CannotTell => "nothing wrong as far as it was asked",
         cause => cause.name(),
     };
+
     match probe.summary.as_str() {
         "" => format!("{name}{verdict}"),
         summary => format!("{name}{verdict}: {summary}"),

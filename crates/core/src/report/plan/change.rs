@@ -42,6 +42,7 @@ pub(super) fn lines(change: &BackupChange) -> Vec<String> {
             let after = retention(&now.value);
             let retention_change =
                 (before != after).then(|| format!("          retention {before} → {after}"));
+
             std::iter::once(moved).chain(retention_change).collect()
         }
         BackupChange::SetPitr { field, was, now } => {
@@ -61,6 +62,7 @@ fn describe_location(value: &Value) -> String {
             .and_then(Value::as_str)
             .unwrap_or("default")
     };
+
     if value.get("type").and_then(Value::as_str) == Some("filesystem") {
         let claim = "/volume/persistentVolumeClaim";
         let size = format!("{claim}/resources/requests/storage");
@@ -71,6 +73,7 @@ fn describe_location(value: &Value) -> String {
             text(&class)
         );
     }
+
     format!(
         "s3 {}, bucket {}",
         mask_user_info(text("/s3/endpointUrl")),

@@ -23,6 +23,7 @@ pub fn changed_lines(before: &[u8], after: &[u8]) -> String {
     };
     let added = count(similar::ChangeTag::Insert);
     let removed = count(similar::ChangeTag::Delete);
+
     match (added, removed) {
         (1, 0) => "+ 1 line".to_owned(),
         (added, 0) => format!("+ {added} lines"),

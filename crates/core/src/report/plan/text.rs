@@ -49,6 +49,7 @@ pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
         },
         &headline(report),
     );
+
     if with_details {
         write_details(&mut writer, report);
     } else {
@@ -76,6 +77,7 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
                 .map(|finding| (cluster.cluster.as_str(), finding)),
         );
     }
+
     findings.extend(report.findings.iter().map(|finding| ("", finding)));
     writer.important_findings(
         report.clusters.len(),
@@ -95,6 +97,7 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
             notes.insert((finding.id, &finding.message));
         }
     }
+
     writer.rows("space", capacities);
 
     let has_note = |wanted: &str| notes.iter().any(|(id, _)| *id == wanted);
@@ -136,6 +139,7 @@ fn render_direct_script(report: &PlanReport) -> String {
         .into_iter()
         .chain(warnings)
         .chain(report.direct.iter().cloned());
+
     lines
         .flat_map(|line| [line.replace('\n', " "), "\n".to_owned()])
         .collect()
@@ -162,6 +166,7 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
                 .flat_map(change::lines)
                 .chain(unchanged),
         );
+
         writer.unwrapped_rows("active by", &cluster.activation);
         writer.findings(cluster.findings.iter().map(FindingLine::new));
         for line in cluster.diff.lines() {
@@ -173,6 +178,7 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
             writer.styled_row("diff", style, &format!("  {line}"));
         }
     }
+
     writer.line("");
     let base = format!(
         "{} {}",
@@ -188,6 +194,7 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
             report.builder
         )],
     );
+
     writer.unwrapped_rows(
         "reason",
         Some(&report.reason).filter(|reason| !reason.is_empty()),
@@ -201,6 +208,7 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
         .map(|file| file.path.chars().count())
         .max()
         .unwrap_or_default();
+
     writer.unwrapped_rows(
         "files",
         report
@@ -244,6 +252,7 @@ fn headline(report: &PlanReport) -> String {
             report.target
         ),
     };
+
     let (number, total) = report
         .clusters
         .iter()
@@ -258,6 +267,7 @@ fn headline(report: &PlanReport) -> String {
     if report.clusters.iter().any(|cluster| cluster.is_refused) {
         return format!("Refused, nothing was changed: {action_text}{step}");
     }
+
     let (first, rest) = action_text.split_at(1);
     format!("{}{rest}{step}", first.to_uppercase())
 }
@@ -315,12 +325,14 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
             | BackupChange::AddStorage { .. } => {}
         }
     }
+
     let to = if report.stage == Stage::Failback {
         original_storages(report, slice::from_ref(cluster))
     } else {
         report.target.clone()
     };
     let schedules = (!schedules.is_empty()).then(|| format!("{} → {to}", schedules.join(", ")));
+
     schedules
         .into_iter()
         .chain(others)
@@ -337,6 +349,7 @@ fn original_storages(report: &PlanReport, clusters: &[ClusterReport]) -> String 
             _ => None,
         })
         .collect();
+
     if storages.is_empty() {
         report.storage.clone()
     } else {
@@ -365,6 +378,7 @@ fn write_proposal(writer: &mut TextWriter, proposal: &ProposalLine) {
     if let (Some(true), Some(remote)) = (proposal.pushed, &proposal.remote) {
         writer.line(&format!("pushed    {remote} {}", proposal.branch));
     }
+
     if let Some(pull) = &proposal.pull_request {
         let outcome = match (pull.operation.as_str(), pull.state.as_str()) {
             ("created", _) => "opened",
@@ -377,8 +391,10 @@ fn write_proposal(writer: &mut TextWriter, proposal: &ProposalLine) {
             .as_deref()
             .map(|commit| format!(" as {}", abbreviate_commit(commit)))
             .unwrap_or_default();
+
         writer.line(&format!("{outcome:<9} {}{merge_note}", pull.url));
     }
+
     proposal
         .compare_url
         .iter()

@@ -127,5 +127,6 @@ fn notable_objects(root: &RootPreview) -> Vec<&ObjectPreview> {
             object.action == ObjectAction::Delete || summary::has_warning(&object.findings);
         (!is_urgent, object.action, &object.id)
     });
+
     objects
 }

@@ -37,6 +37,7 @@ fn hostile() -> impl Strategy<Value = String> {
         "a",
         " ",
     ];
+
     let pieces = vec(
         prop_oneof![
             proptest::sample::select(special.to_vec()).prop_map(str::to_owned),
@@ -44,6 +45,7 @@ fn hostile() -> impl Strategy<Value = String> {
         ],
         0..12,
     );
+
     prop_oneof![4 => pieces.prop_map(|pieces| pieces.concat()), 1 => (1usize..1_200).prop_map(|n| "w`<".repeat(n)), 1 => (1usize..1_200).prop_map(|n| "`".repeat(n))]
 }
 
@@ -96,6 +98,7 @@ fn object() -> impl Strategy<Value = ObjectPreview> {
         vec((hostile(), hostile()), 0..3),
         vec(finding, 0..3),
     );
+
     (
         "[a-z]{8,20}",
         hostile(),
@@ -153,6 +156,7 @@ fn report() -> impl Strategy<Value = PreviewReport> {
             trouble: None,
             objects,
         });
+
     (vec(root, 0..4), hostile(), hostile(), option::of(hostile())).prop_map(
         |(roots, name, live, next)| PreviewReport {
             base: RevisionLine {

@@ -38,6 +38,7 @@ impl PreviewSummary {
                 ObjectAction::Unchanged => &mut summary.unchanged,
                 ObjectAction::CannotTell => &mut summary.cannot_tell,
             } += 1;
+
             // A refused apply changes nothing, but it is not "no difference".
             summary.differs |= has_warning(&object.findings);
             summary.differs |= match object.action {
@@ -49,6 +50,7 @@ impl PreviewSummary {
                 _ => true,
             };
         }
+
         summary.differs |= roots.iter().any(|root| has_warning(&root.findings));
         summary.failed |= roots.iter().any(RootPreview::has_failure);
         summary
@@ -73,9 +75,11 @@ impl PreviewSummary {
             cannot_tell,
             ..
         } = *self;
+
         if create + change + delete + unchanged + cannot_tell == 0 {
             return "Nothing was compared".to_owned();
         }
+
         let others = match (unchanged, cannot_tell) {
             (0, 0) => String::new(),
             (_, 0) => format!(", {unchanged} unchanged"),
@@ -84,6 +88,7 @@ impl PreviewSummary {
         if !self.differs && !self.failed {
             return format!("Merging changes nothing{others}");
         }
+
         let effects = [
             (change, "changes"),
             (create, "creates"),
@@ -94,6 +99,7 @@ impl PreviewSummary {
         let effects: Vec<String> = effects
             .map(|(count, verb)| format!("{verb} {}", pluralize(count, "object", "objects")))
             .collect();
+
         // With a warning or a failed read, the headline must not claim that nothing changes.
         let effects = if effects.is_empty() {
             "No change is known".to_owned()
@@ -127,12 +133,14 @@ pub(super) fn describe_controllers(report: &PreviewReport) -> String {
             .filter(|object| object.basis == basis)
             .count()
     };
+
     let basis_note = match (count(Basis::Predicted), count(Basis::ServerVerified)) {
         (0, 0) => "",
         (_, 0) => ", predicted without a dry run",
         (0, _) => ", checked by a dry run on the server",
         _ => ", partly checked by a dry run on the server",
     };
+
     match report.roots.as_slice() {
         [] => "no deployed folder changes".to_owned(),
         [root] => format!(

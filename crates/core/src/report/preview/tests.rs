@@ -49,6 +49,7 @@ fn change(path: &str, before: Value, after: Value) -> FieldChange {
         format!("/{}", path.replace('.', "/"))
     };
     let side = |value: Value| Some(value).filter(|value| !value.is_null());
+
     FieldChange {
         pointer,
         path: path.to_owned(),
@@ -128,6 +129,7 @@ fn failover() -> PreviewReport {
             storage("pxc-dr/clusters/prod-a/pxc/cluster1/daily"),
         ),
     ];
+
     let mut size = change("spec.pxc.size", json!(3), json!(5));
     size.by = Some("kubectl-edit, 2026-11-20".to_owned());
     cluster.drift = vec![size];
@@ -142,6 +144,7 @@ fn failover() -> PreviewReport {
         )
         .hint("commit the size first if five nodes are meant to stay"),
     ];
+
     let mut secret = object(
         id("v1", "Secret", "minio-b-credentials"),
         ObjectAction::CannotTell,
@@ -153,6 +156,7 @@ fn failover() -> PreviewReport {
         )
         .hint("--secrets metadata"),
     );
+
     let unchanged = |kind: &str, name: &str| object(id("v1", kind, name), ObjectAction::Unchanged);
     report(vec![root(
         "clusters/prod-a/pxc",
@@ -200,6 +204,7 @@ fn mixed() -> PreviewReport {
         )
         .hint("kubectl apply -f overlays/rbac/preview.yaml"),
     );
+
     let mut hostile = object(
         id("apps/v1", "Deployment", "a`b|c</details>@all"),
         ObjectAction::Change,
@@ -223,6 +228,7 @@ fn mixed() -> PreviewReport {
             json!(["--a", "--c", "--d=".to_owned() + &"long ".repeat(30)]),
         ),
     ];
+
     hostile.effective = hostile.intended[..1].to_vec();
     hostile.drift = vec![change(
         "spec.url",
@@ -246,6 +252,7 @@ fn mixed() -> PreviewReport {
         "base-guessed",
         "the base is the merge base of `main` and the head",
     )];
+
     preview
 }
 
@@ -327,6 +334,7 @@ fn redacts_url_credentials_in_errors() {
         report.comments("preview", usize::MAX).concat(),
     ]
     .concat();
+
     assert!(
         output.contains("hook.example") && !output.contains("bob") && !output.contains("hunter2"),
         "{output}"
@@ -341,6 +349,7 @@ fn omits_the_builder_if_nothing_was_built() {
         ..report(Vec::new())
     };
     let text = report.text(true);
+
     assert!(
         text.contains("main 9d02f11 → leeward/minio-a-1122/protect 4be1c70\n")
             && !text.contains("built by"),
@@ -356,6 +365,7 @@ fn a_long_preview_takes_several_comments_and_a_long_line_is_cut() {
         .intended
         .push(change("data.long", Value::Null, long));
     let parts = preview.comments("preview", 2_000);
+
     assert!(
         parts.len() > 1
             && parts
@@ -379,17 +389,20 @@ fn says_no_difference_only_where_everything_was_read() {
         )])
     };
     let same = preview_with(ObjectAction::Unchanged);
+
     assert_eq!(same.summary().exit_code(), 0);
     assert!(
         same.text(true)
             .starts_with("Merging changes nothing, 1 unchanged; controller flux (")
     );
+
     let mut unread = preview_with(ObjectAction::CannotTell);
     unread.roots[0].objects[0].trouble = Some(RequestError::new(
         ErrorReason::TimedOut,
         "no answer in 10 s",
     ));
     assert_eq!(unread.summary().exit_code(), 4);
+
     for text in [
         unread.text(true),
         unread.comments("preview", usize::MAX).join(""),
@@ -399,6 +412,7 @@ fn says_no_difference_only_where_everything_was_read() {
             "{text}"
         );
     }
+
     // The prediction succeeded, but the requested dry run failed.
     let mut unverified = preview_with(ObjectAction::Unchanged);
     unverified.roots[0].objects[0].trouble = Some(RequestError::new(
@@ -406,6 +420,7 @@ fn says_no_difference_only_where_everything_was_read() {
         "the connection broke",
     ));
     assert_eq!(unverified.summary().exit_code(), 4);
+
     for text in [
         unverified.text(true),
         unverified.comments("preview", usize::MAX).join(""),
@@ -415,6 +430,7 @@ fn says_no_difference_only_where_everything_was_read() {
             "{text}"
         );
     }
+
     assert!(
         report(Vec::new())
             .text(true)
@@ -433,12 +449,14 @@ fn summarizes_unchanged_roots() {
             )
         })
         .collect();
+
     let mut changed = object(id("v1", "ConfigMap", "b"), ObjectAction::Change);
     changed.intended = vec![change("data.a", json!("1"), json!("2"))];
     changed.effective = changed.intended.clone();
     roots.insert(7, root("clusters/other/pxc", vec![unchanged(), changed]));
     roots[0].method = ApplyMethod::ArgoCdSsa;
     let fleet = report(roots);
+
     insta::assert_snapshot!("fleet_short", fleet.text(false));
     insta::assert_snapshot!("fleet_text", fleet.text(true));
 }
@@ -453,6 +471,7 @@ fn formats_scalars_on_one_line_and_collections_as_a_diff() {
             .collect::<Vec<_>>()
             .join("\n")
     };
+
     assert_eq!(lines(json!(3), json!("5")), "l  3 → '5' (x)");
     assert_eq!(lines(Value::Null, json!(true)), "l  none → true (x)");
     assert_eq!(

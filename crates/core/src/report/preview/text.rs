@@ -21,6 +21,7 @@ pub(super) fn render(report: &PreviewReport, with_details: bool) -> StyledText {
     } else {
         write_summary(&mut writer, report);
     }
+
     writer.next_commands(&report.next);
     writer.finish()
 }
@@ -44,6 +45,7 @@ fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
             object.trouble.as_ref(),
         )
     });
+
     let problems: Vec<_> = object_problems
         .chain(root_problems)
         .chain([(String::new(), &report.findings, None)])
@@ -58,6 +60,7 @@ fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
             .chain(unread)
             .map(move |line| (subject.as_str(), line))
     });
+
     writer.important_findings(objects.len(), lines);
     writer.rows(
         "live",
@@ -86,6 +89,7 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
     for root in report.roots.iter().filter(|root| !is_quiet_root(root)) {
         write_root(writer, root, report.roots.len() > 1);
     }
+
     let quiet = report
         .roots
         .iter()
@@ -94,6 +98,7 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
     if report.roots.len() > 1 {
         write_unchanged(writer, &quiet.collect::<Vec<_>>(), "root");
     }
+
     writer.line("");
     writer.findings(report.findings.iter().map(FindingLine::new));
     let requests = report
@@ -107,6 +112,7 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
             .unwrap_or_default();
         writer.rows("root", [format!("{}{owner}", root.path)]);
     }
+
     writer.rows(
         "live",
         [format!("{}{}", report.live, requests.unwrap_or_default())],
@@ -119,6 +125,7 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
         "git",
         [format!("{} {from} → {} {to}", base.name, head.name)],
     );
+
     writer.rows(
         "built by",
         Some(&report.builder).filter(|builder| !builder.is_empty()),
@@ -133,6 +140,7 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
             .map(|owner| format!(", {owner}"))
             .unwrap_or_default();
         writer.line("");
+
         writer.sentence(&format!(
             "root {}: {} ({}){owner}",
             root.path,
@@ -140,10 +148,12 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
             root.why
         ));
     }
+
     writer.findings(root.findings.iter().map(FindingLine::new));
     for object in notable_objects(root) {
         write_object(writer, object);
     }
+
     let quiet = root
         .objects
         .iter()
@@ -177,6 +187,7 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
     for change in &object.drift {
         write_change(writer, "drift", change, "");
     }
+
     write_effective_changes(writer, object);
 
     writer.rows(
@@ -190,6 +201,7 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
         writer.rows("trouble", [&error.message]);
         writer.hint(INDENT, error.hint.as_ref());
     }
+
     writer.findings(object.findings.iter().map(FindingLine::new));
 }
 

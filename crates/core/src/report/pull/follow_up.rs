@@ -106,6 +106,7 @@ fn describe_verification(clusters: &[&ClusterFollowUp]) -> Vec<String> {
         );
         blocks.push(code_block(listed));
     }
+
     if !omitted.is_empty() {
         blocks.push(format!(
             "`leeward status` prints this command for {} more.",

@@ -108,6 +108,7 @@ fn assert_well_formed(text: &str) {
             .is_multiple_of(2),
         "{text}"
     );
+
     for part in [
         "## Failover: incident minio-a-1122, stage protect\n",
         "leeward plan --all",
@@ -124,6 +125,7 @@ fn diffs_are_dropped_first_when_the_body_is_too_long() {
     let whole = pull_body(&report, None, &follow_up(), usize::MAX);
     assert!(whole.contains("+ a line of a diff") && !whole.contains("Cut to fit"));
     assert_well_formed(&whole);
+
     let shorter = pull_body(&report, None, &follow_up(), whole.len() - 1);
     assert!(
         !shorter.contains("+ a line of a diff")
@@ -141,6 +143,7 @@ fn a_thousand_clusters_fit_the_smallest_forge() {
         &"reason ".repeat(20_000),
     );
     let text = pull_body(&report, None, &follow_up(), 65_024);
+
     assert!(
         text.len() <= 65_024 && text.contains("\nCut to fit.\n"),
         "{}",

@@ -208,6 +208,7 @@ impl IncidentLine {
                     }
                 )
             });
+
         let parts = [
             self.stage.map_or("", Stage::as_str),
             self.git_state.as_str(),
@@ -229,6 +230,7 @@ impl IncidentLine {
             format!(" +{more}")
         };
         let from = format!("{}{more}", self.from.first().map_or("-", String::as_str));
+
         match (self.action, self.to.as_str()) {
             (None, _) => "-".to_owned(),
             (Some(Action::Rotate), "") => format!("{from}: new keys"),

@@ -45,6 +45,7 @@ fn says_when_no_incident_is_open() {
         none.text(true),
         "No open incident in origin/main 0123456 or on a branch of leeward.\n"
     );
+
     let page = format!("## Backup incidents\n\n```text\n{}```\n", none.text(true));
     assert_eq!(none.markdown(usize::MAX), page);
 }
@@ -60,6 +61,7 @@ fn describes_the_stage_and_the_route_of_failovers_and_rotations() {
             "minio-a → minio-b".to_owned()
         )
     );
+
     line.git_state = IncidentGitState::Proposed;
     line.action = Some(Action::Rotate);
     line.to = String::new();
@@ -70,6 +72,7 @@ fn describes_the_stage_and_the_route_of_failovers_and_rotations() {
             "minio-a: new keys".to_owned()
         )
     );
+
     line.to = "keys-2".to_owned();
     line.git_state = IncidentGitState::WithoutEffect;
     assert_eq!(

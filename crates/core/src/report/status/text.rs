@@ -37,6 +37,7 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
     } else {
         write_table(&mut writer, &report.incidents);
     }
+
     if with_details {
         report
             .incidents
@@ -46,6 +47,7 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
     } else {
         write_summary(&mut writer, report);
     }
+
     writer.finish()
 }
 
@@ -61,6 +63,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
             IncidentGitState::Proposed | IncidentGitState::InBase
         )
     };
+
     writer.grouped_messages(
         report
             .incidents
@@ -80,6 +83,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
             .iter()
             .filter_map(|line| line.clock.as_ref()),
     );
+
     let read_errors = report.incidents.iter().flat_map(|line| {
         let errors = line.live.iter().flat_map(|live| &live.trouble);
         errors.map(|message| {
@@ -89,6 +93,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
             )
         })
     });
+
     writer.important_findings(
         report.incidents.len(),
         report
@@ -97,11 +102,13 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
             .map(|finding| ("", finding.clone()))
             .chain(read_errors),
     );
+
     let old = report
         .incidents
         .iter()
         .filter_map(|line| describe_old_backups(line.live.as_ref()?));
     writer.unwrapped_rows("old", old.take(MAX_COMMANDS));
+
     // Clusters of one incident often have the same command.
     let mut next: Vec<_> = report
         .incidents
@@ -111,6 +118,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
     next.dedup();
     let more = next.len().saturating_sub(MAX_COMMANDS);
     writer.next_commands(next.into_iter().take(MAX_COMMANDS));
+
     if more > 0 {
         writer.line(&format!("  … and {more} more: --details"));
     }
@@ -130,6 +138,7 @@ fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
         let pull = line
             .latest_pull_request()
             .map(|pull| format!("#{} {}", pull.number, pull.state));
+
         (
             [
                 line.incident.clone(),
@@ -141,6 +150,7 @@ fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
             or_dash(line.cluster.clone()),
         )
     };
+
     let row = |([incident, rest @ ..], clusters): ([String; 5], Vec<String>)| {
         let clusters = if let [only] = clusters.as_slice() {
             only.clone()
@@ -149,6 +159,7 @@ fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
         };
         [incident, clusters].into_iter().chain(rest).collect()
     };
+
     writer.table(
         &HEADERS,
         group_by_key(lines.iter().map(cells)).into_iter().map(row),
@@ -176,6 +187,7 @@ fn write_details(writer: &mut TextWriter, line: &IncidentLine) {
     writer.rows("live", line.live.iter().flat_map(describe_live_state));
     writer.unwrapped_rows("old", line.live.as_ref().and_then(describe_old_backups));
     writer.rows("clock", line.clock.iter().flat_map(clock::detail_lines));
+
     writer.unwrapped_rows("next", line.next.as_ref().map(ToString::to_string));
 }
 
@@ -205,6 +217,7 @@ fn describe_live_state(live: &LiveLine) -> Vec<String> {
             backup.name, backup.storage, backup.state
         )
     };
+
     let errors = live
         .trouble
         .iter()

@@ -145,6 +145,7 @@ pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
         ))
         .hint(hint));
     }
+
     let VerdictReport { backup, at, .. } = &saved.report;
     if at.parse::<Timestamp>().is_err() {
         return Err(refused(format!(
@@ -153,9 +154,11 @@ pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
         ))
         .hint(hint));
     }
+
     if let Some(backup) = backup {
         parse_object_name("`backup/name`", &backup.name).map_err(|refusal| refusal.hint(hint))?;
     }
+
     Ok(saved.report)
 }
 

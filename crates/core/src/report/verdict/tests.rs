@@ -11,6 +11,7 @@ pub(super) fn report() -> VerdictReport {
         message: message.to_owned(),
         hint: hint.map(Into::into),
     };
+
     VerdictReport {
         incident: "minio-a-1122".to_owned(),
         action: Action::Failover,
@@ -79,6 +80,7 @@ waiting      observed   the cluster is `initializing`
 failed       backup     `leeward-minio-a-1122-1` Failed | <b>
 Next: leeward verify --incident minio-a-1122
 ";
+
     assert_eq!(report().text(true), expected);
     let short = report().text(false);
     assert!(
@@ -87,6 +89,7 @@ Next: leeward verify --incident minio-a-1122
         ),
         "{short}"
     );
+
     let passed = VerdictReport {
         verdict: Outcome::Passed,
         next: None,
@@ -98,6 +101,7 @@ Next: leeward verify --incident minio-a-1122
     };
     let expected = "1 of 1 check passed; 38 min after the incident was opened\n\
                 passed       merged     4be1c70 is in main (merge 77aa0e3)\n";
+
     assert_eq!(passed.text(true), expected);
 }
 
@@ -124,6 +128,7 @@ fn parses_a_saved_verdict_and_refuses_invalid_ones() {
         "{json}"
     );
     assert_eq!(parse_verdict(&json), Ok(report));
+
     let parse_error = |text: &str| parse_verdict(text).unwrap_err().message;
     assert_eq!(
         parse_error(&json.replace("\"version\": 1", "\"version\": 2")),
@@ -134,6 +139,7 @@ fn parses_a_saved_verdict_and_refuses_invalid_ones() {
         "it is `Plan` of version `1`, not `Verdict` of version `1`"
     );
     assert!(parse_error("{}").starts_with("it is no verdict: "));
+
     let name = parse_error(&json.replace(
         "\"name\": \"leeward-minio-a-1122-1\"",
         "\"name\": \"Not A Name\\n\"",
@@ -146,6 +152,7 @@ fn parses_a_saved_verdict_and_refuses_invalid_ones() {
         parse_error(&json.replace("2026-11-22T10:38:00Z", "soon")),
         "`at` `soon` is not an RFC 3339 time"
     );
+
     let older = json.replace("  \"change\": \"0a1b2c3d4e5f6071\",\n", "");
     assert_eq!(parse_verdict(&older).map(|read| read.change), Ok(None));
 }

@@ -33,8 +33,10 @@ pub(super) fn render(report: &VerdictReport, with_details: bool) -> StyledText {
             };
             writer.styled_line(style, &format!("{outcome:<11}  {name:<9}  {part}"));
         }
+
         writer.hint(INDENT, check.hint.as_ref());
     }
+
     writer.next_commands(&report.next);
     writer.finish()
 }
@@ -54,6 +56,7 @@ fn headline(report: &VerdictReport) -> String {
         .filter(|outcome| count(*outcome) > 0);
     let others = others.map(|outcome| format!("{} {}", count(outcome), outcome.as_str()));
     let passed = std::iter::once(format!("{} of {total} passed", count(Outcome::Passed)));
+
     passed.chain(others).collect::<Vec<_>>().join(", ")
         + &describe_elapsed_time(report).unwrap_or_default()
 }

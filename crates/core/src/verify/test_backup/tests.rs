@@ -48,6 +48,7 @@ fn with_settings<T>(run: impl FnOnce(&TestBackup<'_>) -> T) -> T {
         change_digest: "0a",
         spec: &spec,
     };
+
     run(&TestBackup {
         stage: Stage::Protect,
         namespace: "pxc",
@@ -65,6 +66,7 @@ fn a_rerun_reuses_the_test_backup_unless_it_failed() {
         choose(&[], BackupCreation::Allowed),
         create("leeward-a-1122-1")
     );
+
     for state in ["", "Starting", "Running", "Succeeded"] {
         assert_eq!(
             choose(&[test_backup(1, "protect", state)], BackupCreation::Allowed),
@@ -72,6 +74,7 @@ fn a_rerun_reuses_the_test_backup_unless_it_failed() {
             "{state}"
         );
     }
+
     let failed = [
         test_backup(1, "protect", "Failed"),
         test_backup(10, "protect", "Failed"),
@@ -85,11 +88,13 @@ fn a_rerun_reuses_the_test_backup_unless_it_failed() {
         choose(&failed, BackupCreation::NotAllowed),
         follow("leeward-a-1122-10")
     );
+
     let other_stage = [test_backup(3, "resume", "Succeeded")];
     assert_eq!(
         choose(&other_stage, BackupCreation::Allowed),
         create("leeward-a-1122-4")
     );
+
     let mut other_cluster = test_backup(1, "protect", "Succeeded");
     other_cluster["spec"]["pxcCluster"] = "c2".into();
     assert_eq!(
@@ -97,6 +102,7 @@ fn a_rerun_reuses_the_test_backup_unless_it_failed() {
         create("leeward-a-1122-2"),
         "that name is taken"
     );
+
     for (pointer, value) in [
         ("/metadata/creationTimestamp", "2026-11-22T09:59:59Z"),
         ("/spec/storageName", "a"),
@@ -114,6 +120,7 @@ fn a_rerun_reuses_the_test_backup_unless_it_failed() {
             "{pointer}"
         );
     }
+
     let mut deleting = test_backup(1, "protect", "Running");
     deleting["metadata"]["deletionTimestamp"] = "2026-11-22T10:00:00Z".into();
     assert_eq!(
@@ -142,6 +149,7 @@ fn a_labelled_test_backup_is_followed_despite_clock_skew() {
             }
         }
     }
+
     let both = [
         test_backup_for_change(1, "0a", "Running"),
         test_backup_for_change(2, "0a", "Failed"),
@@ -161,6 +169,7 @@ fn waits_for_a_test_of_an_earlier_version_of_the_change() {
     };
     let mut unlabelled = test_backup(1, "protect", "Running");
     unlabelled["metadata"]["creationTimestamp"] = "2026-11-22T09:59:40Z".into();
+
     for earlier in [test_backup_for_change(1, "0b", "Running"), unlabelled] {
         let wait = awaited("leeward-a-1122-1", "leeward-a-1122-2");
         assert_eq!(
@@ -171,17 +180,20 @@ fn waits_for_a_test_of_an_earlier_version_of_the_change() {
             choose(std::slice::from_ref(&earlier), BackupCreation::NotAllowed),
             BackupChoice::None
         );
+
         let both = [earlier.clone(), test_backup_for_change(2, "0a", "Failed")];
         assert_eq!(
             choose(&both, BackupCreation::Allowed),
             awaited("leeward-a-1122-1", "leeward-a-1122-3")
         );
+
         let both = [earlier, test_backup_for_change(2, "0a", "Running")];
         assert_eq!(
             choose(&both, BackupCreation::Allowed),
             BackupChoice::Follow("leeward-a-1122-2".to_owned())
         );
     }
+
     for final_state in ["Succeeded", "Failed"] {
         let create = BackupChoice::Create("leeward-a-1122-2".to_owned());
         assert_eq!(
@@ -211,6 +223,7 @@ fn a_misplaced_or_deleted_backup_is_replaced_or_reported() {
             BackupChoice::Follow("leeward-a-1122-1".to_owned())
         );
     }
+
     let other = scheduled("daily", "b", "2026-11-22T11:00:00Z", "Succeeded");
     assert_eq!(
         choose(&[deleting, other], BackupCreation::NotAllowed),
@@ -226,6 +239,7 @@ fn a_scheduled_backup_counts_if_it_is_on_the_new_storage_and_after_the_change() 
         scheduled("done", "b", "2026-11-22T11:00:00Z", "Succeeded"),
         scheduled("runs", "b", "2026-11-22T12:00:00Z", "Running"),
     ];
+
     assert_eq!(
         choose(&all, BackupCreation::NotAllowed),
         BackupChoice::Follow("done".to_owned())
@@ -255,20 +269,24 @@ fn deadlines_follow_the_operator_and_no_finalizer_deletes_the_data() {
             .manifest("leeward-a-1122-1")
         })
     };
+
     let (id, manifest) = manifest_for("1.19.0");
     assert_eq!(
         id.to_string(),
         "PerconaXtraDBClusterBackup pxc/leeward-a-1122-1"
     );
+
     let expected = json!({
         "pxcCluster": "c1", "storageName": "b", "startingDeadlineSeconds": 300, "suspendedDeadlineSeconds": 1200,
         "runningDeadlineSeconds": 1800, "activeDeadlineSeconds": 14400,
     });
     assert_eq!(manifest["spec"], expected);
     assert_eq!(manifest["metadata"].get("finalizers"), None);
+
     let labels =
         json!({"leeward/incident": "a-1122", "leeward/stage": "protect", "leeward/change": "0a"});
     assert_eq!(manifest["metadata"]["labels"], labels);
+
     let deadlines = |version| {
         let mut spec = manifest_for(version).1["spec"].clone();
         spec.as_object_mut()
@@ -276,6 +294,7 @@ fn deadlines_follow_the_operator_and_no_finalizer_deletes_the_data() {
             .retain(|field, _| field.ends_with("DeadlineSeconds"));
         spec
     };
+
     // The running deadline includes the time that the Job is suspended.
     let seconds = |field: &str| deadlines("1.19.0")[field].as_u64();
     assert!(seconds("runningDeadlineSeconds") > seconds("suspendedDeadlineSeconds"));
@@ -301,6 +320,7 @@ fn the_number_survives_operators_that_truncate_job_names() {
             .name(12)
         })
     };
+
     assert_eq!(name("1.16.0"), "leeward-minio-a-and-its-neighbours-1122-12");
     assert_eq!(name("1.15.0"), "leeward-minio-a-and-its-ne-12");
 }

@@ -74,6 +74,7 @@ fn outcome(preview: &RootPreview) -> (ObjectAction, Option<String>) {
         object.effective.is_empty(),
         object.action != ObjectAction::Change
     );
+
     let ids = [
         "owner-follows-other",
         "owner-of-other-repository",
@@ -85,6 +86,7 @@ fn outcome(preview: &RootPreview) -> (ObjectAction, Option<String>) {
         .findings
         .iter()
         .find(|finding| ids.contains(&finding.id));
+
     (
         object.action,
         reported.map(|finding| finding.message.clone()),
@@ -110,6 +112,7 @@ fn flux_follows_the_first_of_the_fields_that_is_set() {
             &merge_into_main(),
         )
     };
+
     assert_eq!(outcome_for(json!({"branch": "main"})), is_followed);
     assert_eq!(
         outcome_for(json!({"name": "refs/heads/main", "branch": "old"})),
@@ -149,6 +152,7 @@ fn argo_cd_follows_the_target_of_the_source_of_the_root() {
         outcome(&preview_resize(ApplyMethod::ArgoCd, &owner, None, options))
     };
     let name = "Application argocd/pxc";
+
     for followed in [
         json!("main"),
         json!("HEAD"),
@@ -160,10 +164,12 @@ fn argo_cd_follows_the_target_of_the_source_of_the_root() {
             (ObjectAction::Change, None)
         );
     }
+
     assert_eq!(
         outcome_for(json!("v1.2.3"), &merge_into_main()),
         follows_other(name, "`v1.2.3`")
     );
+
     let with_default = |is_default| {
         let mut options = merge_into_main();
         options.merge_target.is_default = is_default;
@@ -177,6 +183,7 @@ fn argo_cd_follows_the_target_of_the_source_of_the_root() {
         outcome_for(json!("HEAD"), &with_default(None)),
         (ObjectAction::Change, None)
     );
+
     let mut owner = application(&[]);
     owner["spec"]["source"] = Value::Null;
     owner["spec"]["sources"] = json!([{"path": "values", "targetRevision": "v1"}, {"path": "./pxc", "targetRevision": "main"}]);
@@ -200,10 +207,12 @@ fn base_without_a_branch_name_only_rules_out_pinned_revisions() {
         },
         ..merge_into_main()
     };
+
     assert_eq!(
         flux_outcome(&json!({"ref": {"branch": "release"}}), &unnamed),
         (ObjectAction::Change, None)
     );
+
     let message = "`Kustomization flux-system/pxc` follows the tag `v1`: merging into a branch changes nothing there until it follows that";
     assert_eq!(
         flux_outcome(&json!({"ref": {"tag": "v1"}}), &unnamed),
@@ -219,6 +228,7 @@ fn detects_another_repository_by_path_and_hides_its_credentials() {
             &merge_into_main(),
         )
     };
+
     for same in [
         "https://user:pw@git.internal/dba/fleet",
         "git@git.example.org:dba/fleet.git",
@@ -226,12 +236,14 @@ fn detects_another_repository_by_path_and_hides_its_credentials() {
     ] {
         assert_eq!(outcome_for(same), (ObjectAction::Change, None), "{same}");
     }
+
     let (action, reported) = outcome_for("https://user:geheim@git.example.org/dba/other.git");
     let message = "`Kustomization flux-system/pxc` applies `https://git.example.org/dba/other.git`, which is not a remote of this repository: unless both are the same, merging changes nothing there";
     assert_eq!(
         (action, reported.as_deref()),
         (ObjectAction::CannotTell, Some(message))
     );
+
     // A local path cannot be compared with a URL.
     let local_only = PreviewOptions {
         merge_target: MergeTarget {
@@ -240,6 +252,7 @@ fn detects_another_repository_by_path_and_hides_its_credentials() {
         },
         ..merge_into_main()
     };
+
     assert_eq!(
         flux_outcome(
             &json!({"url": "https://h/a/b", "ref": {"branch": "main"}}),
@@ -259,12 +272,14 @@ fn reports_an_unread_source() {
             &merge_into_main(),
         ))
     };
+
     let unread = |why: &str| {
         let message = format!(
             "the revision that it follows is not known: `GitRepository flux-system/fleet` was not read ({why})"
         );
         (ObjectAction::Change, Some(message))
     };
+
     assert_eq!(
         outcome_for(ReadResult::Unread(RequestError::new(
             ErrorReason::Forbidden,
@@ -276,12 +291,14 @@ fn reports_an_unread_source() {
         outcome_for(ReadResult::Absent(Absence::Kind)),
         unread("the API server does not know this kind")
     );
+
     let absent =
         "`GitRepository flux-system/fleet` is not in the cluster: nothing is applied without it";
     assert_eq!(
         outcome_for(ReadResult::Absent(Absence::Object)),
         (ObjectAction::Change, Some(absent.to_owned()))
     );
+
     let mut bucket = owner();
     bucket["spec"]["sourceRef"] = json!({"kind": "OCIRepository", "name": "fleet"});
     let (_, reported) = outcome(&preview_resize(
@@ -290,6 +307,7 @@ fn reports_an_unread_source() {
         None,
         &merge_into_main(),
     ));
+
     let message = "it is built from `OCIRepository flux-system/fleet`: a merge takes effect only once that is updated from Git";
     assert_eq!(reported.as_deref(), Some(message));
 }
@@ -305,6 +323,7 @@ fn other_revision_suppresses_drift_and_other_findings() {
         Some((source.clone(), ReadResult::Found(source))),
         &merge_into_main(),
     );
+
     assert!(
         preview
             .objects
@@ -337,6 +356,7 @@ fn reports_a_suspended_source() {
         .unwrap();
     let message = "`GitRepository flux-system/fleet` is suspended: merging changes nothing until it is resumed";
     let hint = "flux resume source git fleet --namespace flux-system";
+
     assert_eq!(
         (reported.message.as_str(), reported.hint_text().as_deref()),
         (message, Some(hint))
@@ -353,6 +373,7 @@ fn matches_azure_devops_urls_and_keeps_drift_for_another_repository() {
         },
         ..merge_into_main()
     };
+
     let source = |name: &str| {
         repository(
             &json!({"url": format!("https://org@dev.azure.com/org/proj/_git/{name}"), "ref": {"branch": "main"}}),
@@ -362,6 +383,7 @@ fn matches_azure_devops_urls_and_keeps_drift_for_another_repository() {
         flux_outcome(&source("repo")["spec"], &azure),
         (ObjectAction::Change, None)
     );
+
     let before = cluster(3, &json!({}));
     let mut live = live_state(
         &[applied(&cluster(5, &json!({})), ApplyMethod::Flux)],
@@ -381,6 +403,7 @@ fn matches_azure_devops_urls_and_keeps_drift_for_another_repository() {
         .iter()
         .map(|change| change.path.as_str())
         .collect();
+
     assert_eq!(
         (object.action, drift),
         (ObjectAction::CannotTell, vec!["spec.pxc.size"])
@@ -395,11 +418,13 @@ fn manifests_of_a_hydrator_may_need_a_second_merge() {
         "syncSource": {"path": "pxc", "targetBranch": "live"}, "hydrateTo": {"targetBranch": "next"}});
     let preview = preview_resize(ApplyMethod::ArgoCd, &owner, None, &merge_into_main());
     assert_eq!(outcome(&preview), (ObjectAction::Change, None));
+
     let reported = preview
         .findings
         .iter()
         .find(|finding| finding.id == "not-automated")
         .unwrap();
     let message = "Argo CD writes the manifests to the branch `next`: merging changes nothing until somebody merges that into `live`";
+
     assert_eq!(reported.message, message);
 }

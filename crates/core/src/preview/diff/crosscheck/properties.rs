@@ -56,6 +56,7 @@ fn owner_ignoring(method: ApplyMethod, pointers: &[String]) -> Value {
             .unwrap();
         options.push("RespectIgnoreDifferences=true".into());
     }
+
     owner
 }
 
@@ -116,9 +117,11 @@ fn set_up(
             } else {
                 "Sync"
             };
+
             object["metadata"]["annotations"][key] = value.into();
         }
     }
+
     (object, owner)
 }
 
@@ -213,6 +216,7 @@ fn warns_that_an_ignored_secret_reference_will_not_change() {
             .objects
             .remove(0);
         let ids: Vec<&str> = result.findings.iter().map(|finding| finding.id).collect();
+
         assert!(
             result.effective.is_empty() && ids.contains(&"intended-vanishes"),
             "{method:?} {result:?}"

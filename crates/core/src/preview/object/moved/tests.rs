@@ -37,6 +37,7 @@ fn preview_move(live_as: ApplyMethod, from: &Value, to: &Value) -> (ObjectPrevie
         crate::model::live::ReadResult::Found(to.clone()),
     );
     let [old, new] = preview_roots(&before, &after, from, to, &live);
+
     (
         old.objects.into_iter().next().unwrap(),
         new.objects.into_iter().next().unwrap(),
@@ -59,6 +60,7 @@ fn preview_roots(
         in_base: true,
         in_head: false,
     };
+
     let new = RootChange {
         path: path("new"),
         before: Vec::new(),
@@ -76,6 +78,7 @@ fn preview_roots(
     let shared = SharedPreviewData::new(&both, live, &options);
     let preview_root =
         |root_change, controller| preview_among(root_change, controller, live, &options, &shared);
+
     [
         preview_root(&old, &old_controller),
         preview_root(&new, &new_controller),
@@ -111,6 +114,7 @@ fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
         );
         assert_eq!(reasons, [Some(ErrorReason::Undecided); 2], "{method:?}");
         assert!(!reports_deletion(&old) && old.effective.is_empty() && new.effective.is_empty());
+
         // The intended change is relative to the old root, so it is the size and not the whole object.
         assert_eq!(
             new.intended
@@ -121,12 +125,14 @@ fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
         );
         assert_eq!(new.drift, [], "{method:?}");
     }
+
     let (old, new) = preview_move(
         ApplyMethod::Flux,
         &owner(ApplyMethod::Flux, "pxc"),
         &owner(ApplyMethod::Flux, "new"),
     );
     let message = "`Kustomization flux-system/pxc` may delete it before `Kustomization flux-system/new` takes it over, or after: which comes first is not known";
+
     assert_eq!(
         move_message(&old),
         format!("moves to the root `new`: {message}")
@@ -135,6 +141,7 @@ fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
         move_message(&new),
         format!("comes from the root `pxc`: {message}")
     );
+
     let hint = "kubectl annotate perconaxtradbcluster.pxc.percona.com cluster1 -n pxc kustomize.toolkit.fluxcd.io/prune=disabled";
     assert_eq!(old.trouble.unwrap().hint_text().as_deref(), Some(hint));
 }
@@ -170,6 +177,7 @@ fn a_controller_that_does_not_prune_hands_over() {
         };
         *from.pointer_mut(prune).unwrap() = false.into();
         let (old, new) = preview_move(method, &from, &owner(method, "new"));
+
         assert_eq!(
             (old.action, new.action),
             (ObjectAction::Unchanged, ObjectAction::Change),
@@ -200,10 +208,12 @@ fn paused_controller_runs_second() {
         &suspended("pxc"),
         &owner(ApplyMethod::Flux, "new"),
     );
+
     assert_eq!(
         (old.action, new.action),
         (ObjectAction::Unchanged, ObjectAction::Change)
     );
+
     let (old, new) = preview_move(
         ApplyMethod::Flux,
         &owner(ApplyMethod::Flux, "pxc"),
@@ -213,6 +223,7 @@ fn paused_controller_runs_second() {
         (old.action, new.action, reports_deletion(&old)),
         (ObjectAction::Delete, ObjectAction::Create, true)
     );
+
     let manual = {
         let mut owner = owner(ApplyMethod::ArgoCd, "new");
         owner["spec"]["syncPolicy"] = json!({});
@@ -223,6 +234,7 @@ fn paused_controller_runs_second() {
         &owner(ApplyMethod::ArgoCd, "pxc"),
         &manual,
     );
+
     assert_eq!(
         (old.action, new.action, reports_deletion(&old)),
         (ObjectAction::Delete, ObjectAction::Create, true)
@@ -239,6 +251,7 @@ fn dependent_kustomization_runs_second() {
             .unwrap_or_default();
         owner
     };
+
     let actions = |from: &Value, to: &Value| {
         let (old, new) = preview_move(ApplyMethod::Flux, from, to);
         (old.action, new.action)
@@ -246,11 +259,13 @@ fn dependent_kustomization_runs_second() {
     let old = from_source("pxc", None);
     let new = from_source("new", None);
     let kept = actions(&from_source("pxc", Some("new")), &new);
+
     assert_eq!(kept, (ObjectAction::Unchanged, ObjectAction::Change));
     assert_eq!(
         actions(&old, &from_source("new", Some("pxc"))),
         (ObjectAction::Delete, ObjectAction::Create)
     );
+
     // With different sources, the dependency may be ready at an older revision.
     let mut elsewhere = from_source("new", Some("pxc"));
     elsewhere["spec"]["sourceRef"]["name"] = "other".into();
@@ -270,6 +285,7 @@ fn move_between_flux_and_argo_cd_deletes_the_object() {
         (ObjectAction::Delete, ObjectAction::CannotTell)
     );
     assert_eq!(new.trouble.unwrap().reason, ErrorReason::Undecided);
+
     let mut healing = argo;
     healing["spec"]["syncPolicy"]["automated"]["selfHeal"] = true.into();
     let (old, new) = preview_move(ApplyMethod::Flux, &flux, &healing);
@@ -277,6 +293,7 @@ fn move_between_flux_and_argo_cd_deletes_the_object() {
         (old.action, new.action),
         (ObjectAction::Delete, ObjectAction::Create)
     );
+
     let (old, new) = preview_move(
         ApplyMethod::ArgoCd,
         &owner(ApplyMethod::ArgoCd, "pxc"),
@@ -312,6 +329,7 @@ fn outcome_is_unknown_if_one_owner_switches_between_coexisting_folders() {
                 in_base: new_existed,
                 in_head: true,
             };
+
             let controller_for = |root_change: &RootChange| -> RootController {
                 find_controller(std::slice::from_ref(&same), &live, root_change, None)
             };
@@ -327,6 +345,7 @@ fn outcome_is_unknown_if_one_owner_switches_between_coexisting_folders() {
             };
             let old = preview_root(&old, &old_controller);
             let new = preview_root(&new, &new_controller);
+
             assert_eq!(
                 (old.action, new.action),
                 (ObjectAction::CannotTell, ObjectAction::CannotTell),
@@ -360,6 +379,7 @@ fn roots_of_two_clusters_hand_nothing_over() {
         };
         let path = RepoPath::parse(path).unwrap();
         let is_old = path.as_str() == "pxc";
+
         RootChange {
             path,
             before: objects(is_old),
@@ -368,6 +388,7 @@ fn roots_of_two_clusters_hand_nothing_over() {
             in_head: true,
         }
     });
+
     let actions = |kube_config: Value, in_git: bool| {
         let controller_for = |root_change: &RootChange, git: &Value| {
             let controller = find_controller(std::slice::from_ref(&same), &live, root_change, None);
@@ -377,11 +398,13 @@ fn roots_of_two_clusters_hand_nothing_over() {
                 controller
             }
         };
+
         let old_controller = controller_for(&old, &same);
         let mut new_controller = controller_for(&new, &other);
         if !kube_config.is_null() {
             new_controller.target = DeployTarget::from_owner(&kube_config);
         }
+
         let options = default_options();
         let both = [(&old, &old_controller), (&new, &new_controller)];
         let shared = SharedPreviewData::new(&both, &live, &options);
@@ -394,11 +417,13 @@ fn roots_of_two_clusters_hand_nothing_over() {
                 .any(|finding| finding.id == "moves-root"),
         )
     };
+
     // Nothing shows that the clusters differ, so this may be a move.
     assert_eq!(
         actions(Value::Null, false),
         (ObjectAction::CannotTell, true)
     );
+
     // Two owners with the same name and different folders in one commit must be on different clusters.
     assert_eq!(actions(Value::Null, true), (ObjectAction::Delete, false));
     let mut remote = same.clone();

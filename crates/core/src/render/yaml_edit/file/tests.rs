@@ -88,6 +88,7 @@ fn changes_only_the_lines_of_changed_values() {
         }
         backup["pitr"]["storageName"] = json!("new");
     });
+
     let expected = r#"+      new:
 +        type: s3
 +        verifyTLS: false
@@ -107,6 +108,7 @@ fn changes_only_the_lines_of_changed_values() {
 +        count: 2
 -      storageName: minio-a
 +      storageName: new"#;
+
     assert_eq!(changed_lines(FILE, &after.unwrap()).join("\n"), expected);
 }
 
@@ -121,6 +123,7 @@ fn removes_a_storage_with_the_comment_above_it() {
         )
     })
     .unwrap();
+
     assert_eq!(changed_lines(FILE, &after).len(), 6, "{after}");
     assert!(
         after.contains("    storages: # all on MinIO\n\n      minio-b"),
@@ -145,6 +148,7 @@ fn keeps_comments_after_a_tab_and_above_a_renamed_field() {
             json!({"type": "count", "count": 14}),
         );
     });
+
     let expected = "    - name: nightly\t# ask Ann\n      schedule: 0 0 * * *\n      # Two weeks.\n      retention:\n        type: count\n        count: 14\n      storageName: minio-a\n";
     assert!(after.as_ref().unwrap().contains(expected), "{after:?}");
 }
@@ -177,6 +181,7 @@ fn removing_a_block_keeps_the_comments_of_its_neighbours() {
             &format!("a:\n  b: 1\n{above}# About z.\nz: 1\n"),
         );
     }
+
     assert_edit("a: # all\n  old:\n    b: 1\n", "a: {} # all\n");
     assert_edit(
         "- a: 1 # one\n- a: 2 # two\n- a: 3 # three\n",
@@ -307,6 +312,7 @@ fn any_document() -> impl Strategy<Value = Value> {
             .prop_map(Value::from_iter);
         prop_oneof![lists, mappings]
     });
+
     values.prop_map(|value| json!({"spec": value}))
 }
 

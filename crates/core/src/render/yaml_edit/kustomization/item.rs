@@ -44,6 +44,7 @@ impl KustomizationItem {
         let Some(target) = &self.target else {
             return vec![format!("- {}", quote(&self.path))];
         };
+
         let fields = target
             .fields()
             .map(|(key, text)| format!("    {key}: {}", quote(text)));

@@ -28,6 +28,7 @@ pub(super) fn find_offsets(text: &str, field: &EntrySpan, is_new_list: bool) -> 
         };
         offsets.push(start + trailing[..skipped + attached].concat().len());
     }
+
     offsets.dedup();
     offsets
 }

@@ -107,6 +107,7 @@ fn field(key: &'static str) -> BoxedStrategy<Vec<String>> {
             std::iter::once(format!("{key}:")).chain(lines).collect()
         },
     );
+
     let value = select(VALUES).prop_map(move |value| {
         let mut lines: Vec<String> = value.iter().map(|&line| line.to_owned()).collect();
         lines[0].insert_str(0, &format!("{key}:"));
@@ -125,6 +126,7 @@ fn body() -> impl Strategy<Value = Vec<String>> {
     let keys = (others, edited)
         .prop_map(|(others, edited)| [others, edited].concat())
         .prop_shuffle();
+
     keys.prop_flat_map(|keys| {
         let fields: Vec<_> = keys
             .into_iter()
@@ -154,6 +156,7 @@ fn body() -> impl Strategy<Value = Vec<String>> {
                 format!("{:indent$}{line}", "")
             }
         });
+
         to_owned_lines(top)
             .into_iter()
             .chain(fields)
@@ -170,6 +173,7 @@ fn kustomization() -> impl Strategy<Value = String> {
         1 => prop::collection::vec(select(&["\n", "\r\n"][..]), 7),
     ];
     let cut = select(&["whole", "whole", "bare"][..]);
+
     (body(), endings, select(&["", "", "\u{feff}"][..]), cut).prop_map(
         |(lines, endings, bom, cut)| {
             let mut text = bom.to_owned();
@@ -179,6 +183,7 @@ fn kustomization() -> impl Strategy<Value = String> {
                     .zip(endings.iter().cycle())
                     .flat_map(|(line, ending)| [line.as_str(), ending]),
             );
+
             if cut == "bare" {
                 text.trim_end_matches(['\r', '\n']).to_owned()
             } else {
@@ -196,6 +201,7 @@ fn item(list: &str, number: usize) -> KustomizationItem {
             target: None,
         };
     }
+
     let target = PatchTarget {
         group: "pxc.percona.com".to_owned(),
         version: Some("v1".to_owned()),
@@ -203,6 +209,7 @@ fn item(list: &str, number: usize) -> KustomizationItem {
         name: format!("^db-{number}$"),
         namespace: (number == 1).then(|| "^pxc$".to_owned()),
     };
+
     KustomizationItem {
         path: format!("recovery/incident-{number}/backup-patch.yaml"),
         target: Some(target),
@@ -229,6 +236,7 @@ fn expected(before: &[u8], item: &KustomizationItem) -> Value {
     let mut elements = list.as_array().cloned().unwrap_or_default();
     elements.push(item.value());
     *list = Value::Array(elements);
+
     value
 }
 
@@ -293,5 +301,6 @@ fn accepts_most_generated_files() {
     for failure in &failures {
         println!("refused: {failure}");
     }
+
     assert!(failures.len() * 3 < texts.len(), "{failures:?}");
 }

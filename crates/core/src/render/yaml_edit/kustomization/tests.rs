@@ -17,6 +17,7 @@ fn patch() -> KustomizationItem {
         name: "^db\\.main$".to_owned(),
         namespace: Some("^pxc$".to_owned()),
     };
+
     KustomizationItem {
         path: "recovery/minio-a-1122/backup-patch.yaml".to_owned(),
         target: Some(target),
@@ -259,6 +260,7 @@ fn refuses_if_a_new_line_ending_would_change_a_block_scalar() {
     ] {
         assert_refused(before, message, hint);
     }
+
     assert_round_trip(
         &component(),
         "components:\n- |-\n  a",
@@ -286,6 +288,7 @@ fn refuses_components_that_are_not_a_plain_block_list() {
     ] {
         assert_refused(file, message, hint);
     }
+
     let message = "the file is written in JSON or flow style";
     let hint = "write one `key:` per line, without braces";
     assert_refused("{\"resources\": [\"a\"]}\n", message, hint);
@@ -300,6 +303,7 @@ fn refuses_files_that_are_not_one_valid_mapping() {
             "write one `key:` per line",
         );
     }
+
     for file in [
         &b"a: 1\nb: 2\na: 3\n"[..],
         b"a: \"\0\"\n",
@@ -350,6 +354,7 @@ fn removes_a_created_key_only_with_its_last_item() {
     let before = b"resources:\n- a";
     let both = insert_item(&insert_item(before, &component()).unwrap(), &other).unwrap();
     let only_other = remove_item(&both, &component().path).unwrap().unwrap();
+
     assert_eq!(only_other, insert_item(before, &other).unwrap());
     assert_eq!(
         remove_item(&only_other, &other.path).unwrap().unwrap(),
@@ -421,6 +426,7 @@ fn quotes_special_characters_and_refuses_hidden_ones() {
         "components:\n- a\n",
         "components:\n- a\n- \"a\\\": [\\\\ # ${b} é\"\n",
     );
+
     for path in ["a\nb", "a\tb", "a\u{85}b", "a\u{2028}b", "\u{feff}"] {
         assert!(
             insert_item(
