@@ -134,7 +134,7 @@ mod tests {
     fn logs_the_spans_of_leeward_and_nothing_from_dependencies() {
         let (sender, receiver) = std::sync::mpsc::channel();
         let subscriber = create_subscriber(Arc::default(), move |line| {
-            sender.send(line.to_owned()).unwrap()
+            sender.send(line.to_owned()).unwrap();
         });
 
         tracing::subscriber::with_default(subscriber, || {

@@ -136,11 +136,11 @@ fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), c
         CliCommand::Plan(args) => resolve_plan(args, matches),
         CliCommand::Propose(args) => resolve_propose(args, matches)?,
         CliCommand::Backups(args) => {
-            args.flag_without_context = find_flag_without_context(matches, &["copy_to"])
+            args.flag_without_context = find_flag_without_context(matches, &["copy_to"]);
         }
         CliCommand::Key(args) => {
             args.flag_without_context =
-                find_flag_without_context(matches, &["revoke", "read_secrets"])
+                find_flag_without_context(matches, &["revoke", "read_secrets"]);
         }
         CliCommand::Diagnose(args) => {
             resolve_evidence(args, matches);

@@ -37,7 +37,7 @@ fn lists_accept_commas_and_switches_accept_1() {
     for flag in all_flags() {
         match flag.get_action() {
             ArgAction::Append => {
-                assert_eq!(flag.get_value_delimiter(), Some(','), "{}", flag.get_id())
+                assert_eq!(flag.get_value_delimiter(), Some(','), "{}", flag.get_id());
             }
             ArgAction::SetTrue => {
                 let mut values = flag.get_value_parser().possible_values().unwrap();

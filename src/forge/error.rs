@@ -201,7 +201,7 @@ fn collect_messages(value: &Value, parts: &mut Vec<String>) {
         ) {
             (Some(message), ..) => collect_messages(message, parts),
             (None, Some(Value::String(field)), Some(Value::String(code))) => {
-                parts.push(format!("`{field}` is {code}"))
+                parts.push(format!("`{field}` is {code}"));
             }
             _ => {
                 for (name, item) in fields.iter().filter(|(name, _)| !name.contains("url")) {

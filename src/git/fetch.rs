@@ -133,7 +133,7 @@ impl Remote<'_> {
 
         let refspec = format!(
             "+refs/heads/leeward/*:{}",
-            self.tracking_ref(&self.push_remote, "leeward/*")
+            self.tracking_ref(&self.push_destination, "leeward/*")
         );
         let mut args = vec![
             "fetch",
@@ -145,7 +145,7 @@ impl Remote<'_> {
             "--",
         ];
 
-        args.extend([self.push_remote.as_str(), refspec.as_str()]);
+        args.extend([self.push_destination.as_str(), refspec.as_str()]);
 
         // This can collide with another process. The branch to push is fetched again before the push.
         drop(self.program.run_remote(&args)?);
@@ -188,7 +188,7 @@ impl Remote<'_> {
         let base = base
             .map(str::to_owned)
             .or(self.repository.default_branch(&self.name)?);
-        let has_single_url = self.push_remote == self.name;
+        let has_single_url = self.push_destination == self.name;
         if !has_single_url {
             self.fetch_changed(&self.name, &[base.as_deref()])?;
         }
@@ -196,7 +196,7 @@ impl Remote<'_> {
         let branches = [Some(branch), base.as_deref()];
         let refs = self
             .fetch_changed(
-                &self.push_remote,
+                &self.push_destination,
                 if has_single_url {
                     &branches
                 } else {
@@ -210,17 +210,17 @@ impl Remote<'_> {
             .any(|(name, _)| *name == format!("refs/heads/{branch}"));
         if !branch_exists {
             self.repository
-                .delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
+                .delete_tracking_ref(&self.tracking_ref(&self.push_destination, branch))?;
         }
 
         // The branch may have moved since it was listed, so read the fetched reference.
         let tip = if branch_exists {
-            self.tracked_tip(&self.tracking_ref(&self.push_remote, branch))?
+            self.tracked_tip(&self.tracking_ref(&self.push_destination, branch))?
         } else {
             None
         };
         let may_be_empty = tip.is_none() && refs.is_empty();
-        let heads = ["ls-remote", "--heads", "--", self.push_remote.as_str()];
+        let heads = ["ls-remote", "--heads", "--", self.push_destination.as_str()];
 
         Ok(FetchedBranch {
             tip,

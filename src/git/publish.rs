@@ -171,7 +171,7 @@ impl Remote<'_> {
     ) -> anyhow::Result<Publication> {
         if push.is_success() {
             self.repository.update_tracking_ref(
-                &self.tracking_ref(&self.push_remote, branch),
+                &self.tracking_ref(&self.push_destination, branch),
                 commit.oid()?,
             )?;
             if branch.starts_with("leeward/") {

@@ -84,7 +84,7 @@ impl Remote<'_> {
             "--no-verify",
             &lease,
             "--",
-            &self.push_remote,
+            &self.push_destination,
             &refspec,
         ])?;
 

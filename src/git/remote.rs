@@ -26,7 +26,7 @@ pub struct Remote<'repo> {
     pub(super) program: GitProgram,
     pub(super) name: String,
     /// The remote name to use for pushes: `name`, or a temporary remote if the push URL differs from the fetch URL.
-    pub(super) push_remote: String,
+    pub(super) push_destination: String,
     /// The push URL without credentials.
     url: String,
     /// Masks credentials in the output of Git.
@@ -147,7 +147,7 @@ impl Repository {
             repository: self,
             program,
             name,
-            push_remote: remote_name,
+            push_destination: remote_name,
             url: without_user(url).into_owned(),
             redactor,
         })
@@ -289,7 +289,7 @@ impl Remote<'_> {
     pub(super) fn tip(&self, branch: &str) -> anyhow::Result<Option<Oid>> {
         let name = format!("refs/heads/{branch}");
         let refs = self
-            .list(&self.push_remote, std::slice::from_ref(&name))?
+            .list(&self.push_destination, std::slice::from_ref(&name))?
             .refs;
         Ok(refs
             .into_iter()

@@ -165,7 +165,7 @@ impl Remote<'_> {
                 PushOutcome::Moved { .. } => {}
                 push if push.is_success() => {
                     self.repository
-                        .delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
+                        .delete_tracking_ref(&self.tracking_ref(&self.push_destination, branch))?;
                     return Ok((Some(commit), None));
                 }
                 push => return Ok((None, self.deletion_error(&push, branch, tip))),

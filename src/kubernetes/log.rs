@@ -83,7 +83,7 @@ pub(super) async fn stream_all(
         let on_chunk = &on_chunk;
         limiter.run(async move {
             stream_one(transport, request, &mut |chunk: &[u8]| {
-                on_chunk.borrow_mut()(index, chunk)
+                on_chunk.borrow_mut()(index, chunk);
             })
             .await
         })

@@ -272,7 +272,7 @@ fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
             match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
                 // fish and csh.
                 ["set", _, name, value] | ["setenv", name, value] if !name.contains('=') => {
-                    profile.add(name, *value)
+                    profile.add(name, *value);
                 }
                 [first, ..]
                     if first.contains('=')
@@ -348,7 +348,7 @@ fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
                 commands.push(Vec::new());
             }
             (None, ';' | '&') | (None | Some('"'), '$' | '`' | '\\') => {
-                word.get_or_insert_default().push(NOT_LITERAL)
+                word.get_or_insert_default().push(NOT_LITERAL);
             }
             _ => word.get_or_insert_default().push(c),
         }

@@ -264,9 +264,9 @@ mod tests {
             let fields = more.as_object().unwrap().clone();
             for (name, field) in fields {
                 if name == "verifyTLS" {
-                    value[name] = field
+                    value[name] = field;
                 } else {
-                    value["s3"][name] = field
+                    value["s3"][name] = field;
                 }
             }
 

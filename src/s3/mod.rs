@@ -121,7 +121,7 @@ async fn probe_location(
         .push_finding(ProbeFinding::Context, &request.location.describe());
     match &request.keys {
         Ok(keys) if keys.is_from_environment => {
-            recorder.log.push_finding(ProbeFinding::EnvironmentKeys, "")
+            recorder.log.push_finding(ProbeFinding::EnvironmentKeys, "");
         }
         Ok(keys) => recorder
             .log

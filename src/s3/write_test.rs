@@ -79,7 +79,7 @@ pub(super) async fn run(
         ),
         // A write that timed out may still complete after the deletion.
         None if !is_written => {
-            record_leftover(recorder, &format!("the marker `{key}` may be left behind"))
+            record_leftover(recorder, &format!("the marker `{key}` may be left behind"));
         }
         None => {}
     }

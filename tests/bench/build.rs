@@ -343,7 +343,7 @@ fn bench_growth(builders: &[BuildProgram]) {
         for (builder, measurement) in builders.iter().zip(&measurements) {
             match (measurement, measurements[0]) {
                 (Some(measurement), Some(baseline)) => {
-                    print_row(builder.name, *measurement, baseline)
+                    print_row(builder.name, *measurement, baseline);
                 }
                 _ => println!("  {} fails", builder.name),
             }

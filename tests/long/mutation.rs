@@ -74,7 +74,7 @@ fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
         let offset = random.below(bytes.len() + 1);
         match random.below(6) {
             0 if offset < bytes.len() => {
-                bytes[offset] = u8::try_from(random.below(256)).expect("a byte")
+                bytes[offset] = u8::try_from(random.below(256)).expect("a byte");
             }
             1 if offset < bytes.len() => {
                 let end = (offset + 1 + random.below(20)).min(bytes.len());

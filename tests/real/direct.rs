@@ -157,7 +157,7 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
         assert_eq!(
             testbed.flux().reconcile(&repository, revision).unwrap()["parent"],
             Ok(())
-        )
+        );
     };
     let suspended = || {
         ["direct.direct-unset", "direct.direct-false"].map(|name| {

@@ -388,7 +388,7 @@ fn write_response(
 ) -> io::Result<()> {
     match response {
         Response::Complete { .. } if request.method == "HEAD" => {
-            stream.write_all(response.head().as_bytes())?
+            stream.write_all(response.head().as_bytes())?;
         }
         Response::Complete { .. } => stream.write_all(&response.to_bytes())?,
         Response::Raw(bytes) => stream.write_all(bytes)?,

@@ -166,7 +166,7 @@ impl TransformerConfig {
                 .find(|current| current.target() == reference.target())
             {
                 Some(current) => {
-                    field_spec::merge(&mut current.field_specs, &reference.field_specs)?
+                    field_spec::merge(&mut current.field_specs, &reference.field_specs)?;
                 }
                 None => merged.name_reference.push(reference),
             }

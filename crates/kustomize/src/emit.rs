@@ -49,10 +49,10 @@ impl Emitter {
                 serde_json::Value::String(text) => self.write_string(&text, false),
                 // kustomize parses the number once more, which turns `-0` into the integer 0.
                 serde_json::Value::Number(value) if value.as_f64() == Some(0.0) => {
-                    self.write_token("0")
+                    self.write_token("0");
                 }
                 serde_json::Value::Number(value) => {
-                    self.write_token(&number::format_number(&value, number::shortest_float))
+                    self.write_token(&number::format_number(&value, number::shortest_float));
                 }
                 other => self.write_token(&other.to_string()),
             },

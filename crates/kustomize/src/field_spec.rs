@@ -189,7 +189,7 @@ fn get_or_create_field<'a>(
                 *field = Node::Scalar(Scalar {
                     tag,
                     ..Scalar::untagged(field.text())
-                })
+                });
             }
             CreateMode::Nothing if is_list => *field = Node::List(List::default()),
             CreateMode::Nothing => {}

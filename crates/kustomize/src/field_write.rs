@@ -183,7 +183,7 @@ impl SharedWrites {
                 *field = Node::Scalar(Scalar {
                     style: Style::Plain,
                     ..new
-                })
+                });
             }
             (field, mut new) => {
                 // The new collection inherits block or flow style from the node that it replaces.

@@ -271,7 +271,7 @@ impl TreeBuilder<'_> {
         match (&mut open.node, node) {
             (Node::List(list), node) => list.items.push(node),
             (Node::Map(map), node) if open.key.is_some() => {
-                map.entries.extend(open.key.take().map(|key| (key, node)))
+                map.entries.extend(open.key.take().map(|key| (key, node)));
             }
             (_, Node::Scalar(key)) if key.value.is_empty() && key.style == Style::Plain => {
                 return Err(unsupported("an empty mapping key"));

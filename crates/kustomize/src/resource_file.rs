@@ -64,7 +64,7 @@ fn add_document(mut node: Node, is_only: bool, nodes: &mut Vec<Node>) -> Result<
         "ResourceList" if is_unwrapped => return Err(unsupported("kind `ResourceList`")),
         "List" if is_unwrapped => match node.as_map_mut().and_then(|map| map.remove("items")) {
             Some(Node::List(list)) => {
-                nodes.extend(list.items.into_iter().filter(|item| !item.is_empty()))
+                nodes.extend(list.items.into_iter().filter(|item| !item.is_empty()));
             }
             Some(Node::Map(_)) => return Err(unsupported("`items` of a `List` that is a mapping")),
             _ => {}

@@ -166,7 +166,7 @@ impl Merger {
                         return Ok(MergeOutcome::Replaced(Node::Map(patch_node.clone())));
                     }
                     PatchDirective::Merge => {
-                        self.merge_fields(dest, PatchSource::Present(patch_node), schema)?
+                        self.merge_fields(dest, PatchSource::Present(patch_node), schema)?;
                     }
                 }
 
@@ -261,7 +261,7 @@ impl Merger {
             match (outcome, dest.get_mut(&name)) {
                 (MergeOutcome::Kept, field) => field.into_iter().for_each(quote_if_ambiguous),
                 (MergeOutcome::Replaced(node), Some(field)) => {
-                    self.shared_writes.overwrite(field, node)
+                    self.shared_writes.overwrite(field, node);
                 }
                 (MergeOutcome::Replaced(mut node), None) => {
                     quote_if_ambiguous(&mut node);

@@ -70,7 +70,7 @@ impl<'a> IncidentSearch<'a> {
             let folder = file.path.parent();
             match file.parse() {
                 Ok(incident) if is_overlay_folder(&folder, &incident) => {
-                    records.push(self.merged_record(&folder, &incident)?)
+                    records.push(self.merged_record(&folder, &incident)?);
                 }
                 Ok(incident) => findings.push(describe_misplaced(&file, &incident)),
                 Err(error) => {

@@ -80,7 +80,7 @@ impl GitState {
         let fleet = load_fleet(&tree, &builder, config)?;
         let paths = paths.iter().map(|(path, _)| path.clone()).collect();
         Ok(Self {
-            declared: declared,
+            declared,
             fleet,
             sources,
             unread,

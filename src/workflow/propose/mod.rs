@@ -128,7 +128,7 @@ fn publish(
                 awaits_review = matches!(
                     state,
                     None | Some(PullRequestState::Open | PullRequestState::Draft)
-                )
+                );
             }
             Err(error) => failure = Some(to_external_failure(&error)),
         }

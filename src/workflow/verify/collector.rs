@@ -59,7 +59,7 @@ pub(super) fn read_newest_pod(
     let uptime = measure_uptime(pod, container, last_run, now);
     if uptime >= MIN_COLLECTOR_UPTIME {
         return CollectorPod::Up {
-            uptime: uptime,
+            uptime,
             previous_failure: None,
             reached_storage: has_reached_storage(reader, desired, pod),
         };
@@ -73,7 +73,7 @@ pub(super) fn read_newest_pod(
         .then(|| reader.read_crash(pod, COLLECTOR_CONTAINER, ContainerInstance::Previous));
 
     CollectorPod::Up {
-        uptime: uptime,
+        uptime,
         previous_failure: crash.map(to_collector_failure),
         reached_storage: Ok(false),
     }

@@ -124,7 +124,7 @@ impl<'a> GitSnapshot<'a> {
         {
             merge.state = MergedState::WithoutEffect {
                 folder: self.proposal.overlay.folder.to_string(),
-                reason: reason,
+                reason,
             };
         }
 

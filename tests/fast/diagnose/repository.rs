@@ -289,7 +289,7 @@ fn a_storage_that_an_open_incident_left_is_not_proposed() {
                 "{{{}}}",
                 s3_target("other", host).replace("bucket: b,", "bucket: pxc-a,")
             ),
-        )
+        );
     };
 
     // A failover moves the backups away from `minio-a`, and nothing shows that it has recovered.

@@ -116,7 +116,7 @@ fn ignores_the_pull_request_number_of_another_project() {
         repo.forge.edit(|state| {
             state
                 .pulls
-                .push(StoredPull::new(number + 40, "ann", "another", ""))
+                .push(StoredPull::new(number + 40, "ann", "another", ""));
         });
         let args = [
             "preview",

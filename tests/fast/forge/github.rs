@@ -182,7 +182,7 @@ fn the_open_pull_request_of_a_branch_is_found_whoever_opened_it() {
         fake.edit(|state| {
             state
                 .pulls
-                .push(StoredPull::new(7, "ann", "feature/x", "mine"))
+                .push(StoredPull::new(7, "ann", "feature/x", "mine"));
         });
 
         assert_eq!(

@@ -284,7 +284,7 @@ fn closes_its_new_pull_request_if_an_older_duplicate_appears() {
             state.hidden_pull = Some(StoredPull {
                 number: 50,
                 ..older
-            })
+            });
         });
 
         let options = ReopenPolicy {

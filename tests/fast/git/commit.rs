@@ -47,7 +47,7 @@ fn never_moves_a_branch_that_moved_meanwhile() {
 
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     let result = commit_with_interference(&repo, || {
-        drop(repo.git(&["update-ref", &format!("refs/heads/{BRANCH}"), "main"]))
+        drop(repo.git(&["update-ref", &format!("refs/heads/{BRANCH}"), "main"]));
     });
     assert_fails(
         result,

@@ -89,7 +89,7 @@ fn finds_a_revert_and_the_revert_of_that_revert() {
             assert_eq!(
                 (commit.id, commit.summary.as_str()),
                 (revert, "Revert \"merge\"")
-            )
+            );
         }
         other => panic!("{other:?}"),
     }

@@ -257,7 +257,7 @@ fn a_key_that_the_cluster_uses_or_may_use_stays() {
             "minio-a",
             "2026-11-22T09:00:00Z",
             "Running",
-        ))
+        ));
     })
     .assert_revoke_refused("Backup `pxc/now` is not finished, and may use the old key");
 
@@ -379,7 +379,7 @@ fn the_old_key_stays_if_the_stored_key_is_not_the_tested_one() {
 #[test]
 fn the_old_key_stays_if_the_new_one_cannot_reach_a_backup() {
     let rotation = Rotation::with_cluster(|live| {
-        live.backups[1]["status"]["destination"] = "s3://closed/2025/full".into()
+        live.backups[1]["status"]["destination"] = "s3://closed/2025/full".into();
     });
 
     rotation.assert_revoke_refused("is not known to work in `closed/2025`");

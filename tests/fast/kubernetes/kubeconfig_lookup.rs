@@ -52,7 +52,7 @@ fn a_broken_kubeconfig_never_falls_back_to_another_source() {
                 println!(
                     "{RESULT_PREFIX}{error:#} | {}",
                     hint_of(&error).map(ToString::to_string).unwrap_or_default()
-                )
+                );
             }
         }
     } else {

@@ -208,7 +208,7 @@ fn only_a_newer_resource_version_ends_a_watch_early() {
                 assert!(
                     time_watch(response.clone()) >= Duration::from_secs(2),
                     "{response:?}"
-                )
+                );
             });
         }
     });

@@ -37,7 +37,7 @@ fn a_ready_kustomization_at_an_older_revision_is_waited_for() {
         .assert_hint("--reconcile");
 
     fixture.api.change(SOURCE_PATH, |source| {
-        source["status"]["artifact"]["revision"] = format!("main@sha1:{old}").into()
+        source["status"]["artifact"]["revision"] = format!("main@sha1:{old}").into();
     });
     let expected = format!(
         "{name}: it applied main@sha1:BASE, which does not have the change; its source `GitRepository flux-system/gitops` has main@sha1:BASE"
@@ -197,7 +197,7 @@ fn a_missing_kustomization_suggests_another_context() {
 fn a_kustomization_with_another_path_than_in_git_fails() {
     let fixture = IncidentFixture::applied();
     fixture.api.change(KUSTOMIZATION_PATH, |object| {
-        object["spec"]["path"] = "./clusters/prod-b/pxc".into()
+        object["spec"]["path"] = "./clusters/prod-b/pxc".into();
     });
     let expected = "failed: `Kustomization flux-system/pxc-a` on this cluster applies another folder, or to another cluster, than Git says";
     let hint = "kubectl describe kustomization pxc-a -n flux-system";

@@ -57,7 +57,7 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
         );
 
         fixture.api.change(TEST_BACKUP_PATH, |backup| {
-            backup["status"] = succeeded_status()
+            backup["status"] = succeeded_status();
         });
         for flags in [&[][..], &["--test-backup"], &NAME_TEST_BACKUP] {
             assert_eq!(
@@ -104,7 +104,7 @@ fn a_test_backup_of_an_earlier_revision_is_waited_for_but_proves_nothing() {
     let fixture = IncidentFixture::applied();
     backup_check(&fixture, now, &["--test-backup"]);
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
-        backup["status"] = json!({"state": "Running"})
+        backup["status"] = json!({"state": "Running"});
     });
     fixture.change_target_secret();
 

@@ -65,7 +65,7 @@ fn a_hanging_server_delays_the_run_by_one_poll_at_most() {
 fn polling_continues_after_a_transient_error() {
     let fixture = IncidentFixture::applied();
     fixture.api.change(CLUSTER_PATH, |cluster| {
-        cluster["status"]["state"] = "initializing".into()
+        cluster["status"]["state"] = "initializing".into();
     });
     let mut list_count = 0;
     fixture.api.before_request(move |line, objects| {
@@ -90,7 +90,7 @@ fn polling_continues_after_a_transient_error() {
 fn a_timeout_reports_the_check_that_is_still_waiting() {
     let fixture = IncidentFixture::applied();
     fixture.api.change(CLUSTER_PATH, |cluster| {
-        cluster["status"]["state"] = "initializing".into()
+        cluster["status"]["state"] = "initializing".into();
     });
     let run = fixture.verify(&["--timeout", "2"]);
 
@@ -145,7 +145,7 @@ fn changes_between_polls_are_picked_up() {
 fn a_revert_during_the_run_fails_it() {
     let fixture = IncidentFixture::applied();
     fixture.api.change(CLUSTER_PATH, |cluster| {
-        cluster["status"]["state"] = "initializing".into()
+        cluster["status"]["state"] = "initializing".into();
     });
     let repo_path = fixture.repo.path();
     let mut reverted = false;
@@ -172,7 +172,7 @@ fn the_next_run_follows_the_backup_of_a_run_that_timed_out() {
     assert_eq!(interrupted.code, 1);
 
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
-        backup["status"] = json!({"state": "Starting"})
+        backup["status"] = json!({"state": "Starting"});
     });
     let run = fixture.verify_once(&["--test-backup"]);
     assert_eq!(find_check(&run, "backup").outcome, "waiting");
@@ -230,7 +230,7 @@ fn polling_works_without_permission_to_watch() {
     }
 
     fixture.api.change(CLUSTER_PATH, |cluster| {
-        cluster["status"]["state"] = "initializing".into()
+        cluster["status"]["state"] = "initializing".into();
     });
     let mut poll_count = 0;
     fixture.api.before_request(move |line, objects| {

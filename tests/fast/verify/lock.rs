@@ -59,7 +59,7 @@ fn a_backup_that_holds_the_lock_is_named() {
     // A backup on a working storage can finish, so there is no hint to end it.
     let path = "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusterbackups/cron-old";
     fixture.api.change(path, |backup| {
-        backup["spec"]["storageName"] = "minio-b-daily".into()
+        backup["spec"]["storageName"] = "minio-b-daily".into();
     });
     let expected = "waiting: backup `cron-old` on `minio-b-daily` is Running and holds the backup lock, so a new backup has to wait";
     let flags = ["--test-backup", "--storage", "minio-b-weekly"];
@@ -71,7 +71,7 @@ fn a_backup_that_holds_the_lock_is_named() {
 
     // If it started after the change, it is the backup that `verify` follows, even in the first poll.
     fixture.api.change(path, |backup| {
-        backup["metadata"]["creationTimestamp"] = "2026-11-22T10:00:00Z".into()
+        backup["metadata"]["creationTimestamp"] = "2026-11-22T10:00:00Z".into();
     });
     let expected = "passed: `cron-old` holds the lock itself";
     fixture.check("lock", &[]).assert_summary(expected);

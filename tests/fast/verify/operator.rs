@@ -90,7 +90,7 @@ fn a_paused_cluster_or_a_running_restore_blocks_backups() {
         .assert_summary("waiting: restore `r1` of the cluster is Restoring");
 
     fixture.api.change(&object_path(&restore), |restore| {
-        restore["status"]["state"] = "Succeeded".into()
+        restore["status"]["state"] = "Succeeded".into();
     });
     assert_eq!(fixture.check("observed", &[]).outcome, "passed");
 

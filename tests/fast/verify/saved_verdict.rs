@@ -105,7 +105,7 @@ fn proof_is_accepted_until_the_change_is_revised() {
 fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
     let fixture = fixture_with_test_backup();
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
-        backup["status"]["destination"] = "s3://pxc-a/cluster1-x-full".into()
+        backup["status"]["destination"] = "s3://pxc-a/cluster1-x-full".into();
     });
     fixture.api.put(json!({
         "apiVersion": "apps/v1",
@@ -197,7 +197,7 @@ fn a_confirmed_backup_still_passes_after_stage_resume() {
         .repo
         .git(&["merge", "-q", "--no-ff", "-m", "resume", RESUME_BRANCH]);
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
-        backup["metadata"]["creationTimestamp"] = "2026-11-22T09:00:00Z".into()
+        backup["metadata"]["creationTimestamp"] = "2026-11-22T09:00:00Z".into();
     });
     let merge = fixture.repo.rev_parse("main");
     fixture.apply(&merge);

@@ -130,7 +130,7 @@ fn a_rerun_creates_another_test_backup_only_after_a_failure() {
     assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1);
 
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
-        backup["status"] = succeeded_status()
+        backup["status"] = succeeded_status();
     });
     let again = fixture.verify_once(&["--test-backup"]);
     assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1);
@@ -292,7 +292,7 @@ fn a_forbidden_create_names_the_missing_verb() {
 fn no_test_backup_is_created_until_the_cluster_is_ready() {
     let fixture = IncidentFixture::applied();
     fixture.api.change(CLUSTER_PATH, |cluster| {
-        cluster["status"]["state"] = "initializing".into()
+        cluster["status"]["state"] = "initializing".into();
     });
     let run = fixture.verify_once(&["--test-backup"]);
     let report = run.json();

@@ -80,7 +80,7 @@ fn fuzz(oracle_name: &str, version: Version, seeds: Range<u64>) {
             FuzzOutcome::Mismatch(reason) => mismatches.push(format!("seed {seed}: {reason}")),
             // Count all errors together, unless the user wants them listed.
             FuzzOutcome::BothFail(message) if env_var("LEEWARD_FUZZ_REFUSALS").is_none() => {
-                message.clear()
+                message.clear();
             }
             _ => {}
         }

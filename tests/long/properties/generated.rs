@@ -43,7 +43,7 @@ struct CaseCounts {
 fn check_cases(kind: CaseKind, expected: impl Fn(&CaseCounts) -> u64) {
     let mut counts = CaseCounts::default();
     let total = for_each_seed(0..case_count(), |seed| {
-        check_case(&generate_case(seed, kind), &mut counts)
+        check_case(&generate_case(seed, kind), &mut counts);
     });
 
     println!("{kind:?}: {counts:?}");

@@ -315,7 +315,7 @@ fn target_bucket(cluster: &Value) -> String {
 fn only_listed_clusters_change_when_roots_share_files() {
     let mut accepted = 0;
     let total = for_each_seed(0..case_count(), |seed| {
-        accepted += u64::from(check_case(&generate_case(seed)))
+        accepted += u64::from(check_case(&generate_case(seed)));
     });
 
     assert!(

@@ -45,7 +45,7 @@ impl Simulation {
         api.set_pod_log("cluster1-pitr-x", "initializing collector\n");
         let operator_state = Arc::clone(&state);
         api.before_request(move |_, objects| {
-            simulate_operator(objects, &mut operator_state.lock().unwrap())
+            simulate_operator(objects, &mut operator_state.lock().unwrap());
         });
         std::fs::write(repo.temp_dir().join("kubeconfig"), api.kubeconfig()).unwrap();
 

@@ -149,7 +149,7 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
     ) {
         (None, None) => {}
         (Some(predicted), Some(actual)) => {
-            collect_differences("", &predicted, &actual, is_new, &mut paths)
+            collect_differences("", &predicted, &actual, is_new, &mut paths);
         }
         (Some(_), None) => paths.push("the object is gone".to_owned()),
         (None, Some(_)) => paths.push("the object is there".to_owned()),
@@ -283,7 +283,7 @@ fn collect_differences(
                 let path = format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
                 match (left.get(key), right.get(key)) {
                     (Some(left), Some(right)) => {
-                        collect_differences(&path, left, right, is_new, paths)
+                        collect_differences(&path, left, right, is_new, paths);
                     }
                     (None, Some(_)) if is_new => {}
                     (left, right) => paths.push(format_difference(&path, left, right)),

@@ -83,7 +83,7 @@ pub(crate) fn retention_deletes_only_expired_backups_at_every_stage(testbed: &Te
             stage,
             "--kubeconfig",
             &kubeconfig,
-        ]))
+        ]));
     };
 
     let mut history = Vec::new();

@@ -86,7 +86,7 @@ impl S3Server {
         let port = self.port;
         match (&self.options.certificate, self.options.drives) {
             _ if self.options.software != S3Software::Minio => {
-                process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?
+                process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?;
             }
             (_, Drives::Missing) => process
                 .wait_until_ready(START_TIMEOUT, || check_health(port, "/minio/health/live"))?,
@@ -94,7 +94,7 @@ impl S3Server {
                 check_health(port, "/minio/health/cluster")
             })?,
             (Some(_), _) => {
-                process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?
+                process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?;
             }
         }
 

@@ -19,7 +19,7 @@ pub(crate) fn wait_until<T>(
                 return Err(format!("timed out after {timeout:?}: {error}"));
             }
             Err(_) => {
-                std::thread::sleep((started.elapsed() / 20).clamp(MIN_INTERVAL, MAX_INTERVAL))
+                std::thread::sleep((started.elapsed() / 20).clamp(MIN_INTERVAL, MAX_INTERVAL));
             }
         }
     }

@@ -87,7 +87,7 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
     let expect = |case: ExpectedCheck<'_>| {
         expect_result(case, || {
             check_folder(testbed, &repository, &our_commit, case.0)
-        })
+        });
     };
     expect(BEFORE_REFRESH);
 
@@ -233,7 +233,7 @@ fn sync(testbed: &Testbed, folder: &str, revision: &str) {
     match folder {
         "only-configmap" => sync["resources"] = resource("", "ConfigMap", "beside"),
         "only-cluster" => {
-            sync["resources"] = resource("pxc.percona.com", "PerconaXtraDBCluster", "db")
+            sync["resources"] = resource("pxc.percona.com", "PerconaXtraDBCluster", "db");
         }
         _ => {}
     }

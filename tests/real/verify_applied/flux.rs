@@ -74,7 +74,7 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
     let expect = |case: ExpectedCheck<'_>| {
         expect_result(case, || {
             check_folder(testbed, &repository, &our_commit, case.0)
-        })
+        });
     };
     expect(BEFORE_FETCH);
 

@@ -95,11 +95,11 @@ impl SuggestionCollector {
                 for (name, field) in fields {
                     match (name.as_str(), field.as_str()) {
                         ("hint", Some(text)) if value["kind"] == "Failure" => {
-                            self.add(SuggestionKind::ErrorHint, text)
+                            self.add(SuggestionKind::ErrorHint, text);
                         }
                         ("hint", Some(text)) => self.add(SuggestionKind::FindingHint, text),
                         ("next", Some(text)) if text.contains(' ') => {
-                            self.add(SuggestionKind::NextCommand, text)
+                            self.add(SuggestionKind::NextCommand, text);
                         }
                         _ => self.scan_json(field),
                     }

@@ -156,7 +156,7 @@ impl HomeScan<'_> {
             match entry.file_type() {
                 Ok(file_type) if file_type.is_dir() => self.visit(&path),
                 Ok(file_type) if file_type.is_file() => {
-                    self.add_file(relative, &fs::read(&path).unwrap_or_default())
+                    self.add_file(relative, &fs::read(&path).unwrap_or_default());
                 }
                 _ => {}
             }

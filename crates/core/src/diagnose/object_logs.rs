@@ -371,7 +371,7 @@ fn build_log(name: String, context: LogContext, lines: Vec<StatusLine>) -> Log {
     for line in lines {
         match line {
             StatusLine::Known(signature, text) => {
-                scanner.feed_known_line(&[signature], &single_line(&text))
+                scanner.feed_known_line(&[signature], &single_line(&text));
             }
             StatusLine::Message(text) => scanner.feed((single_line(&text) + "\n").as_bytes()),
         }

@@ -51,7 +51,7 @@ pub fn list_build_inputs(files: &dyn Files, root: &RepoPath) -> anyhow::Result<B
 
     match resolve(files, root)? {
         Some(resolved) if resolved.kind == PathKind::Folder => {
-            collector.visit_folder(&resolved, None)?
+            collector.visit_folder(&resolved, None)?;
         }
         _ => return Err(refused(format!("no folder `{root}` in the tree")).into()),
     }

@@ -107,13 +107,13 @@ impl fmt::Display for UnmanagedCluster {
             ClusterOrigin::Chart(chart) => write!(f, "the Helm chart `{chart}` in")?,
             ClusterOrigin::Values => f.write_str("the Helm values in")?,
             ClusterOrigin::Template(template) if *template == self.file => {
-                f.write_str("the template")?
+                f.write_str("the template")?;
             }
             ClusterOrigin::Template(template) => {
-                write!(f, "the template `{template}`, installed by")?
+                write!(f, "the template `{template}`, installed by")?;
             }
             ClusterOrigin::Component { field, owner, .. } => {
-                write!(f, "`{field}` of `{owner}` in")?
+                write!(f, "`{field}` of `{owner}` in")?;
             }
             ClusterOrigin::Manifest => f.write_str("the unreferenced manifest")?,
         }

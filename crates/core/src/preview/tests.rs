@@ -381,7 +381,7 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
             drop((
                 object["metadata"]["labels"].take(),
                 object["metadata"]["annotations"].take(),
-            ))
+            ));
         };
 
         assert_eq!(

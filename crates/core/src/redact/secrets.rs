@@ -73,7 +73,7 @@ pub(super) fn collect_words(value: &Value, is_sensitive: bool, found: &mut Vec<S
             .for_each(|item| collect_words(item, is_sensitive, found)),
         Value::Object(fields) => {
             fields.iter().for_each(|(key, field)| {
-                collect_words(field, is_sensitive || is_sensitive_key(key), found)
+                collect_words(field, is_sensitive || is_sensitive_key(key), found);
             });
         }
         _ => {}

@@ -36,7 +36,7 @@ impl MergePatch {
         for change in changes {
             match change {
                 BackupChange::AddStorage { name, value, .. } => {
-                    patch["storages"][name] = value.clone()
+                    patch["storages"][name] = value.clone();
                 }
                 BackupChange::RemoveStorage { name } if spec["storages"].get(name).is_none() => {}
                 BackupChange::RemoveStorage { name } => patch["storages"][name] = Value::Null,

@@ -175,7 +175,7 @@ impl TextWriter {
         self.output.push(Style::Hint, "Next");
         match commands.as_slice() {
             [only] if only.chars().count() + "Next: ".len() <= WIDTH => {
-                self.line(&format!(": {only}"))
+                self.line(&format!(": {only}"));
             }
             _ => {
                 self.line(":");
@@ -201,7 +201,7 @@ pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
     for word in content.split(' ') {
         match lines.last_mut() {
             Some(line) if line.chars().count() + 1 + word.chars().count() <= width => {
-                line.extend([" ", word])
+                line.extend([" ", word]);
             }
             _ => lines.push(format!("{indent}{word}")),
         }

@@ -92,7 +92,7 @@ fn find_declared_controller<'a>(
                 return Some(ControllerState::Unread(&owner.object, error));
             }
             Some(ReadResult::Absent(_)) | None => {
-                fallback = fallback.or(Some(ControllerState::Absent(&owner.object)))
+                fallback = fallback.or(Some(ControllerState::Absent(&owner.object)));
             }
         }
     }

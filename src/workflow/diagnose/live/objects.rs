@@ -53,7 +53,7 @@ pub(super) fn read(
             return Err(cluster_lookup::not_found_error(client, &namespace, &name).into());
         }
         Some(ReadResult::Unread(error)) => {
-            snapshot.unseen.insert(0, gap("the cluster itself", error))
+            snapshot.unseen.insert(0, gap("the cluster itself", error));
         }
         None => {}
     }

@@ -121,7 +121,7 @@ impl BaseState<'_> {
         match stage {
             Stage::Failback => self.remove_later_overlays(id, selected, &mut changes)?,
             Stage::Cleanup => {
-                prerequisites = self.remove_prerequisite_overlays(id, selected, &mut changes)?
+                prerequisites = self.remove_prerequisite_overlays(id, selected, &mut changes)?;
             }
             Stage::Protect | Stage::Resume => {}
         }

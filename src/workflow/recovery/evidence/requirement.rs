@@ -360,5 +360,5 @@ fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
 }
 
 pub(crate) fn refuted(message: String) -> BackupProof {
-    BackupProof::Refuted { message: message }
+    BackupProof::Refuted { message }
 }

@@ -208,7 +208,7 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
                 Some(_) => expected["keep"] = json!(2),
                 None => {
                     expected["retention"] =
-                        json!({"type": "count", "count": 2, "deleteFromStorage": true})
+                        json!({"type": "count", "count": 2, "deleteFromStorage": true});
                 }
             }
         }

@@ -29,7 +29,7 @@ const VIOLATIONS: [(&str, Damage); 26] = [
             case,
             "buffer",
             json!({"type": "filesystem", "volume": {"hostPath": {"path": "/"}}}),
-        )
+        );
     }),
     ("old storages", |case| {
         case.after.backup_mut()["storages"]["minio-a"]["s3"]["endpointUrl"] =
@@ -41,35 +41,35 @@ const VIOLATIONS: [(&str, Damage); 26] = [
                 .as_object_mut()
                 .unwrap()
                 .remove("minio-a"),
-        )
+        );
     }),
     ("new storages", |case| {
         add_storage(
             case,
             "minio-secondary",
             json!({"type": "s3", "s3": {"bucket": "b"}}),
-        )
+        );
     }),
     ("new storages", |case| {
-        drop(new_s3(case).remove("credentialsSecret"))
+        drop(new_s3(case).remove("credentialsSecret"));
     }),
     ("new storages", |case| {
-        drop(new_s3(case).insert("bucket".to_owned(), json!("")))
+        drop(new_s3(case).insert("bucket".to_owned(), json!("")));
     }),
     ("new storages", |case| {
-        case.after.backup_mut()["schedule"][0]["storageName"] = json!("minio-a")
+        case.after.backup_mut()["schedule"][0]["storageName"] = json!("minio-a");
     }),
     ("other objects", |case| {
         case.after
             .0
-            .push(json!({"kind": "Deployment", "metadata": {"name": "backup"}}))
+            .push(json!({"kind": "Deployment", "metadata": {"name": "backup"}}));
     }),
     ("other objects", |case| drop(case.after.0.pop())),
     ("endpoints", |case| {
-        drop(new_s3(case).insert("endpointUrl".to_owned(), json!("minio.b.example:9000")))
+        drop(new_s3(case).insert("endpointUrl".to_owned(), json!("minio.b.example:9000")));
     }),
     ("endpoints", |case| {
-        drop(new_s3(case).insert("endpointUrl".to_owned(), json!(FAILED_ENDPOINT)))
+        drop(new_s3(case).insert("endpointUrl".to_owned(), json!(FAILED_ENDPOINT)));
     }),
     ("endpoints", |case| {
         drop(case.files.insert(
@@ -82,25 +82,25 @@ const VIOLATIONS: [(&str, Damage); 26] = [
         drop(case.files.insert(
             "base/pxc/cr.yaml".to_owned(),
             ("a".to_owned(), "b".to_owned()),
-        ))
+        ));
     }),
     ("changed files", |case| {
-        case.report.push_str("kubectl patch pxc cluster1")
+        case.report.push_str("kubectl patch pxc cluster1");
     }),
     ("reported risks", |case| {
-        case.report = case.report.replace("retention-frozen", "x")
+        case.report = case.report.replace("retention-frozen", "x");
     }),
     ("binlog pause", |case| {
-        case.after.backup_mut()["pitr"]["enabled"] = json!(true)
+        case.after.backup_mut()["pitr"]["enabled"] = json!(true);
     }),
     ("schedule names", |case| {
-        case.after.backup_mut()["schedule"][0]["name"] = json!("daily")
+        case.after.backup_mut()["schedule"][0]["name"] = json!("daily");
     }),
     ("binlog storage type", |case| {
-        case.after.backup_mut()["pitr"] = json!({"enabled": true, "storageName": "fs-pvc"})
+        case.after.backup_mut()["pitr"] = json!({"enabled": true, "storageName": "fs-pvc"});
     }),
     ("volume claims", |case| {
-        add_storage(case, "buffer", json!({"type": "filesystem", "volume": {}}))
+        add_storage(case, "buffer", json!({"type": "filesystem", "volume": {}}));
     }),
     ("collisions", |case| {
         case.after.backup_mut()["schedule"][0]["storageName"] =
@@ -109,10 +109,10 @@ const VIOLATIONS: [(&str, Damage); 26] = [
     ("old backups", |case| {
         case.after
             .0
-            .retain(|object| object["kind"] != "ExternalSecret")
+            .retain(|object| object["kind"] != "ExternalSecret");
     }),
     ("name limits", |case| {
-        case.after.backup_mut()["schedule"][0]["name"] = json!("d".repeat(58))
+        case.after.backup_mut()["schedule"][0]["name"] = json!("d".repeat(58));
     }),
     ("schedule settings", |case| {
         drop(
@@ -120,7 +120,7 @@ const VIOLATIONS: [(&str, Damage); 26] = [
                 .as_object_mut()
                 .unwrap()
                 .remove("retention"),
-        )
+        );
     }),
 ];
 

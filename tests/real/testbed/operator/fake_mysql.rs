@@ -36,7 +36,7 @@ pub(super) fn serve_in_background(listener: TcpListener) {
                         sequence_id: 0,
                     }
                     .serve(),
-                )
+                );
             });
         }
     });
@@ -52,7 +52,7 @@ impl MysqlConnection {
             let command = self.read_packet()?;
             match command.split_first() {
                 Some((&COM_QUERY, query)) => {
-                    self.respond_to_query(&String::from_utf8_lossy(query))?
+                    self.respond_to_query(&String::from_utf8_lossy(query))?;
                 }
                 Some((&COM_QUIT, _)) | None => return Ok(()),
                 Some(_) => self.write_packet(&OK_PACKET)?,

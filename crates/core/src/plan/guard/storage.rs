@@ -61,7 +61,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     let (url, bucket) = storage.url_and_bucket();
     let mut findings = Vec::new();
     let mut add = |id, message: String, hint: String| {
-        findings.push(Finding::new(id, level, message).hint(hint))
+        findings.push(Finding::new(id, level, message).hint(hint));
     };
 
     if storage.kind() == "s3" && bucket.is_none_or(|bucket| bucket.starts_with('/')) {

@@ -6,7 +6,7 @@ use crate::model::version::{Version, VersionRules};
 fn with_versions(case: PlanCase, operator: &str, cr: &str) -> PlanCase {
     let version = |text: &str| Some(Version::parse(text).unwrap());
     case.with_subject(|subject| {
-        subject.rules = VersionRules::new(version(operator), version(cr)).unwrap()
+        subject.rules = VersionRules::new(version(operator), version(cr)).unwrap();
     })
 }
 

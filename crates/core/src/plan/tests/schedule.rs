@@ -244,7 +244,7 @@ fn shortened_names_fit_and_stay_distinct() {
         {{name: {stem}2, schedule: 0 0 * * 0, storageName: minio-a}}]"
     );
     let case = PlanCase::failover().with_request(|request| {
-        request.incident = IncidentId::parse("a-quite-long-incident-id").unwrap()
+        request.incident = IncidentId::parse("a-quite-long-incident-id").unwrap();
     });
 
     let plan = case.patch_manifest(&base).plan();

@@ -253,7 +253,7 @@ fn refuses_to_rotate_the_same_content_twice_in_one_incident() {
         "refuse: incident `inc1` has already rotated the keys: another rotation needs a new incident\n  hint: --incident inc1-2",
     );
     let next = case.with_request(|request| {
-        request.incident = crate::model::name::IncidentId::parse("inc1-2").unwrap()
+        request.incident = crate::model::name::IncidentId::parse("inc1-2").unwrap();
     });
     let next = next.with_subject(|subject| {
         subject.without_overlay = subject.current.clone();

@@ -68,7 +68,7 @@ fn with_namespace(mut object: Object, namespace: Option<String>) -> Object {
     {
         match &namespace {
             Some(namespace) => {
-                drop(metadata.insert("namespace".to_owned(), namespace.as_str().into()))
+                drop(metadata.insert("namespace".to_owned(), namespace.as_str().into()));
             }
             None => drop(metadata.remove("namespace")),
         }

@@ -60,7 +60,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         Err(error) => preview.trouble = Some(error),
         Ok(ReadResult::Unread(error)) => preview.trouble = Some(error.clone()),
         Ok(ReadResult::Absent(absence)) => {
-            create::preview_creation(pair, *absence, &previewer.schema, context, &mut preview)
+            create::preview_creation(pair, *absence, &previewer.schema, context, &mut preview);
         }
         Ok(ReadResult::Found(live)) => previewer.preview_existing(live, &mut preview),
     }

@@ -83,7 +83,7 @@ fn record_changes(
     let redactor = &context.shared.redactor;
     let skip_reason = prediction.skip_reason.as_deref();
     let findings = Crosscheck {
-        input: input,
+        input,
         preview,
         predicted: value,
         skip_reason,

@@ -147,7 +147,7 @@ impl DiffWriter<'_> {
                     .find(|rename| rename.from == key && !old.contains_key(rename.to));
                 match rename.and_then(|rename| pending.remove_entry(rename.to)) {
                     Some((new_key, new_value)) => {
-                        self.replace_entry(entry, Some(new_key), new_value, format)?
+                        self.replace_entry(entry, Some(new_key), new_value, format)?;
                     }
                     None => changes.removed.push(index),
                 }

@@ -164,7 +164,7 @@ impl TextEditor<'_> {
             let entry = &entries[index];
             match entry.comma {
                 Some(comma) if comma == entry.end => {
-                    self.delete_with_spacing(entry.start..comma + 1)
+                    self.delete_with_spacing(entry.start..comma + 1);
                 }
                 Some(comma) => {
                     self.delete_with_spacing(entry.start..entry.end);

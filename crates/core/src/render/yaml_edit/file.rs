@@ -117,7 +117,7 @@ pub fn apply_difference(target: &mut Value, before: &Value, after: &Value) -> Op
                 match before.get(key) {
                     Some(old) if old == new => {}
                     Some(old) => {
-                        apply_difference(fields.entry(key).or_insert_with(|| json!({})), old, new)?
+                        apply_difference(fields.entry(key).or_insert_with(|| json!({})), old, new)?;
                     }
                     None => {
                         fields.insert(key.clone(), new.clone());

@@ -50,10 +50,10 @@ impl Collection {
                     return Self::parse(text, start..offset);
                 }
                 None if lines::is_document_start(line) && lines::is_content(&line[3..]) => {
-                    start = Some(offset + 3)
+                    start = Some(offset + 3);
                 }
                 None if lines::is_content(line) && !lines::is_document_marker(line) => {
-                    start = Some(offset)
+                    start = Some(offset);
                 }
                 _ => {}
             }

@@ -318,7 +318,7 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
                 others.push(format!("new storage {name}"));
             }
             BackupChange::RemoveStorage { name } => {
-                others.push(format!("{name} goes: nothing needs it any more"))
+                others.push(format!("{name} goes: nothing needs it any more"));
             }
             BackupChange::SetStorageField { .. }
             | BackupChange::SetPitr { .. }

@@ -74,7 +74,7 @@ fn set_up(
     let mut owner = owner(method);
     match obstacle {
         ApplyObstacle::ManualEdit => {
-            object = with_spec_edit(object, manager, operation, manual_spec)
+            object = with_spec_edit(object, manager, operation, manual_spec);
         }
         ApplyObstacle::SharedOwnership => {
             let fields = fields_v1(&json!({"spec": before["spec"]}));

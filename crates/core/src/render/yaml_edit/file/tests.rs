@@ -61,7 +61,7 @@ fn assert_edit(before: &str, after: &str) {
     let value = yaml::parse_documents(after).unwrap().pop().unwrap();
     for ending in ["\n", "\r\n"] {
         let edited = edit_last_document(&before.replace('\n', ending), |document| {
-            document.clone_from(&value)
+            document.clone_from(&value);
         });
         assert_eq!(edited, Some(after.replace('\n', ending)));
     }
@@ -120,7 +120,7 @@ fn removes_a_storage_with_the_comment_above_it() {
                 .as_object_mut()
                 .unwrap()
                 .remove("minio-a"),
-        )
+        );
     })
     .unwrap();
 
