@@ -5,6 +5,7 @@
 pub(crate) mod action;
 pub(crate) mod colleague;
 pub(crate) mod data;
+pub(crate) mod exit_code;
 pub(crate) mod fields;
 pub(crate) mod git;
 pub(crate) mod git_http;

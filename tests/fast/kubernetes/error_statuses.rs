@@ -19,7 +19,6 @@ fn forbidden_message(user: &str) -> String {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn each_error_status_has_its_own_reason_and_hint() {
     let details =
         || json!({"name": "c1", "group": "pxc.percona.com", "kind": "perconaxtradbclusters"});

@@ -238,7 +238,7 @@ fn refuses_to_give_an_empty_remote_its_first_branch() {
 fn keeps_the_commit_if_the_remote_is_gone_and_suggests_a_working_push() {
     let setup = PushSetup::with_file_remote();
     let moved = setup.origin.path().with_extension("away");
-    std::fs::rename(&setup.origin.path(), &moved).unwrap();
+    std::fs::rename(setup.origin.path(), &moved).unwrap();
 
     let publication = setup.publish("one\n").unwrap();
     assert!(
@@ -253,7 +253,7 @@ fn keeps_the_commit_if_the_remote_is_gone_and_suggests_a_working_push() {
     );
     assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id);
 
-    std::fs::rename(&moved, &setup.origin.path()).unwrap();
+    std::fs::rename(&moved, setup.origin.path()).unwrap();
     Run::from_command(&mut setup.local.shell_command(&format!("cd .. && {hint} -q"))).success();
     assert_eq!(setup.remote_tip(), publication.commit.id);
     assert_push(

@@ -1,0 +1,10 @@
+//! leeward's exit codes, as listed in `docs/command-line.md`.
+
+/// The command worked and found something: a cause, a difference or a failed check.
+pub(crate) const FOUND: i32 = 1;
+/// The command line is invalid.
+pub(crate) const USAGE: i32 = 2;
+/// The input is invalid, or the plan is unsafe.
+pub(crate) const REFUSED: i32 = 3;
+/// An external system failed or could not be read.
+pub(crate) const EXTERNAL: i32 = 4;
