@@ -1,6 +1,7 @@
 //! Puts evidence in chronological order, and marks the logs that later events have made outdated.
 //!
 //! Two logs are only compared if both have a time. If a time zone had to be assumed, a note says so.
+//! A sighting is a group of lines in one log that match the same known message.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +30,8 @@ pub(super) struct LinePosition {
 }
 
 impl Log {
-    /// Records the latest uploads, and reverses all line positions if the log starts with its newest line.
+    /// Records the latest uploads. If the log starts with its newest line, reverses all line
+    /// positions, so that a higher position always means later.
     ///
     /// `uploads` holds the first and last upload line for binlogs, then for backup chunks.
     pub(super) fn order_by_time(&mut self, uploads: [Option<(LinePosition, LinePosition)>; 2]) {
@@ -39,6 +41,7 @@ impl Log {
 
         let [last_binlog, last_chunk] = uploads.map(|upload| {
             let (first, last) = upload?;
+            // In a reversed log, the first upload line is the latest one.
             Some(if is_newest_first {
                 LinePosition {
                     number: reverse(first.number),
@@ -49,6 +52,7 @@ impl Log {
             })
         });
 
+        // Positions start at 1, so 0 means that nothing was uploaded.
         self.last_binlog_line = last_binlog.map_or(0, |line| line.number);
         self.last_chunk_line = last_chunk.as_ref().map_or(0, |line| line.number);
         self.uploader = last_chunk.and_then(|line| line.writer);
@@ -78,6 +82,7 @@ impl Log {
         lines.sort_by_key(|(number, _)| *number);
 
         let times: Vec<LogTime> = lines.into_iter().filter_map(|(_, time)| time).collect();
+        // A time without a zone cannot be compared with one that has a zone.
         let comparable = times
             .windows(2)
             .filter(|pair| pair[0].is_zoned == pair[1].is_zoned);
@@ -114,11 +119,14 @@ pub(super) fn mark_outdated<'a>(
             dated.has_later_success = true;
 
             // A successful backup does not show that the binlog collector works.
-            dated.is_outdated |= !dated
+            let has_collector_lines = dated
                 .log
                 .sightings
                 .iter()
                 .any(|sighting| sighting.is_from_collector);
+            if !has_collector_lines {
+                dated.is_outdated = true;
+            }
         }
     }
 
@@ -136,6 +144,7 @@ fn mark_earlier_backups<'a>(logs: &mut [DatedLog<'a>], hosts: &StorageHosts) {
         }
     }
 
+    // Order Backups by the time of their earliest log, then by name.
     let sort_key = |log: &'a Log| {
         let backup = log.context.backup.as_deref()?;
         Some((*start_times.get(backup)?, backup))

@@ -2,6 +2,7 @@
 //!
 //! A cluster can back up to several locations (endpoints). Each location is judged separately, so that the errors of
 //! one storage are not blamed on another. Without Kubernetes objects, only the logs and probes are used.
+//! A probe is a series of test requests from this machine. Its result is stored as a log too.
 
 use std::cmp::Reverse;
 
@@ -62,6 +63,7 @@ pub fn diagnose(evidence: &Evidence) -> Diagnosis {
 fn diagnose_logs(evidence: &Evidence) -> Diagnosis {
     let failed_storage = evidence.storage.as_deref();
     let is_ambiguous = is_failed_storage_ambiguous(&evidence.logs, failed_storage);
+    // If it is unclear which storage the errors are about, no storage's probe can be used.
     let is_unrelated = |log: &Log| {
         is_probe_of_other_storage(log, failed_storage) || (is_ambiguous && is_storage_probe(log))
     };
@@ -119,6 +121,7 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
         .or(storages.first().map(String::as_str));
     logs.retain(|dated| !is_probe_of_other_storage(dated.log, failed_storage));
 
+    // The context uses the cause as the logs show it, before `build_diagnosis` weakens it.
     let leading = judge_logs(&logs, &hosts).leading;
     let context = FailureContext::new(observed, &location, storages, &leading);
     build_diagnosis(evidence, &logs, Some(context), other_failures)
@@ -141,6 +144,7 @@ fn build_diagnosis(
     notes.extend(probe_notes(&evidence.logs));
 
     let contradiction = find_contradiction(logs, &hosts);
+    // The probe succeeded where the pods failed, so the problem may be over.
     if contradiction.is_some_and(|found| found.kind == Mismatch::OnlyTheLogs) {
         leading.confidence = leading.confidence.min(Confidence::Likely);
     }
@@ -174,11 +178,14 @@ fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
         .backup_spec
         .as_ref()
         .is_some_and(|spec| spec.schedules.is_empty());
-    if leading.cause == Cause::Healthy && (is_paused || has_no_schedule) {
-        leading.confidence = Confidence::Possible;
+    if leading.cause != Cause::Healthy {
+        return;
     }
 
-    if leading.cause == Cause::Healthy && is_paused {
+    if is_paused || has_no_schedule {
+        leading.confidence = Confidence::Possible;
+    }
+    if is_paused {
         leading.cause = Cause::CannotTell;
     }
 }
@@ -285,6 +292,7 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
             .and_then(|backup| backup.meta.created);
         let mut last_failure = last_failed_backup.max(last_missed_run(&location));
         if is_collector_down && collector_location.as_ref() == Some(&location) {
+            // The collector is failing right now.
             last_failure = last_failure.max(Some(observed.read_at));
         }
 

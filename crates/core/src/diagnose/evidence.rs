@@ -259,13 +259,13 @@ impl Log {
         sighting.count += 1;
         sighting.last = number;
         sighting.last_time = time;
-        let is_new = sighting.lines.len() < MAX_SAMPLE_LINES
+        let is_new_sample = sighting.lines.len() < MAX_SAMPLE_LINES
             && !sighting
                 .lines
                 .iter()
                 .any(|line| differ_only_in_digits(&line.text, text));
 
-        if is_new {
+        if is_new_sample {
             sighting.lines.push(MatchedLine {
                 number,
                 text: text.to_owned(),

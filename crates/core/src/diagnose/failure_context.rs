@@ -94,24 +94,21 @@ impl FailureContext {
         leading: &Suspect,
     ) -> Self {
         let history = LocationHistory::new(observed, location);
-        // The location of a volume or of an unknown storage is a placeholder, not an endpoint.
+        // An endpoint is `host:port`. A volume (`filesystem:...`) and an unknown storage
+        // (`storage NAME`) only have a placeholder as their location.
         let has_endpoint = history.location.contains(':')
             && !["storage ", "filesystem:"]
                 .iter()
                 .any(|prefix| history.location.starts_with(prefix));
         let since = failure_period(observed, &history);
-        let is_healthy = leading.cause == Cause::Healthy;
+        let is_failing = since.is_some() && leading.cause != Cause::Healthy;
 
         Self {
             cluster: observed.qualified_name(),
             namespace: observed.namespace.clone(),
             endpoint: has_endpoint.then(|| history.location.clone()),
             last_good: last_good(observed, location),
-            pending_deletions: pending_deletions(
-                observed,
-                location,
-                since.is_some() && !is_healthy,
-            ),
+            pending_deletions: pending_deletions(observed, location, is_failing),
             findings: find_obstacles(observed, &history, leading),
             ruled_out: ruled_out_components(observed, location, leading, since.as_ref()),
             failed_reads: observed.failed_reads.clone(),
@@ -174,6 +171,7 @@ fn pending_deletions(
     location: &str,
     is_failing: bool,
 ) -> Vec<PendingDeletion> {
+    // On a failing storage, every deletion counts as stuck. Otherwise, only a slow one does.
     let is_overdue = |backup: &&BackupObject| {
         backup.meta.deleted.is_some_and(|deleted| {
             is_failing || observed.read_at.duration_since(deleted) > DELETION_GRACE
@@ -217,6 +215,7 @@ fn ruled_out_components(
         components.push("the database: the cluster is ready, according to the operator".to_owned());
     }
 
+    // Another location works if a backup succeeded there after the failures began here.
     for other in all_locations(observed) {
         if other != location
             && let Some(success) = last_good(observed, &other)

@@ -94,6 +94,7 @@ pub(super) fn is_failed_or_stuck(observed: &Observed, backup: &BackupObject) -> 
         BackupState::New | BackupState::Suspended => is_past_grace(),
         BackupState::Starting | BackupState::Running | BackupState::Other => {
             let mut pods = observed.pods_of(&backup.meta.name).peekable();
+            // An empty list only means that there are no pods if the pods could be read.
             let has_no_pods =
                 pods.peek().is_none() && !observed.failed_to_read(PodRole::Backup.pods_label());
             (has_no_pods && is_past_grace()) || pods.any(|pod| is_stuck(pod, observed.read_at))
@@ -184,14 +185,12 @@ pub(super) fn lacks_collector(observed: &Observed) -> bool {
 
 /// Returns whether each container has either never restarted or run for `STABLE_UPTIME` since.
 fn is_stable(pod: &PodState, now: Timestamp) -> bool {
-    let is_stable = |container: &ContainerState| {
-        container.restarts == 0
-            || container.is_running
-                && container
-                    .terminated_at
-                    .is_some_and(|time| now.duration_since(time) > STABLE_UPTIME)
-    };
-    pod.containers.iter().all(is_stable)
+    pod.containers.iter().all(|container| {
+        let last_exit_is_old = container
+            .terminated_at
+            .is_some_and(|time| now.duration_since(time) > STABLE_UPTIME);
+        container.restarts == 0 || (container.is_running && last_exit_is_old)
+    })
 }
 
 /// The last successful Backup for each storage, used to recognize outdated logs.
@@ -216,8 +215,9 @@ impl<'a> LastSuccesses<'a> {
             .into_iter()
             .map(|storage| (storage, observed.storage_location(storage)))
             .collect();
-        let mut newest: BTreeMap<&str, &BackupObject> = BTreeMap::new();
 
+        // Backups are sorted oldest first, so the last insert for a location is its newest success.
+        let mut newest: BTreeMap<&str, &BackupObject> = BTreeMap::new();
         for backup in observed
             .backups
             .iter()

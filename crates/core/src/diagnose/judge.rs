@@ -2,6 +2,9 @@
 //!
 //! An error that is followed by a success counts as resolved. Errors about a storage rank above errors about other
 //! hosts, and an error about an unrelated host is never the leading cause.
+//!
+//! A sighting is a group of lines that match one known message (signature). Together with its
+//! interpretation it is a clue, and all clues for one cause make a suspect.
 
 use super::cause::{Cause, Confidence};
 use super::chronology::mark_outdated;
@@ -33,20 +36,18 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     let mut active = CluesByCause::default();
     let mut resolved = CluesByCause::default();
     let mut has_undated_error = false;
-    for (
-        index,
-        DatedLog {
+    for (index, dated) in logs.iter().enumerate() {
+        let DatedLog {
             log,
             is_outdated,
             has_later_success,
-        },
-    ) in logs.iter().enumerate()
-    {
+        } = dated;
         for sighting in &log.sightings {
             let Some(mut meaning) = interpret(log, sighting, hosts) else {
                 continue;
             };
 
+            // A later successful backup proves that the storage is reachable again.
             let is_refuted = *has_later_success && meaning.cause.is_connection_failure();
             let status = if *is_outdated || is_refuted {
                 Resolution::Resolved
@@ -78,6 +79,7 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
         }
     }
 
+    // A cause is only resolved if none of its clues is still active.
     let mut resolved = resolved.rank().suspects;
     resolved.retain(|suspect: &Suspect| !active.has(suspect.cause));
     let Ranking {

@@ -30,12 +30,13 @@ enum Encoding {
 pub(super) struct LineDecoder {
     encoding: Encoding,
     /// Bytes that are not decoded yet.
-    raw: Vec<u8>,
+    undecoded: Vec<u8>,
     /// Decoded bytes that have not been returned yet.
-    rest: Vec<u8>,
+    pending: Vec<u8>,
     /// Whether the input is still being buffered as a possible paste.
     may_be_pasted: bool,
     /// Whether a line exceeded `LINE_MAX`.
+    // RENAME: has_overlong_line
     pub(super) has_long: bool,
 }
 
@@ -43,8 +44,8 @@ impl LineDecoder {
     pub(super) fn new(may_be_pasted: bool) -> Self {
         Self {
             encoding: Encoding::Unknown,
-            raw: Vec::new(),
-            rest: Vec::new(),
+            undecoded: Vec::new(),
+            pending: Vec::new(),
             may_be_pasted,
             has_long: false,
         }
@@ -52,48 +53,51 @@ impl LineDecoder {
 
     /// Consumes a block and returns the lines that it completes.
     pub(super) fn feed(&mut self, block: &[u8]) -> Vec<u8> {
-        let read = self.rest.len();
+        let previous_length = self.pending.len();
         self.decode(block);
-        if self.may_be_pasted && self.rest.len() <= PASTE_MAX {
+        if self.may_be_pasted && self.pending.len() <= PASTE_MAX {
             return Vec::new();
         }
 
-        let from = if std::mem::take(&mut self.may_be_pasted) {
+        // The input is too large for a paste, or never was one. Bytes that were held back as a
+        // possible paste may contain line breaks. Otherwise, only the new bytes can.
+        let search_start = if std::mem::take(&mut self.may_be_pasted) {
             0
         } else {
-            read
+            previous_length
         };
-        self.has_long |= memchr(b'\n', &self.rest).unwrap_or(self.rest.len()) > LINE_MAX;
+        self.has_long |= memchr(b'\n', &self.pending).unwrap_or(self.pending.len()) > LINE_MAX;
 
-        if let Some(end) = memrchr(b'\n', &self.rest[from..]) {
-            let rest = self.rest.split_off(from + end + 1);
-            std::mem::replace(&mut self.rest, rest)
+        if let Some(end) = memrchr(b'\n', &self.pending[search_start..]) {
+            let rest = self.pending.split_off(search_start + end + 1);
+            std::mem::replace(&mut self.pending, rest)
         } else {
-            self.rest.truncate(LINE_MAX + 1);
+            // Keep one byte over the limit, so that the line is still recognized as overlong.
+            self.pending.truncate(LINE_MAX + 1);
             Vec::new()
         }
     }
 
     /// Returns the buffered input at the end of the log.
     pub(super) fn finish(mut self) -> Vec<u8> {
-        self.rest.append(&mut self.raw);
+        self.pending.append(&mut self.undecoded);
         if self.may_be_pasted {
-            unpasted(&String::from_utf8_lossy(&self.rest)).into_bytes()
+            unpasted(&String::from_utf8_lossy(&self.pending)).into_bytes()
         } else {
-            self.rest
+            self.pending
         }
     }
 
-    /// Decodes a block and appends it to `rest`.
+    /// Decodes a block and appends it to `pending`.
     fn decode(&mut self, block: &[u8]) {
         if matches!(self.encoding, Encoding::Bytes) {
-            self.rest.extend_from_slice(block);
+            self.pending.extend_from_slice(block);
             return;
         }
 
-        self.raw.extend_from_slice(block);
+        self.undecoded.extend_from_slice(block);
         if matches!(self.encoding, Encoding::Unknown) {
-            self.encoding = match self.raw[..] {
+            self.encoding = match self.undecoded[..] {
                 [] | [_] | [_, _] | [_, _, _] => return,
                 // Without a byte order mark, detect UTF-16 by its zero bytes: logs start with ASCII characters.
                 [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => {
@@ -106,20 +110,20 @@ impl LineDecoder {
             };
         }
 
-        let Encoding::Utf16(unit) = self.encoding else {
-            return self.rest.append(&mut self.raw);
+        let Encoding::Utf16(decode_unit) = self.encoding else {
+            return self.pending.append(&mut self.undecoded);
         };
 
         let mut units: Vec<u16> = self
-            .raw
+            .undecoded
             .chunks_exact(2)
-            .map(|pair| unit([pair[0], pair[1]]))
+            .map(|pair| decode_unit([pair[0], pair[1]]))
             .collect();
 
-        // The second half of a character may come with the next block.
+        // Hold back a trailing high surrogate: its second half comes with the next block.
         units.pop_if(|last| (0xd800..0xdc00).contains(last));
-        self.raw.drain(..units.len() * 2);
-        self.rest.extend(
+        self.undecoded.drain(..units.len() * 2);
+        self.pending.extend(
             String::from_utf16_lossy(&units)
                 .trim_start_matches('\u{feff}')
                 .bytes(),

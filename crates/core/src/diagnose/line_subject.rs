@@ -40,10 +40,10 @@ static HOST_PATTERN: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 /// Matches the IP address and port in a Go connection error.
-static DIALLED: LazyLock<Regex> =
+static DIALLED_ADDRESS: LazyLock<Regex> =
     LazyLock::new(|| regex(r"dial tcp (\[[0-9a-f:.]+\]|\d+\.\d+\.\d+\.\d+):(\d+)"));
 /// An automaton for the phrases of all services, and the index of the service that each phrase belongs to.
-static WORDS: LazyLock<(AhoCorasick, Vec<usize>)> = LazyLock::new(|| {
+static SERVICE_PHRASES: LazyLock<(AhoCorasick, Vec<usize>)> = LazyLock::new(|| {
     let words = || {
         SERVICES
             .iter()
@@ -71,6 +71,7 @@ pub(super) struct Service {
     /// The cause to report if the service fails, or `None` if backups do not need it.
     pub(super) cause: Option<Cause>,
     /// Phrases that identify the service, whichever host the line mentions.
+    // RENAME: phrases
     pub(super) words: &'static str,
     /// Hosts that identify the service.
     hosts: &'static str,
@@ -156,6 +157,7 @@ impl LineSubject {
         let urls: Vec<String> = authorities(line).collect();
         let mut hosts: Vec<String> = urls.clone();
         for found in HOST_PATTERN.captures_iter(if has_host_marker { line } else { "" }) {
+            // Only one alternative of the pattern matches. Its groups are the host and maybe a port.
             let mut parts = found
                 .iter()
                 .skip(1)
@@ -168,14 +170,17 @@ impl LineSubject {
             }));
         }
 
+        // Keep the first mention of each host, whatever its port.
         let mut known = BTreeSet::new();
         hosts.retain(|host| !host.is_empty() && known.insert(strip_port(host).to_owned()));
         hosts.truncate(MAX_HOSTS);
         match find_service(line, &hosts, !urls.is_empty()) {
             Some(service) => Self::Service(service, hosts),
-            None if hosts.is_empty() => DIALLED.captures(line).map_or(Self::Unknown, |found| {
-                Self::Address(found[1].to_owned(), found[2].to_owned())
-            }),
+            None if hosts.is_empty() => DIALLED_ADDRESS
+                .captures(line)
+                .map_or(Self::Unknown, |found| {
+                    Self::Address(found[1].to_owned(), found[2].to_owned())
+                }),
             None => Self::Hosts(hosts),
         }
     }
@@ -193,15 +198,15 @@ impl LineSubject {
 
 /// Identifies a known service by its phrases, or else by its host.
 fn find_service(line: &str, hosts: &[String], has_url: bool) -> Option<&'static Service> {
-    let (words, owners) = &*WORDS;
+    let (phrases, service_indices) = &*SERVICE_PHRASES;
     // A phrase inside a user-chosen name does not count. Removing names is slow, so check for any match first.
-    let text = words
+    let text = phrases
         .is_match(line)
         .then(|| without_names(&strip_metadata(line)));
     let by_phrase = text.and_then(|text| {
-        words
+        phrases
             .find_iter(&text)
-            .map(|found| owners[found.pattern().as_usize()])
+            .map(|found| service_indices[found.pattern().as_usize()])
             .min()
     });
 
@@ -273,6 +278,8 @@ impl StorageHosts {
     pub(super) fn relevance(&self, subject: &LineSubject) -> Relevance {
         let is_known = |hosts: &[String]| hosts.iter().any(|host| self.contains(strip_port(host)));
         match subject {
+            // A service that backups need takes the blame even if the line also names a storage,
+            // as a proxy error does. Any other service takes it only if no storage is named.
             LineSubject::Service(service, hosts) if service.cause.is_some() || !is_known(hosts) => {
                 Relevance::Service(service)
             }

@@ -17,7 +17,7 @@ static OPERATION: LazyLock<Regex> =
 /// A URL up to its path.
 static URL: LazyLock<Regex> = LazyLock::new(|| regex(r#"(?i)https?://[^\s"'/\\<>,;)]+"#));
 /// Matches a URL (capturing its scheme) and the host of a DNS lookup.
-static NAMES: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+static URL_AND_LOOKUP: LazyLock<[Regex; 2]> = LazyLock::new(|| {
     [
         regex(r#"(?i)\b((?:https?|s3)://)[^\s"'\\<>,;)]+"#),
         regex(r"(\blookup )\S+"),
@@ -35,12 +35,14 @@ const OPERATIONS: [(&str, &str); 7] = [
 ];
 
 /// Removes one level of escaping from double quotes.
+// RENAME: unescape_quotes
 pub(super) fn unquoted(line: &str) -> String {
     // JSON logs and shell traces escape quotes this way.
     line.replace("\\\"", "\"")
 }
 
 /// Returns the part of a masked line around an offset.
+// RENAME: excerpt_around
 pub(super) fn around(line: &str, offset: usize) -> &str {
     let (start, end) = window(line.len(), offset);
     line[line.ceil_char_boundary(start)..line.floor_char_boundary(end)].trim()
@@ -49,8 +51,8 @@ pub(super) fn around(line: &str, offset: usize) -> &str {
 /// Replaces URLs and hosts with placeholders, because user-chosen names could match a signature by accident.
 /// Kubernetes API URLs are kept, because they identify the server.
 pub(super) fn without_names(line: &str) -> String {
-    let [url, lookup] = &*NAMES;
-    let bare = url.replace_all(line, |found: &Captures<'_>| {
+    let [url, lookup] = &*URL_AND_LOOKUP;
+    let without_urls = url.replace_all(line, |found: &Captures<'_>| {
         let is_kubernetes = ["/api/v1", "/apis/"]
             .iter()
             .any(|path| found[0].contains(path));
@@ -61,10 +63,11 @@ pub(super) fn without_names(line: &str) -> String {
         }
     });
 
-    if bare.contains("://url") {
-        lookup.replace_all(&bare, "${1}host").into_owned()
+    // If a URL was replaced, a DNS error in the same line repeats its host. Replace that too.
+    if without_urls.contains("://url") {
+        lookup.replace_all(&without_urls, "${1}host").into_owned()
     } else {
-        bare.into_owned()
+        without_urls.into_owned()
     }
 }
 

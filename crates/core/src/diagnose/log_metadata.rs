@@ -1,4 +1,5 @@
-//! Removes the metadata around a log message, so that a pod name or port number cannot match a signature by accident.
+//! Removes the metadata around a log message, so that a pod name or port number cannot match a
+//! signature (a known error pattern) by accident.
 //!
 //! This covers the prefixes of `kubectl logs --prefix` and stern, the JSON fields of log shippers such as Fluent Bit,
 //! and a client's ephemeral port.
@@ -37,6 +38,7 @@ pub(super) fn pod_prefix(line: &str) -> Option<&str> {
 /// Returns the line without its metadata.
 pub(super) fn strip_metadata(line: &str) -> Cow<'_, str> {
     let message = PREFIX.find(line).map_or(line, |found| &line[found.end()..]);
+    // The `contains` checks only avoid running the patterns on lines that cannot match.
     let stripped = if message.contains("\":") {
         FIELDS.replace_all(message, "\"\"")
     } else {

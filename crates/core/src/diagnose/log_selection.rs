@@ -170,6 +170,7 @@ impl OperatorLogFilter {
 
     /// Returns whether `line` passes the filter.
     pub fn matches(&self, line: &str) -> bool {
+        // The operator's console format has a space after each colon, and its JSON format has none.
         let compact = line.replace("\": \"", "\":\"");
         let is_old = self
             .since

@@ -16,11 +16,15 @@ use super::log_metadata::strip_metadata;
 const MAX_ZONE_OFFSET: SignedDuration = SignedDuration::from_hours(14);
 
 /// Matches a leading timestamp: Unix seconds, or a date and time with an optional zone.
-static START: LazyLock<Regex> = LazyLock::new(|| {
+static LEADING_TIMESTAMP: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
+        // An optional JSON or logfmt key.
         r#"^(?:\{.{0,200}?"(?:ts|time|timestamp)":\s*)?(?:time=)?"?"#,
+        // Unix seconds: `1795316430.25,`
         r"(?:(?P<epoch>1\d{9})(?:\.\d+)?[,}]",
+        // `2026-11-22T03:00:30Z` or `2026/11/22 03:00:30`
         r"|(?P<year>20\d\d)[-/](?P<month>\d\d)[-/](?P<day>\d\d)[T ](?P<time>\d\d:\d\d:\d\d)(?:[.,]\d+)?(?P<zone>Z|[+-]\d\d:\d\d)?",
+        // xbcloud: `261122 3:00:30`
         r"|(?P<yy>\d\d)(?P<mm>\d\d)(?P<dd>\d\d) +(?P<hms>\d{1,2}:\d\d:\d\d))",
     ))
 });
@@ -38,7 +42,7 @@ impl LogTime {
     /// Parses the line's timestamp, if it has one.
     pub(super) fn from_line(line: &str) -> Option<Self> {
         let message = strip_metadata(line);
-        let found = START.captures(message.trim_start())?;
+        let found = LEADING_TIMESTAMP.captures(message.trim_start())?;
         let part = |name: &str| found.name(name).map(|part| part.as_str());
         if let Some(epoch) = part("epoch") {
             return Some(Self {
@@ -52,6 +56,7 @@ impl LogTime {
             let month = part("mm")?;
             let day = part("dd")?;
             return Some(Self {
+                // `0>8` pads a one-digit hour: `3:00:30` becomes `03:00:30`.
                 at: utc(&format!("20{year}-{month}-{day}T{hms:0>8}"))?,
                 is_zoned: false,
             });

@@ -48,6 +48,7 @@ impl Masker {
 
     /// Returns the remaining buffered input, masked.
     pub fn finish(mut self) -> Vec<u8> {
+        // `LineDecoder::finish` consumes the decoder, but `self` is still needed.
         let rest = std::mem::replace(&mut self.lines, LineDecoder::new(false)).finish();
         self.mask_lines(&rest)
     }
@@ -61,6 +62,7 @@ impl Masker {
                     .redact_next(&decode_log_line(&truncate_overlong(text)))
                     .into_bytes(),
             );
+            // Restore the line break, if there was one.
             out.extend(&line[text.len()..]);
         }
 

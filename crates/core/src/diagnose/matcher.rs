@@ -23,7 +23,7 @@ const PROGRESS: [&str; 3] = [
 /// The text before an error code in AWS CLI output.
 const BEFORE_CODE: &str = "error occurred (";
 /// The minimum length at which a truncated error code is recognized.
-const CODE_MIN: usize = 6;
+const MIN_TRUNCATED_CODE_LENGTH: usize = 6;
 
 static MATCHER: LazyLock<Matcher> = LazyLock::new(Matcher::compile);
 
@@ -46,22 +46,23 @@ impl Matcher {
 
     /// Compiles the table.
     fn compile() -> Self {
-        let of_rows = SIGNATURES
+        let signature_phrases = SIGNATURES
             .iter()
-            .flat_map(|row| [row.any, row.with, row.without])
+            .flat_map(|signature| [signature.any, signature.with, signature.without])
             .flat_map(texts);
 
-        // Include the phrases that identify other services, so that `crosses` can rejoin them in wrapped lines.
-        let of_parties = SERVICES.iter().flat_map(|service| service.words.split('|'));
-        let mut all: Vec<&str> = of_rows.chain(of_parties).collect();
+        // Include the phrases that identify other services, so that wrapped lines can be rejoined
+        // in the middle of those too.
+        let service_phrases = SERVICES.iter().flat_map(|service| service.words.split('|'));
+        let mut all: Vec<&str> = signature_phrases.chain(service_phrases).collect();
         all.sort_unstable();
         all.dedup();
 
         // Signatures that only suppress other matches do not make a line a candidate.
         let triggers = SIGNATURES
             .iter()
-            .filter(|row| row.says != Says::Nothing)
-            .flat_map(|row| texts(row.any));
+            .filter(|signature| signature.says != Says::Nothing)
+            .flat_map(|signature| texts(signature.any));
         Self {
             triggers: automaton(triggers, AhoCorasickKind::DFA),
             progress: automaton(PROGRESS.into_iter(), AhoCorasickKind::DFA),
@@ -71,6 +72,7 @@ impl Matcher {
     }
 
     /// Returns the offset of the next trigger phrase at or after `from`.
+    // RENAME: find_trigger
     pub(super) fn next(&self, block: &[u8], from: usize) -> Option<usize> {
         self.triggers
             .find(Input::new(block).span(from..block.len()))
@@ -78,35 +80,41 @@ impl Matcher {
     }
 
     /// Returns the offsets of the first and last upload message, for binlogs and then for backup chunks.
+    // RENAME: find_uploads
     pub(super) fn progress(&self, block: &[u8]) -> [Option<[usize; 2]>; 2] {
         let mut found: [Option<[usize; 2]>; 2] = [None; 2];
         for text in self.progress.find_iter(block) {
+            // Phrase 0 is for binlogs (slot 0). All others are for backup chunks (slot 1).
             let seen = &mut found[usize::from(text.pattern().as_usize() > 0)];
             *seen = Some([seen.map_or(text.start(), |[first, _]| first), text.start()]);
         }
         found
     }
 
-    /// Joins two parts of a line with `between`, and returns whether a known phrase spans the join.
-    pub(super) fn crosses(&self, [one, between, next]: [&str; 3]) -> bool {
-        let line = format!("{one}{between}{next}");
+    /// Joins two parts of a line with `separator`, and returns whether a known phrase spans the join.
+    // RENAME: has_phrase_across
+    pub(super) fn crosses(&self, [left, separator, right]: [&str; 3]) -> bool {
+        let line = format!("{left}{separator}{right}");
         let mut found = self.all.find_overlapping_iter(&line);
-        found.any(|text| text.start() < one.len() && text.end() > one.len())
+        found.any(|text| text.start() < left.len() && text.end() > left.len())
     }
 
     /// Returns the signatures that a line matches, or none if the line is a known false alarm.
+    // RENAME: matching_signatures
     pub(super) fn rows(&self, line: &str) -> Vec<&'static Signature> {
         let found = without_names(&strip_metadata(line));
-        let has: Vec<&str> = self
+        let found_phrases: Vec<&str> = self
             .all
             .find_overlapping_iter(&found)
             .map(|found| self.texts[found.pattern().as_usize()])
             .collect();
-        let one_of = |list| texts(list).any(|text| has.contains(&text));
-        let is_met = |row: &&Signature| {
-            one_of(row.any) && (row.with.is_empty() || one_of(row.with)) && !one_of(row.without)
+        let contains_any = |list| texts(list).any(|text| found_phrases.contains(&text));
+        let is_match = |signature: &&Signature| {
+            contains_any(signature.any)
+                && (signature.with.is_empty() || contains_any(signature.with))
+                && !contains_any(signature.without)
         };
-        let matching: Vec<&Signature> = SIGNATURES.iter().filter(is_met).collect();
+        let matching: Vec<&Signature> = SIGNATURES.iter().filter(is_match).collect();
 
         if matching
             .iter()
@@ -115,36 +123,41 @@ impl Matcher {
             return Vec::new();
         }
 
-        let tells = |signature: &Signature| {
+        // Drop general signatures, such as a bare 403, if a specific one gives a cause or advice.
+        let is_informative = |signature: &Signature| {
             matches!(signature.says, Says::Cause(..)) || signature.look.is_some()
         };
-        let is_told = matching
+        let has_specific_match = matching
             .iter()
-            .any(|signature| tells(signature) && !signature.is_general);
+            .any(|signature| is_informative(signature) && !signature.is_general);
         let names_cause = matching
             .iter()
             .any(|signature| matches!(signature.says, Says::Cause(..)));
-        let told = matching
+        let kept = matching
             .into_iter()
-            .filter(|signature| !is_told || !signature.is_general);
+            .filter(|signature| !has_specific_match || !signature.is_general);
 
-        told.chain(cut_code(line).filter(|_| !names_cause))
+        // Fall back to a truncated error code only if no signature gave a cause.
+        kept.chain(match_truncated_code(line).filter(|_| !names_cause))
             .collect()
     }
 }
 
 /// Returns the only signature that fits a truncated error code, as in `An error occurred (SignatureDoesN`.
 /// Terminals and `--limit-bytes` cut lines this way.
-fn cut_code(line: &str) -> Option<&'static Signature> {
+fn match_truncated_code(line: &str) -> Option<&'static Signature> {
     let (_, code) = line.rsplit_once(BEFORE_CODE)?;
     let code = code.trim_end_matches(['.', '…']).to_ascii_lowercase();
-    if code.len() < CODE_MIN || !code.chars().all(char::is_alphanumeric) {
+    if code.len() < MIN_TRUNCATED_CODE_LENGTH || !code.chars().all(char::is_alphanumeric) {
         return None;
     }
-    let is_sure = |row: &&Signature| matches!(row.says, Says::Cause(_, Confidence::Certain));
-    let mut rows = SIGNATURES.iter().filter(is_sure);
-    let mut next = || rows.find(|row| texts(row.any).any(|text| text.starts_with(&code)));
-    next().filter(|_| next().is_none())
+    let is_certain =
+        |signature: &&Signature| matches!(signature.says, Says::Cause(_, Confidence::Certain));
+    let mut candidates = SIGNATURES.iter().filter(is_certain);
+    let mut next_match =
+        || candidates.find(|signature| texts(signature.any).any(|text| text.starts_with(&code)));
+    // Accept the first match only if there is no second one.
+    next_match().filter(|_| next_match().is_none())
 }
 
 /// Builds a case-insensitive automaton. A DFA searches faster and suits whole logs. An NFA builds faster and suits
@@ -188,47 +201,56 @@ mod tests {
 
     #[test]
     fn knows_a_code_by_its_start_and_guesses_none() {
-        let of = |line: &str| cut_code(line).map(|row| row.id);
+        let signature_id = |line: &str| match_truncated_code(line).map(|signature| signature.id);
         assert_eq!(
-            of("An error occurred (SignatureDoesN"),
+            signature_id("An error occurred (SignatureDoesN"),
             Some("wrong-secret")
         );
-        assert_eq!(of("An error occurred (InvalidAccess…"), Some("unknown-key"));
-        assert_eq!(of("An error occurred (Inval"), None);
-        assert_eq!(of("An error occurred (SlowDo"), None);
-        assert_eq!(of("An error occurred (AccessDenied) when"), None);
+        assert_eq!(
+            signature_id("An error occurred (InvalidAccess…"),
+            Some("unknown-key")
+        );
+        assert_eq!(signature_id("An error occurred (Inval"), None);
+        assert_eq!(signature_id("An error occurred (SlowDo"), None);
+        assert_eq!(signature_id("An error occurred (AccessDenied) when"), None);
     }
 
     #[test]
     fn host_and_bucket_names_do_not_match() {
-        let said = |line: &str| {
+        let signature_ids = |line: &str| {
             Matcher::get()
                 .rows(line)
                 .iter()
-                .map(|row| row.id)
+                .map(|signature| signature.id)
                 .collect::<Vec<_>>()
         };
         let refused = r#"Head "https://mysql-gcomm.example:9000/accessdenied-webhook/": dial tcp 10.0.0.1:9000: connect: connection refused"#;
 
-        assert_eq!(said(refused), ["network-broken"]);
+        assert_eq!(signature_ids(refused), ["network-broken"]);
         let nameless =
             r#"Head "https://wsrep.x/": dial tcp: lookup wsrep.x on 10.96.0.10:53: no such host"#;
-        assert_eq!(said(nameless), ["no-such-host"]);
-        assert_eq!(said("aws s3 ls s3://accessdenied/slowdown/"), ["typed"]);
+        assert_eq!(signature_ids(nameless), ["no-such-host"]);
+        assert_eq!(
+            signature_ids("aws s3 ls s3://accessdenied/slowdown/"),
+            ["typed"]
+        );
 
         let kubernetes = r#"Get "https://10.96.0.1:443/api/v1/namespaces": dial tcp 10.96.0.1:443: connect: connection refused"#;
-        assert_eq!(said(kubernetes), [""; 0]);
+        assert_eq!(signature_ids(kubernetes), [""; 0]);
     }
 
     #[test]
     fn a_row_can_match_its_own_texts() {
-        for signature in SIGNATURES.iter().filter(|row| !row.any.is_empty()) {
+        for signature in SIGNATURES
+            .iter()
+            .filter(|signature| !signature.any.is_empty())
+        {
             let more = texts(signature.with).next().unwrap_or_default();
-            let is_free =
+            let has_no_excluded_phrase =
                 |line: &String| !texts(signature.without).any(|without| line.contains(without));
             let lines = texts(signature.any)
                 .map(|text| format!("{text} {more}"))
-                .filter(is_free);
+                .filter(has_no_excluded_phrase);
             assert!(lines.count() > 0, "no line can match {}", signature.id);
         }
     }

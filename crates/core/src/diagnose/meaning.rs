@@ -1,5 +1,8 @@
 //! Interprets a sighting (a group of matching lines) in the context of its log: which cause it points to, with what
 //! confidence, and whether a later line shows that the problem is resolved.
+//!
+//! Each sighting matches a signature (a known message). A probe is a series of test requests from
+//! this machine, and the collector is the pod that uploads binlogs.
 
 use std::sync::LazyLock;
 
@@ -119,6 +122,7 @@ fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
             .iter()
             .filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE);
         match nearby.min_by_key(|(position, _)| distance(*position)) {
+            // A timestamp suggests a pod's log, even next to a typed command.
             Some((_, says)) => *says == Says::Typed && sighting.last_time.is_none(),
             None => MANUAL_CLIENT_PHRASES
                 .split('|')
@@ -136,7 +140,8 @@ fn adjust_for_log(
     cause: Cause,
     confidence: Confidence,
 ) -> (Cause, Confidence) {
-    let is_before = |position: u64| (1..=sighting.last).contains(&position);
+    // Position 0 means that nothing was uploaded.
+    let is_upload_before_error = |position: u64| (1..=sighting.last).contains(&position);
     match cause {
         // A probe writes to no volume, so the full disk is the server's.
         Cause::BufferFull if is_probe(&log.name) => {
@@ -150,7 +155,8 @@ fn adjust_for_log(
         }
         // The key worked earlier in this log, so a proxy or a clock may be at fault.
         Cause::SecretKeyWrong
-            if is_before(log.last_chunk_line) || is_before(log.last_binlog_line) =>
+            if is_upload_before_error(log.last_chunk_line)
+                || is_upload_before_error(log.last_binlog_line) =>
         {
             (cause, Confidence::Possible)
         }
@@ -160,12 +166,13 @@ fn adjust_for_log(
 
 /// Returns whether xbcloud's connection check failed and no line shows that the endpoint's name resolved.
 fn is_endpoint_unresolvable(log: &Log) -> bool {
-    let is_probe_failed = log
+    let connection_check_failed = log
         .sightings
         .iter()
         .any(|sighting| sighting.signature.id == "xbcloud-probe");
     let got_past_dns = |sighting: &Sighting| match sighting.signature.says {
         Says::Cause(cause, _) => {
+            // `aws-connect` proves nothing: the AWS CLI prints it for DNS failures too.
             cause.side() == Side::Storage
                 && sighting.signature.id != "aws-connect"
                 && cause != Cause::DnsFailure
@@ -174,12 +181,12 @@ fn is_endpoint_unresolvable(log: &Log) -> bool {
         _ => false,
     };
 
-    is_probe_failed && log.last_chunk_line == 0 && !log.sightings.iter().any(got_past_dns)
+    connection_check_failed && log.last_chunk_line == 0 && !log.sightings.iter().any(got_past_dns)
 }
 
 /// Returns whether the storage accepted parts of an upload before the connection broke, which shows that it is up.
 fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
-    let uploaded = if sighting.is_from_collector {
+    let last_upload_line = if sighting.is_from_collector {
         log.last_binlog_line
     } else {
         log.last_chunk_line
@@ -189,11 +196,13 @@ fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
     let is_later_part = |found: regex::Captures<'_>| match (found.get(1), found.get(2)) {
         (Some(number), _) => number.as_str() != "1",
         (None, Some(number)) => number.as_str().bytes().any(|digit| digit != b'0'),
+        // `CompleteMultipartUpload` comes after all parts.
         (None, None) => true,
     };
     let mut lines = log.sightings.iter().flat_map(|sighting| &sighting.lines);
 
-    (1..=sighting.last).contains(&uploaded)
+    // Either an upload is logged before the error (0 means none), or a line names a later part.
+    (1..=sighting.last).contains(&last_upload_line)
         || lines.any(|line| UPLOAD_PART.captures(&line.text).is_some_and(is_later_part))
 }
 
@@ -230,10 +239,11 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
             .iter()
             .filter(move |other| other.signature.says == says)
     };
-    let later: Vec<Option<bool>> = sightings_of(Says::Succeeded)
+    // One entry for each success. `None` if its order relative to the error is unknown.
+    let success_is_later: Vec<Option<bool>> = sightings_of(Says::Succeeded)
         .map(|other| is_later(other, sighting))
         .collect();
-    let has_succeeded = later.contains(&Some(true));
+    let has_succeeded = success_is_later.contains(&Some(true));
     let is_storage_error = cause.side() == Side::Storage;
 
     if sighting.is_from_collector {
@@ -247,12 +257,13 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
         };
     }
 
+    // Later chunks do not resolve the error if the client abandoned an upload after it.
     let gave_up = sightings_of(Says::GaveUp).map(|other| other.last).max();
     let uploads_resumed = is_storage_error
         && log.last_chunk_line > sighting.last
         && gave_up.is_none_or(|position| position < sighting.last);
     let is_same_pod = log.uploader == sighting.writer;
-    let is_order_unknown = later.contains(&None) || (uploads_resumed && !is_same_pod);
+    let is_order_unknown = success_is_later.contains(&None) || (uploads_resumed && !is_same_pod);
 
     if has_succeeded || (uploads_resumed && is_same_pod) {
         Resolution::Resolved

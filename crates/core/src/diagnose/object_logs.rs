@@ -1,5 +1,7 @@
 //! Converts the status of Kubernetes objects (Backups, Jobs, pods, events) into small logs, so that the diagnosis can
 //! rank them together with real logs.
+//!
+//! Log lines are classified by signatures: known messages with an id, such as `backup-fails`.
 
 use jiff::Timestamp;
 
@@ -180,13 +182,14 @@ impl Observed {
             _ => None,
         };
 
-        let collector = format!("{}-pitr", self.name);
-        let is_collector = self
+        let collector_name = format!("{}-pitr", self.name);
+        let is_collector_pod = self
             .collectors
             .iter()
-            .any(|pod| pod.meta.name == event.name)
-            || ["Deployment", "ReplicaSet"].contains(&event.kind.as_str())
-                && event.name.starts_with(&collector);
+            .any(|pod| pod.meta.name == event.name);
+        let is_collector_workload = ["Deployment", "ReplicaSet"].contains(&event.kind.as_str())
+            && event.name.starts_with(&collector_name);
+        let is_collector = is_collector_pod || is_collector_workload;
         let context = match backup {
             Some(backup) => self.backup_context(&backup, event.last_seen),
             None if is_collector => self.binlog_context(event.last_seen),
@@ -203,7 +206,8 @@ impl Observed {
         Some(build_log(name, context, vec![line]))
     }
 
-    /// Returns the name of the Backup that a volume claim belongs to. The claim's name starts with the Job's name.
+    /// Returns the name of the Backup that a volume claim belongs to. The claim's name starts with
+    /// `xb-<backup>`. The longest match wins, because one Backup's name may be a prefix of another's.
     fn backup_of_claim(&self, claim: &str) -> Option<String> {
         let owns_claim =
             |backup: &&BackupObject| claim.starts_with(&format!("xb-{}", backup.meta.name));
@@ -222,8 +226,13 @@ impl Observed {
             .filter(|claim| claim.phase != "Bound")
             .filter_map(|claim| {
                 let backup = self.backup_of_claim(&claim.meta.name)?;
-                self.pods_of(&backup)
-                    .find(|pod| pod.phase == "Pending" && is_stuck(pod, self.read_at))?;
+                let blocks_pod = self
+                    .pods_of(&backup)
+                    .any(|pod| pod.phase == "Pending" && is_stuck(pod, self.read_at));
+                if !blocks_pod {
+                    return None;
+                }
+
                 let class = if claim.storage_class.is_empty() {
                     "default"
                 } else {
@@ -259,6 +268,7 @@ impl Observed {
             lines.extend(cluster.messages.iter().cloned().map(StatusLine::Message));
         }
 
+        // `not-ready` blames the database. `backup-fails` records a failure without a cause.
         lines.push(if self.is_database_only_explanation() {
             StatusLine::Known(
                 "not-ready",
@@ -314,6 +324,7 @@ impl Observed {
     fn missed_run_logs(&self) -> impl Iterator<Item = Log> {
         self.missed_runs.iter().filter_map(|schedule| {
             let runs = schedule.missed.as_ref()?;
+            // `missed_runs` only has schedules with at least one such run.
             let more = runs.without_backup - 1;
             let more = if more > 0 {
                 format!(", and for {more} more")

@@ -56,6 +56,8 @@ pub struct ClusterSnapshot {
     /// The Lease that keeps backups from running in parallel.
     pub lease: Option<Value>,
     /// The reads that failed.
+    #[serde(rename = "unseen")]
+    // RENAME: failed_reads
     pub unseen: Vec<FailedRead>,
 }
 
@@ -64,8 +66,12 @@ pub struct ClusterSnapshot {
 #[serde(deny_unknown_fields)]
 pub struct FailedRead {
     /// A label for the objects that were requested.
+    #[serde(rename = "what")]
+    // RENAME: label
     pub what: String,
     /// Why the read failed.
+    #[serde(rename = "trouble")]
+    // RENAME: error
     pub trouble: RequestError,
 }
 
@@ -125,8 +131,8 @@ impl ClusterSnapshot {
         ];
 
         lists.into_iter().flatten().for_each(redact_object);
-        for unseen in &mut self.unseen {
-            unseen.trouble.message = redact_lines(&unseen.trouble.message);
+        for failed_read in &mut self.unseen {
+            failed_read.trouble.message = redact_lines(&failed_read.trouble.message);
         }
     }
 }
@@ -179,7 +185,8 @@ impl Observed {
         observed
     }
 
-    /// Computes the risk clock, given the names of the `failed` storages. Returns `None` if the cluster was unreadable.
+    /// Computes the data at risk and the time left to act, given the names of the `failed` storages.
+    /// Returns `None` if the cluster was unreadable.
     pub fn risk_clock(&self, failed: &[String]) -> Option<RiskClock> {
         let cluster = self.cluster.as_ref()?;
         let backup = self.backup_spec.as_ref()?;
@@ -265,7 +272,9 @@ impl Observed {
 
     /// Returns whether reading the objects with this label failed.
     pub fn failed_to_read(&self, label: &str) -> bool {
-        self.failed_reads.iter().any(|unseen| unseen.what == label)
+        self.failed_reads
+            .iter()
+            .any(|failed_read| failed_read.what == label)
     }
 
     /// Returns the cluster's `namespace/name`.
@@ -276,7 +285,7 @@ impl Observed {
 
 /// Parses pods and sorts them oldest first.
 fn parse_pods(objects: &[Value]) -> Vec<PodState> {
-    let mut parse_pods: Vec<PodState> = objects.iter().map(PodState::from_value).collect();
-    parse_pods.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
-    parse_pods
+    let mut pods: Vec<PodState> = objects.iter().map(PodState::from_value).collect();
+    pods.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
+    pods
 }

@@ -71,15 +71,17 @@ fn check_lease(
         .iter()
         .find(|backup| lease.is_held_by(backup));
     let Some(backup) = holder else {
-        let is_held = !lease.holder.is_empty() && !observed.failed_to_read(BACKUPS_LABEL);
+        // The holder only counts as gone if there is one and the Backups could be read.
+        if lease.holder.is_empty() || observed.failed_to_read(BACKUPS_LABEL) {
+            return None;
+        }
+
         let message = format!(
             "no backup starts: the backup lock `{}` is held by `{}`, a Backup that no longer exists",
             lease.meta.name, lease.holder
         );
-        return is_held.then(|| {
-            Finding::warn("lease-leaked", message)
-                .optional_hint(lease.release_command(&observed.namespace))
-        });
+        let hint = lease.release_command(&observed.namespace);
+        return Some(Finding::warn("lease-leaked", message).optional_hint(hint));
     };
 
     if backup.state.is_finished() {
@@ -143,7 +145,7 @@ fn check_server_image(observed: &Observed) -> Option<Finding> {
 
 /// Reports a failing or missing binlog collector, which stops all backups (docs/operator.md 9).
 fn check_collector(observed: &Observed) -> Option<Finding> {
-    let is_pitr_enabled = observed
+    let may_use_pitr = observed
         .backup_spec
         .as_ref()
         .is_none_or(|spec| spec.active_pitr_storage().is_some());
@@ -157,7 +159,7 @@ fn check_collector(observed: &Observed) -> Option<Finding> {
     let message = format!(
         "the binlog collector does not run ({restarts} restarts): the cluster will go to `error`, and then no backup starts on any storage"
     );
-    if is_pitr_enabled && is_collector_failing(observed) {
+    if may_use_pitr && is_collector_failing(observed) {
         return Some(
             Finding::warn("collector-down", message).hint("spec.backup.pitr.enabled: false"),
         );

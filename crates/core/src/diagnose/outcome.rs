@@ -1,5 +1,8 @@
 //! Reads the outcome of logs: chooses between `Healthy` and `CannotTell` if they show no specific cause, and lists
 //! caveats such as an empty log.
+//!
+//! A log is either from a real backup or from a probe (test requests from this machine). Its
+//! sightings are the groups of lines that match a known message.
 
 use super::cause::{Cause, Confidence};
 use super::evidence::{Log, LogOrigin};
@@ -114,7 +117,6 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
         logs.iter()
             .filter(|log| log.context.source == LogOrigin::Supplied)
     };
-    let succeeded = |log: &&&Log| log.says(Says::Succeeded);
     let is_cited = |log: &Log| {
         suspects
             .iter()
@@ -122,12 +124,11 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
             .any(|citation| citation.source == log.name)
     };
 
-    let successful = supplied()
-        .filter(|log| !is_probe(&log.name))
-        .filter(succeeded);
-    if let Some(log) = successful
-        .into_iter()
-        .find(|log| !suspects.is_empty() && !is_cited(log))
+    // A successful log that supports none of the suspected causes may be newer than the failure.
+    let uncited_success =
+        supplied().find(|log| !is_probe(&log.name) && log.says(Says::Succeeded) && !is_cited(log));
+    if !suspects.is_empty()
+        && let Some(log) = uncited_success
     {
         notes.push(format!(
             "`{}` shows a successful backup: if it is newer than the failed one, the problem is over",

@@ -12,24 +12,24 @@ use super::log_metadata::pod_prefix;
 use super::matcher::Matcher;
 
 /// The widths at which terminals and editors wrap.
-const WIDTHS: std::ops::RangeInclusive<usize> = 40..=250;
+const WRAP_WIDTHS: std::ops::RangeInclusive<usize> = 40..=250;
 
 /// The number of bytes examined on each side of a line break.
-const SEEN: usize = 80;
+const BREAK_CONTEXT_BYTES: usize = 80;
 
 /// `  12  `, `12:`, `12|` before a line.
-static NUMBER: LazyLock<Regex> = LazyLock::new(|| regex(r"^ *(\d{1,7})(?:[:|]\s?|\t|\s\s?)"));
+static LINE_NUMBER: LazyLock<Regex> = LazyLock::new(|| regex(r"^ *(\d{1,7})(?:[:|]\s?|\t|\s\s?)"));
 /// A shell's prompt: `$ `, `me@host:~$ `, `[me@host ~]# `, `bash-5.1$ `.
 static PROMPT: LazyLock<Regex> =
     LazyLock::new(|| regex(r"^(?:\[?[\w.-]+@[\w.-]+[^$#%❯➜]{0,80}|bash-[\d.]+|~? ?)[$#%❯➜] +"));
 /// Matches common commands after a prompt.
-static TYPED: LazyLock<Regex> = LazyLock::new(|| {
+static COMMAND: LazyLock<Regex> = LazyLock::new(|| {
     regex(
         r"^(?:sudo |watch )?(?:kubectl|k|oc|k9s|stern|docker|crictl|journalctl|cat|less|more|tail|head|z?grep|vim?|ls|cd|echo|leeward)\b",
     )
 });
 /// Matches the typical start of a log line. A timestamp that is alone or followed by `is` continues a message instead.
-static START: LazyLock<Regex> = LazyLock::new(|| {
+static LOG_LINE_START: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r#"^(?:\[?\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(?:Z|[+-]\d\d:?\d\d)?\]?\s+(?:[^\si]|i[^s]|is[^ ])|\d{6} +\d{1,2}:\d\d:\d\d|"#,
         r#"[EIW]\d{4} \d\d:|time="|\++ \S|\[pod/|<\?xml|-----|(?:xbcloud|mc|aws|socat|panic|API|Time|DeploymentID|RequestID|"#,
@@ -40,8 +40,9 @@ static START: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// Restores the original lines of a pasted log.
+// RENAME: restore_pasted
 pub(super) fn unpasted(text: &str) -> String {
-    let plain: String = text.chars().filter_map(plain).collect();
+    let plain: String = text.chars().filter_map(normalize_char).collect();
     let mut lines: Vec<&str> = plain
         .split('\n')
         .map(|line| line.strip_suffix('\r').unwrap_or(line))
@@ -53,15 +54,15 @@ pub(super) fn unpasted(text: &str) -> String {
         if let Some(prompt) = PROMPT.find(line) {
             let rest = &line[prompt.end()..];
             // Drop the command, because its arguments could match a signature.
-            *line = if TYPED.is_match(rest) { "" } else { rest };
+            *line = if COMMAND.is_match(rest) { "" } else { rest };
         }
     }
 
-    unwrapped(&lines)
+    rejoin_wrapped(&lines)
 }
 
 /// Maps the typographic characters of chat, mail and office programs to ASCII, and drops invisible ones.
-fn plain(c: char) -> Option<char> {
+fn normalize_char(c: char) -> Option<char> {
     match c {
         '\u{a0}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{3000}' => Some(' '),
         '\u{201c}' | '\u{201d}' | '\u{201e}' => Some('"'),
@@ -92,8 +93,9 @@ fn unquote(lines: &mut [&str]) {
 
 /// Removes line numbers added by an editor or `grep -n`, if at least half of the lines have one and they are in order.
 fn strip_numbers(lines: &mut [&str]) {
+    // Returns a line's number and the length of that prefix.
     let number = |line: &str| {
-        let found = NUMBER.captures(line)?;
+        let found = LINE_NUMBER.captures(line)?;
         Some((found[1].parse::<u32>().ok()?, found[0].len()))
     };
     let numbers: Vec<u32> = lines
@@ -101,14 +103,14 @@ fn strip_numbers(lines: &mut [&str]) {
         .filter_map(|line| number(line))
         .map(|(number, _)| number)
         .collect();
-    let filled = lines.iter().filter(|line| !line.trim().is_empty()).count();
-    let goes_one_way = numbers.is_sorted_by(|a, b| a < b) || numbers.is_sorted_by(|a, b| a > b);
+    let non_empty_count = lines.iter().filter(|line| !line.trim().is_empty()).count();
+    let is_monotonic = numbers.is_sorted_by(|a, b| a < b) || numbers.is_sorted_by(|a, b| a > b);
     let is_numbered = match numbers.len() {
         // A single line counts as numbered if the typical start of a log line follows the number.
-        1 if filled == 1 => lines
+        1 if non_empty_count == 1 => lines
             .iter()
-            .any(|line| number(line).is_some_and(|(_, length)| is_start(&line[length..]))),
-        several => several > 1 && several * 2 >= filled && goes_one_way,
+            .any(|line| number(line).is_some_and(|(_, length)| is_log_line_start(&line[length..]))),
+        count => count > 1 && count * 2 >= non_empty_count && is_monotonic,
     };
 
     if !is_numbered {
@@ -124,7 +126,7 @@ fn strip_numbers(lines: &mut [&str]) {
 
 /// Where a line was wrapped.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Joint {
+enum Wrap {
     /// At the last column.
     Edge,
     /// One column before, where a space was.
@@ -134,96 +136,97 @@ enum Joint {
 }
 
 /// Rejoins wrapped lines, taking the longest line as the wrap width.
-fn unwrapped(lines: &[&str]) -> String {
+fn rejoin_wrapped(lines: &[&str]) -> String {
     let width = lines
         .iter()
         .map(|line| length(line))
         .max()
         .unwrap_or_default();
-    if !WIDTHS.contains(&width) {
+    if !WRAP_WIDTHS.contains(&width) {
         return lines.join("\n");
     }
 
-    let joints: Vec<Option<Joint>> = lines
+    let wraps: Vec<Option<Wrap>> = lines
         .windows(2)
-        .map(|pair| joint(pair[0], pair[1], width))
+        .map(|pair| detect_wrap(pair[0], pair[1], width))
         .collect();
-    let count = |wanted: Joint| {
-        joints
-            .iter()
-            .filter(|joint| **joint == Some(wanted))
-            .count()
-    };
+    let count = |wanted: Wrap| wraps.iter().filter(|wrap| **wrap == Some(wanted)).count();
 
     // A width that is not a round number, and that only one line reaches, suggests word wrapping.
-    let is_odd = count(Joint::Edge) == 1 && width % 10 != 0;
-    let is_by_word = is_odd || count(Joint::Word) > count(Joint::Edge);
+    let has_irregular_width = count(Wrap::Edge) == 1 && width % 10 != 0;
+    let is_word_wrapped = has_irregular_width || count(Wrap::Word) > count(Wrap::Edge);
     let mut text = String::new();
-    let mut breaks = 0;
+    let mut removed_breaks = 0;
     for (number, line) in lines.iter().enumerate() {
         text.push_str(line);
         let Some(next) = lines.get(number + 1) else {
             break;
         };
 
-        let Some(joint) = joints[number] else {
-            text.extend(std::iter::repeat_n('\n', breaks + 1));
-            breaks = 0;
+        let Some(wrap) = wraps[number] else {
+            text.extend(std::iter::repeat_n('\n', removed_breaks + 1));
+            removed_breaks = 0;
             continue;
         };
 
-        breaks += 1;
-        let is_cut = match joint {
+        removed_breaks += 1;
+        let layout_suggests_split = match wrap {
             // Even word wrapping splits a word that is longer than a line.
-            Joint::Edge => {
-                !is_by_word
+            Wrap::Edge => {
+                !is_word_wrapped
                     || length(line.rsplit(' ').next().unwrap_or_default())
                         + length(first_word(next))
                         > width
             }
-            Joint::Space | Joint::Word => false,
+            Wrap::Space | Wrap::Word => false,
         };
 
+        // Restore the space that wrapping removed, unless the break split a word. Known phrases
+        // decide that, or else the layout does.
         if !line.ends_with(' ')
             && !next.starts_with(' ')
-            && !is_one_word(&text, next).unwrap_or(is_cut)
+            && !is_split_word(&text, next).unwrap_or(layout_suggests_split)
         {
             text.push(' ');
         }
     }
 
-    text.extend(std::iter::repeat_n('\n', breaks));
+    text.extend(std::iter::repeat_n('\n', removed_breaks));
     text
 }
 
 /// Returns whether a break split a word, judging by known phrases. Returns `None` if they do not settle it.
-fn is_one_word(line: &str, next: &str) -> Option<bool> {
-    let line = &line[line.floor_char_boundary(line.len().saturating_sub(SEEN))..];
-    let next = &next[..next.ceil_char_boundary(SEEN.min(next.len()))];
-    let [with, without] = [" ", ""].map(|between| Matcher::get().crosses([line, between, next]));
-    (with != without).then_some(without)
+fn is_split_word(line: &str, next: &str) -> Option<bool> {
+    let line = &line[line.floor_char_boundary(line.len().saturating_sub(BREAK_CONTEXT_BYTES))..];
+    let next = &next[..next.ceil_char_boundary(BREAK_CONTEXT_BYTES.min(next.len()))];
+    let [matches_with_space, matches_without_space] =
+        [" ", ""].map(|between| Matcher::get().crosses([line, between, next]));
+    // The phrases settle it only if exactly one way of joining completes one.
+    (matches_with_space != matches_without_space).then_some(matches_without_space)
 }
 
 /// Returns how `line` wraps into `next`, or `None` if `next` is a separate line.
-fn joint(line: &str, next: &str, width: usize) -> Option<Joint> {
-    let is_object = line.ends_with('}') && next.starts_with('{');
-    let is_own =
-        next.trim().is_empty() || next.starts_with('\t') || next.starts_with("  ") || is_object;
-    if line.trim().is_empty() || is_own || is_start(next) {
+fn detect_wrap(line: &str, next: &str, width: usize) -> Option<Wrap> {
+    let starts_new_json_object = line.ends_with('}') && next.starts_with('{');
+    let is_separate = next.trim().is_empty()
+        || next.starts_with('\t')
+        || next.starts_with("  ")
+        || starts_new_json_object;
+    if line.trim().is_empty() || is_separate || is_log_line_start(next) {
         return None;
     }
 
     match length(line) {
-        long if long == width => Some(Joint::Edge),
-        long if long + 1 == width => Some(Joint::Space),
-        long if long + 1 + length(first_word(next)) > width => Some(Joint::Word),
+        columns if columns == width => Some(Wrap::Edge),
+        columns if columns + 1 == width => Some(Wrap::Space),
+        columns if columns + 1 + length(first_word(next)) > width => Some(Wrap::Word),
         _ => None,
     }
 }
 
 /// Returns whether the text looks like the start of a log line.
-fn is_start(line: &str) -> bool {
-    START.is_match(line) || pod_prefix(line).is_some()
+fn is_log_line_start(line: &str) -> bool {
+    LOG_LINE_START.is_match(line) || pod_prefix(line).is_some()
 }
 
 /// Returns how many columns a line takes.
@@ -244,7 +247,7 @@ mod tests {
     const LOG: &str = "2026/11/22 03:00:01 ERROR: new collector: Head \"https://minio.a.example:9000/pxc-a/\": tls: failed to verify certificate: x509: certificate has expired\n261122 03:00:07 xbcloud: Upload failed.";
 
     /// Returns the lines that are not empty.
-    fn filled(text: &str) -> Vec<String> {
+    fn restored_lines(text: &str) -> Vec<String> {
         unpasted(text)
             .lines()
             .filter(|line| !line.is_empty())
@@ -277,7 +280,7 @@ mod tests {
             format!("$ {}\n$ {}", lines[0], lines[1]),
             LOG.replace(' ', "\u{a0}").replace('"', "\u{201d}"),
         ] {
-            assert_eq!(filled(&text), lines, "{text}");
+            assert_eq!(restored_lines(&text), lines, "{text}");
         }
     }
 }

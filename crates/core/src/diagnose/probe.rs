@@ -13,7 +13,7 @@ use crate::redact::line::redact_line;
 /// The name of a probe's log. It stresses that the requests came from this machine and not from the pods.
 pub const PROBE_LOG_NAME: &str = "probe from here";
 
-/// Returns the ids of the signatures that represent a probe's finding.
+/// Returns the ids of the signatures (known messages in `signature_table`) for a probe's finding.
 fn signature_ids(finding: ProbeFinding) -> &'static [&'static str] {
     match finding {
         ProbeFinding::Context | ProbeFinding::Summary => &[],
@@ -131,16 +131,20 @@ pub fn error_lines(logs: &[Log]) -> Option<Vec<(&str, Option<String>)>> {
         .iter()
         .filter(|log| is_user_log_with_errors(log))
         .collect();
+    if logs.is_empty() {
+        return None;
+    }
+
     let lines = logs
         .iter()
         .flat_map(|log| &log.sightings)
         .flat_map(|sighting| &sighting.lines);
 
-    (!logs.is_empty()).then(|| {
+    Some(
         lines
             .map(|line| (line.text.as_str(), endpoint(&line.text)))
-            .collect()
-    })
+            .collect(),
+    )
 }
 
 /// Returns whether `log` is a probe of a named storage.

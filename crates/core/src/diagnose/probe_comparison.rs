@@ -127,13 +127,16 @@ pub(super) fn find_contradiction(
 }
 
 /// Returns whether the access that a probe proved contradicts the cause found in the logs.
-fn refutes(proof: Proof, logs: &Suspect) -> bool {
+///
+/// Proofs are ordered: reaching the server, then listing the bucket, then writing to it.
+fn refutes(proof: Proof, suspect: &Suspect) -> bool {
     let only_reads = || {
-        logs.operations
+        suspect
+            .operations
             .iter()
             .all(|operation| operation.starts_with("Head") || operation.starts_with("List"))
     };
-    match logs.cause {
+    match suspect.cause {
         cause if cause.is_connection_failure() => true,
         Cause::AccessKeyUnknown
         | Cause::SecretKeyWrong
@@ -143,9 +146,10 @@ fn refutes(proof: Proof, logs: &Suspect) -> bool {
         | Cause::RegionMismatch
         | Cause::ServerStarting
         | Cause::QuorumLost => proof >= Proof::Rights,
+        // A listing only refutes a denial if all denied operations are known to be reads.
         Cause::AccessDenied => {
             proof == Proof::Write
-                || (proof == Proof::Rights && only_reads() && !logs.operations.is_empty())
+                || (proof == Proof::Rights && only_reads() && !suspect.operations.is_empty())
         }
         Cause::StorageFull | Cause::QuotaExceeded => proof == Proof::Write,
         _ => false,

@@ -76,6 +76,7 @@ fn snapshot(runs: &[Run]) -> ClusterSnapshot {
 fn diagnose_first_storage(snapshot: &ClusterSnapshot, runs: &[Run]) -> Diagnosis {
     let observed = Observed::from_snapshot(snapshot);
     let log = |log_id: ContainerLogId| {
+        // The pod of run N is named `pN`.
         let number: usize = log_id.pod[1..].parse().unwrap();
         let mut scanner = Scanner::with_context(log_id.name(), observed.log_context(&log_id));
         let text = if runs[number].storage == "first" {
@@ -154,32 +155,71 @@ proptest! {
         };
         prop_assert_eq!(diagnosis.leading.cause, expected);
         let context = diagnosis.context.unwrap();
-        prop_assert_eq!(context.since.is_some(), newest.is_some_and(|run| !run.succeeded));
+        prop_assert_eq!(
+            context.since.is_some(),
+            newest.is_some_and(|run| !run.succeeded)
+        );
 
         let second = runs.iter().rfind(|run| run.storage == "second");
-        let elsewhere: Vec<Cause> = diagnosis.elsewhere.iter().map(|other| other.suspect.cause).collect();
+        let elsewhere: Vec<Cause> = diagnosis
+            .elsewhere
+            .iter()
+            .map(|other| other.suspect.cause)
+            .collect();
         let fails = second.is_some_and(|run| !run.succeeded);
-        prop_assert_eq!(elsewhere, if fails { vec![Cause::AccessKeyUnknown] } else { Vec::new() });
+        prop_assert_eq!(
+            elsewhere,
+            if fails {
+                vec![Cause::AccessKeyUnknown]
+            } else {
+                Vec::new()
+            }
+        );
     }
 
     #[test]
-    fn unreadable_objects_are_not_treated_as_missing(mut runs in runs(), flags in any::<[bool; 3]>()) {
-        let forbidden = Forbidden { cluster: flags[0], backups: flags[1], pods: flags[2] };
+    fn unreadable_objects_are_not_treated_as_missing(
+        mut runs in runs(),
+        flags in any::<[bool; 3]>(),
+    ) {
+        let forbidden = Forbidden {
+            cluster: flags[0],
+            backups: flags[1],
+            pods: flags[2],
+        };
         for run in &mut runs {
             run.storage = "first";
             run.succeeded = run.hour % 2 == 1;
         }
-        runs.push(Run { hour: 23, storage: "first", succeeded: false });
+        runs.push(Run {
+            hour: 23,
+            storage: "first",
+            succeeded: false,
+        });
 
         let diagnosis = diagnose_first_storage(&hide_objects(snapshot(&runs), forbidden), &runs);
 
         let cause = diagnosis.leading.cause;
-        prop_assert!(cause == Cause::EndpointUnreachable || cause == Cause::CannotTell && forbidden.pods, "{:?}", cause);
+        prop_assert!(
+            cause == Cause::EndpointUnreachable || cause == Cause::CannotTell && forbidden.pods,
+            "{:?}",
+            cause
+        );
         let context = diagnosis.context.unwrap();
-        prop_assert_eq!(context.failed_reads.len(), flags.iter().filter(|flag| **flag).count());
+        prop_assert_eq!(
+            context.failed_reads.len(),
+            flags.iter().filter(|flag| **flag).count()
+        );
         prop_assert!(forbidden.backups || context.since.is_some());
         prop_assert!(!forbidden.backups || context.last_good.is_none());
-        prop_assert!(context.findings.iter().all(|finding| finding.id != "pods-gone"), "{:?}", context.findings);
+        prop_assert!(
+            context
+                .findings
+                .iter()
+                .all(|finding| finding.id != "pods-gone"),
+            "{:?}",
+            context.findings
+        );
     }
 
     #[test]
@@ -192,12 +232,22 @@ proptest! {
         };
         rotate(&mut other.backups);
         rotate(&mut other.pods);
-        prop_assert_eq!(diagnose_first_storage(&original, &runs), diagnose_first_storage(&other, &runs));
+        prop_assert_eq!(
+            diagnose_first_storage(&original, &runs),
+            diagnose_first_storage(&other, &runs)
+        );
     }
 
     #[test]
-    fn masking_removes_secrets_and_is_idempotent(secret in "sesame[a-zA-Z0-9/+]{6,20}", index in 0..5_usize) {
-        let mut snapshot = snapshot(&[Run { hour: 3, storage: "first", succeeded: false }]);
+    fn masking_removes_secrets_and_is_idempotent(
+        secret in "sesame[a-zA-Z0-9/+]{6,20}",
+        index in 0..5_usize,
+    ) {
+        let mut snapshot = snapshot(&[Run {
+            hour: 3,
+            storage: "first",
+            succeeded: false,
+        }]);
         let texts = [
             format!("Get https://u:{secret}@minio:9000/: refused"),
             format!("token: {secret}"),
@@ -206,14 +256,21 @@ proptest! {
             format!("xbcloud --s3-secret-key={secret}"),
         ];
         let object = snapshot.cluster.as_mut().unwrap();
-        object["metadata"]["annotations"] = json!({"kubectl.kubernetes.io/last-applied-configuration": secret});
-        object["spec"]["backup"]["storages"]["first"]["containerOptions"] = json!({"env": [{"name": "ANY", "value": secret}]});
+        object["metadata"]["annotations"] =
+            json!({"kubectl.kubernetes.io/last-applied-configuration": secret});
+        object["spec"]["backup"]["storages"]["first"]["containerOptions"] =
+            json!({"env": [{"name": "ANY", "value": secret}]});
         object["spec"]["pxc"] = json!({"configuration": format!("[mysqld]\npassword={secret}\n"), "envVarsSecret": secret});
         object["status"]["message"] = json!([texts[index]]);
         snapshot.backups[0]["status"]["error"] = texts[index].clone().into();
-        snapshot.pods[0]["status"]["containerStatuses"][0]["state"] = json!({"waiting": {"reason": "X", "message": texts[index]}});
-        snapshot.pods[0]["spec"] = json!({"containers": [{"env": [{"name": "K", "value": secret}]}]});
-        snapshot.unseen.push(FailedRead { what: "x".to_owned(), trouble: RequestError::new(ErrorReason::CannotTell, texts[index].clone()) });
+        snapshot.pods[0]["status"]["containerStatuses"][0]["state"] =
+            json!({"waiting": {"reason": "X", "message": texts[index]}});
+        snapshot.pods[0]["spec"] =
+            json!({"containers": [{"env": [{"name": "K", "value": secret}]}]});
+        snapshot.unseen.push(FailedRead {
+            what: "x".to_owned(),
+            trouble: RequestError::new(ErrorReason::CannotTell, texts[index].clone()),
+        });
 
         snapshot.mask();
         let once = serde_json::to_string(&snapshot).unwrap();

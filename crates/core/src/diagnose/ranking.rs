@@ -1,6 +1,8 @@
 //! Ranks the causes found in logs. [`Rank`] lists the criteria.
 //!
 //! A cause is downgraded to `Possible` if another one appears much later, or if it may be a consequence of another.
+//!
+//! The logs come from pods and from probes (test requests from this machine).
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -36,6 +38,7 @@ pub(super) struct CluesByCause<'a>(BTreeMap<Cause, Vec<Clue<'a>>>);
 struct Rank {
     priority: HostPriority,
     confidence: Confidence,
+    /// Database errors rank lower, because they are often a consequence of another cause.
     is_outside_database: bool,
     log_count: usize,
     /// The log index and line position of the last occurrence.
@@ -142,7 +145,7 @@ impl<'a> CluesByCause<'a> {
     /// new reason. A database error must be certain to count, because it may be a consequence of a storage error.
     fn superseding_cause(&self, cause: Cause, clues: &[Clue<'_>]) -> Option<(Cause, LogTime)> {
         let last = last_time(clues)?;
-        let may_lead = |(other, clues): &(&Cause, &Vec<Clue<'_>>)| {
+        let may_supersede = |(other, clues): &(&Cause, &Vec<Clue<'_>>)| {
             let needed = if other.side() == Side::Database {
                 Confidence::Certain
             } else {
@@ -156,7 +159,7 @@ impl<'a> CluesByCause<'a> {
         let others = self
             .0
             .iter()
-            .filter(may_lead)
+            .filter(may_supersede)
             .filter_map(|(other, clues)| Some((*other, last_time(clues)?)));
         others
             .filter(|(_, time)| time.is_after(last, SUPERSEDE_AFTER))
@@ -165,7 +168,7 @@ impl<'a> CluesByCause<'a> {
 
     /// Returns whether `cause` may be only a symptom of another cause that was found.
     fn may_be_consequence(&self, cause: Cause, clues: &[Clue<'_>]) -> bool {
-        let is_likely = |predicate: &dyn Fn(Cause) -> bool| {
+        let has_likely_cause = |predicate: &dyn Fn(Cause) -> bool| {
             self.0.iter().any(|(other, clues)| {
                 predicate(*other) && combined_confidence(clues) >= Confidence::Likely
             })
@@ -174,17 +177,19 @@ impl<'a> CluesByCause<'a> {
             // Hanging uploads leave no database node free to serve a backup.
             _ if cause.side() == Side::Database => {
                 combined_confidence(clues) < Confidence::Certain
-                    && is_likely(&|other| matches!(other.side(), Side::Storage | Side::Cluster))
+                    && has_likely_cause(&|other| {
+                        matches!(other.side(), Side::Storage | Side::Cluster)
+                    })
             }
             // A server that has lost its drives reports every bucket as missing.
-            Cause::BucketMissing => is_likely(&|other| other == Cause::QuorumLost),
+            Cause::BucketMissing => has_likely_cause(&|other| other == Cause::QuorumLost),
             // The AWS CLI reports a DNS failure as "could not connect".
             Cause::EndpointUnreachable
                 if clues
                     .iter()
                     .all(|clue| clue.sighting.signature.id == "aws-connect") =>
             {
-                is_likely(&|other| other == Cause::DnsFailure)
+                has_likely_cause(&|other| other == Cause::DnsFailure)
             }
             // A specific message outranks the generic error code next to it.
             _ => clues.iter().all(|code| {
@@ -286,9 +291,9 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
             let is_identical = existing.source == citation.source
                 && existing.line == citation.line
                 && existing.text == citation.text;
+            let is_from_cluster = clue.log.context.source != LogOrigin::Supplied;
             is_identical
-                || clue.log.context.source != LogOrigin::Supplied
-                    && differ_only_in_digits(&existing.text, &citation.text)
+                || (is_from_cluster && differ_only_in_digits(&existing.text, &citation.text))
         };
 
         if citations.len() < MAX_CITATIONS && !citations.iter().any(is_same) {
@@ -296,13 +301,17 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
         }
     }
 
+    let storage_endpoint = if cause.side() == Side::Storage {
+        lines().find_map(|(_, line)| endpoint(&line.text))
+    } else {
+        None
+    };
+
     Suspect {
         cause,
         confidence,
         operations,
-        endpoint: lines()
-            .find_map(|(_, line)| endpoint(&line.text))
-            .filter(|_| cause.side() == Side::Storage),
+        endpoint: storage_endpoint,
         citations,
         count: clues.iter().map(|clue| clue.sighting.count).sum(),
         is_from_outside: clues

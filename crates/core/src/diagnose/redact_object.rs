@@ -48,6 +48,7 @@ pub(super) fn redact_object(object: &mut Value) {
             continue;
         };
 
+        // Indexing creates the missing parent objects.
         let mut target = &mut kept;
         for field in path.split('/') {
             target = &mut target[field];

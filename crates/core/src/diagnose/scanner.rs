@@ -19,11 +19,11 @@ use super::signature_table::SIGNATURES;
 use crate::redact::line::{MultilineRedactor, decode_log_line, redact_line};
 
 /// The minimum length of a line prefix that counts as a timestamp.
-const TIME_MIN: usize = 15;
+const MIN_TIMESTAMP_LENGTH: usize = 15;
 /// The maximum number of lines in the match cache.
-const KNOWN_MAX: usize = 64;
-/// The maximum length of a cached line.
-const KNOWN_LENGTH: usize = 4096;
+const MAX_CACHED_LINES: usize = 64;
+/// The maximum length of a cached line, and how much of a line is searched for its timestamp.
+const MAX_SHORT_LINE_LENGTH: usize = 4096;
 
 /// The signatures that a line matches, and its masked text.
 type LineMatch = (Vec<&'static Signature>, String);
@@ -34,9 +34,9 @@ pub struct Scanner {
     log: Log,
     lines: LineDecoder,
     /// The masking state, for secrets that span several lines.
-    before: MultilineRedactor,
+    redactor: MultilineRedactor,
     /// Caches match results by the line without its timestamp.
-    known: HashMap<Vec<u8>, LineMatch>,
+    match_cache: HashMap<Vec<u8>, LineMatch>,
     /// The first and last upload line, for binlogs and then for backup chunks.
     progress: [Option<(LinePosition, LinePosition)>; 2],
 }
@@ -48,20 +48,20 @@ impl Scanner {
     }
 
     /// Creates a scanner for a log whose source is known.
-    pub fn with_context(name: impl Into<String>, about: LogContext) -> Self {
+    pub fn with_context(name: impl Into<String>, context: LogContext) -> Self {
         let log = Log {
             name: name.into(),
-            context: about,
+            context,
             ..Log::default()
         };
         let lines = LineDecoder::new(false);
-        let before = MultilineRedactor::default();
+        let redactor = MultilineRedactor::default();
 
         Self {
             log,
             lines,
-            before,
-            known: HashMap::new(),
+            redactor,
+            match_cache: HashMap::new(),
             progress: [None, None],
         }
     }
@@ -79,17 +79,20 @@ impl Scanner {
     pub fn feed(&mut self, block: &[u8]) {
         self.log.bytes += block.len() as u64;
         let lines = self.lines.feed(block);
-        self.read(&lines);
+        self.scan_lines(&lines);
     }
 
-    /// Records a line under the signature ids in `rows`, without matching its text.
-    pub(super) fn feed_known_line(&mut self, rows: &[&str], line: &str) {
+    /// Records a line under the given signatures, without matching its text.
+    pub(super) fn feed_known_line(&mut self, signature_ids: &[&str], line: &str) {
         self.log.bytes += line.len() as u64 + 1;
         self.log.lines += 1;
         let text = redact_line(line);
-        for row in SIGNATURES.iter().filter(|row| rows.contains(&row.id)) {
+        for signature in SIGNATURES
+            .iter()
+            .filter(|signature| signature_ids.contains(&signature.id))
+        {
             self.log
-                .record_match(row, self.log.lines, &text, LogTime::from_line(&text));
+                .record_match(signature, self.log.lines, &text, LogTime::from_line(&text));
         }
     }
 
@@ -97,35 +100,39 @@ impl Scanner {
     pub fn finish(mut self) -> Log {
         self.log.has_long_line = self.lines.has_long;
         let rest = std::mem::replace(&mut self.lines, LineDecoder::new(false)).finish();
-        self.read(&rest);
+        self.scan_lines(&rest);
+        // Count a last line that has no line break.
         self.log.lines += u64::from(!rest.is_empty() && !rest.ends_with(b"\n"));
         self.log.order_by_time(self.progress);
         self.log
     }
 
-    /// Reads whole lines.
-    fn read(&mut self, block: &[u8]) {
+    /// Scans a block of whole lines, jumping from one candidate line to the next. The lines between
+    /// them are only counted and shown to the redactor, because a multiline secret may start there.
+    fn scan_lines(&mut self, block: &[u8]) {
         let matcher = Matcher::get();
         let mut number = self.log.lines + 1;
-        let mut counted = 0;
+        let mut consumed = 0;
         let mut from = 0;
         while let Some(at) = matcher.next(block, from) {
-            let (start, end) = bounds(block, at);
-            number += count(&block[counted..start]);
-            self.before.skip(&block[counted..start]);
-            counted = (end + 1).min(block.len());
-            self.line(&block[start..end], number);
+            let (start, end) = line_bounds(block, at);
+            number += count_lines(&block[consumed..start]);
+            self.redactor.skip(&block[consumed..start]);
+            consumed = (end + 1).min(block.len());
+            self.scan_candidate(&block[start..end], number);
             number += 1;
             from = end;
         }
 
-        self.before.skip(&block[counted..]);
-        for (known, found) in self.progress.iter_mut().zip(matcher.progress(block)) {
+        self.redactor.skip(&block[consumed..]);
+
+        // Track the upload messages: keep the first of the whole log, and update the last.
+        for (recorded, found) in self.progress.iter_mut().zip(matcher.progress(block)) {
             let Some(found) = found else { continue };
             let [first, last] = found.map(|at| {
-                let (start, end) = bounds(block, at);
-                let line = decode_log_line(&block[start..end.min(start + KNOWN_LENGTH)]);
-                let number = self.log.lines + 1 + count(&block[..at]);
+                let (start, end) = line_bounds(block, at);
+                let line = decode_log_line(&block[start..end.min(start + MAX_SHORT_LINE_LENGTH)]);
+                let number = self.log.lines + 1 + count_lines(&block[..at]);
                 LinePosition {
                     number,
                     at: LogTime::from_line(&line),
@@ -133,41 +140,49 @@ impl Scanner {
                 }
             });
 
-            *known = Some((known.take().map_or(first, |(first, _)| first), last));
+            *recorded = Some((recorded.take().map_or(first, |(first, _)| first), last));
         }
 
-        self.log.lines += count(block);
+        self.log.lines += count_lines(block);
     }
 
     /// Matches a candidate line. Errors tend to repeat, so results are cached, except near a multiline secret.
-    fn line(&mut self, line: &[u8], number: u64) {
-        let is_silent = self.before.is_idle();
-        let known = self.known.get(untimed(line)).filter(|_| is_silent).cloned();
-        let (rows, text) = known.unwrap_or_else(|| {
+    fn scan_candidate(&mut self, line: &[u8], number: u64) {
+        let is_outside_secret = self.redactor.is_idle();
+        let cached = self
+            .match_cache
+            .get(strip_timestamp(line))
+            .filter(|_| is_outside_secret)
+            .cloned();
+        let (signatures, text) = cached.unwrap_or_else(|| {
             let matched = match_line(
-                self.before
+                self.redactor
                     .redact_next(&decode_log_line(&truncate_overlong(line))),
             );
-            if is_silent
-                && self.before.is_idle()
-                && line.len() < KNOWN_LENGTH
-                && self.known.len() < KNOWN_MAX
+            if is_outside_secret
+                && self.redactor.is_idle()
+                && line.len() < MAX_SHORT_LINE_LENGTH
+                && self.match_cache.len() < MAX_CACHED_LINES
             {
-                self.known.insert(untimed(line).to_vec(), matched.clone());
+                self.match_cache
+                    .insert(strip_timestamp(line).to_vec(), matched.clone());
             }
 
             matched
         });
 
-        let at = LogTime::from_line(&decode_log_line(&line[..line.len().min(KNOWN_LENGTH)]));
-        for row in rows {
-            self.log.record_match(row, number, &text, at);
+        let time = LogTime::from_line(&decode_log_line(
+            &line[..line.len().min(MAX_SHORT_LINE_LENGTH)],
+        ));
+        for signature in signatures {
+            self.log.record_match(signature, number, &text, time);
         }
     }
 }
 
 /// Matches a masked line against the signatures.
 fn match_line(line: String) -> LineMatch {
+    // Unescaping can make another secret recognizable, so mask the line again.
     let line = if line.contains('\\') {
         redact_line(&unquoted(&line))
     } else {
@@ -183,7 +198,7 @@ fn match_line(line: String) -> LineMatch {
 }
 
 /// Returns the start and end of the line that contains the offset `at`.
-fn bounds(block: &[u8], at: usize) -> (usize, usize) {
+fn line_bounds(block: &[u8], at: usize) -> (usize, usize) {
     let start = memrchr(b'\n', &block[..at]).map_or(0, |end| end + 1);
     (
         start,
@@ -192,15 +207,17 @@ fn bounds(block: &[u8], at: usize) -> (usize, usize) {
 }
 
 /// Returns a line without its leading timestamp.
-fn untimed(line: &[u8]) -> &[u8] {
+fn strip_timestamp(line: &[u8]) -> &[u8] {
     let end = line
         .iter()
         .position(|byte| !byte.is_ascii_digit() && !b" .,:/+-TZ".contains(byte));
-    &line[end.filter(|end| *end >= TIME_MIN).unwrap_or_default()..]
+    &line[end
+        .filter(|end| *end >= MIN_TIMESTAMP_LENGTH)
+        .unwrap_or_default()..]
 }
 
 /// Returns how many lines end in a block.
-fn count(block: &[u8]) -> u64 {
+fn count_lines(block: &[u8]) -> u64 {
     memchr_iter(b'\n', block).count() as u64
 }
 
@@ -215,7 +232,14 @@ mod tests {
         let log = scanner.finish();
         log.sightings
             .iter()
-            .map(|seen| (seen.signature.id, seen.count, seen.first, seen.last))
+            .map(|sighting| {
+                (
+                    sighting.signature.id,
+                    sighting.count,
+                    sighting.first,
+                    sighting.last,
+                )
+            })
             .collect()
     }
 
@@ -254,14 +278,19 @@ mod tests {
             .collect();
         let mut scanner = Scanner::new("x");
         scanner.feed(log.as_bytes());
-        let seen = scanner.finish().sightings.remove(0);
+        let sighting = scanner.finish().sightings.remove(0);
 
         assert_eq!(
-            (seen.count, seen.first, seen.last, seen.lines.len()),
+            (
+                sighting.count,
+                sighting.first,
+                sighting.last,
+                sighting.lines.len()
+            ),
             (61, 1, 61, 2)
         );
         assert_eq!(
-            seen.lines[0].text,
+            sighting.lines[0].text,
             "2026-11-22T10:00:00.5Z password=*** (AccessDenied)"
         );
     }

@@ -23,16 +23,21 @@ pub enum Says {
     /// A probe confirmed a level of access.
     Proves(Proof),
     /// A probe used the user's own keys, which may not be those of the storage.
+    // RENAME: UsedEnvironmentKeys
     Borrowed,
     /// A probe checked a storage that is not in use.
+    // RENAME: UnusedStorage
     Apart,
     /// An informational note from a probe.
     Noted,
     /// A user ran a storage client.
+    // RENAME: ManualCommand
     Typed,
     /// A backup script ran a storage client.
+    // RENAME: ScriptCommand
     Scripted,
     /// A false alarm: the line only looks like an error.
+    // RENAME: FalseAlarm
     Nothing,
 }
 
@@ -42,6 +47,7 @@ pub enum Proof {
     /// DNS, the connection and the certificate work.
     Reach,
     /// The key can list the bucket, so the region and the clock are also correct.
+    // RENAME: List
     Rights,
     /// The key may write, read and remove an object.
     Write,
@@ -83,6 +89,7 @@ impl Signature {
 }
 
 /// Splits `|`-separated strings into single phrases.
+// RENAME: split_phrases
 pub(super) fn texts(list: &'static [&'static str]) -> impl Iterator<Item = &'static str> {
     list.iter().flat_map(|texts| texts.split('|'))
 }

@@ -55,6 +55,9 @@ const FLAKY: &str = "the storage took parts of this upload before the connection
 
 /// Defines signatures. A row has an id, a meaning, a source, and lists of lower-case phrases separated by `|`.
 /// A line matches if it contains a phrase from the first list, one from `with`, and none from `without`.
+///
+/// `general true` marks a message that a more specific one in the same line overrides. `look` is
+/// advice on where to investigate. A row without phrases is never matched, only recorded by its id.
 macro_rules! signatures {
     ($($id:literal $says:expr, $source:ident: [$($any:expr),*] $(with [$($with:expr),*])? $(without [$($without:expr),*])?
         $(general $general:literal)? $(look $look:expr)?;)*) => {

@@ -52,12 +52,14 @@ fn error_followed_by_success_is_resolved() {
     );
     assert_eq!(diagnosis.resolved[0].cause, Cause::Throttled);
 
+    // A later upload resolves the throttling, which leaves the database error.
     let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n[ERROR] Backup was unsuccessful: Donor disappeared\n";
     assert_eq!(
         leading_cause(&[log]),
         (Cause::DatabaseSide, Confidence::Likely)
     );
 
+    // It does not if the client gave up on a chunk in between.
     let log = "xbcloud: S3 error message: SlowDown\nxbcloud: error: failed to upload chunk: a\nsuccessfully uploaded chunk: b\n";
     assert_eq!(leading_cause(&[log]).0, Cause::Throttled);
 }
@@ -79,14 +81,19 @@ fn database_error_ranks_below_the_storage_error_before_it() {
 
 #[test]
 fn unresolvable_bucket_host_alone_is_not_a_cause() {
-    let probe = "xbcloud: error: http request failed: Couldn't resolve host name\n";
-    assert_eq!(leading_cause(&[probe]).0, Cause::CannotTell);
+    // xbcloud tries `bucket.host` first, which often does not resolve even on a healthy storage.
+    let dns_error = "xbcloud: error: http request failed: Couldn't resolve host name\n";
+    assert_eq!(leading_cause(&[dns_error]).0, Cause::CannotTell);
+
+    // The second attempt, with the plain host, gets past DNS.
     let both = format!(
-        "{probe}xbcloud: error: http request failed: Couldn't connect to server\nxbcloud: Probe failed.\n"
+        "{dns_error}xbcloud: error: http request failed: Couldn't connect to server\nxbcloud: Probe failed.\n"
     );
     assert_eq!(leading_cause(&[&both]).0, Cause::EndpointUnreachable);
+
+    // Neither name resolves.
     let unresolvable = format!(
-        "Could not connect to the endpoint URL: \"https://x/\"\n{probe}{probe}xbcloud: Probe failed.\n"
+        "Could not connect to the endpoint URL: \"https://x/\"\n{dns_error}{dns_error}xbcloud: Probe failed.\n"
     );
     assert_eq!(leading_cause(&[&unresolvable]).0, Cause::DnsFailure);
 }
@@ -490,6 +497,7 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
         "[pod/xb-b/xtrabackup] xbcloud: successfully uploaded chunk: a.00000000000000000000\n";
     let mixed = refused("2026-11-22 03:00:01 ") + success;
 
+    // The order is unclear: a timestamp is missing, or the pods may have run in parallel.
     for log in [
         refused("") + success,
         success.to_owned() + &refused(""),
@@ -504,14 +512,17 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
         );
     }
 
+    // The success is two hours later.
     assert_eq!(
         leading_cause(&[&(refused("2026-11-22 01:00:01 ") + success)]).0,
         Cause::Healthy
     );
+    // The error is later.
     assert_eq!(
         leading_cause(&[&(refused("2026-11-22 04:00:01 ") + success)]).0,
         Cause::EndpointUnreachable
     );
+    // Within one pod, the order of the lines is enough.
     assert_eq!(
         leading_cause(&[&(refused("") + &success.replace("xb-b", "xb-a"))]).0,
         Cause::Healthy

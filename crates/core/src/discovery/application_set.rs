@@ -40,6 +40,7 @@ pub(super) fn generate_applications(
     let mut applications = Vec::new();
     for generator in items(&spec["generators"]) {
         let mut template = json!({});
+        // A generator is `{<type>: <settings>}`, and its settings can override the set's template.
         let overrides = generator
             .as_object()
             .into_iter()
@@ -59,6 +60,7 @@ pub(super) fn generate_applications(
 
         for parameters in generate_parameters(generator, scan)? {
             let mut application = substitute(&template, &parameters);
+            // An open-ended generator keeps its `{{...}}`, which stands for any number of sites.
             if !parameters.contains_key(OPEN_ENDED) {
                 number_destination(&mut application, applications.len() + 1);
             }
@@ -90,6 +92,7 @@ fn generate_parameters(generator: &Value, scan: &TreeScan<'_>) -> anyhow::Result
     } else if let Some(git) = generator.get("git") {
         generated = git_parameters(git, scan)?;
     } else if let Some(base) = generator.pointer("/merge/generators/0") {
+        // The other generators of a merge only override parameters; they add no Applications.
         generated = generate_parameters(base, scan)?;
     } else if let [left, right] = items(&generator["matrix"]["generators"]) {
         let left = generate_parameters(left, scan)?;
@@ -97,6 +100,7 @@ fn generate_parameters(generator: &Value, scan: &TreeScan<'_>) -> anyhow::Result
         let pairs = left
             .iter()
             .flat_map(|left| right.iter().map(move |right| (left.clone(), right.clone())));
+        // If both sides have a parameter, the left one wins.
         generated.extend(
             pairs
                 .take(MAX_APPLICATIONS)
@@ -104,6 +108,7 @@ fn generate_parameters(generator: &Value, scan: &TreeScan<'_>) -> anyhow::Result
         );
     }
 
+    // The generator has another type, or found nothing here, so its Applications are unknown.
     if generated.is_empty() {
         generated.push(Parameters::from([(OPEN_ENDED.to_owned(), String::new())]));
     }
@@ -130,10 +135,11 @@ fn git_parameters(git: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parame
             && let Ok(file) = RepoPath::parse(path)
         {
             for Object { value, .. } in parse_objects(&read_text(scan.files, &file)?) {
-                for element in value
+                // A file holds one set of parameters or a list of them.
+                let elements = value
                     .as_array()
-                    .map_or(std::slice::from_ref(&value), Vec::as_slice)
-                {
+                    .map_or(std::slice::from_ref(&value), Vec::as_slice);
+                for element in elements {
                     let mut parameters = flatten(element);
                     parameters.extend(path_parameters(&prefix, file.parent().as_str()));
                     generated.push(parameters);
@@ -228,11 +234,12 @@ fn flatten(value: &Value) -> Parameters {
 }
 
 fn substitute(template: &Value, parameters: &Parameters) -> Value {
-    let lookup = |found: &Captures<'_>| {
+    let lookup = |captures: &Captures<'_>| {
+        let (reference, [name]) = captures.extract();
         parameters
-            .get(&found[1])
+            .get(name)
             .cloned()
-            .unwrap_or_else(|| found[0].to_owned())
+            .unwrap_or_else(|| reference.to_owned())
     };
 
     match template {

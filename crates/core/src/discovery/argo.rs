@@ -20,7 +20,8 @@ pub(super) fn is_application_set(value: &Value) -> bool {
     object.id.group == GROUP && object.id.kind == "ApplicationSet"
 }
 
-/// Returns one claim for each source that has a `path`, or nothing if `value` is not an Application.
+/// Returns a claim (a declared deployment of a folder) for each source that has a `path`. Returns
+/// nothing if `value` is not an Application.
 pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
     let object = Object::new(value.clone());
     if object.id.group != GROUP || object.id.kind != "Application" {
@@ -35,6 +36,7 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
             .find(|name| directory.get(**name).is_some_and(is_non_empty));
         let kustomize = source.get("kustomize").unwrap_or(&Value::Null);
         let is_recursive = directory.get("recurse") == Some(&Value::Bool(true));
+        // With any of these `directory` settings, Argo CD ignores a kustomization in the folder.
         let forces_plain = is_recursive || narrowed_by.is_some();
 
         Some(DeployClaim {
@@ -159,15 +161,13 @@ fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
         ));
     }
 
-    let automated = spec
-        .pointer("/syncPolicy/automated")
-        .filter(|automated| !automated.is_null());
-    match automated.map(|automated| automated.get("enabled")) {
-        None => Some("spec.syncPolicy.automated is not set".to_owned()),
-        Some(Some(Value::Bool(false))) => {
-            Some("spec.syncPolicy.automated.enabled: false".to_owned())
-        }
-        Some(_) => None,
+    let automated = &spec["syncPolicy"]["automated"];
+    if automated.is_null() {
+        Some("spec.syncPolicy.automated is not set".to_owned())
+    } else if automated["enabled"] == false {
+        Some("spec.syncPolicy.automated.enabled: false".to_owned())
+    } else {
+        None
     }
 }
 
@@ -187,7 +187,7 @@ fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> 
     for (name, value) in kustomize.as_object().into_iter().flatten() {
         let effect = match name.as_str() {
             "namePrefix" | "nameSuffix" => TransformEffect::Names,
-            // `images` and `replicas` change only workloads.
+            // Patches are handled above. `images` and `replicas` change only workloads.
             "patches" | "components" | "images" | "replicas" => continue,
             name if BUILD_OPTIONS
                 .split_whitespace()
@@ -217,6 +217,7 @@ fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> 
         if !transform_effect::may_select_cluster(entry) {
             continue;
         }
+        // In Argo CD, the entry is also its own selector: it has `group` and `kind`.
         transforms.push(Transform {
             field,
             effect: transform_effect::ignored_fields_effect(entry, Some(entry)),

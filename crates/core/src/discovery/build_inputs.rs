@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::documents::strings;
 use super::kustomization::{self, Kustomization};
 use super::resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 use crate::failure::{Failure, refused};
@@ -22,7 +23,9 @@ const MAX_DEPTH: usize = 200;
 const VENDOR_HINT: &str = "vendor the base into the repository as a folder";
 /// Longer strings are not tried as paths.
 const MAX_PATH_LENGTH: usize = 4096;
-/// Keys whose values are always file paths.
+// Kustomize ignores the case of field names, so they are compared in lower case.
+
+/// Keys whose values are always file paths, at any depth.
 const FILE_KEYS: [&str; 6] = [
     "files",
     "envs",
@@ -81,9 +84,10 @@ impl InputCollector<'_> {
         if self.ancestors.contains(folder) {
             return Err(kustomization::include_cycle_error(&self.ancestors, folder).into());
         }
-        if !self.visited.insert(folder.clone()) {
+        if self.visited.contains(folder) {
             return Ok(());
         }
+        self.visited.insert(folder.clone());
 
         if self.ancestors.len() > MAX_DEPTH {
             return Err(refused(format!(
@@ -111,65 +115,75 @@ impl InputCollector<'_> {
         Ok(())
     }
 
-    /// Adds the files that one top-level field of the kustomization `file` refers to.
-    fn visit_field(&mut self, file: &RepoPath, key: &str, value: &Value) -> anyhow::Result<()> {
-        let is_plugin_config = matches!(key, "generators" | "transformers" | "validators");
-        if !is_plugin_config && !matches!(key, "resources" | "bases" | "components") {
-            if key.starts_with("helmchart") {
-                self.add_folder(&file.parent().join("charts")?)?;
+    /// Adds the files that the top-level field `key` of a kustomization refers to.
+    fn visit_field(
+        &mut self,
+        kustomization: &RepoPath,
+        key: &str,
+        value: &Value,
+    ) -> anyhow::Result<()> {
+        match key {
+            "resources" | "bases" | "components" => {
+                for entry in strings(value).filter(|entry| !is_inline_yaml(entry)) {
+                    self.add_include(kustomization, entry)?;
+                }
             }
-            return self.visit_value(file, &mut vec![key.to_owned()], value);
-        }
-
-        for entry in value
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(Value::as_str)
-        {
-            self.visit_include(file, entry, is_plugin_config)?;
+            "generators" | "transformers" | "validators" => {
+                for entry in strings(value) {
+                    self.visit_plugin_entry(kustomization, entry)?;
+                }
+            }
+            _ => {
+                // By default, Kustomize looks for Helm charts in `charts`, which no field names.
+                if key.starts_with("helmchart") {
+                    self.add_folder(&kustomization.parent().join("charts")?)?;
+                }
+                self.visit_value(kustomization, &mut vec![key.to_owned()], value)?;
+            }
         }
 
         Ok(())
     }
 
-    /// Follows an entry that is a manifest, a plugin configuration, another kustomization, or inline YAML.
-    ///
-    /// Only plugin configurations refer to further files. Their paths are relative to the kustomization that lists them.
-    fn visit_include(
+    /// Adds the file at `entry`, or the inputs of the kustomization there. Returns the resolved
+    /// path, or `None` if it does not exist.
+    fn add_include(
         &mut self,
-        file: &RepoPath,
+        kustomization: &RepoPath,
         entry: &str,
-        is_plugin_config: bool,
-    ) -> anyhow::Result<()> {
-        if entry.contains('\n') {
-            return if is_plugin_config {
-                self.visit_plugin_config(file, entry)
-            } else {
-                Ok(())
-            };
-        }
-
-        let Some(found) = self.resolve_entry(file, entry)? else {
-            return Ok(());
+    ) -> anyhow::Result<Option<ResolvedPath>> {
+        let Some(found) = self.resolve_entry(kustomization, entry)? else {
+            return Ok(None);
         };
 
         match found.kind {
             PathKind::File => self.add_file(&found),
-            PathKind::Folder => self.visit_folder(&found, Some(file))?,
+            PathKind::Folder => self.visit_folder(&found, Some(kustomization))?,
         }
+        Ok(Some(found))
+    }
 
-        if !is_plugin_config {
-            return Ok(());
+    /// Adds the plugin configurations at `entry`: inline YAML, a file, or a folder that builds them.
+    ///
+    /// Unlike a manifest, a configuration can name further files, as in `path: patch.yaml`. Those
+    /// paths are relative to `kustomization`, wherever the configuration is.
+    fn visit_plugin_entry(&mut self, kustomization: &RepoPath, entry: &str) -> anyhow::Result<()> {
+        if is_inline_yaml(entry) {
+            return self.visit_plugin_config(kustomization, entry);
         }
+        let Some(found) = self.add_include(kustomization, entry)? else {
+            return Ok(());
+        };
 
         let configs = match found.kind {
             PathKind::File => BTreeSet::from([found.real]),
+            // Any input of the folder may be a configuration. List them again, because
+            // `self.inputs` does not record which folder a file was added for.
             PathKind::Folder => list_build_inputs(self.files, &found.real)?,
         };
         for config in configs {
             if let Ok(text) = encoding::text(&self.add_and_read(&config)?) {
-                self.visit_plugin_config(file, &text)?;
+                self.visit_plugin_config(kustomization, &text)?;
             }
         }
 
@@ -177,30 +191,31 @@ impl InputCollector<'_> {
     }
 
     /// Adds the files that a plugin configuration refers to. Invalid YAML is left for the builder to report.
-    fn visit_plugin_config(&mut self, file: &RepoPath, text: &str) -> anyhow::Result<()> {
+    fn visit_plugin_config(&mut self, kustomization: &RepoPath, text: &str) -> anyhow::Result<()> {
         for document in yaml::parse_documents(text).unwrap_or_default() {
-            self.visit_value(file, &mut Vec::new(), &document)?;
+            self.visit_value(kustomization, &mut Vec::new(), &document)?;
         }
         Ok(())
     }
 
-    /// Visits every string in `value`. `keys` is the lower-case field path of `value`.
+    /// Visits every string in `value`. `field_path` holds the keys that lead to `value`, without
+    /// list indices: `["patches", "path"]` for `patches[0].path`.
     fn visit_value(
         &mut self,
-        file: &RepoPath,
-        keys: &mut Vec<String>,
+        kustomization: &RepoPath,
+        field_path: &mut Vec<String>,
         value: &Value,
     ) -> anyhow::Result<()> {
         match value {
-            Value::String(text) => self.visit_string(file, keys, text)?,
+            Value::String(text) => self.visit_string(kustomization, field_path, text)?,
             Value::Array(list) => list
                 .iter()
-                .try_for_each(|value| self.visit_value(file, keys, value))?,
+                .try_for_each(|value| self.visit_value(kustomization, field_path, value))?,
             Value::Object(fields) => {
                 for (key, value) in fields {
-                    keys.push(key.to_ascii_lowercase());
-                    self.visit_value(file, keys, value)?;
-                    keys.pop();
+                    field_path.push(key.to_ascii_lowercase());
+                    self.visit_value(kustomization, field_path, value)?;
+                    field_path.pop();
                 }
             }
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
@@ -211,45 +226,62 @@ impl InputCollector<'_> {
 
     /// Adds the file that a string refers to, as `path` or `key=path`.
     /// An invalid path is only an error in a field that expects a file.
-    fn visit_string(&mut self, file: &RepoPath, keys: &[String], text: &str) -> anyhow::Result<()> {
+    fn visit_string(
+        &mut self,
+        kustomization: &RepoPath,
+        field_path: &[String],
+        text: &str,
+    ) -> anyhow::Result<()> {
         if text.is_empty() || text.len() > MAX_PATH_LENGTH || text.contains('\n') {
             return Ok(());
         }
 
-        for path in [text.split_once('=').map(|(_, path)| path), Some(text)]
-            .into_iter()
-            .flatten()
-        {
-            match self.resolve_entry(file, path) {
+        let path_after_key = text.split_once('=').map(|(_key, path)| path);
+        for path in path_after_key.into_iter().chain([text]) {
+            match self.resolve_entry(kustomization, path) {
                 Ok(Some(found)) if found.kind == PathKind::File => self.add_file(&found),
-                Ok(Some(found)) if expects_folder(keys) => self.add_folder(&found.real)?,
-                Err(error) if !error.is::<Failure>() || expects_file(keys) => return Err(error),
-                Ok(_) | Err(_) => {}
+                Ok(Some(found)) if expects_folder(field_path) => self.add_folder(&found.real)?,
+                Ok(_) => {}
+                Err(error) => {
+                    // A `Failure` rejects the path. Any other error means that the tree is unreadable.
+                    let is_read_error = !error.is::<Failure>();
+                    if is_read_error || expects_file(field_path) {
+                        return Err(error);
+                    }
+                }
             }
         }
 
         Ok(())
     }
 
-    /// Resolves `path` relative to `file`. Returns `None` for a missing file, which the builder reports later.
-    fn resolve_entry(&self, file: &RepoPath, path: &str) -> anyhow::Result<Option<ResolvedPath>> {
-        let joined = file.parent().join(path);
+    /// Resolves `path` relative to `kustomization`. Returns `None` for a missing file, which the
+    /// builder reports later.
+    fn resolve_entry(
+        &self,
+        kustomization: &RepoPath,
+        path: &str,
+    ) -> anyhow::Result<Option<ResolvedPath>> {
+        let joined = kustomization.parent().join(path);
         if let Ok(joined) = &joined
             && let Some(found) = resolve(self.files, joined)?
         {
             return Ok(Some(found));
         }
 
+        // Checked only now, because an existing local path may look like a remote address.
         if is_remote(path) {
             let message = format!(
-                "remote base `{path}` in `{file}` cannot be built: leeward does not download bases"
+                "remote base `{path}` in `{kustomization}` cannot be built: leeward does not download bases"
             );
             return Err(refused(message).hint(VENDOR_HINT).into());
         }
 
         match joined {
             Ok(_) => Ok(None),
-            Err(failure) => Err(refused(format!("{} (in `{file}`)", failure.message)).into()),
+            Err(failure) => {
+                Err(refused(format!("{} (in `{kustomization}`)", failure.message)).into())
+            }
         }
     }
 
@@ -271,7 +303,9 @@ impl InputCollector<'_> {
             };
             match entry {
                 Entry::Folder => self.add_folder(&path)?,
-                Entry::File { .. } => _ = self.inputs.insert(path),
+                Entry::File { .. } => {
+                    self.inputs.insert(path);
+                }
                 Entry::Link { .. } | Entry::Submodule => {}
             }
         }
@@ -291,22 +325,30 @@ impl InputCollector<'_> {
     }
 }
 
-/// Returns whether the field at `keys` must hold a path, as opposed to a string that may happen to look like one.
-fn expects_file(keys: &[String]) -> bool {
-    match keys {
+fn is_inline_yaml(entry: &str) -> bool {
+    entry.contains('\n')
+}
+
+/// Returns whether a field must hold a path, as opposed to a string that may look like one.
+fn expects_file(field_path: &[String]) -> bool {
+    match field_path {
+        // A top-level field. `path` occurs there in plugin configurations.
         [only] => {
             only == "path"
                 || FILE_LIST_FIELDS.contains(&only.as_str())
                 || FILE_KEYS.contains(&only.as_str())
         }
+        // For example, `patches[].path`.
         [first, last] if last == "path" => FIELDS_WITH_PATH.contains(&first.as_str()),
-        [.., last] => FILE_KEYS.contains(&last.as_str()) || expects_folder(keys),
+        // For example, `configMapGenerator[].files`.
+        [.., last] => FILE_KEYS.contains(&last.as_str()) || expects_folder(field_path),
         [] => false,
     }
 }
 
-/// Returns whether the field at `keys` holds the path of a folder whose files are all needed.
-fn expects_folder(keys: &[String]) -> bool {
-    keys.last()
+/// Returns whether a field holds the path of a Helm folder, all of whose files are needed.
+fn expects_folder(field_path: &[String]) -> bool {
+    field_path
+        .last()
         .is_some_and(|last| last == "charthome" || last == "confighome")
 }

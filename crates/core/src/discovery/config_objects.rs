@@ -68,6 +68,7 @@ impl<'a> ConfigObjects<'a> {
                     && namespaces.is_none_or(|(actual, wanted)| actual == wanted)
             });
 
+        // Compare by the folders shared with the referring file, then with the entry point.
         let nearness = |file: &RepoPath| {
             (
                 common_depth(&file.parent(), &reference.file.parent()),
@@ -77,12 +78,9 @@ impl<'a> ConfigObjects<'a> {
         let best = candidates.clone().map(|(file, _)| nearness(file)).max();
         let mut nearest = candidates.filter(|(file, _)| Some(nearness(file)) == best);
         let first = nearest.next();
+        let is_tie = nearest.next().is_some();
 
-        Ok(if nearest.next().is_some() {
-            None
-        } else {
-            first
-        })
+        Ok(if is_tie { None } else { first })
     }
 
     /// Parses the files that mention a name.
@@ -93,9 +91,10 @@ impl<'a> ConfigObjects<'a> {
         };
 
         for file in mentions.remove(name).unwrap_or_default() {
-            if !self.parsed.insert(file) {
+            if self.parsed.contains(file) {
                 continue;
             }
+            self.parsed.insert(file);
 
             let values =
                 documents::parse_matching(&read_text(self.scan.files, file)?, mentions_config_kind)

@@ -17,7 +17,7 @@ use crate::model::path::RepoPath;
 
 /// The start of the comment that every release writes into a created kustomization.
 const MARKER: &str = "# Made by leeward: lists what the controller applied";
-/// The warning's hint still lists all manifests.
+/// Limits the names in the warning's message. Its hint lists all of them.
 const MAX_MANIFESTS_IN_WARNING: usize = 3;
 
 /// A kustomization that `--create-kustomization` wrote.
@@ -99,11 +99,13 @@ impl CreatedKustomization {
         ))
     }
 
-    /// Warns if this kustomization of a proposal lists a manifest that `base` no longer has.
+    /// Warns if this kustomization, from a proposed commit, lists a manifest that the target branch
+    /// (`base`) no longer has.
     ///
     /// # Errors
     /// Fails if the tree cannot be read.
     pub fn check_entries_exist(&self, base: &dyn Files) -> anyhow::Result<Option<Finding>> {
+        // The proposed commit adds the files in `recovery` itself, so `base` need not have them.
         let overlays = self.file.parent().join("recovery")?;
         for path in self.includes.iter().filter(|path| !path.is_in(&overlays)) {
             if base.entry(path.as_str())?.is_none() {
@@ -118,6 +120,8 @@ impl CreatedKustomization {
         Ok(None)
     }
 
+    /// Returns the manifests of `root` that the kustomization does not use. leeward's own incident
+    /// records and overlays in `recovery` do not count.
     fn find_unlisted(&self, files: &dyn Files, root: &Root) -> anyhow::Result<Vec<RepoPath>> {
         // Patches and indirectly included files are in use too. A folder that does not build has only its direct entries.
         let build_inputs = match list_build_inputs(files, &root.path) {
@@ -137,8 +141,13 @@ impl CreatedKustomization {
             let is_unlisted = if files.entry(path.as_str())? == Some(Entry::Folder) {
                 let is_overlay = path.is_in(&overlays)
                     && files.entry(path.join("incident.yaml")?.as_str())?.is_some();
-                !is_overlay
-                    && !matches!(find_in_folder(files, path), Ok(Some(file)) if build_inputs.contains(&file))
+                let is_included = || {
+                    find_in_folder(files, path)
+                        .ok()
+                        .flatten()
+                        .is_some_and(|file| build_inputs.contains(&file))
+                };
+                !is_overlay && !is_included()
             } else {
                 ManifestFile::inspect(files, path)?.content == Content::Objects
             };

@@ -99,8 +99,12 @@ impl DeploySource {
 
     /// Returns the name for messages, without any credentials in the URL.
     pub(super) fn display_name(&self) -> String {
+        let is_argo_url = self.kind.is_empty();
+        if is_argo_url {
+            return without_user(&self.name).into_owned();
+        }
+
         match &self.namespace {
-            _ if self.kind.is_empty() => without_user(&self.name).into_owned(),
             Some(namespace) => format!("{} {namespace}/{}", self.kind, self.name),
             None => format!("{} {}", self.kind, self.name),
         }
@@ -110,7 +114,7 @@ impl DeploySource {
 /// The addresses of this repository.
 pub(super) struct ThisRepository {
     pub(super) addresses: Vec<GitAddress>,
-    /// Whether a claim deploys from one of them.
+    /// Whether any Flux or Argo CD object certainly deploys from this repository.
     is_deployed: bool,
 }
 
@@ -163,19 +167,23 @@ impl ThisRepository {
         };
         let deploys_top_folder = RepoPath::parse(claim.path.trim_start_matches('/'))
             .is_ok_and(|path| path.as_str().is_empty());
+        let has_same_name = any_pair_matches(|address, other| address.name() == other.name());
+
+        // A different address may be the upstream of a fork, unless other objects already use this
+        // repository's own address. The name or the path must fit too, and the top folder is no
+        // evidence, because every repository has one.
+        let may_be_fork = !self.is_deployed && (has_same_name || !deploys_top_folder);
+
         let reason = if source_addresses.is_empty() {
             "this repository does not say its address"
         } else if self.addresses.is_empty() {
             "there is no remote to compare it with"
         } else if any_pair_matches(GitAddress::may_be_same_repository) {
             "a remote has the same path on another host"
-        } else if self.is_deployed
-            || deploys_top_folder
-                && !any_pair_matches(|address, other| address.name() == other.name())
-        {
-            return None;
-        } else {
+        } else if may_be_fork {
             "no remote has its address, but nothing else deploys this repository: it may be a fork or a mirror"
+        } else {
+            return None;
         };
 
         Some(SourceMatch::Assumed(reason))

@@ -88,8 +88,10 @@ impl Deployment {
                 claim,
                 source_match,
             })),
-            Err(error) if !error.is::<Failure>() => Err(error),
-            _ => Ok(None),
+            Ok(_) => Ok(None),
+            // The path is unusable, for example a link that leaves the repository.
+            Err(error) if error.is::<Failure>() => Ok(None),
+            Err(read_error) => Err(read_error),
         }
     }
 
@@ -145,6 +147,7 @@ impl Deployment {
         }
 
         match self.claim.scope {
+            // Below a subfolder with a kustomization, Flux applies only what that includes.
             ManifestScope::FluxGenerated => {
                 folder.is_in(top)
                     && plain::outermost_kustomization(folder, top, graph)

@@ -41,6 +41,7 @@ pub(super) fn parse_matching(text: &str, is_wanted: impl Fn(&str) -> bool) -> Pa
                 .into_iter()
                 .for_each(|value| flatten(value, &mut parsed.values)),
             Err(failure) => {
+                // Parse the whole stream to get a line number that counts from its start.
                 parsed
                     .error
                     .get_or_insert_with(|| yaml::parse_documents(text).err().unwrap_or(failure));

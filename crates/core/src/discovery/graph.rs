@@ -166,10 +166,11 @@ impl IncludeGraph {
         if ancestors.contains(path) {
             return Some(include_cycle_error(ancestors, path));
         }
-        if ancestors.len() > MAX_DEPTH || !visited.insert(path.clone()) {
+        if ancestors.len() > MAX_DEPTH || visited.contains(path) {
             return None;
         }
 
+        visited.insert(path.clone());
         ancestors.push(path.clone());
         let mut includes = self
             .nodes

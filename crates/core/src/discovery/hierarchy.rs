@@ -133,12 +133,14 @@ impl Walker<'_> {
             }
         }
 
-        // A bootstrap object applies its own folder again. The result of that replaces the initial objects.
+        // A bootstrap object, such as `flux-system`, applies the folder that it is in. Follow those
+        // first: the objects as they apply them, with patches, replace the ones read above.
         claims.sort_by_key(|(applies_itself, _)| Reverse(*applies_itself));
         for (_, claim) in claims {
             if !traversal.applied.contains(&claim.owner.file) {
                 self.descend(&claim, &mut traversal)?;
             }
+            // Check again: if the owner applies its own file, `descend` has added its claim.
             if !traversal.applied.contains(&claim.owner.file) {
                 traversal.claims.push(claim);
             }
@@ -176,6 +178,7 @@ impl Walker<'_> {
         }
 
         let substitution = parent.owner.substitutes.as_ref();
+        // Visit a folder once for each combination of inputs. Their debug text serves as the key.
         let variant = format!(
             "{:?}",
             (
@@ -191,9 +194,10 @@ impl Walker<'_> {
             .variants
             .entry(deployment.folder.clone())
             .or_default();
-        if variants.len() >= MAX_VARIANTS || !variants.insert(variant) {
+        if variants.len() >= MAX_VARIANTS || variants.contains(&variant) {
             return Ok(());
         }
+        variants.insert(variant);
 
         traversal.applied.extend(
             input

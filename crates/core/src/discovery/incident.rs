@@ -70,6 +70,7 @@ pub fn find_incident_files(
 
     let mut found = Vec::new();
     for (folder, overlay_files) in overlays {
+        // A missing file reads as empty.
         let read = |name: &str| {
             let path = overlay_files.iter().find(|path| path.ends_with(name));
             path.map_or_else(|| Ok(Arc::from([])), |path| files.read(path))
@@ -82,9 +83,12 @@ pub fn find_incident_files(
         let bytes = read(INCIDENT_FILE)?;
         let path = RepoPath::parse(&format!("{folder}/{INCIDENT_FILE}"));
         let root = root_folder(folder).map(RepoPath::parse);
-        if let (Ok(path), Some(Ok(root))) = (path, root)
-            && (contains(&bytes, INCIDENT_MARKER) || contains(&read(OVERLAY_FILE)?, OVERLAY_MARKER))
-        {
+        let (Ok(path), Some(Ok(root))) = (path, root) else {
+            continue;
+        };
+
+        // Other tools may use the same file names, so one of the files must have leeward's marker.
+        if contains(&bytes, INCIDENT_MARKER) || contains(&read(OVERLAY_FILE)?, OVERLAY_MARKER) {
             found.push(IncidentFile { path, root, bytes });
         }
     }

@@ -13,6 +13,7 @@ use crate::model::revision::Revision;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Installation {
     pub site: Site,
+    /// The Flux Kustomization or Argo CD Application that deploys the root.
     pub owner: Owner,
     /// The branch, tag or commit that the owner deploys, if known.
     pub revision: Option<Revision>,
@@ -64,6 +65,7 @@ impl IndexedTree<'_> {
         for deployment in self.owners.all_deployments() {
             let mut deployed =
                 BTreeSet::from_iter(self.kustomizations_built_by(deployment, &paths));
+            // The deployed folder can also be a root without a kustomization.
             deployed.extend(paths.get(&deployment.folder).cloned());
 
             let claim = &deployment.claim;

@@ -32,6 +32,7 @@ impl ManifestFile {
             Ok(Some(target)) if target.kind == PathKind::File => {
                 files.read(target.real.as_str())?
             }
+            // A `Failure` only means an unusable link. Any other error is a failed read.
             Err(error) if !error.is::<Failure>() => return Err(error),
             _ => {
                 return Ok(Self {

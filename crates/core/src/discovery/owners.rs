@@ -1,6 +1,8 @@
 //! Finds all Flux Kustomizations and Argo CD Applications ("owners") in a tree, and indexes the folders that they deploy.
 //!
 //! Paths that are generated at run time, by an `ApplicationSet` or a template, are reported but give a folder no owner.
+//!
+//! An owner declares a [`DeployClaim`], which becomes a [`Deployment`] if its folder is in this tree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,18 +18,21 @@ use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::suggestion::{Hint, placeholder};
 
+const MAX_FILES_IN_MESSAGE: usize = 3;
+
 /// The deployments that the owners in a tree declare.
 #[derive(Default)]
 pub(super) struct Owners {
     pub(super) deployments: Vec<Deployment>,
     /// The indices into `deployments` for each folder.
     by_folder: BTreeMap<RepoPath, Vec<usize>>,
-    /// The predicted deployments of each `ApplicationSet`. They count as sites, but own no root.
+    /// The predicted deployments of each `ApplicationSet`. They show which Kubernetes clusters
+    /// (sites) a folder goes to, but do not make the set an owner of that folder.
     predicted: Vec<Deployment>,
     /// The components that controllers add to their builds.
     pub(super) components: BTreeSet<RepoPath>,
     /// Files with an owner whose path is generated at run time.
-    generated: Vec<RepoPath>,
+    dynamic_path_files: Vec<RepoPath>,
     /// Files that may contain an owner but cannot be parsed.
     unreadable: Vec<RepoPath>,
     /// Whether Argo CD lets builds read files outside of their folders.
@@ -51,8 +56,9 @@ pub(super) fn find(
         });
         let has_application_set = parsed.values.iter().any(argo::is_application_set);
         let is_unreadable = parsed.error.is_some() || file.encoding_error.is_some();
-        if has_application_set || (is_unreadable && file.text.contains("{{")) {
-            owners.generated.push(file.path.clone());
+        let is_template = is_unreadable && file.text.contains("{{");
+        if has_application_set || is_template {
+            owners.dynamic_path_files.push(file.path.clone());
         } else if is_unreadable {
             owners.unreadable.push(file.path.clone());
         }
@@ -136,11 +142,12 @@ impl Owners {
         repository: &ThisRepository,
     ) -> anyhow::Result<()> {
         for claim in claims {
+            // `find` has already recorded the files of `ApplicationSet`s (`is_generated`).
             if claim.has_template_path()
                 && !claim.is_generated
                 && repository.source_match(&claim).is_some()
             {
-                self.generated.push(claim.owner.file.clone());
+                self.dynamic_path_files.push(claim.owner.file.clone());
             }
             let Some(deployment) = Deployment::locate(files, claim, repository)? else {
                 continue;
@@ -155,7 +162,7 @@ impl Owners {
             }
         }
 
-        self.generated.dedup();
+        self.dynamic_path_files.dedup();
         Ok(())
     }
 
@@ -174,6 +181,7 @@ impl Owners {
         self.reports_assumptions = !repository.addresses.is_empty() || sources.len() > 1;
         self.rebuild_index();
 
+        // Decide first and remove afterwards, because each decision looks at all deployments.
         let keep: Vec<bool> = self
             .deployments
             .iter()
@@ -226,6 +234,7 @@ impl Owners {
         &'a self,
         folder: &'a RepoPath,
     ) -> impl Iterator<Item = &'a Deployment> {
+        // The sorted range narrows the search, but for `apps` it also has `apps-old`.
         let with_prefix = self
             .by_folder
             .range(folder.clone()..)
@@ -239,7 +248,7 @@ impl Owners {
     /// Returns notes about the owners that could not be followed.
     pub(super) fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
-        if let Some(files) = format_file_list(&self.generated) {
+        if let Some(files) = format_file_list(&self.dynamic_path_files) {
             let message = format!(
                 "leeward does not follow paths that are generated at run time (ApplicationSet, templates): {files}"
             );
@@ -260,16 +269,19 @@ impl Owners {
     }
 }
 
-/// Names the first three files and counts the rest. Returns `None` if there are none.
+/// Names the first few files and counts the rest. Returns `None` if there are none.
 fn format_file_list(files: &[RepoPath]) -> Option<String> {
+    if files.is_empty() {
+        return None;
+    }
+
     let names: Vec<String> = files
         .iter()
-        .take(3)
+        .take(MAX_FILES_IN_MESSAGE)
         .map(|file| format!("`{file}`"))
         .collect();
-    match (names.is_empty(), files.len().saturating_sub(3)) {
-        (true, _) => None,
-        (false, 0) => Some(names.join(", ")),
-        (false, more) => Some(format!("{} and {more} more", names.join(", "))),
+    match files.len() - names.len() {
+        0 => Some(names.join(", ")),
+        more => Some(format!("{} and {more} more", names.join(", "))),
     }
 }

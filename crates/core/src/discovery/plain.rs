@@ -1,14 +1,22 @@
-//! Lists the files that a controller applies from a folder without a kustomization.
+//! Lists the files that Flux or Argo CD applies from a "plain" folder: one without a kustomization.
 //!
-//! The rules are those of `scanManifests` in fluxcd/pkg and of `findManifests` in Argo CD. If the repository does not name
-//! the controller, the list has every file that one of them could apply.
+//! leeward needs the exact list to create a kustomization that deploys the same objects. If the
+//! list may be wrong, it is marked as *ambiguous*, and no kustomization is created.
+//!
+//! There are three cases, depending on the controller that deploys the folder:
+//!
+//! - Flux applies YAML files recursively, and builds subfolders that have a kustomization.
+//! - Argo CD applies YAML, JSON and Jsonnet files, and enters subfolders only if configured to.
+//! - If the repository does not show the controller, the list has every file that either may apply.
+//!
+//! The rules are those of `scanManifests` in fluxcd/pkg and of `findManifests` in Argo CD.
 
 use std::collections::BTreeSet;
 
 use super::deployment::{Deployment, ManifestScope};
 use super::graph::IncludeGraph;
 use super::kustomization::NAMES;
-use super::manifest_file::{Content, ManifestFile};
+use super::kustomization::NAMES as KUSTOMIZATION_NAMES;
 use super::scan::TreeScan;
 use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
 use super::{Root, argo};
@@ -48,13 +56,16 @@ pub(super) fn outermost_kustomization(
 
 /// Returns whether a controller reads a file with this name. `scope` is `None` for an unknown controller.
 fn has_manifest_name(file: &RepoPath, scope: Option<ManifestScope>) -> bool {
-    if config::CONFIG_FILE_NAMES.contains(&file.as_str()) || NAMES.contains(&file.name()) {
+    if config::CONFIG_FILE_NAMES.contains(&file.as_str())
+        || KUSTOMIZATION_NAMES.contains(&file.name())
+    {
         return false;
     }
 
     let is_flux = scope == Some(ManifestScope::FluxGenerated);
     match extension(file.as_str()) {
-        "yaml" | "yml" => !(is_flux && is_ignored_by_default(file)),
+        "yaml" | "yml" if is_flux => !is_ignored_by_default(file),
+        "yaml" | "yml" => true,
         "json" | "jsonnet" => !is_flux,
         _ => false,
     }
@@ -76,8 +87,11 @@ pub(super) struct FolderLister<'a> {
 /// One controller's view of a plain folder. The fields become those of [`Root`].
 #[derive(Default)]
 struct Listing {
+    /// The applied files, and the subfolders that are built as a kustomization.
     manifests: BTreeSet<RepoPath>,
+    /// If the controller is unknown: the paths that only one of Flux and Argo CD would apply.
     possible_manifests: BTreeSet<RepoPath>,
+    /// Why `manifests` may be wrong.
     ambiguity: Option<String>,
 }
 
@@ -87,7 +101,8 @@ impl Listing {
         self.ambiguity.get_or_insert(reason);
     }
 
-    /// Adds the view of another controller on the same folder.
+    /// Adds the view of another controller on the same folder. Both controllers are known, so
+    /// neither listing has `possible_manifests`.
     fn merge(&mut self, other: Self) {
         self.ambiguity = self.ambiguity.take().or(other.ambiguity);
         if let Some(path) = self.manifests.symmetric_difference(&other.manifests).next() {
@@ -105,7 +120,8 @@ struct FolderRules<'a> {
     folder: &'a RepoPath,
     /// `None` if the controller is unknown.
     scope: Option<ManifestScope>,
-    source_rules: Vec<&'a Patterns>,
+    /// The `spec.ignore` patterns of the Flux `GitRepository`.
+    source_ignore_rules: Vec<&'a Patterns>,
 }
 
 impl FolderRules<'_> {
@@ -119,10 +135,23 @@ impl FolderRules<'_> {
     fn is_flux(&self) -> bool {
         self.scope == Some(ManifestScope::FluxGenerated)
     }
+
+    fn is_controller_unknown(&self) -> bool {
+        self.scope.is_none()
+    }
+
+    fn may_be_flux(&self) -> bool {
+        self.is_flux() || self.is_controller_unknown()
+    }
+
+    fn may_be_argo(&self) -> bool {
+        self.is_argo() || self.is_controller_unknown()
+    }
 }
 
 impl FolderLister<'_> {
-    /// Returns a folder as a plain root without owners. A kustomization in the folder itself is disregarded.
+    /// Lists `folder` for each of its `deployments`, and combines the results. Without deployments,
+    /// the controller is unknown. A kustomization in the folder itself is disregarded.
     pub(super) fn list_root(
         &self,
         folder: &RepoPath,
@@ -154,24 +183,25 @@ impl FolderLister<'_> {
         folder: &RepoPath,
         deployment: Option<&Deployment>,
     ) -> anyhow::Result<Listing> {
-        let kustomization = folder.join(NAMES[0])?;
+        // The file that leeward would create. It has no effect if Flux ignores it.
+        let kustomization = folder.join(KUSTOMIZATION_NAMES[0])?;
         let claim = deployment.map(|deployment| &deployment.claim);
-        let source_rules =
+        let source_ignore_rules =
             claim.map(|claim| self.ignore.find_source_rules(&claim.owner, &kustomization));
         let rules = FolderRules {
             folder,
             scope: claim.map(|claim| claim.scope),
-            source_rules: source_rules.unwrap_or_default(),
+            source_ignore_rules: source_ignore_rules.unwrap_or_default(),
         };
 
         let ambiguity = deployment
-            .and_then(check_settings)
-            .or_else(|| self.check_chart(&rules));
+            .and_then(settings_ambiguity)
+            .or_else(|| self.chart_ambiguity(&rules));
         let mut listing = Listing {
             ambiguity,
             ..Listing::default()
         };
-        if self.is_ignored(&kustomization, &rules) {
+        if self.is_ignored_by_flux(&kustomization, &rules) {
             listing.mark_ambiguous(describe_ignored(&kustomization));
         }
 
@@ -180,6 +210,7 @@ impl FolderLister<'_> {
         } else {
             format!("{folder}/")
         };
+        // The entries are sorted by path, so those below the folder are adjacent.
         for (path, entry) in self.scan.entries.range::<&str, _>(prefix.as_str()..) {
             let Some(relative) = path.strip_prefix(&prefix) else {
                 break;
@@ -213,14 +244,14 @@ impl FolderLister<'_> {
         listing: &mut Listing,
     ) -> anyhow::Result<()> {
         // Flux builds a subfolder that has a kustomization instead of listing its files.
-        if !rules.is_argo()
+        if rules.may_be_flux()
             && let Some(subfolder) =
                 outermost_kustomization(&path.parent(), rules.folder, self.graph)
         {
-            if path.parent() == subfolder
-                && NAMES.contains(&path.name())
-                && !is_ignored_by_default(&path)
-            {
+            // Add the subfolder once, at its kustomization file, and skip everything else in it.
+            let is_subfolder_kustomization =
+                path.parent() == subfolder && KUSTOMIZATION_NAMES.contains(&path.name());
+            if is_subfolder_kustomization && !is_ignored_by_default(&path) {
                 self.add_manifest(&path, subfolder, rules, listing);
             }
             return Ok(());
@@ -236,66 +267,80 @@ impl FolderLister<'_> {
             return Ok(());
         }
 
-        if matches!(entry, Entry::Link { .. }) && !rules.is_argo() {
+        if matches!(entry, Entry::Link { .. }) && rules.may_be_flux() {
             listing.mark_ambiguous(format!(
                 "`{path}` is a symbolic link, which Argo CD follows and Flux leaves out"
             ));
-            if !rules.is_flux() {
+            if rules.is_controller_unknown() {
                 listing.possible_manifests.insert(path);
             }
         } else if extension(path.as_str()) == "jsonnet" {
             listing.mark_ambiguous(format!(
                 "`{path}` is Jsonnet, which Argo CD evaluates and kustomize does not"
             ));
-        } else if path.name().starts_with(".argocd-source") && !rules.is_flux() {
+        } else if path.name().starts_with(".argocd-source") && rules.may_be_argo() {
             listing.mark_ambiguous(format!("`{path}` overrides how Argo CD reads the folder"));
-        } else if self.check_content(&path, rules, listing)? {
-            self.add_manifest(&path, path.clone(), rules, listing);
+        } else {
+            self.add_file_by_content(&path, rules, listing)?;
         }
 
         Ok(())
     }
 
-    /// Returns whether the content of a file lets the controller apply it, and records an ambiguous content.
-    fn check_content(
+    /// Adds a file with the name of a manifest, unless its content makes the controller skip it.
+    ///
+    /// A file that makes a known controller fail is added too, because it is not skipped.
+    fn add_file_by_content(
         &self,
         path: &RepoPath,
         rules: &FolderRules<'_>,
         listing: &mut Listing,
-    ) -> anyhow::Result<bool> {
-        // Flux lists every YAML file, and fails on one that is not a manifest.
-        let is_ignored = self.is_ignored(path, rules);
+    ) -> anyhow::Result<()> {
+        let is_ignored = self.is_ignored_by_flux(path, rules);
         if rules.is_flux() && !is_ignored {
-            return Ok(true);
+            // Flux never skips a file because of its content.
+            self.add_manifest(path, path.clone(), rules, listing);
+            return Ok(());
         }
 
         let file = ManifestFile::inspect(self.scan.files, path)?;
         if rules.is_argo() {
-            // Argo CD skips unrelated YAML, and fails on unrelated JSON.
-            let is_unrelated = file.content == Content::Other && extension(path.as_str()) != "json";
-            return Ok(!file.is_skipped_by_argo && !is_unrelated);
+            // Argo CD skips unrelated YAML, but fails on unrelated JSON.
+            let is_unrelated_yaml =
+                file.content == Content::Other && extension(path.as_str()) != "json";
+            let is_skipped = file.is_skipped_by_argo || is_unrelated_yaml;
+            if !is_skipped {
+                self.add_manifest(path, path.clone(), rules, listing);
+            }
+            return Ok(());
         }
 
-        let is_direct = path.parent() == *rules.folder && !is_ignored;
+        // The controller is unknown, or a Flux ignore rule matches. A file with objects always
+        // matters. Any other file only matters in the folder itself, and if no rule ignores it.
+        let is_unignored_child = path.parent() == *rules.folder && !is_ignored;
         match file.content {
-            Content::Objects if file.is_skipped_by_argo => {
-                listing.mark_ambiguous(format!(
-                    "`{path}` has a comment that makes Argo CD skip it, but not Flux"
-                ));
-                Ok(true)
-            }
-            Content::Objects => Ok(true),
-            Content::Empty => Ok(is_direct),
-            Content::Other => {
-                if is_direct {
-                    listing.mark_ambiguous(format!("`{path}` is not a Kubernetes manifest"));
+            Content::Objects => {
+                if file.is_skipped_by_argo {
+                    listing.mark_ambiguous(format!(
+                        "`{path}` has a comment that makes Argo CD skip it, but not Flux"
+                    ));
                 }
-                Ok(false)
+                self.add_manifest(path, path.clone(), rules, listing);
             }
+            Content::Empty if is_unignored_child => {
+                self.add_manifest(path, path.clone(), rules, listing);
+            }
+            Content::Other if is_unignored_child => {
+                listing.mark_ambiguous(format!("`{path}` is not a Kubernetes manifest"));
+            }
+            Content::Empty | Content::Other => {}
         }
+
+        Ok(())
     }
 
     /// Adds `resource`, which is either `file` or, if `file` is a kustomization, its folder.
+    /// A file that Flux may ignore stays in the list as a candidate, but makes the list ambiguous.
     fn add_manifest(
         &self,
         file: &RepoPath,
@@ -303,11 +348,11 @@ impl FolderLister<'_> {
         rules: &FolderRules<'_>,
         listing: &mut Listing,
     ) {
-        if self.is_ignored(file, rules) {
+        if self.is_ignored_by_flux(file, rules) {
             listing.mark_ambiguous(describe_ignored(file));
         }
 
-        if rules.scope.is_none() && file.parent() != *rules.folder {
+        if rules.is_controller_unknown() && file.parent() != *rules.folder {
             listing.mark_ambiguous(format!(
                 "`{file}` is in a subfolder, which Flux applies and Argo CD by default does not"
             ));
@@ -317,29 +362,35 @@ impl FolderLister<'_> {
         }
     }
 
-    fn is_ignored(&self, file: &RepoPath, rules: &FolderRules<'_>) -> bool {
-        !rules.is_argo()
-            && (is_ignored_by_default(file) || self.ignore.excludes(file, &rules.source_rules))
+    fn is_ignored_by_flux(&self, file: &RepoPath, rules: &FolderRules<'_>) -> bool {
+        rules.may_be_flux()
+            && (is_ignored_by_default(file)
+                || self.ignore.excludes(file, &rules.source_ignore_rules))
     }
 
     /// Returns a reason for ambiguity if the folder is a Helm chart or holds its templates.
-    fn check_chart(&self, rules: &FolderRules<'_>) -> Option<String> {
-        let folder = rules.folder;
-        let enclosing = folder.ancestors().chain([folder.clone()]);
-        let templates =
-            enclosing.filter(|folder| rules.scope.is_none() && folder.name() == "templates");
-        let chart_folders = templates
-            .map(|folder| folder.parent())
-            .chain([folder.clone()]);
+    fn chart_ambiguity(&self, rules: &FolderRules<'_>) -> Option<String> {
+        let mut chart_folders = Vec::new();
+        // If no known controller deploys it, a folder in `<chart>/templates` may be input to Helm.
+        if rules.is_controller_unknown() {
+            for enclosing in rules.folder.ancestors().chain([rules.folder.clone()]) {
+                if enclosing.name() == "templates" {
+                    chart_folders.push(enclosing.parent());
+                }
+            }
+        }
+        chart_folders.push(rules.folder.clone());
 
-        let mut charts = chart_folders.filter_map(|folder| folder.join("Chart.yaml").ok());
+        let mut charts = chart_folders
+            .iter()
+            .filter_map(|folder| folder.join("Chart.yaml").ok());
         let chart = charts.find(|chart| self.scan.entries.contains_key(chart.as_str()))?;
         Some(format!("`{chart}` makes the folder part of a Helm chart"))
     }
 }
 
 /// Returns a reason for ambiguity if a file filter or plugin in the Application decides which files are applied.
-fn check_settings(deployment: &Deployment) -> Option<String> {
+fn settings_ambiguity(deployment: &Deployment) -> Option<String> {
     let claim = &deployment.claim;
     let plugin = argo::sources(&claim.owner.manifest["spec"])
         .into_iter()

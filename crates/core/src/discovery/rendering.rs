@@ -140,7 +140,8 @@ impl<'a> ResourceIndex<'a> {
                 .any(|file| self.transformed.contains(file))
     }
 
-    /// Builds an input with the built-in builder.
+    /// Builds each resource, then applies the controller's settings to the result. If a build
+    /// fails, the selected files are used as written.
     pub(super) fn render(
         &self,
         files: &dyn Files,
@@ -202,6 +203,7 @@ impl<'a> ResourceIndex<'a> {
         if !self.graph.nodes.contains_key(resource) {
             return plain::applies(deployment, resource, self.graph);
         }
+        // The resource is a kustomization. Only Flux builds those, and only the outermost ones.
         deployment.claim.scope == ManifestScope::FluxGenerated
             && resource.is_in(&deployment.folder)
             && plain::outermost_kustomization(resource, &deployment.folder, self.graph).as_ref()
@@ -292,6 +294,7 @@ impl<'a> SourceFiles<'a> {
     /// Returns the file with the most similar object of the same kind. A build may have renamed the object.
     pub(super) fn find(&self, rendered: &Object) -> Option<&'a RepoPath> {
         let has_kind = |(_, object): &&(&RepoPath, &Object)| object.id.kind == rendered.id.kind;
+        // Tuples compare from left to right, so the strongest sign comes first.
         let similarity = |(_, object): &&(&RepoPath, &Object)| {
             (
                 object.value["spec"] == rendered.value["spec"],

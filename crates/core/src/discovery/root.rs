@@ -41,10 +41,12 @@ pub struct Owner {
     /// `spec.destination.namespace`, which only fills missing ones.
     pub namespace: Option<String>,
     /// The variables of Flux's `spec.postBuild`, if set.
+    // RENAME: substitution
     pub substitutes: Option<Substitution>,
     /// The changes that the controller makes to the built objects.
     pub transforms: Vec<Transform>,
     /// Why the controller will not apply a merged change automatically, such as `spec.suspend: true`.
+    // RENAME: suspension_reason
     pub suspended: Option<String>,
 }
 
@@ -108,6 +110,7 @@ impl Root {
     }
 
     pub(super) fn add_owner(&mut self, owner: Owner) {
+        // Flux always lets a build read files outside its folder.
         if owner.controller == Controller::Flux {
             self.restrictor = Restrictor::None;
         }
@@ -177,11 +180,13 @@ impl Root {
         let folder = &self.path;
         let candidates =
             self.to_resource_entries(&[&self.manifests[..], &self.possible_manifests[..]].concat());
-        Some(refused(format!("cannot tell what is applied from `{folder}` today: {reason}")).hint(format!(
-            "commit a kustomization.yaml in `{folder}` that lists exactly what is deployed from there; \
-             the candidates are `resources: {}`",
+        let message = format!("cannot tell what is applied from `{folder}` today: {reason}");
+        let hint = format!(
+            "commit a kustomization.yaml in `{folder}` that lists exactly what is deployed from \
+             there; the candidates are `resources: {}`",
             serde_json::json!(candidates)
-        )))
+        );
+        Some(refused(message).hint(hint))
     }
 
     /// Returns an error with a hint if the root has no kustomization to add an overlay to.

@@ -64,7 +64,9 @@ impl<'a> RootSelection<'a> {
     fn add_cluster_file(&mut self, file: &RepoPath, is_broken: bool) -> anyhow::Result<()> {
         let includers = self.tree.graph.includers(file);
         let top_level = self.tree.top_level_kustomizations(&includers);
-        if self.add_owned(file, &includers)? {
+        let is_deployed = self.add_deployed_roots(file, &includers)?;
+        if is_deployed {
+            // Other kustomizations that include the file are only reported.
             for folder in top_level
                 .into_iter()
                 .filter(|folder| !self.roots.contains_key(folder))
@@ -93,25 +95,25 @@ impl<'a> RootSelection<'a> {
     }
 
     /// Adds the roots through which a controller deploys `file`. Returns whether there are any.
-    fn add_owned(
+    fn add_deployed_roots(
         &mut self,
         file: &RepoPath,
         includers: &BTreeSet<RepoPath>,
     ) -> anyhow::Result<bool> {
         let tree = self.tree;
-        let mut is_owned = false;
+        let mut is_deployed = false;
         for deployment in tree.owners.deployments_reaching(file, includers) {
             for folder in tree.kustomizations_built_by(deployment, includers) {
                 self.add_kustomization(&folder, deployment)?;
-                is_owned = true;
+                is_deployed = true;
             }
             if tree.is_plain(deployment) && plain::applies(deployment, file, &tree.graph) {
                 self.add_plain(deployment)?;
-                is_owned = true;
+                is_deployed = true;
             }
         }
 
-        Ok(is_owned)
+        Ok(is_deployed)
     }
 
     /// Adds a kustomization that a controller deploys.
@@ -131,7 +133,8 @@ impl<'a> RootSelection<'a> {
     /// Adds a folder of plain manifests that a controller deploys.
     pub(super) fn add_plain(&mut self, deployment: &Deployment) -> anyhow::Result<()> {
         let folder = &deployment.folder;
-        if self.plain_folders.insert(folder.clone()) {
+        let is_new = self.plain_folders.insert(folder.clone());
+        if is_new {
             let root = self.tree.list_plain_root(folder)?;
             let error = root
                 .manifests
@@ -157,9 +160,9 @@ impl<'a> RootSelection<'a> {
     /// A kustomization that leeward created does not count: an incident in one plain folder must not hide the others.
     fn add_unowned_plain(&mut self) -> anyhow::Result<()> {
         for root in self.roots.values() {
-            if root.owner.is_some()
-                || CreatedKustomization::read(self.tree.files(), &root.path)?.is_none()
-            {
+            let was_unowned_plain_folder = root.owner.is_none()
+                && CreatedKustomization::read(self.tree.files(), &root.path)?.is_some();
+            if !was_unowned_plain_folder {
                 return Ok(());
             }
         }
@@ -204,14 +207,14 @@ impl<'a> RootSelection<'a> {
     /// Returns the roots, sorted by path, and the findings about them.
     pub(super) fn finish(mut self) -> anyhow::Result<(Vec<Root>, Vec<Finding>)> {
         let graph = &self.tree.graph;
-        // Report these folders if their kustomization is broken, because it might include a cluster.
+        // A broken kustomization might include a cluster. Report it if it is deployed, or if it is
+        // next to a cluster manifest that nothing seems to include.
         let deployed = self
             .tree
             .owners
             .deployments
             .iter()
             .map(|deployment| deployment.folder.clone());
-
         for folder in deployed.chain(self.unreached.iter().map(RepoPath::parent)) {
             if let Some(failure) = graph.broken.get(&folder) {
                 self.unreadable
@@ -254,12 +257,14 @@ impl<'a> RootSelection<'a> {
         let is_known = |folder: &&RepoPath| {
             self.roots.contains_key(*folder) || self.unreadable.contains_key(*folder)
         };
-        findings.extend(self.left_out.iter().filter(|folder| !is_known(folder)).map(|folder| {
+        for folder in self.left_out.iter().filter(|folder| !is_known(folder)) {
             let message = format!(
-                "`{folder}` has a cluster, but is left out: no Flux Kustomization or Argo CD Application in this repository deploys it"
+                "`{folder}` has a cluster, but is left out: no Flux Kustomization or Argo CD \
+                 Application in this repository deploys it"
             );
-            Finding::warn("root-left-out", message).hint(Hint::flag("--cluster", placeholder(format!("{folder}:NAMESPACE/NAME"))))
-        }));
+            let hint = Hint::flag("--cluster", placeholder(format!("{folder}:NAMESPACE/NAME")));
+            findings.push(Finding::warn("root-left-out", message).hint(hint));
+        }
 
         findings.extend(self.unreached.iter().map(|file| {
             let message =

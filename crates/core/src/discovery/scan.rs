@@ -56,6 +56,8 @@ impl TextFile {
             .into_iter()
             .any(|value| Object::new(value).is_cluster());
 
+        // If a cluster was found, kustomize must still be able to decode the file. If none was
+        // found, there may be one in a document that did not parse.
         let error = if has_cluster {
             self.encoding_error.clone()
         } else {
@@ -126,9 +128,10 @@ impl<'a> TreeScan<'a> {
                 scan.kustomizations
                     .push(TextFile::decode(path.clone(), &bytes));
             } else if mentions_cluster_kind(&kind_finder, content.as_bytes()) {
-                let has_cluster = TextFile::decode(path.clone(), &bytes).contains_cluster();
-                if has_cluster != Ok(false) {
-                    scan.clusters.push((path.clone(), has_cluster.err()));
+                match TextFile::decode(path.clone(), &bytes).contains_cluster() {
+                    Ok(true) => scan.clusters.push((path.clone(), None)),
+                    Ok(false) => {}
+                    Err(error) => scan.clusters.push((path.clone(), Some(error))),
                 }
             }
 
@@ -169,6 +172,7 @@ impl<'a> TreeScan<'a> {
                     ));
                 }
                 Ok(_) => {}
+                // A `Failure` describes the invalid link. Any other error is a failed read.
                 Err(error) => self
                     .invalid_links
                     .push((path, error.downcast::<Failure>()?)),
@@ -194,7 +198,7 @@ impl<'a> TreeScan<'a> {
 /// Returns whether a file could hold YAML, by its name.
 pub(super) fn is_yaml(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
-    name == NAMES[2] || matches!(name.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")))
+    NAMES.contains(&name) || matches!(name.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")))
 }
 
 /// Returns whether the cluster kind occurs other than as a prefix, as in `PerconaXtraDBClusterBackup`.

@@ -65,7 +65,7 @@ pub enum SecretForm {
 pub struct SecretTree<'a> {
     pub files: &'a dyn Files,
     pub paths: &'a [(String, Entry)],
-    /// Every deployed root, with or without a cluster.
+    /// Every root (folder that is deployed as a unit), with or without a cluster.
     pub roots: &'a [Root],
     pub clusters: &'a [Cluster],
     /// The kubeconfig contexts of the clusters, where they are known.
@@ -87,6 +87,7 @@ pub struct SecretSources {
     sites: SiteMap,
     /// Maps a folder and a Secret name to the clusters below that folder that use the Secret.
     readers: BTreeMap<(RepoPath, String), BTreeSet<ClusterId>>,
+    /// The files that may be Sealed Secrets certificates, by folder.
     certificates: BTreeMap<RepoPath, Vec<RepoPath>>,
 }
 
@@ -189,6 +190,9 @@ impl SecretSources {
     }
 
     /// Returns whether the folder layout assigns a candidate to this cluster and to no cluster of another site.
+    ///
+    /// Walks up from the candidate's folder. The walk must reach a folder that contains `cluster`
+    /// without meeting another user of the Secret that may be on a different site.
     fn is_nearest_reader(
         &self,
         cluster: &ClusterId,
@@ -210,8 +214,11 @@ impl SecretSources {
                 .filter(|reader| candidate.is_visible_to(reader))
                 .any(|reader| self.sites.relate_clusters(cluster, reader) != SiteRelation::Same);
 
-            if has_reader_elsewhere || contains_cluster {
-                return !has_reader_elsewhere;
+            if has_reader_elsewhere {
+                return false;
+            }
+            if contains_cluster {
+                return true;
             }
         }
 

@@ -92,6 +92,7 @@ impl SourceIgnore {
 
     /// Returns whether a `.sourceignore` file or one of `source_rules` excludes a file.
     pub(super) fn excludes(&self, file: &RepoPath, source_rules: &[&Patterns]) -> bool {
+        // The nearest `.sourceignore` with a matching pattern overrides those above it.
         let nearest = file.ancestors().find_map(|folder| {
             self.by_folder
                 .get(&folder)?
@@ -134,6 +135,7 @@ impl Pattern {
     /// Returns `None` for a malformed pattern, which matches nothing.
     fn parse(line: &str) -> Option<Self> {
         let glob = line.strip_prefix('!').unwrap_or(line).trim_end_matches('/');
+        // A pattern with a slash is anchored at the top. Any other matches at any depth.
         let mut regex = String::from(if glob.contains('/') { "^" } else { "(^|/)" });
 
         let mut rest = glob.trim_start_matches('/');
@@ -160,6 +162,7 @@ impl Pattern {
             rest = &rest[length..];
         }
 
+        // A trailing slash matches only folders, so more of the file's path must follow.
         regex.push_str(if line.ends_with('/') { "/" } else { "(/|$)" });
         Some(Self {
             regex: Regex::new(&regex).ok()?,
@@ -174,6 +177,7 @@ mod tests {
 
     #[test]
     fn last_matching_pattern_decides() {
+        // `Some(true)`: excluded. `Some(false)`: included again. `None`: no pattern matches.
         for (patterns, expected) in [
             ("*.md\n# apps", None),
             ("/db", None),

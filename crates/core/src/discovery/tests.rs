@@ -1,4 +1,6 @@
 //! Tests for discovering roots and their Flux or Argo CD owners in small in-memory repositories.
+//!
+//! A root is a folder that is deployed as a unit, and its owner is the object that deploys it.
 
 mod build_inputs;
 mod sources;
@@ -487,9 +489,9 @@ fn effect_of_a_flux_component_depends_on_its_files() {
     assert_eq!(
         effects,
         [
-            TransformEffect::Other,
-            TransformEffect::BackupBlock,
-            TransformEffect::BackupBlock
+            TransformEffect::Other,       // labels
+            TransformEffect::BackupBlock, // backup
+            TransformEffect::BackupBlock  // missing: assume the worst
         ]
     );
 }
@@ -542,6 +544,7 @@ fn flux_variables_come_from_the_nearest_config_map_and_never_from_a_secret() {
         .map(|(name, value)| format!("{name}={value}"))
         .collect();
 
+    // The inline `A` wins. The Secret overrides `C`, so its value is unknown.
     assert_eq!(known, ["A=in-place", "B=prod"]);
     assert_eq!(substitution.sources, ["Secret/keys", "ConfigMap/gone"]);
 }
@@ -558,6 +561,7 @@ fn argo_directory_settings_override_a_kustomization() {
         TestRepo::new(&tree).discover().roots.remove(0)
     };
 
+    // `recurse` makes Argo CD ignore the kustomization. The hint lists the applied files.
     let forced_plain = root_for("{path: a, directory: {recurse: true}}");
     assert_eq!(
         (
@@ -580,6 +584,7 @@ fn argo_directory_settings_override_a_kustomization() {
         hint(&forced_plain)
     );
 
+    // With Jsonnet, the applied files are not known, so the hint cannot list them.
     let app = argo("pxc", "{path: a, directory: {recurse: true}}");
     let with_jsonnet = TestRepo::new(&[
         ("app.yaml", &app),
@@ -601,6 +606,7 @@ fn argo_directory_settings_override_a_kustomization() {
         );
     }
 
+    // The default value has no effect.
     let built = root_for("{path: a, directory: {recurse: false}}");
     assert!(built.missing_kustomization_error().is_none() && built.owner.is_some());
 }

@@ -2,6 +2,8 @@
 //!
 //! They take effect after leeward's overlay, so they could override a cluster's `spec.backup` or rename objects.
 //! Anything that cannot be parsed is assumed to change `spec.backup`.
+//!
+//! [`TransformEffect`] sorts from most to least severe, so `min` picks the most severe effect.
 
 use regex::Regex;
 use serde_json::Value;
@@ -17,6 +19,8 @@ use crate::model::yaml;
 
 /// The field that a recovery changes.
 const BACKUP_POINTER: &str = "/spec/backup";
+/// The API group of Secrets.
+const CORE_GROUP: &str = "";
 
 /// Returns the most severe effect of a `patches` entry: `{patch, target, options}`.
 pub(super) fn patch_entry_effect(entry: &Value) -> TransformEffect {
@@ -53,7 +57,7 @@ pub(super) fn patch_effect(patch: &Value, target: Option<&Value>) -> TransformEf
     if selects_cluster && may_change_backup_spec(patch) {
         return TransformEffect::BackupBlock;
     }
-    if changes_name(patch) && (selects_cluster || selects("", "Secret")) {
+    if changes_name(patch) && (selects_cluster || selects(CORE_GROUP, "Secret")) {
         return TransformEffect::Names;
     }
 
@@ -110,12 +114,15 @@ pub(super) fn ignored_fields_effect(entry: &Value, target: Option<&Value>) -> Tr
             .filter_map(Value::as_str)
     };
 
-    let ignores_backup_spec = list("paths")
+    let by_pointer = list("paths")
         .chain(list("jsonPointers"))
-        .any(overlaps_backup_spec)
-        || list("jqPathExpressions")
-            .any(|jq| jq.contains("backup") || !jq.trim_start_matches(".spec").contains('.'))
-        || list("managedFieldsManagers").next().is_some();
+        .any(overlaps_backup_spec);
+    // jq is not evaluated. An expression that names no field below `.spec` may cover all of it.
+    let by_jq = list("jqPathExpressions")
+        .any(|jq| jq.contains("backup") || !jq.trim_start_matches(".spec").contains('.'));
+    // Git does not show which fields a manager owns.
+    let by_manager = list("managedFieldsManagers").next().is_some();
+    let ignores_backup_spec = by_pointer || by_jq || by_manager;
 
     if ignores_backup_spec && may_select_cluster(target) {
         TransformEffect::BackupBlock
@@ -132,11 +139,12 @@ pub(super) fn may_select_cluster(selector: &Value) -> bool {
 /// Returns whether a patch entry can select neither a cluster nor a Secret.
 pub(super) fn is_unrelated_patch(entry: &Value) -> bool {
     let is_unrelated = |selector: &Value| {
-        let may_select_secret =
-            may_match(selector.get("group"), "") && may_match(selector.get("kind"), "Secret");
+        let may_select_secret = may_match(selector.get("group"), CORE_GROUP)
+            && may_match(selector.get("kind"), "Secret");
         !may_select_cluster(selector) && !may_select_secret
     };
 
+    // Without a target, a patch selects by its own `kind`. The entry may be the patch itself.
     match (&entry["target"], &entry["patch"]) {
         (Value::Null, Value::String(text)) => {
             yaml::parse_documents(text).is_ok_and(|documents| documents.iter().all(is_unrelated))
@@ -148,16 +156,14 @@ pub(super) fn is_unrelated_patch(entry: &Value) -> bool {
 
 /// Returns whether `selector`, a literal or an anchored regular expression, may match `name`. An empty one matches all.
 fn may_match(selector: Option<&Value>, name: &str) -> bool {
+    let is_literal = |text: &str| {
+        text.chars()
+            .all(|c| c.is_ascii_alphanumeric() || c == '.' || c == '-')
+    };
+
     match selector.and_then(Value::as_str) {
         None | Some("") => true,
-        Some(text)
-            if text
-                .chars()
-                .all(|c| c.is_ascii_alphanumeric() || c == '.' || c == '-')
-                && text != ".*" =>
-        {
-            text == name
-        }
+        Some(text) if is_literal(text) => text == name,
         // Argo CD reads these as globs, and Flux may substitute a variable.
         Some(pattern) if pattern.contains(['$', '*', '?', '{']) => true,
         Some(pattern) => Regex::new(&format!("^(?:{pattern})$"))
@@ -178,6 +184,7 @@ fn may_change_backup_spec(patch: &Value) -> bool {
                 })
         }
         Value::Object(fields) => match fields.get("spec") {
+            // A `$patch` directive can delete or replace the whole mapping.
             _ if fields.contains_key("$patch") => true,
             None => false,
             Some(Value::Object(spec)) => spec.contains_key("backup") || spec.contains_key("$patch"),

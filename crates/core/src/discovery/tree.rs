@@ -63,13 +63,9 @@ impl<'a> IndexedTree<'a> {
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn list_plain_root(&self, folder: &RepoPath) -> anyhow::Result<Root> {
-        let only_folder = BTreeSet::from([folder.clone()]);
         let mut deployments = self.owners.deployments_reaching(folder, &BTreeSet::new());
         deployments.retain(|deployment| {
-            deployment.folder == *folder
-                || !self
-                    .kustomizations_built_by(deployment, &only_folder)
-                    .is_empty()
+            deployment.folder == *folder || self.builds_kustomization(deployment, folder)
         });
         // Put an owner with `forced_plain_by` first, because the error about that field names the first owner.
         deployments.sort_by_key(|deployment| deployment.claim.forced_plain_by.is_none());
@@ -96,6 +92,7 @@ impl<'a> IndexedTree<'a> {
     pub fn discover(&self) -> anyhow::Result<RepoDiscovery> {
         let (roots, mut findings) =
             RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
+        // Owners that could not be followed only matter if they may explain a gap in the result.
         if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
             findings.extend(self.owners.findings());
         }
@@ -153,14 +150,12 @@ impl<'a> IndexedTree<'a> {
             if deployment.folder == root.path && self.is_plain(deployment) {
                 return self.list_plain_root(&root.path);
             }
-            if !self
-                .kustomizations_built_by(deployment, &BTreeSet::from([root.path.clone()]))
-                .is_empty()
-            {
+            if self.builds_kustomization(deployment, &root.path) {
                 root.add_owner(deployment.owner(self.scan.files)?);
             }
         }
 
+        // Nothing known deploys the folder. Accept it if it has a cluster that nothing includes.
         if root.kustomization.is_none() && root.owner.is_none() {
             root = self.list_plain_root(&root.path)?;
             let is_standalone =
@@ -192,6 +187,13 @@ impl<'a> IndexedTree<'a> {
         if self.owners.allows_outside_files {
             root.restrictor = Restrictor::None;
         }
+    }
+
+    fn builds_kustomization(&self, deployment: &Deployment, folder: &RepoPath) -> bool {
+        let candidates = BTreeSet::from([folder.clone()]);
+        !self
+            .kustomizations_built_by(deployment, &candidates)
+            .is_empty()
     }
 
     /// Returns those of `kustomizations` that the deployment builds directly.

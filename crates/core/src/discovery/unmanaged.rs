@@ -78,6 +78,7 @@ impl UnmanagedCluster {
     /// Percona's chart appends its own name to the release name, so both forms match.
     pub fn matches_selector(&self, text: &str) -> bool {
         let Some(name) = &self.name else { return false };
+        // The leading slashes make `ends_with` compare whole segments, with or without a namespace.
         let wanted = format!("/{}", text.rsplit(':').next().unwrap_or(text));
         [format!("/{name}"), format!("/{name}-{}", helm::CHART)]
             .iter()
@@ -149,7 +150,7 @@ impl IndexedTree<'_> {
             .flat_map(|root| root.manifests.iter().chain(&root.cluster_manifests))
             .collect();
         let mut clusters = self.component_clusters()?;
-        let mut sources = self.non_yaml_sources();
+        let mut possible_templates = self.non_yaml_sources();
 
         for (file, error) in &self.scan.clusters {
             if in_roots.contains(file) || self.graph.is_included(file) || self.graph.is_patch(file)
@@ -157,8 +158,9 @@ impl IndexedTree<'_> {
                 continue;
             }
 
+            // YAML that does not parse probably contains template syntax.
             if error.is_some() || helm::chart_of_template(&self.scan, file).is_some() {
-                sources.push(file.clone());
+                possible_templates.push(file.clone());
                 continue;
             }
 
@@ -173,16 +175,22 @@ impl IndexedTree<'_> {
         let mut chart_templates = Vec::new();
         let mut scripts = Vec::new();
         let mut charts = BTreeSet::new();
-        for file in sources {
+        for file in possible_templates {
             let text = read_text(self.scan.files, &file)?;
             if !defines_cluster(&text) {
                 if text.contains(helm::CHART) {
                     scripts.push(file);
                 }
-            } else if helm::chart_of_template(&self.scan, &file)
-                .is_some_and(|chart| charts.insert(chart))
-            {
-                // The values describe one cluster, so further templates of the chart have unknown settings.
+                continue;
+            }
+
+            // A chart's values describe one cluster, which is attributed to its first template.
+            // Every other template is reported with unknown settings.
+            let is_first_of_chart = match helm::chart_of_template(&self.scan, &file) {
+                Some(chart) => charts.insert(chart),
+                None => false,
+            };
+            if is_first_of_chart {
                 chart_templates.push(file);
             } else {
                 clusters.push(UnmanagedCluster::new(

@@ -10,6 +10,7 @@ use crate::model::path::RepoPath;
 use crate::model::substitution::remove_newlines;
 
 /// Resolves `substituteFrom` in order: a later object overrides an earlier one, and `substitute` overrides all.
+/// Afterwards, `sources` lists only the objects (`KIND/NAME`) whose values are unknown.
 pub(super) fn resolve_variables(
     owner: &mut Owner,
     entry_point: &RepoPath,

@@ -1,4 +1,5 @@
-//! The unknowns, warnings and assumptions that are shown with the risk clock, so that users can judge its numbers.
+//! The unknowns, warnings and assumptions that are shown with the risk clock (the estimate of the
+//! data at risk and the time left to act), so that users can judge its numbers.
 
 use super::facts::ClockFacts;
 use crate::model::backup::Schedule;
@@ -34,19 +35,20 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
                 .flatten()
                 .any(|backup| backup.schedule.as_deref() == Some(name));
             if !has_backup && !live.schedule_starts.contains_key(name) {
-                unknown
-                    .push(format!("which backups `{name}` missed: it has made none yet, and its start is not known"));
+                unknown.push(format!(
+                    "which backups `{name}` missed: it has made none yet, and its start is not \
+                     known"
+                ));
             }
         }
     }
 
-    if facts.bucket.lifecycle_days.is_none()
-        && facts
-            .backup
-            .storages
-            .values()
-            .any(|storage| storage.kind() != "filesystem")
-    {
+    let uses_bucket = facts
+        .backup
+        .storages
+        .values()
+        .any(|storage| storage.kind() != "filesystem");
+    if uses_bucket && facts.bucket.lifecycle_days.is_none() {
         unknown.push("whether lifecycle rules of a bucket delete old backups".to_owned());
     }
 

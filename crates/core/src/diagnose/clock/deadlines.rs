@@ -92,7 +92,9 @@ pub(super) fn binlog_clock(
     facts: &ClockFacts<'_>,
     restorable: Option<&RestorePoint>,
 ) -> Option<BinlogClock> {
+    // Without a binlog storage, no binlogs are waiting to be uploaded.
     facts.backup.pitr.storage.as_ref()?;
+
     let expiry = facts.binlogs;
     let retention = expiry
         .seconds

@@ -59,9 +59,10 @@ pub(super) fn count_missed_runs(
         .filter(|backup| backup.schedule.as_deref() == Some(schedule.name.as_str()))
         .filter_map(|backup| Some((backup.meta.created?, backup)))
         .collect();
-    backups.sort_by(|a, b| (a.0, &a.1.meta.name).cmp(&(b.0, &b.1.meta.name)));
+    backups.sort_by_key(|&(created, backup)| (created, &backup.meta.name));
 
     let since = period_start(live, schedule, &backups)?;
+    // A run that is still within its grace period has not been missed yet.
     let until = facts.now.checked_sub(GRACE).ok()?.min(until);
     let skipped = if live.is_paused {
         Vec::new()
@@ -115,11 +116,10 @@ fn runs_without_backup(
         let grace_end = due.saturating_add(GRACE).unwrap_or(Timestamp::MAX);
         let window_end = runs.peek().map_or(grace_end, |next| grace_end.min(*next));
 
+        // Skip the Backups from before this run, then take the one that belongs to it.
         while creation_times.next_if(|created| *created < due).is_some() {}
-        if creation_times
-            .next_if(|created| *created < window_end)
-            .is_none()
-        {
+        let backup_of_run = creation_times.next_if(|created| *created < window_end);
+        if backup_of_run.is_none() {
             skipped.push(due);
         }
     }
@@ -139,6 +139,7 @@ fn period_start(
         .rev()
         .find(|(_, backup)| backup.state == BackupState::Succeeded)
         .map(|(created, _)| *created);
+    // Go back far enough to include the run that created the first Backup.
     let before_first_backup = || {
         backups
             .first()
@@ -146,6 +147,7 @@ fn period_start(
     };
     let schedule_start = live.schedule_starts.get(&schedule.name).copied();
 
+    // `None` sorts first, so `max` gives the later of the times that are known.
     last_success
         .or_else(before_first_backup)
         .max(schedule_start)

@@ -178,7 +178,9 @@ fn schedule_clock(
 ///
 /// Retention counts only successful backups, so an outage alone deletes nothing (docs/operator.md 0).
 fn next_evicted(keep_count: Option<u64>, backups: &[&SuccessfulBackup]) -> Option<String> {
-    if (backups.len() as u64) < keep_count? {
+    // Without a count, retention keeps everything.
+    let keep_count = keep_count?;
+    if (backups.len() as u64) < keep_count {
         return None;
     }
     backups.first().map(|oldest| oldest.name.clone())

@@ -1,4 +1,5 @@
-//! Property tests for the risk clock, with random schedules and Backup histories.
+//! Property tests for the risk clock (missed runs, data at risk and deadlines), with random
+//! schedules and Backup histories.
 
 use std::collections::BTreeSet;
 
@@ -6,11 +7,14 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use super::tests::{
-    backup_spec, backup_with_status, first_missed_run, live_facts, successful_backup, time,
+    PITR_OFF, PITR_ON, backup_spec, backup_with_status, first_missed_run, live_facts,
+    successful_backup, time,
 };
 use super::*;
 use crate::model::observed::BackupObject;
 
+/// How long after its due time a run may take to create its Backup.
+const GRACE: SignedDuration = SignedDuration::from_mins(2);
 /// Frequent and rare schedules, some in time zones with daylight saving time.
 const CRONS: [&str; 9] = [
     "* * * * *",
@@ -87,11 +91,10 @@ fn count_missed_by_brute_force(
     let successful = daily
         .iter()
         .filter(|backup| backup.state == crate::model::observed::BackupState::Succeeded);
-    let first = daily
-        .first()
-        .map(|backup| created(backup) - SignedDuration::from_mins(2));
+    let first = daily.first().map(|backup| created(backup) - GRACE);
     let since = successful.map(created).max().or(first)?;
 
+    // Start a little earlier, so that `due` covers the whole minute that contains `since`.
     let start = since - SignedDuration::from_mins(3);
     let due: BTreeSet<Timestamp> = cron
         .runs_after(start)
@@ -100,18 +103,21 @@ fn count_missed_by_brute_force(
     let mut minute = Timestamp::from_second(since.as_second() / 60 * 60).unwrap();
     let mut missed = 0;
 
-    while minute + SignedDuration::from_mins(2) <= now {
+    while minute + GRACE <= now {
+        // A run's Backup must appear within the grace period, and before the next run is due.
         let next = minute + SignedDuration::from_mins(1);
         let end = if due.contains(&next) {
             next
         } else {
-            minute + SignedDuration::from_mins(2)
+            minute + GRACE
         };
         let has_backup = daily
             .iter()
             .map(created)
             .any(|time| time > since && time >= minute && time < end);
-        missed += usize::from(minute > since && due.contains(&minute) && !has_backup);
+        if minute > since && due.contains(&minute) && !has_backup {
+            missed += 1;
+        }
 
         minute = next;
     }
@@ -142,33 +148,61 @@ proptest! {
 
     #[test]
     fn missed_runs_match_a_brute_force_count(
-        cron in proptest::sample::select(&CRONS[..]), start in proptest::sample::select(&STARTS[..]),
-        runs in runs(), minutes in 0_i64..2000,
+        cron in proptest::sample::select(&CRONS[..]),
+        start in proptest::sample::select(&STARTS[..]),
+        runs in runs(),
+        minutes in 0_i64..2000,
     ) {
-        let spec = backup_spec(&[("daily", cron)], false);
+        let spec = backup_spec(&[("daily", cron)], PITR_OFF);
         let backups = backup_objects(start, &runs);
         let now = time_after(start, minutes, 30);
 
         let clock = compute(&live_facts(&now, &spec, &backups));
-        let missed = clock.schedules[0].missed.as_ref().map(|missed| missed.without_backup as usize);
-        prop_assert_eq!(missed, count_missed_by_brute_force(&Cron::parse(cron).unwrap(), &backups, time(&now)));
+        let missed = clock.schedules[0]
+            .missed
+            .as_ref()
+            .map(|missed| missed.without_backup as usize);
+        prop_assert_eq!(
+            missed,
+            count_missed_by_brute_force(&Cron::parse(cron).unwrap(), &backups, time(&now))
+        );
     }
 
     #[test]
     fn missed_runs_and_risk_never_decrease_over_time(
-        cron in proptest::sample::select(&CRONS[..]), runs in runs(), minutes in 0_i64..2000, more in 0_i64..2000,
+        cron in proptest::sample::select(&CRONS[..]),
+        runs in runs(),
+        minutes in 0_i64..2000,
+        more in 0_i64..2000,
     ) {
-        let runs: Vec<_> = runs.into_iter().filter(|run| run.minute <= minutes).collect();
-        let spec = backup_spec(&[("daily", cron)], true);
+        let runs: Vec<_> = runs
+            .into_iter()
+            .filter(|run| run.minute <= minutes)
+            .collect();
+        let spec = backup_spec(&[("daily", cron)], PITR_ON);
         let backups = backup_objects(STARTS[0], &runs);
-        let clock_at = |minutes| compute(&live_facts(&time_after(STARTS[0], minutes, 0), &spec, &backups));
+        let clock_at = |minutes| {
+            compute(&live_facts(
+                &time_after(STARTS[0], minutes, 0),
+                &spec,
+                &backups,
+            ))
+        };
         let earlier = clock_at(minutes);
         let later = clock_at(minutes + more);
 
-        let missed = |clock: &RiskClock| clock.missed_runs().map(|(_, missed)| missed.count()).sum::<u32>();
+        let missed = |clock: &RiskClock| {
+            clock
+                .missed_runs()
+                .map(|(_, missed)| missed.count())
+                .sum::<u32>()
+        };
         prop_assert!(missed(&earlier) <= missed(&later));
         prop_assert!(earlier.at_risk_seconds <= later.at_risk_seconds);
-        prop_assert!(earlier.schedules[0].next <= later.schedules[0].next || later.schedules[0].next.is_none());
+        prop_assert!(
+            earlier.schedules[0].next <= later.schedules[0].next
+                || later.schedules[0].next.is_none()
+        );
         if missed(&earlier) > 0 {
             prop_assert_eq!(first_missed_run(&earlier), first_missed_run(&later));
         }
@@ -181,12 +215,16 @@ proptest! {
 
     #[test]
     fn the_order_of_backups_does_not_matter(runs in runs(), seed in any::<prop::sample::Index>()) {
-        let spec = backup_spec(&[("daily", "*/7 * * * *")], true);
+        let spec = backup_spec(&[("daily", "*/7 * * * *")], PITR_ON);
         let mut backups = backup_objects(STARTS[0], &runs);
         let now = time_after(STARTS[0], 1600, 0);
         let before = compute(&live_facts(&now, &spec, &backups.clone()));
 
-        let offset = if backups.is_empty() { 0 } else { seed.index(backups.len()) };
+        let offset = if backups.is_empty() {
+            0
+        } else {
+            seed.index(backups.len())
+        };
         backups.rotate_left(offset);
         prop_assert_eq!(&compute(&live_facts(&now, &spec, &backups)), &before);
         backups.reverse();

@@ -120,9 +120,13 @@ pub(super) fn newest_restore_points(
 
     let newest = points.iter().max_by_key(sort_key).cloned();
     let needs_failed = newest.as_ref().is_some_and(|point| point.needs.is_some());
+    if !needs_failed {
+        return (newest, None);
+    }
+
     let available = points
         .iter()
-        .filter(|point| needs_failed && point.needs.is_none())
+        .filter(|point| point.needs.is_none())
         .max_by_key(sort_key);
 
     (newest, available.cloned())
@@ -143,7 +147,7 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
         });
 
         if let Some(time) = backup.latest_restorable_time
-            && backup.pitr_ready != Some(false)
+            && !has_binlog_gap(backup)
         {
             points.push(RestorePoint {
                 at: time,
@@ -157,24 +161,38 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
     points
 }
 
+/// Returns whether the operator has reported a gap in the binlogs after `backup`.
+fn has_binlog_gap(backup: &BackupObject) -> bool {
+    backup.pitr_ready == Some(false)
+}
+
 /// Returns how far point-in-time recovery reaches.
 pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
     let newest = usable_backups(facts)
         .max_by_key(|(time, backup)| (*time, &backup.meta.name))
         .map(|(_, newest)| newest);
     let gap = newest
-        .filter(|newest| newest.pitr_ready == Some(false))
+        .filter(|newest| has_binlog_gap(newest))
         .map(|newest| newest.meta.name.clone());
     let ready = usable_backups(facts)
         .map(|(_, backup)| backup)
-        .filter(|backup| backup.pitr_ready != Some(false));
+        .filter(|backup| !has_binlog_gap(backup));
     let restorable_times = ready.filter_map(|backup| backup.latest_restorable_time);
-    let (state, until, backup) = match (gap, restorable_times.max()) {
-        _ if !facts.backup.pitr.enabled => (PitrState::Off, None, None),
-        _ if facts.live.is_none() => (PitrState::On, None, None),
-        (Some(backup), _) => (PitrState::Gap, None, Some(backup)),
-        (None, Some(until)) => (PitrState::Until, Some(until), None),
-        (None, None) => (PitrState::Unknown, None, None),
+
+    let mut until = None;
+    let mut backup = None;
+    let state = if !facts.backup.pitr.enabled {
+        PitrState::Off
+    } else if facts.live.is_none() {
+        PitrState::On
+    } else if gap.is_some() {
+        backup = gap;
+        PitrState::Gap
+    } else if let Some(latest) = restorable_times.max() {
+        until = Some(latest);
+        PitrState::Until
+    } else {
+        PitrState::Unknown
     };
 
     let failed = facts

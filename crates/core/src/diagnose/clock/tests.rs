@@ -1,4 +1,6 @@
-//! Tests for the risk clock. Most use a `daily` schedule at 03:00, with backups and binlogs on the storage `minio-a`.
+//! Tests for the risk clock: missed runs, restore points, data at risk and deadlines.
+//!
+//! Most use a `daily` schedule at 03:00, with backups and binlogs on the storage `minio-a`.
 
 use serde_json::{Value, json};
 
@@ -7,11 +9,16 @@ use crate::model::backup::BackupSpec;
 use crate::model::binlog::BinlogExpiry;
 use crate::model::observed::BackupObject;
 
+// Whether `backup_spec` enables point-in-time recovery.
+pub(super) const PITR_ON: bool = true;
+pub(super) const PITR_OFF: bool = false;
+
 pub(super) fn time(text: &str) -> Timestamp {
     text.parse().unwrap()
 }
 
 /// Returns a `spec.backup` with the given `(name, cron)` schedules.
+/// Each keeps two backups.
 pub(super) fn backup_spec(schedules: &[(&str, &str)], pitr: bool) -> BackupSpec {
     let schedules: Vec<Value> = schedules
         .iter()
@@ -93,7 +100,7 @@ pub(super) fn first_missed_run(clock: &RiskClock) -> Option<Timestamp> {
 
 #[test]
 fn counts_skipped_failed_and_unfinished_runs() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], true);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_ON);
     let mut backups = vec![
         successful_backup("daily", "2026-11-19T03:00:12Z"),
         successful_backup("daily", "2026-11-20T03:00:12Z"),
@@ -128,6 +135,7 @@ fn counts_skipped_failed_and_unfinished_runs() {
             .collect::<Vec<_>>(),
         [("daily", 3)]
     );
+    // The latest restorable time was 3 days, 7 hours and 12 minutes ago.
     assert_eq!(clock.at_risk_seconds, Some(60 * (3 * 1440 + 7 * 60 + 12)));
 
     let point = clock.restorable.as_ref().unwrap();
@@ -150,7 +158,7 @@ fn counts_skipped_failed_and_unfinished_runs() {
 
 #[test]
 fn a_run_has_two_minutes_to_make_its_backup() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], false);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_OFF);
     let backups = [successful_backup("daily", "2026-11-21T03:00:12Z")];
     let missed = |now: &str| {
         compute(&live_facts(now, &spec, &backups)).schedules[0]
@@ -178,7 +186,7 @@ fn git_alone_gives_due_times_but_no_backups() {
             ("daily", "CRON_TZ=Europe/Berlin 0 3 * * *"),
             ("odd", "@every 1h"),
         ],
-        true,
+        PITR_ON,
     );
     let clock = compute(&ClockFacts::from_git(
         time("2026-11-24T10:00:00Z"),
@@ -218,8 +226,9 @@ fn git_alone_gives_due_times_but_no_backups() {
 
 #[test]
 fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
+    // Returns the warnings and, for each schedule, whether it has a next run.
     let warnings_and_due = |crons: &[(&str, &str)], is_paused: bool| {
-        let spec = backup_spec(crons, false);
+        let spec = backup_spec(crons, PITR_OFF);
         let facts = ClockFacts::from_git(
             time("2026-11-24T10:00:00Z"),
             &spec,
@@ -257,6 +266,7 @@ fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
         );
     }
 
+    // This cron is valid, but its checksum is too short for the operator.
     let (short, due) = warnings_and_due(&[("daily", "54 9 * * 5")], false);
     assert!(
         short[0]
@@ -281,7 +291,7 @@ fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
 
 #[test]
 fn reports_a_failed_read_as_the_reason_for_unknown_backups() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], false);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_OFF);
     let facts = ClockFacts::from_git(
         time("2026-11-24T10:00:00Z"),
         &spec,
@@ -298,7 +308,7 @@ fn reports_a_failed_read_as_the_reason_for_unknown_backups() {
 
 #[test]
 fn binlog_deadline_is_newest_restore_point_plus_expiry() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], true);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_ON);
     let backups = [successful_backup("daily", "2026-11-21T03:00:00Z")];
     let deadlines = |expiry: BinlogExpiry, now: &str| {
         let clock = compute(&ClockFacts {
@@ -308,6 +318,7 @@ fn binlog_deadline_is_newest_restore_point_plus_expiry() {
         (clock.binlogs.unwrap().safe_until, clock.act_before)
     };
 
+    // The backup completes at 03:07:00, and binlogs are kept for 10 seconds.
     let until = time("2026-11-21T03:07:10Z");
     let deadline = |is_past| {
         Some(ActBefore {
@@ -325,6 +336,7 @@ fn binlog_deadline_is_newest_restore_point_plus_expiry() {
         deadlines(BinlogExpiry::from_user(10), "2026-11-22T03:00:00Z"),
         (Some(until), deadline(true))
     );
+    // An expiry of 0 means that binlogs are never purged.
     assert_eq!(
         deadlines(BinlogExpiry::from_user(0), "2026-11-22T03:00:00Z"),
         (None, None)
@@ -339,7 +351,7 @@ fn binlog_deadline_is_newest_restore_point_plus_expiry() {
 
 #[test]
 fn backups_expire_at_midnight_unless_object_lock_lasts_longer() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], false);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_OFF);
     let backups = [
         successful_backup("daily", "2026-11-20T23:58:00Z"),
         successful_backup("daily", "2026-11-21T23:58:00Z"),
@@ -395,7 +407,7 @@ fn backups_expire_at_midnight_unless_object_lock_lasts_longer() {
 
 #[test]
 fn binlog_gap_limits_restore_to_the_full_backup() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], true);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_ON);
     let mut backups = [
         successful_backup("daily", "2026-11-20T03:00:00Z"),
         successful_backup("daily", "2026-11-21T03:00:00Z"),
@@ -414,7 +426,7 @@ fn binlog_gap_limits_restore_to_the_full_backup() {
 
 #[test]
 fn ignores_terminating_backups_and_those_of_other_clusters() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], false);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_OFF);
     let mut backups = [
         successful_backup("daily", "2026-11-20T03:00:00Z"),
         successful_backup("daily", "2026-11-21T03:00:00Z"),
@@ -432,7 +444,7 @@ fn ignores_terminating_backups_and_those_of_other_clusters() {
 
 #[test]
 fn finds_newest_backup_on_a_working_storage() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], false);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_OFF);
     let mut backups = [
         successful_backup("daily", "2026-11-20T03:00:00Z"),
         successful_backup("daily", "2026-11-21T03:00:00Z"),
@@ -456,7 +468,7 @@ fn finds_newest_backup_on_a_working_storage() {
 
 #[test]
 fn missed_runs_are_unknown_without_a_backup_or_a_start_time() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], false);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_OFF);
     let mut facts = live_facts("2026-11-24T10:00:00Z", &spec, &[]);
     let clock = compute(&facts);
     assert_eq!(clock.schedules[0].missed, None);
@@ -465,6 +477,7 @@ fn missed_runs_are_unknown_without_a_backup_or_a_start_time() {
         "which backups `daily` missed: it has made none yet, and its start is not known"
     );
 
+    // With a start time, the runs of the 23rd and the 24th count as missed.
     let live = facts.live.as_mut().unwrap();
     live.schedule_starts = [("daily".to_owned(), time("2026-11-22T12:00:00Z"))].into();
     assert_eq!(
@@ -476,6 +489,7 @@ fn missed_runs_are_unknown_without_a_backup_or_a_start_time() {
         2
     );
 
+    // A paused cluster misses no runs.
     facts.live.as_mut().unwrap().is_paused = true;
     let clock = compute(&facts);
     assert_eq!(clock.schedules[0].missed.as_ref().unwrap().count(), 0);
@@ -487,7 +501,7 @@ fn missed_runs_are_unknown_without_a_backup_or_a_start_time() {
 
 #[test]
 fn backup_dated_in_the_future_means_zero_risk() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], false);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_OFF);
     let backups = [successful_backup("daily", "2026-11-21T03:00:00Z")];
     let clock = compute(&live_facts("2026-11-20T10:00:00Z", &spec, &backups));
     assert_eq!(clock.at_risk_seconds, Some(0));
@@ -496,7 +510,7 @@ fn backup_dated_in_the_future_means_zero_risk() {
 
 #[test]
 fn missed_runs_of_a_replaced_schedule_count_until_the_replacement_succeeds() {
-    let spec = backup_spec(&[("daily-x", "0 3 * * *")], false);
+    let spec = backup_spec(&[("daily-x", "0 3 * * *")], PITR_OFF);
     let original = Schedule {
         name: "daily".to_owned(),
         ..spec.schedules[0].clone()
@@ -539,13 +553,15 @@ fn missed_runs_of_a_replaced_schedule_count_until_the_replacement_succeeds() {
 
 #[test]
 fn reports_restore_points_with_and_without_the_failed_storage() {
-    let spec = backup_spec(&[("daily", "0 3 * * *")], true);
+    let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_ON);
     let mut backups = [
         successful_backup("daily", "2026-11-20T03:00:00Z"),
         successful_backup("daily", "2026-11-21T03:00:00Z"),
     ];
     backups[0].storage = "minio-b".to_owned();
     backups[0].latest_restorable_time = Some(time("2026-11-20T05:00:00Z"));
+    // Returns the newest restore point, the failed storage that it needs, the newest point that
+    // needs none, and the binlog storage if that has failed.
     let restore_points = |failed: &[String]| {
         let clock = compute(&ClockFacts {
             failed_storages: failed,

@@ -133,7 +133,7 @@ fn mask(log: &[u8], block_size: usize) -> Vec<u8> {
     out
 }
 
-/// Scans `log` and describes each sighting: signature, count, line numbers and lines.
+/// Scans `log` and describes each group of matching lines as `ID COUNT FIRST LAST [LINES]`.
 fn scan(log: &[u8], block_size: usize) -> Vec<String> {
     let mut scanner = Scanner::new("x");
     log.chunks(block_size).for_each(|part| scanner.feed(part));
@@ -183,6 +183,7 @@ fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestC
         if has_no_overlong_line {
             entry.clone()
         } else {
+            // Drop the `[LINES]` part.
             entry.split('[').next().unwrap_or_default().to_owned()
         }
     };
@@ -237,8 +238,16 @@ proptest! {
     ) {
         let filler = |length: usize| "lorem, ".chars().cycle().take(length).collect::<String>();
         let template = fill_template(template, &secret);
-        let (first, last) = if is_error_first { (ERROR_LINE, "") } else { ("", ERROR_LINE) };
-        let log = format!("a\n{first} {} {template} {}{last}\nz AccessDenied", filler(before), filler(after));
+        let (first, last) = if is_error_first {
+            (ERROR_LINE, "")
+        } else {
+            ("", ERROR_LINE)
+        };
+        let log = format!(
+            "a\n{first} {} {template} {}{last}\nz AccessDenied",
+            filler(before),
+            filler(after)
+        );
         check_masking(&log, &secret, block_size)?;
     }
 
@@ -251,10 +260,22 @@ proptest! {
         block_size in 1..600_usize,
     ) {
         // A line inside a secret may itself match a signature.
-        let secret = if is_matched { format!("{secret}AccessDenied") } else { secret };
-        let log = format!("{}{}\n{ERROR_LINE}\n", "a line of a good run\n".repeat(lines), template.replace("{}", &secret));
+        let secret = if is_matched {
+            format!("{secret}AccessDenied")
+        } else {
+            secret
+        };
+        let log = format!(
+            "{}{}\n{ERROR_LINE}\n",
+            "a line of a good run\n".repeat(lines),
+            template.replace("{}", &secret)
+        );
         let secret = secret.trim_end_matches("AccessDenied");
         check_masking(&log, secret, block_size)?;
-        prop_assert!(scan(log.as_bytes(), block_size).iter().any(|entry| entry.starts_with("denied 1 ")));
+        prop_assert!(
+            scan(log.as_bytes(), block_size)
+                .iter()
+                .any(|entry| entry.starts_with("denied 1 "))
+        );
     }
 }

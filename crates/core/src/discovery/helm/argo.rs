@@ -21,7 +21,7 @@ pub(super) fn read_releases(
     let spec = &application.value["spec"];
     let mut releases = Vec::new();
     for (_, source) in sources(spec) {
-        let Some(chart) = chart_of(scan, source)? else {
+        let Some(chart) = find_chart(scan, source)? else {
             continue;
         };
         let folder = RepoPath::parse(chart).unwrap_or_default();
@@ -35,12 +35,11 @@ pub(super) fn read_releases(
         ));
         for path in strings(&helm["valueFiles"]) {
             // `$source/path` and `/path` start at the top of a repository.
-            let layer = match path
-                .split_once('/')
-                .filter(|_| path.starts_with(['$', '/']))
-            {
-                Some((_, from_top)) => ValuesLayer::read(scan, &RepoPath::default(), from_top)?,
-                None => ValuesLayer::read(scan, &folder, path)?,
+            let layer = match path.split_once('/') {
+                Some((_, from_top)) if path.starts_with(['$', '/']) => {
+                    ValuesLayer::read(scan, &RepoPath::default(), from_top)?
+                }
+                _ => ValuesLayer::read(scan, &folder, path)?,
             };
             release.layers.push(layer);
         }
@@ -48,6 +47,7 @@ pub(super) fn read_releases(
         release.add_inline(helm.get("valuesObject").unwrap_or(&helm["values"]));
         release.add_overrides(helm, &["parameters", "fileParameters"]);
 
+        // These files can override the Helm parameters. They are reported, but not evaluated.
         for name in [
             ".argocd-source.yaml".to_owned(),
             format!(".argocd-source-{}.yaml", application.id.name),
@@ -66,7 +66,7 @@ pub(super) fn read_releases(
 }
 
 /// Returns the name, path or address of a source's chart, or `None` for other kinds of sources.
-fn chart_of<'a>(scan: &TreeScan<'_>, source: &'a Value) -> anyhow::Result<Option<&'a str>> {
+fn find_chart<'a>(scan: &TreeScan<'_>, source: &'a Value) -> anyhow::Result<Option<&'a str>> {
     let oci_address = source["repoURL"]
         .as_str()
         .filter(|url| url.starts_with("oci://"));
@@ -85,6 +85,7 @@ fn chart_of<'a>(scan: &TreeScan<'_>, source: &'a Value) -> anyhow::Result<Option
         return Ok(None);
     };
 
+    // A missing folder named like Percona's chart is taken to be that chart in another repository.
     let is_chart = source.get("helm").is_some()
         || has_file(scan, &folder, "Chart.yaml")
         || folder.name() == CHART && scan.files.entry(folder.as_str())?.is_none();

@@ -90,6 +90,7 @@ impl LocalCharts {
                 continue;
             };
             let text = read_text(scan.files, template)?;
+            // Percona's own chart passes the `backup` value through, as does a plain `toYaml`.
             let copies_values = folder.name() == CHART || text.contains("toYaml .Values.backup ");
             let chart = charts.entry(folder).or_default();
             chart.copies_values = copies_values;
@@ -122,16 +123,17 @@ impl LocalCharts {
             .collect();
         let mut releases = Vec::new();
         for (folder, chart) in &self.0 {
+            // A copy of Percona's chart inside another chart is installed only as a dependency.
             let is_vendored = folder.name() == CHART
                 && folder.ancestors().any(|outer| self.0.contains_key(&outer));
             if installed.contains(folder) || is_vendored {
                 continue;
             }
 
-            let file = chart
-                .template
-                .clone()
-                .map_or_else(|| folder.join("Chart.yaml"), Ok)?;
+            let file = match &chart.template {
+                Some(template) => template.clone(),
+                None => folder.join("Chart.yaml")?,
+            };
             releases.push(Release::new(&file, folder.as_str()));
             for (name, _) in scan.files.list(folder.as_str())? {
                 let is_default = ["values.yaml", "values.schema.json"].contains(&name.as_str());

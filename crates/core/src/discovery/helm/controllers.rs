@@ -22,19 +22,19 @@ pub(super) fn find_releases(
     tree: &IndexedTree<'_>,
     candidates: &CandidateFiles,
 ) -> anyhow::Result<Vec<Release>> {
-    let written = find_release_objects(tree, candidates);
-    if written.is_empty() {
+    let objects_by_file = find_release_objects(tree, candidates);
+    if objects_by_file.is_empty() {
         return Ok(Vec::new());
     }
 
     let scan = &tree.scan;
-    let index = ResourceIndex::new(&tree.graph, written.keys());
+    let index = ResourceIndex::new(&tree.graph, objects_by_file.keys());
     let cache = Cache::default();
     let mut reader = HelmReleaseReader::new(scan, candidates);
     let mut releases = Vec::new();
     for (input, claim) in find_builds(tree, &index) {
         let rendered = index.render(scan.files, &input, &cache)?;
-        let sources = SourceFiles::new(&written, &input);
+        let sources = SourceFiles::new(&objects_by_file, &input);
         let mut build = describe_build(tree, candidates, &input, claim);
         for object in rendered
             .objects
@@ -48,7 +48,7 @@ pub(super) fn find_releases(
                 .push(object);
         }
 
-        let first_new = releases.len();
+        let first_of_this_build = releases.len();
         for object in rendered
             .objects
             .iter()
@@ -61,6 +61,7 @@ pub(super) fn find_releases(
             match object.id.kind.as_str() {
                 "HelmRelease" => releases.push(reader.read(object, file, &build)?),
                 "Application" => releases.extend(argo::read_releases(scan, object, file)?),
+                // `can_install_chart` leaves only `ApplicationSet`.
                 _ => {
                     for application in generate_applications(object, scan)? {
                         releases.extend(argo::read_releases(scan, &application, file)?);
@@ -69,7 +70,7 @@ pub(super) fn find_releases(
             }
         }
 
-        for release in &mut releases[first_new..] {
+        for release in &mut releases[first_of_this_build..] {
             if !rendered.is_exact {
                 release.layers.push(ValuesLayer::unread(UNAPPLIED_PATCHES));
             }
@@ -103,21 +104,22 @@ fn find_release_objects(
         .iter()
         .filter(|file| file.text.contains("argoproj.io/"));
 
-    let mut written = BTreeMap::new();
+    let mut objects_by_file = BTreeMap::new();
     for (file, text) in flux.chain(argo.map(|file| (&file.path, &file.text))) {
         let objects: Vec<Object> = parse_objects(text)
             .into_iter()
             .filter(can_install_chart)
             .collect();
         if !objects.is_empty() {
-            written.insert(file.clone(), objects);
+            objects_by_file.insert(file.clone(), objects);
         }
     }
 
-    written
+    objects_by_file
 }
 
-/// Returns the builds that contain indexed files, each with the claim that deploys it, if there is one.
+/// Returns the builds that contain indexed files. Each comes with the declaration (claim) of the
+/// Flux or Argo CD object that deploys it, if there is one.
 fn find_builds<'a>(
     tree: &'a IndexedTree<'_>,
     index: &ResourceIndex<'_>,
@@ -152,9 +154,11 @@ fn describe_build<'a>(
         files.extend(list_build_inputs(tree.scan.files, folder).unwrap_or_default());
     }
 
-    let patching_owner = claim
-        .map(|claim| &claim.owner.file)
-        .filter(|_| input.settings.contains_key("patches"));
+    // Patches can be in a patch file, in a kustomization, or in the deploying object itself.
+    let patching_owner = match claim {
+        Some(claim) if input.settings.contains_key("patches") => Some(&claim.owner.file),
+        _ => None,
+    };
     let patches = files
         .iter()
         .filter(|file| tree.graph.is_patch(file) || kustomization::NAMES.contains(&file.name()))

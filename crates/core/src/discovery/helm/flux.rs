@@ -30,7 +30,7 @@ pub(super) struct ReleaseBuild<'a> {
 pub(super) struct HelmReleaseReader<'a> {
     scan: &'a TreeScan<'a>,
     config: ConfigObjects<'a>,
-    /// The chart of each source that `chartRef` can name.
+    /// The chart of each source that `chartRef` can name, by `KIND/NAME`.
     chart_sources: BTreeMap<String, String>,
     /// Maps the text of Helm values to the files that contain it, either as their whole content or in a `ConfigMap`.
     files_by_text: BTreeMap<String, Vec<&'a RepoPath>>,
@@ -81,7 +81,7 @@ impl<'a> HelmReleaseReader<'a> {
     ) -> anyhow::Result<Release> {
         let spec = &object.value["spec"];
         let namespace = object.id.namespace.as_deref();
-        let mut release = Release::new(file, self.chart_of(object));
+        let mut release = Release::new(file, self.find_chart(object));
         release.name = Some(qualified_name(
             spec["targetNamespace"].as_str().or(namespace),
             &object.id.name,
@@ -104,17 +104,19 @@ impl<'a> HelmReleaseReader<'a> {
                 entry_point: &build.entry_point,
             };
 
-            if entry["targetPath"]
+            // With `targetPath`, the entry sets only the value at that path.
+            let may_set_backup = entry["targetPath"]
                 .as_str()
-                .is_none_or(|path| path.contains("backup"))
-            {
+                .is_none_or(|path| path.contains("backup"));
+            if may_set_backup {
                 release
                     .layers
                     .push(self.read_values_from(entry, &reference, build)?);
             }
         }
 
-        // A JSON patch does not name its target.
+        // Find the patches that may have changed the inline values. A merge patch names the release.
+        // A JSON patch does not, so any with a `/values` path counts.
         let patches = build
             .patches
             .iter()
@@ -134,7 +136,7 @@ impl<'a> HelmReleaseReader<'a> {
         Ok(release)
     }
 
-    fn chart_of<'s>(&'s self, object: &'s Object) -> &'s str {
+    fn find_chart<'s>(&'s self, object: &'s Object) -> &'s str {
         let kind = object.string_at("/spec/chartRef/kind").unwrap_or_default();
         let name = object.string_at("/spec/chartRef/name").unwrap_or_default();
         let referenced = self
@@ -162,15 +164,20 @@ impl<'a> HelmReleaseReader<'a> {
             .flatten()
             .copied();
 
-        let text = config_maps
+        let object = config_maps
             .find(|object| object.id.namespace.as_deref() == reference.namespace)
-            .or(written.map(|(_, object)| object))
-            .filter(|object| reference.kind == "ConfigMap" && object.value.get("sops").is_none())
-            .and_then(|object| {
-                object.value["data"][entry["valuesKey"].as_str().unwrap_or("values.yaml")].as_str()
-            });
+            .or(written.map(|(_, object)| object));
 
-        let Some(text) = text.filter(|_| entry.get("targetPath").is_none()) else {
+        // Only a whole values file in an unencrypted ConfigMap is read.
+        let is_values_file = reference.kind == "ConfigMap" && entry.get("targetPath").is_none();
+        let key = entry["valuesKey"].as_str().unwrap_or("values.yaml");
+        let text = match object {
+            Some(object) if is_values_file && object.value.get("sops").is_none() => {
+                object.value["data"][key].as_str()
+            }
+            _ => None,
+        };
+        let Some(text) = text else {
             let location = written_file
                 .map(|file| format!(" in `{file}`"))
                 .unwrap_or_default();
@@ -181,6 +188,7 @@ impl<'a> HelmReleaseReader<'a> {
         };
 
         // A generated ConfigMap has no file of its own, so look for the build input with the same text.
+        // If there are several, prefer the file that defines the ConfigMap.
         let same_text = self.files_by_text.get(text).into_iter().flatten().copied();
         let file = same_text
             .filter(|file| build.files.contains(*file))

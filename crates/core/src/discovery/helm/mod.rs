@@ -25,7 +25,7 @@ use release::Release;
 /// Percona's chart for a cluster.
 pub(super) const CHART: &str = "pxc-db";
 
-/// Matches the chart in a field or a command line, outside comments.
+/// Matches the chart outside comments, as in `chart = "pxc-db"` or `helm install db percona/pxc-db`.
 static CHART_REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
     let before = r#"(?:chart(?:_ref|Name)?["']? *[:=] *["']?(?:[!-~]*/)?|percona/|helm .*/)"#;
     Regex::new(&format!(r"(?m)^[^#\n]*{before}{CHART}(?:[^a-z0-9/.-]|$)"))
@@ -56,17 +56,17 @@ pub(super) fn find_clusters(
     scripts: &[RepoPath],
 ) -> anyhow::Result<Vec<UnmanagedCluster>> {
     let scan = &tree.scan;
-    let manifests: BTreeSet<&RepoPath> = scan.clusters.iter().map(|(file, _)| file).collect();
+    let cluster_manifests: BTreeSet<&RepoPath> =
+        scan.clusters.iter().map(|(file, _)| file).collect();
     let mut candidates = CandidateFiles::new();
     for file in scan.helm_candidates.iter().chain(scripts) {
         candidates.insert(file.clone(), read_text(scan.files, file)?);
     }
 
     let suggests_cluster = |(file, text): (&RepoPath, &String)| {
+        // A cluster manifest has backup settings too, but they are not Helm values.
         text.contains(CHART)
-            || text.contains("storageName")
-                && text.contains("storages")
-                && !manifests.contains(file)
+            || (mentions_backup_settings(text) && !cluster_manifests.contains(file))
     };
     if templates.is_empty() && !candidates.iter().any(suggests_cluster) {
         return Ok(Vec::new());
@@ -78,29 +78,37 @@ pub(super) fn find_clusters(
     releases.extend(charts.implied_releases(scan, &releases)?);
 
     let mut clusters = Vec::new();
-    let mut explained: BTreeSet<RepoPath> = templates.iter().cloned().collect();
+    let mut release_files: BTreeSet<RepoPath> = templates.iter().cloned().collect();
     for mut release in releases {
         let chart = charts.find(&release);
         if let Some(chart) = chart {
             release.layers.insert(0, chart.defaults.clone());
         }
         clusters.extend(release.clusters(chart));
-        explained.extend(release.layers.into_iter().flat_map(|layer| layer.files));
-        explained.insert(release.file);
+        release_files.extend(release.layers.into_iter().flat_map(|layer| layer.files));
+        release_files.insert(release.file);
     }
 
     for (file, text) in &candidates {
-        if !explained.contains(file) && !tree.graph.is_patch(file) && !manifests.contains(file) {
-            clusters.extend(unexplained_clusters(file, text));
+        if !release_files.contains(file)
+            && !tree.graph.is_patch(file)
+            && !cluster_manifests.contains(file)
+        {
+            clusters.extend(clusters_without_release(file, text));
         }
     }
     Ok(clusters)
 }
 
+fn mentions_backup_settings(text: &str) -> bool {
+    text.contains("storageName") && text.contains("storages")
+}
+
 /// Returns the clusters of a file that belongs to no known release, such as Terraform code or its values.
-fn unexplained_clusters(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster> {
+fn clusters_without_release(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster> {
     let mut clusters = Vec::new();
-    if text.contains("storageName") && text.contains("storages") {
+    if mentions_backup_settings(text) {
+        // A document without a `kind` is taken for the values of an unknown chart.
         for document in parse_objects(text)
             .into_iter()
             .filter(|document| document.id.kind.is_empty())
@@ -111,6 +119,7 @@ fn unexplained_clusters(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster> {
         }
     }
 
+    // A Flux source only makes the chart available. It installs nothing.
     let is_flux_source =
         text.contains("source.toolkit.fluxcd.io/") && !text.contains("HelmRelease");
     if clusters.is_empty()

@@ -68,7 +68,7 @@ impl ValuesLayer {
             }
         }
 
-        // A URL can contain a token.
+        // The description is shown to the user, so leave out a URL: it can contain a token.
         Ok(Self::unread(if path.contains("://") {
             "a remote values file".to_owned()
         } else {
@@ -99,6 +99,7 @@ impl Release {
         }
     }
 
+    /// Returns the bare name, such as `pxc-db` for `oci://registry/charts/pxc-db:1.2`.
     pub(super) fn chart_name(&self) -> &str {
         let last = self
             .chart
@@ -154,6 +155,7 @@ impl Release {
             }
 
             if let Some(template) = &chart.template {
+                // The chart's own template uses the first backup values that no dependency uses.
                 let pointer = find_backup_values(&values, "")
                     .into_iter()
                     .find(|found| !origins.contains_key(found));
@@ -179,13 +181,14 @@ impl Release {
             if matches!(cluster.origin, ClusterOrigin::Template(_))
                 && chart.is_some_and(|chart| !chart.copies_values)
             {
+                // The template may turn the values into anything, so the settings are unknown.
                 cluster.backup = None;
             }
 
-            if let Some(key) = pointer
-                .rsplit('/')
-                .nth(1)
-                .filter(|key| has_several && !key.is_empty())
+            // Tell several clusters apart by the parent key: `orders` in `/orders/backup`.
+            if has_several
+                && let Some(key) = pointer.rsplit('/').nth(1)
+                && !key.is_empty()
             {
                 cluster.name = Some(
                     self.name
@@ -215,15 +218,18 @@ impl Release {
             .filter(|settings| settings["enabled"] != false);
         // A chart with the same name may take other values. Enabled backups without storages go to an unknown location.
         let has_known_shape = settings.is_none_or(|settings| settings["storages"].is_object());
+        let backup = if has_known_shape {
+            BackupSpec::from_value(settings.unwrap_or(&Value::Null)).ok()
+        } else {
+            None
+        };
 
         UnmanagedCluster {
             name: self.name.clone(),
             origin,
             file: self.file.clone(),
             settings_files,
-            backup: BackupSpec::from_value(settings.unwrap_or(&Value::Null))
-                .ok()
-                .filter(|_| has_known_shape),
+            backup,
             unread: self
                 .layers
                 .iter()

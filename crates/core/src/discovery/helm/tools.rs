@@ -16,11 +16,9 @@ pub(super) fn find_releases(
 ) -> anyhow::Result<Vec<Release>> {
     let mut releases = Vec::new();
     for (file, text) in candidates {
-        for document in documents::parse_matching(text, |part| {
-            part.contains("releases:") || part.contains("helmCharts")
-        })
-        .values
-        {
+        let may_have_releases =
+            |part: &str| part.contains("releases:") || part.contains("helmCharts");
+        for document in documents::parse_matching(text, may_have_releases).values {
             for entry in items(&document["releases"])
                 .iter()
                 .filter(|entry| entry["chart"].is_string())
@@ -92,9 +90,10 @@ fn read_kustomize_release(
         .as_str()
         .map(|name| qualified_name(entry["namespace"].as_str(), name));
 
-    if let Some(path) = entry["valuesFile"]
-        .as_str()
-        .filter(|_| entry["valuesMerge"] != "replace")
+    // By default, `valuesInline` overrides `valuesFile`. With `replace`, the file is not used. With
+    // `merge`, the file overrides the inline values.
+    if entry["valuesMerge"] != "replace"
+        && let Some(path) = entry["valuesFile"].as_str()
     {
         release
             .layers

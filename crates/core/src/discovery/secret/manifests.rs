@@ -102,13 +102,14 @@ impl Manifests {
                 continue;
             }
 
-            // Each owner has its own namespace and variables. In a plain folder, the other files have no effect.
-            for owner in std::iter::once(root.owner.clone())
-                .chain(root.other_owners.iter().cloned().map(Some))
-            {
+            // Build once per owner, because each has its own namespace and variables. A root without
+            // an owner is built once, with `None`.
+            let other_owners = root.other_owners.iter().cloned().map(Some);
+            for owner in std::iter::once(root.owner.clone()).chain(other_owners) {
                 let root = Root {
                     owner: owner.clone(),
                     other_owners: Vec::new(),
+                    // Only used without a kustomization, where other files cannot affect these.
                     manifests: files.clone(),
                     ..root.clone()
                 };
@@ -236,8 +237,9 @@ impl Manifests {
             }
         }
 
-        let is_shared = !yaml::parse_documents(&text)
+        let is_single_object = yaml::parse_documents(&text)
             .is_ok_and(|documents| documents.len() == 1 && documents[0] == first.value);
+        let is_shared = !is_single_object;
         self.files.insert(file, SecretFile { objects, is_shared });
         Ok(())
     }
@@ -256,6 +258,7 @@ impl Candidate<'_> {
     /// Returns whether the object can serve a cluster's namespace.
     pub(super) fn is_visible_to(&self, cluster: &ClusterId) -> bool {
         let kind = &self.object.id.kind;
+        // The only indexed `HelmRelease` is the Sealed Secrets controller, which is cluster-wide.
         let serves_all = kind.starts_with("Cluster") || kind == "HelmRelease";
         serves_all
             || self
@@ -271,10 +274,11 @@ impl Candidate<'_> {
         let kind = self.object.id.kind.as_str();
 
         let may_match = |patch: &Value| match patch.get("target") {
-            // The kind of a target is a regular expression.
-            Some(target) => target["kind"]
-                .as_str()
-                .is_none_or(|actual| actual == kind || !actual.chars().all(char::is_alphanumeric)),
+            Some(target) => target["kind"].as_str().is_none_or(|selector| {
+                // A regular expression is not evaluated, and is assumed to match.
+                let is_regex = !selector.chars().all(char::is_alphanumeric);
+                selector == kind || is_regex
+            }),
             None => patch.to_string().contains(kind),
         };
         let may_change = |options: &Value| {

@@ -37,6 +37,7 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
             .filter(|object| deployed.id.name.contains(&object.id.name));
         inputs.extend(objects.map(|object| Written { file, object }));
     }
+    // Put exact name matches first.
     inputs.sort_by_key(|input| input.object.id.name != deployed.id.name);
 
     let inputs_of_kind = |kind: &str| {
@@ -53,27 +54,30 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
         _ => return Some(source(same_kind.first()?.file, SecretForm::Other)),
     }
 
+    // First, look for a single manifest with the same S3 key.
     let holders: Vec<_> = same_kind
         .iter()
         .filter(|input| read_key(input.object) == read_key(deployed))
         .collect();
     if let [holder] = holders[..] {
+        let definitions = inputs
+            .iter()
+            .filter(|input| input.object.id.name == holder.object.id.name)
+            .count();
         let form = SecretForm::Manifest {
             written: holder.object.clone(),
             is_shared: manifests.files[holder.file].is_shared,
-            is_merged: inputs
-                .iter()
-                .filter(|input| input.object.id.name == holder.object.id.name)
-                .count()
-                > 1,
+            is_merged: definitions > 1,
         };
         return Some(source(holder.file, form));
     }
 
+    // Otherwise, look for a single env file of a `secretGenerator` with that key.
     let generators = inputs_of_kind(GENERATOR);
     let env_files: Vec<RepoPath> = generators
         .iter()
-        // A suffix may be a hash of the content: a new key would then rename the Secret.
+        // Skip a generator whose name got a suffix. That may be a hash of the content, so editing
+        // the env file would rename the Secret.
         .filter(|generator| deployed.id.name.ends_with(&generator.object.id.name))
         .flat_map(|generator| list_env_files(generator.file, generator.object))
         .filter(|file| {

@@ -31,13 +31,24 @@ struct EntryPoint {
     destination: String,
 }
 
-/// The evidence about the site of a root with clusters.
+/// The evidence about the site of a root (a deployed folder) with database clusters.
 #[derive(Default)]
 struct SiteEvidence {
     context: Option<String>,
     /// `NAMESPACE/NAME` of each cluster.
     clusters: BTreeSet<String>,
     entry_points: BTreeSet<EntryPoint>,
+}
+
+/// Something that can have only one value on a site.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum UniquePerSite {
+    /// The file of the Flux or Argo CD object (owner) with this kind and name.
+    OwnerFile(String),
+    /// The root of the database cluster with this namespace and name.
+    ClusterRoot(String),
+    /// The kubeconfig context.
+    Context,
 }
 
 /// The evidence about the sites of all roots.
@@ -86,29 +97,29 @@ impl SiteMap {
         let mut seen = BTreeMap::new();
         for (root, owner) in owners() {
             let entry_points = map.find_entry_points(owner);
-            let mut unique_values = vec![(owner.object.clone(), owner.file.to_string())];
+            let mut unique_values = vec![(
+                UniquePerSite::OwnerFile(owner.object.clone()),
+                owner.file.to_string(),
+            )];
             if let Some(site) = map.roots.get_mut(&root.path) {
                 site.entry_points.extend(entry_points.iter().cloned());
-                unique_values.extend(
-                    site.clusters
-                        .iter()
-                        .map(|name| (name.clone(), root.path.to_string())),
-                );
-
-                unique_values.extend(
-                    site.context
-                        .clone()
-                        .map(|context| ("context".to_owned(), context)),
-                );
+                for name in &site.clusters {
+                    unique_values.push((
+                        UniquePerSite::ClusterRoot(name.clone()),
+                        root.path.to_string(),
+                    ));
+                }
+                if let Some(context) = &site.context {
+                    unique_values.push((UniquePerSite::Context, context.clone()));
+                }
             }
 
             for entry_point in entry_points {
-                for (name, value) in &unique_values {
-                    if seen
-                        .entry((entry_point.clone(), name.clone()))
-                        .or_insert_with(|| value.clone())
-                        != value
-                    {
+                for (key, value) in &unique_values {
+                    let first_value = seen
+                        .entry((entry_point.clone(), key.clone()))
+                        .or_insert_with(|| value.clone());
+                    if first_value != value {
                         map.multi_site_entry_points.insert(entry_point.clone());
                     }
                 }
@@ -196,16 +207,16 @@ impl SiteMap {
             }
         }
 
-        if site
-            .entry_points
-            .intersection(entry_points)
-            .any(|common| !self.multi_site_entry_points.contains(common))
-        {
+        let common: Vec<_> = site.entry_points.intersection(entry_points).collect();
+        let shares_single_site_entry_point = common
+            .iter()
+            .any(|entry_point| !self.multi_site_entry_points.contains(*entry_point));
+        let lacks_entry_points = site.entry_points.is_empty() || entry_points.is_empty();
+
+        if shares_single_site_entry_point {
             SiteRelation::Same
-        } else if site.entry_points.is_empty()
-            || entry_points.is_empty()
-            || !site.entry_points.is_disjoint(entry_points)
-        {
+        } else if lacks_entry_points || !common.is_empty() {
+            // Any common entry point serves several sites here, so it proves nothing.
             SiteRelation::Unknown
         } else {
             SiteRelation::DeployedSeparately
@@ -215,6 +226,7 @@ impl SiteMap {
     /// Walks up from `owner` to the objects that nothing else deploys.
     fn find_entry_points(&self, owner: &Owner) -> BTreeSet<EntryPoint> {
         let spec = &owner.manifest["spec"];
+        // Only compared for equality. Flux sets the first field, Argo CD one of the others.
         let destination = format!(
             "{} {} {}",
             spec["kubeConfig"], spec["destination"]["server"], spec["destination"]["name"]

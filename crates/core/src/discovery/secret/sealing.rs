@@ -42,7 +42,8 @@ pub struct SealingController {
 impl SecretSources {
     /// Finds the Sealed Secrets installation of a cluster's site.
     pub fn find_sealing(&self, cluster: &ClusterId) -> Sealing {
-        // A folder sorts after its parents, so the search starts with the nearest one.
+        // Find the deepest folder that belongs to this site alone. A folder sorts after its
+        // parents, so search in reverse.
         let nearest = self
             .certificates
             .iter()
@@ -101,11 +102,13 @@ fn read_controller(candidate: Candidate<'_>) -> Option<SealingController> {
         (None, None) => object.id.name.clone(),
     };
 
+    // Follow the chart's `fullname` template.
     let chart = object
         .string_at("/spec/values/nameOverride")
         .unwrap_or("sealed-secrets");
     let name = match object.string_at("/spec/values/fullnameOverride") {
         Some(name) => name.to_owned(),
+        // Values from another object could override the name.
         None if object.value["spec"].get("valuesFrom").is_some() => return None,
         None if release.contains(chart) => release,
         None => format!("{release}-{chart}"),

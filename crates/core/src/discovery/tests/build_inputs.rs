@@ -66,8 +66,10 @@ fn paths_outside_the_repository_and_unusable_entries_are_refused() {
             "patches: [{path: E}]",
             "configMapGenerator: [{files: [k=E]}]",
         ] {
-            let accepts_folders = !field.contains('{');
-            if accepts_folders || !["module", "folder"].contains(&entry) {
+            let accepts_folders =
+                field.starts_with("resources") || field.starts_with("transformers");
+            let is_folder = ["module", "folder"].contains(&entry);
+            if accepts_folders || !is_folder {
                 let text = field.replace('E', entry);
                 let mut tree =
                     TestRepo::new(&[("a/kustomization.yaml", &text), ("a/folder/x.yaml", "x: 1")])
@@ -145,6 +147,7 @@ fn lists_exactly_the_files_that_a_build_reads() {
 
 #[test]
 fn a_yaml_bomb_is_refused_before_any_program_sees_it() {
+    // Each level refers to the previous one nine times, so the expansion grows exponentially.
     let level = |level: usize| {
         format!(
             "a{level}: &a{level} [{}]\n",

@@ -1,4 +1,6 @@
 //! Tests that a Flux or Argo CD object only owns a folder if its source is this repository.
+//!
+//! The `flux` fixture uses the bootstrap source `flux-system`, which counts as this repository.
 
 use super::*;
 
@@ -113,6 +115,7 @@ fn a_source_is_found_by_name_and_namespace_and_compared_with_the_remotes() {
         );
     }
 
+    // The source of the same name in the namespace `other` is another repository.
     let second = flux_with_source(
         "second",
         "{kind: GitRepository, name: infra, namespace: other}",
@@ -207,6 +210,7 @@ fn uncertain_source_does_not_duplicate_a_deployment() {
         ["wiki"]
     );
 
+    // If all sources are uncertain, the one that deploys the overlay wins.
     let infra = flux_with_source("wiki", "{kind: GitRepository, name: infra}", "./apps/wiki");
     assert_eq!(
         owner_names(&discover_with(&[&unknown, &component, &infra], None)),
@@ -216,6 +220,7 @@ fn uncertain_source_does_not_duplicate_a_deployment() {
 
 #[test]
 fn a_fork_or_a_mirror_keeps_its_roots() {
+    // The bootstrap source counts as this repository, although its URL is not a remote.
     let upstream = "ssh://git@github.com/origin/fleet";
     let bootstrap =
         git_repository("flux-system", "flux-system", upstream) + &flux("wiki", "./apps/wiki", "");
@@ -225,6 +230,7 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
         (vec!["wiki"], vec![])
     );
 
+    // So does another source with the same address.
     let second = git_repository(
         "infra",
         "flux-system",
@@ -240,6 +246,7 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
         ["wiki", "second"]
     );
 
+    // Argo CD has no bootstrap source. An existing subfolder suggests a fork, but `.` does not.
     let charts = argo(
         "charts",
         "{repoURL: 'https://github.com/example/charts', path: .}",

@@ -1,4 +1,6 @@
 //! Tests that a root with an unreadable file is skipped with a warning and does not affect other roots.
+//!
+//! A root is a folder that is deployed as a unit, and its owner is the object that deploys it.
 
 use super::*;
 
@@ -33,6 +35,7 @@ fn broken_file_affects_only_the_roots_that_include_it() {
         ("pxc", vec!["root-unowned", "owner-unreadable"])
     );
 
+    // A kustomization that includes a broken cluster manifest is reported.
     files.push(("over/kustomization.yaml", "resources: [../junk2/cr.yaml]"));
     files.push((
         "junk2/cr.yaml",
@@ -174,6 +177,7 @@ fn kustomizations_that_include_each_other_are_left_out() {
     );
     assert_eq!(TestRepo::new(&files).build_inputs_error("a"), cycle_message);
 
+    // A kustomization that includes the cycle is left out too.
     files.push(("over/kustomization.yaml", "resources: [../a]"));
     let discovery = TestRepo::new(&files).discover();
     assert_eq!(root_paths(&discovery), "pxc");
@@ -269,6 +273,7 @@ fn utf_16_without_a_byte_order_mark_is_reported() {
         );
     }
 
+    // If only the Flux object has this encoding, the root is found without its owner.
     let mut tree = TestRepo::new(&files);
     tree.files.0.insert(
         "flux.yaml".to_owned(),
