@@ -11,6 +11,7 @@ use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
+/// A database cluster with `size` nodes and these backup storages.
 pub(crate) fn cluster(size: u8, storages: &Value) -> Value {
     json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
         "metadata": {"name": "cluster1", "namespace": "pxc"},
@@ -109,6 +110,7 @@ pub(crate) fn default_options() -> PreviewOptions {
     }
 }
 
+/// The deployed folder `pxc`, with its manifests before and after the change.
 pub(crate) fn changed_root(before: &[&Value], after: &[&Value]) -> RootChange {
     let objects = |values: &[&Value]| {
         values

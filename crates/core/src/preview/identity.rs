@@ -47,13 +47,15 @@ pub(crate) fn pair_manifests(root_change: &RootChange) -> Vec<ManifestPair<'_>> 
 
     for object in &root_change.after {
         let index = *indexes.entry(object.id.key()).or_insert(pairs.len());
-        if index == pairs.len() {
+        let is_new = index == pairs.len();
+        if is_new {
             pairs.push(ManifestPair {
                 id: &object.id,
                 before: None,
                 after: None,
             });
         }
+        // Use the ID of the head commit, whose API version may differ.
         pairs[index].id = &object.id;
         pairs[index].after = Some(&object.value);
     }
@@ -63,7 +65,7 @@ pub(crate) fn pair_manifests(root_change: &RootChange) -> Vec<ManifestPair<'_>> 
 
 /// Looks up the result of reading an object, falling back to other API versions.
 pub(crate) fn find_reading<'a>(live: &'a LiveData, id: &ObjectId) -> Option<&'a ReadResult> {
-    let by_key = || {
+    let in_other_api_version = || {
         live.objects
             .iter()
             .find(|(other, _)| is_same(other, id))
@@ -84,7 +86,7 @@ pub(crate) fn find_reading<'a>(live: &'a LiveData, id: &ObjectId) -> Option<&'a 
 
     live.objects
         .get(id)
-        .or_else(by_key)
+        .or_else(in_other_api_version)
         .or_else(|| without_namespace().filter(|found| matches_namespace(found, id)))
 }
 

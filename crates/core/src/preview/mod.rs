@@ -9,8 +9,8 @@
 //! | drift | base commit | live object |
 //! | effective | live object | live object after the controller has applied the head commit |
 //!
-//! This module does no I/O: callers pass the cluster's state as [`crate::model::live::Live`]. Secrets in the results
-//! are redacted. The entry point is [`preview`].
+//! This module does no I/O: callers pass the cluster's state as [`crate::model::live::LiveData`].
+//! Secrets in the results are redacted. The entry point is [`preview`].
 
 mod api_server;
 mod argocd;

@@ -17,7 +17,7 @@ pub enum ObjectAction {
     Change,
     Delete,
     Unchanged,
-    /// The effect is unknown. The object's `trouble` field has the reason.
+    /// The effect is unknown. The object's error has the reason.
     CannotTell,
 }
 
@@ -68,6 +68,8 @@ pub struct ObjectPreview {
     pub id: ObjectId,
     pub action: ObjectAction,
     /// Why the action is unknown, or an error that did not prevent the prediction, such as a failed dry run.
+    #[serde(rename = "trouble")]
+    // RENAME: error
     pub trouble: Option<RequestError>,
     pub basis: Basis,
     /// Changes from the base commit to the head commit.
@@ -122,7 +124,7 @@ impl ObjectPreview {
     }
 }
 
-/// The preview of one root.
+/// The preview of one root: a folder that Flux or Argo CD deploys.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RootPreview {
     pub path: RepoPath,
@@ -130,10 +132,14 @@ pub struct RootPreview {
     #[serde(rename = "engine")]
     pub method: ApplyMethod,
     /// How the controller was identified, for display.
+    #[serde(rename = "why")]
+    // RENAME: detection_reason
     pub why: String,
     /// The Kustomization or Application that deploys the root, such as `Kustomization flux-system/pxc`.
     pub owner: Option<String>,
     /// Why the live owner, or a related object such as its source or project, was not read.
+    #[serde(rename = "trouble")]
+    // RENAME: read_error
     pub trouble: Option<RequestError>,
     /// Notes and warnings about the whole root, such as a suspended owner or settings that leeward does not evaluate.
     pub findings: Vec<Finding>,

@@ -1,5 +1,8 @@
 //! Property tests of the preview's guarantees: no change gives an empty preview, unread objects are never reported as
 //! unchanged, and no secret appears in the result.
+//!
+//! Most tests run once for each apply method of Flux and Argo CD. `owner(method)` is the
+//! Kustomization or Application, and `applied` turns a manifest into the live object that it creates.
 
 use std::collections::BTreeMap;
 
@@ -120,6 +123,82 @@ fn record_apply(method: ApplyMethod, manifest: &Value, mut after: Value) -> Valu
     after
 }
 
+/// Previews a change from the manifests `before` to `after`, with the default options.
+fn preview_change(
+    before: &[&Value],
+    after: &[&Value],
+    live: &LiveData,
+    method: ApplyMethod,
+) -> RootPreview {
+    run_preview(
+        &changed_root(before, after),
+        live,
+        method,
+        &default_options(),
+    )
+}
+
+fn has_finding(preview: &RootPreview, id: &str) -> bool {
+    preview.findings.iter().any(|finding| finding.id == id)
+}
+
+/// Previews a secret that changes from `old` to `new` in Git and was set to `manual` in the cluster.
+/// Returns the debug and JSON output, once with a readable owner and once with a read error.
+fn outputs_for_secret_change(
+    [old, new, manual]: [&str; 3],
+    method: ApplyMethod,
+    options: &PreviewOptions,
+) -> [String; 2] {
+    let before = secret_objects(old);
+    let after = secret_objects(new);
+    let mut live = LiveData::default();
+    for (manifest, edited) in before.iter().zip(secret_objects(manual)) {
+        let mut object = applied(manifest, method);
+        object["spec"] = edited["spec"].clone();
+        object["data"] = edited["data"].clone();
+        live.objects
+            .insert(Object::new(object.clone()).id, ReadResult::Found(object));
+    }
+    let root_change = changed_root(
+        &before.iter().collect::<Vec<_>>(),
+        &after.iter().collect::<Vec<_>>(),
+    );
+
+    // An error from a webhook can quote a secret that it received earlier.
+    let read_error = RequestError::new(
+        ErrorReason::CannotTell,
+        format!("a webhook said `{manual}`"),
+    )
+    .hint(manual);
+    [
+        ReadResult::Found(owner(method)),
+        ReadResult::Unread(read_error),
+    ]
+    .map(|owner_reading| {
+        live.objects
+            .insert(Object::new(owner(method)).id, owner_reading);
+        let preview = run_preview(&root_change, &live, method, options);
+        format!("{preview:?} {}", serde_json::to_string(&preview).unwrap())
+    })
+}
+
+const UNREAD_REASONS: [ErrorReason; 8] = [
+    ErrorReason::Forbidden,
+    ErrorReason::Unauthorized,
+    ErrorReason::Conflict,
+    ErrorReason::Rejected,
+    ErrorReason::Unreachable,
+    ErrorReason::TimedOut,
+    ErrorReason::CannotTell,
+    ErrorReason::NotAsked,
+];
+const READ_FAILURES: [ErrorReason; 4] = [
+    ErrorReason::Forbidden,
+    ErrorReason::Unreachable,
+    ErrorReason::TimedOut,
+    ErrorReason::CannotTell,
+];
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
@@ -128,9 +207,11 @@ proptest! {
         let manifest = thing(&spec);
         for method in METHODS {
             let live = live_state(&[applied(&manifest, method)], owner(method));
-            let preview = run_preview(&changed_root(&[&manifest], &[&manifest]), &live, method, &default_options());
+            let preview = preview_change(&[&manifest], &[&manifest], &live, method);
+
             let object = &preview.objects[0];
-            prop_assert_eq!((object.action, object.trouble.clone()), (ObjectAction::Unchanged, None));
+            prop_assert_eq!(object.action, ObjectAction::Unchanged);
+            prop_assert_eq!(object.trouble.clone(), None);
             prop_assert!(!has_differences(&preview), "{:?}", object);
             prop_assert_eq!(&object.findings, &[]);
         }
@@ -138,69 +219,89 @@ proptest! {
 
     #[test]
     fn a_second_apply_changes_nothing(
-        before in any_spec(), after in any_spec(), (manager, operation) in any_manager(), manual in any_spec(),
+        before in any_spec(),
+        after in any_spec(),
+        (manager, operation) in any_manager(),
+        manual_spec in any_spec(),
     ) {
         let before = thing(&before);
         let after = thing(&after);
         for method in METHODS {
+            // Record the manual edit only if it changes a value.
             let mut object = applied(&before, method);
-            if object["spec"] != manual {
-                let changed = with_spec_edit(object.clone(), manager, operation, &manual);
-                object = if changed["spec"] == object["spec"] { object } else { changed };
+            let edited = with_spec_edit(object.clone(), manager, operation, &manual_spec);
+            if edited["spec"] != object["spec"] {
+                object = edited;
             }
-            let reading = live_state(&[object.clone()], owner(method));
+            let live = live_state(&[object.clone()], owner(method));
             let root_change = changed_root(&[&before], &[&after]);
-            let controller = find_controller(&[owner(method)], &reading, &root_change, None);
+            let controller = find_controller(&[owner(method)], &live, &root_change, None);
+
             let once = record_apply(method, &after, predict_apply(&controller, &after, &object));
             let twice = predict_apply(&controller, &after, &once);
-            let schema = schema::KindSchema::unknown();
-            let changes = diff::differences(&normalize::normalized(&once), &normalize::normalized(&twice), &schema.root);
+
+            let changes = diff::differences(
+                &normalize::normalized(&once),
+                &normalize::normalized(&twice),
+                &schema::KindSchema::unknown().root,
+            );
             prop_assert_eq!(changes, vec![], "{:?}", method);
         }
     }
 
     #[test]
-    fn intended_changes_take_effect_on_an_untouched_object(before in any_spec(), after in any_spec()) {
+    fn intended_changes_take_effect_on_an_untouched_object(
+        before in any_spec(),
+        after in any_spec(),
+    ) {
         let before = thing(&before);
         let after = thing(&after);
         for method in METHODS {
             let live = live_state(&[applied(&before, method)], owner(method));
-            let preview = run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options());
+            let preview = preview_change(&[&before], &[&after], &live, method);
+
             let object = &preview.objects[0];
-            prop_assert_eq!(object.intended.is_empty(), object.effective.is_empty(), "{:?} {:?}", method, object);
+            let changes_in_git = !object.intended.is_empty();
+            let changes_in_cluster = !object.effective.is_empty();
+            prop_assert_eq!(changes_in_git, changes_in_cluster, "{:?} {:?}", method, object);
             prop_assert_eq!(&object.findings, &[], "{:?}", method);
         }
     }
 
     #[test]
-    fn unread_object_is_never_reported_as_unchanged(before in any_spec(), after in any_spec(), reason in 0_usize..8) {
-        let reasons = [
-            ErrorReason::Forbidden, ErrorReason::Unauthorized, ErrorReason::Conflict, ErrorReason::Rejected, ErrorReason::Unreachable,
-            ErrorReason::TimedOut, ErrorReason::CannotTell, ErrorReason::NotAsked,
-        ];
+    fn unread_object_is_never_reported_as_unchanged(
+        before in any_spec(),
+        after in any_spec(),
+        reason_index in 0..UNREAD_REASONS.len(),
+    ) {
+        let reason = UNREAD_REASONS[reason_index];
         let before = thing(&before);
         let after = thing(&after);
-        let id = Object::new(before.clone()).id;
         for method in METHODS {
-            let unread = ReadResult::Unread(RequestError::new(reasons[reason], "no"));
-            for root_change in [changed_root(&[&before], &[&after]), changed_root(&[&before], &[]), changed_root(&[], &[&after])] {
-                let mut live = live_state(&[], owner(method));
-                live.objects.insert(id.clone(), unread.clone());
-                let preview = run_preview(&root_change, &live, method, &default_options());
+            let mut live = live_state(&[], owner(method));
+            let unread = ReadResult::Unread(RequestError::new(reason, "no"));
+            live.objects.insert(Object::new(before.clone()).id, unread);
+
+            let updated = preview_change(&[&before], &[&after], &live, method);
+            let removed = preview_change(&[&before], &[], &live, method);
+            let created = preview_change(&[], &[&after], &live, method);
+            for preview in [updated, removed, created] {
                 let object = &preview.objects[0];
                 prop_assert_eq!(object.action, ObjectAction::CannotTell);
-                prop_assert_eq!(object.trouble.as_ref().map(|error| error.reason), Some(reasons[reason]));
-                prop_assert_eq!(preview.has_failure(), reasons[reason].is_failure());
+                prop_assert_eq!(object.trouble.as_ref().map(|error| error.reason), Some(reason));
+                prop_assert_eq!(preview.has_failure(), reason.is_failure());
             }
         }
     }
 
     #[test]
     fn settings_that_were_not_read_are_never_taken_for_the_live_ones(
-        before in any_spec(), after in any_spec(), reason in 0_usize..4, is_failed in any::<bool>(),
+        before in any_spec(),
+        after in any_spec(),
+        failure_index in 0..READ_FAILURES.len(),
+        is_failed in any::<bool>(),
     ) {
-        let reasons = [ErrorReason::Forbidden, ErrorReason::Unreachable, ErrorReason::TimedOut, ErrorReason::CannotTell];
-        let reason = if is_failed { reasons[reason] } else { ErrorReason::NotAsked };
+        let reason = if is_failed { READ_FAILURES[failure_index] } else { ErrorReason::NotAsked };
         let before = thing(&before);
         let after = thing(&after);
         for method in METHODS {
@@ -208,50 +309,46 @@ proptest! {
             let unread = || ReadResult::Unread(RequestError::new(reason, "no answer"));
             live.objects.insert(Object::new(owner(method)).id, unread());
             live.objects.insert(argocd_cm(), unread());
-            let kept = run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options());
-            let removed = run_preview(&changed_root(&[&before], &[]), &live, method, &default_options());
+
+            let kept = preview_change(&[&before], &[&after], &live, method);
+            let removed = preview_change(&[&before], &[], &live, method);
             for preview in [&kept, &removed] {
                 prop_assert_eq!(preview.trouble.as_ref().map(|error| error.reason), Some(reason));
                 prop_assert_eq!(preview.has_failure(), is_failed);
-                prop_assert!(preview.findings.iter().any(|finding| finding.id == "owner-not-read"));
+                prop_assert!(has_finding(preview, "owner-not-read"));
             }
+            // Only a removal depends on the owner's unread prune setting.
             prop_assert_eq!(removed.objects[0].action, ObjectAction::CannotTell);
             prop_assert!(kept.objects[0].action != ObjectAction::CannotTell);
-            // The tracking method is inferred from a live object. Without one, it has to be assumed.
-            live.objects.insert(Object::new(before.clone()).id, ReadResult::Absent(Absence::Object));
-            let created = run_preview(&changed_root(&[], &[&after]), &live, method, &default_options());
-            let is_assumed = |preview: &RootPreview| preview.findings.iter().any(|finding| finding.id == "tracking-assumed");
-            prop_assert_eq!((is_assumed(&kept), is_assumed(&created)), (false, !method.is_flux()));
+
+            // Argo CD's tracking method is inferred from a live object. Without one, it is assumed.
+            let absent = ReadResult::Absent(Absence::Object);
+            live.objects.insert(Object::new(before.clone()).id, absent);
+            let created = preview_change(&[], &[&after], &live, method);
+            prop_assert!(!has_finding(&kept, "tracking-assumed"));
+            prop_assert_eq!(has_finding(&created, "tracking-assumed"), !method.is_flux());
         }
     }
 
     #[test]
-    fn preview_contains_no_secret(old in "[ -~]{8,16}", new in "[ -~]{8,16}", manual in "[ -~]{8,16}", mode in 0_usize..3) {
-        let secrets = [old.trim().to_owned(), new.trim().to_owned(), manual.trim().to_owned()];
+    fn preview_contains_no_secret(
+        old in "[ -~]{8,16}",
+        new in "[ -~]{8,16}",
+        manual in "[ -~]{8,16}",
+        mode_index in 0_usize..3,
+    ) {
+        let secrets = [old.trim(), new.trim(), manual.trim()];
         prop_assume!(secrets.iter().all(|secret| secret.len() >= 8));
-        let modes = [SecretReading::NotRead, SecretReading::Metadata, SecretReading::KeyedDigest(vec![7; 32])];
-        let options = PreviewOptions { secrets: modes[mode].clone(), ..default_options() };
-        let objects = |secret: &str| secret_objects(secret);
+        let modes = [
+            SecretReading::NotRead,
+            SecretReading::Metadata,
+            SecretReading::KeyedDigest(vec![7; 32]),
+        ];
+        let options = PreviewOptions { secrets: modes[mode_index].clone(), ..default_options() };
+
         for method in METHODS {
-            let before = objects(&secrets[0]);
-            let after = objects(&secrets[1]);
-            let mut reading = LiveData::default();
-            for (base, manual) in before.iter().zip(objects(&secrets[2])) {
-                let mut live = applied(base, method);
-                live["spec"] = manual["spec"].clone();
-                live["data"] = manual["data"].clone();
-                reading.objects.insert(Object::new(live.clone()).id, ReadResult::Found(live));
-            }
-            let root_change = changed_root(&before.iter().collect::<Vec<_>>(), &after.iter().collect::<Vec<_>>());
-            // An error from a webhook can quote a secret that it received earlier.
-            let read_error = RequestError::new(ErrorReason::CannotTell, format!("a webhook said `{}`", secrets[2])).hint(secrets[2].clone());
-            let outputs = [ReadResult::Found(owner(method)), ReadResult::Unread(read_error)].map(|owner_reading| {
-                reading.objects.insert(Object::new(owner(method)).id, owner_reading);
-                let preview = run_preview(&root_change, &reading, method, &options);
-                format!("{preview:?} {}", serde_json::to_string(&preview).unwrap())
-            });
-            for (secret, output) in secrets.iter().flat_map(|secret| outputs.iter().map(move |output| (secret, output))) {
-                for form in encodings(secret) {
+            for output in outputs_for_secret_change(secrets, method, &options) {
+                for form in secrets.into_iter().flat_map(encodings) {
                     prop_assert!(!output.contains(&form), "{form} in {output}");
                 }
             }
@@ -421,7 +518,7 @@ fn a_changed_secret_shows_as_changed() {
     let values: Vec<_> = object
         .intended
         .iter()
-        .map(|finding| (finding.before.clone(), finding.after.clone()))
+        .map(|change| (change.before.clone(), change.after.clone()))
         .collect();
     assert_eq!(
         values,

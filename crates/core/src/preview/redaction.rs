@@ -107,12 +107,9 @@ impl PreviewRedactor {
         let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("any length is a key");
         mac.update(text.as_bytes());
         let digest = mac.finalize().into_bytes();
-        let number = digest
-            .iter()
-            .take(4)
-            .fold(0_u32, |number, byte| (number << 8) | u32::from(*byte));
+        let prefix = u32::from_be_bytes([digest[0], digest[1], digest[2], digest[3]]);
 
-        format!("{REDACTED} ({number:08x})")
+        format!("{REDACTED} ({prefix:08x})")
     }
 }
 
@@ -141,6 +138,8 @@ fn is_secret_field(id: &ObjectId, pointer: &str) -> bool {
     };
     match (id.group.as_str(), id.kind.as_str()) {
         _ if id.is_secret() => overlaps_any(&["/data", "/stringData"]) || pointer.is_empty(),
+        // A change above the template, such as a whole new `spec`, also holds ordinary settings.
+        // It is only searched for known secrets.
         ("external-secrets.io", _) => {
             overlaps_any(&["/spec/target/template/data"])
                 && is_within(pointer, "/spec/target/template")

@@ -1,4 +1,5 @@
 //! Previews a whole root: each of its objects, and then the conditions that affect all of them.
+//! A root is a folder that a Flux Kustomization or an Argo CD Application (its owner) deploys.
 
 use serde_json::Value;
 
@@ -48,6 +49,7 @@ pub fn preview_among(
         .map(|pair| pair.id.clone())
         .collect();
     let mut pairs = pair_manifests(root_change);
+    // Flux may also prune objects that it once applied and that neither commit contains.
     pairs.extend(
         inventory::stale_objects(&in_git, root_change, controller).map(|id| ManifestPair {
             id,
@@ -108,6 +110,8 @@ pub fn preview_among(
     }
 
     shared.redactor.redact_findings(&mut findings);
+    // Report one error. The owner's comes first, unless it is no failure (for example, the read
+    // was not requested) while the read of a related object did fail.
     let mut error = match &controller.trouble {
         Some(owner_error) if owner_error.reason.is_failure() || related_error.is_none() => {
             Some(owner_error.clone())
@@ -201,6 +205,7 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
         .owner
         .as_deref()
         .unwrap_or("the controller's object");
+    // If the live owner was not read, its settings come from Git.
     let caveat = if controller.trouble.is_some() {
         "as Git has it, "
     } else {

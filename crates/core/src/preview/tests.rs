@@ -1,5 +1,8 @@
 //! Tests of whole previews: manual changes, pruning and refused applies.
 //! The expected handling of manual changes was observed on real Flux and Argo CD controllers.
+//!
+//! In the fixtures, `cluster(size, storages)` is a manifest, `applied` turns it into a live object,
+//! and `owner(method)` is the Kustomization or Application that deploys it.
 
 use serde_json::{Value, json};
 
@@ -344,6 +347,7 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
             (ObjectAction::Delete, vec!["deletes-data"])
         );
 
+        // Each controller has an annotation that protects an object.
         let keep = |object: &mut Value| {
             object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/prune"] =
                 "disabled".into();
@@ -356,6 +360,7 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
             (ObjectAction::Unchanged, vec!["not-pruned"])
         );
 
+        // Only Flux spares an object that it is told to ignore.
         let ignore = |object: &mut Value| {
             object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/ssa"] = "Ignore".into();
         };
@@ -365,7 +370,10 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
             ObjectAction::Delete
         };
 
-        assert_eq!(outcome_with(&ignore).0, expected);
+        let (action, _) = outcome_with(&ignore);
+        assert_eq!(action, expected);
+
+        // Only Argo CD spares an object that has an owner reference.
         let add_owner = |object: &mut Value| {
             object["metadata"]["ownerReferences"] =
                 json!([{"kind": "StatefulSet", "name": "cluster1-pxc"}]);
@@ -376,12 +384,13 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
             ObjectAction::Unchanged
         };
 
-        assert_eq!(outcome_with(&add_owner).0, expected);
+        let (action, _) = outcome_with(&add_owner);
+        assert_eq!(action, expected);
+
+        // Neither prunes an object that it does not track.
         let remove_tracking = |object: &mut Value| {
-            drop((
-                object["metadata"]["labels"].take(),
-                object["metadata"]["annotations"].take(),
-            ));
+            object["metadata"]["labels"] = Value::Null;
+            object["metadata"]["annotations"] = Value::Null;
         };
 
         assert_eq!(
@@ -400,11 +409,13 @@ fn a_refused_change_stops_the_stage_in_flux() {
     let before = cluster(3, &json!({}));
     let after = cluster(5, &json!({}));
 
-    for (method, expected) in METHODS.into_iter().zip([
-        ObjectAction::Unchanged,
-        ObjectAction::Change,
-        ObjectAction::Change,
-    ]) {
+    // The storage class of a claim is immutable. `expected` is the action for the cluster, which is
+    // applied together with the claim.
+    for (method, expected) in [
+        (ApplyMethod::Flux, ObjectAction::Unchanged),
+        (ApplyMethod::ArgoCd, ObjectAction::Change),
+        (ApplyMethod::ArgoCdSsa, ObjectAction::Change),
+    ] {
         let objects = [applied(&before, method), applied(&claim("fast"), method)];
         let root_change = changed_root(&[&before, &claim("fast")], &[&after, &claim("slow")]);
         let preview = run_preview(
@@ -607,8 +618,7 @@ fn argo_cd_does_not_prune_its_last_object_by_itself() {
 
 #[test]
 fn a_map_that_git_empties_is_refused_on_the_server() {
-    let crd = json!({"storages": {"a": {"type": "s3"}}});
-    let before = cluster(3, &crd["storages"]);
+    let before = cluster(3, &json!({"a": {"type": "s3"}}));
     let after = cluster(3, &json!({}));
     let with_schema = PreviewOptions {
         secrets: SecretReading::NotRead,
@@ -616,11 +626,12 @@ fn a_map_that_git_empties_is_refused_on_the_server() {
         merge_target: MergeTarget::default(),
     };
 
-    for (method, expected) in METHODS.into_iter().zip([
-        ObjectAction::Unchanged,
-        ObjectAction::Change,
-        ObjectAction::Unchanged,
-    ]) {
+    // A server-side apply turns the emptied map into null, which the schema forbids.
+    for (method, expected) in [
+        (ApplyMethod::Flux, ObjectAction::Unchanged),
+        (ApplyMethod::ArgoCd, ObjectAction::Change),
+        (ApplyMethod::ArgoCdSsa, ObjectAction::Unchanged),
+    ] {
         let reading = live_state(&[applied(&before, method)], owner(method));
         let preview = run_preview(
             &changed_root(&[&before], &[&after]),

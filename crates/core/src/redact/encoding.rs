@@ -30,17 +30,9 @@ const ESCAPES: [(&str, &str); 12] = [
 /// Returns the forms in which a secret can appear: plain, escaped, split into lines, URL-encoded and in base64.
 pub(super) fn encodings(secret: &str) -> Vec<String> {
     let url_encoded = percent::encode_segment(secret);
-    let with_lowercase_escapes = url_encoded
-        .split('%')
-        .enumerate()
-        .map(|(index, part)| match part.split_at_checked(2) {
-            Some((code, rest)) if index > 0 => format!("%{}{rest}", code.to_lowercase()),
-            _ => part.to_owned(),
-        });
-
     let base64 = STANDARD.encode(secret);
     let mut forms = vec![
-        with_lowercase_escapes.collect(),
+        lowercase_percent_escapes(&url_encoded),
         url_encoded,
         base64.trim_end_matches('=').to_owned(),
         base64,
@@ -51,16 +43,31 @@ pub(super) fn encodings(secret: &str) -> Vec<String> {
         .map(str::trim)
         .filter(|line| line.len() >= MIN_SECRET_LENGTH);
     for text in once(secret).chain(lines) {
-        let json = Value::from(text).to_string();
+        let json_string = Value::from(text).to_string();
+        let json_without_quotes = &json_string[1..json_string.len() - 1];
         forms.extend([
             text.to_owned(),
+            // YAML and SQL double a single quote inside single quotes.
             text.replace('\'', "''"),
             text.escape_debug().to_string(),
+            json_without_quotes.to_owned(),
         ]);
-        forms.push(json[1..json.len() - 1].to_owned());
     }
 
     forms
+}
+
+/// Turns `A%2FB` into `A%2fB`. Encoders differ in the case of the two hex digits.
+fn lowercase_percent_escapes(url_encoded: &str) -> String {
+    url_encoded
+        .split('%')
+        .enumerate()
+        .map(|(index, part)| match part.split_at_checked(2) {
+            // Every part except the first follows a `%`.
+            Some((hex, rest)) if index > 0 => format!("%{}{rest}", hex.to_lowercase()),
+            _ => part.to_owned(),
+        })
+        .collect()
 }
 
 /// Returns `text`, followed by the result of each decoding step.

@@ -30,6 +30,7 @@ impl SecretFinder {
         let mut ranges: Vec<Range<usize>> = Vec::new();
 
         for mut found in self.longest_matches(text).filter(|found| !is_exempt(found)) {
+            // Matches arrive in the order of their ends, so a long one can absorb several earlier ones.
             while let Some(last) = ranges.pop_if(|last| last.end > found.start) {
                 found.start = found.start.min(last.start);
             }
@@ -41,18 +42,18 @@ impl SecretFinder {
 
     /// Returns the longest match that ends at each byte. Shorter matches with the same end lie inside it and add nothing.
     fn longest_matches(&self, text: &str) -> impl Iterator<Item = Range<usize>> {
-        let mut state = self
-            .0
+        let Self(automaton) = self;
+        let mut state = automaton
             .start_state(Anchored::No)
             .expect("every automaton starts without an anchor");
         text.bytes().enumerate().filter_map(move |(offset, byte)| {
-            state = self.0.next_state(Anchored::No, state, byte);
-            // A state lists its longest pattern first.
-            if !self.0.is_match(state) {
+            state = automaton.next_state(Anchored::No, state, byte);
+            if !automaton.is_match(state) {
                 return None;
             }
             let end = offset + 1;
-            let length = self.0.pattern_len(self.0.match_pattern(state, 0));
+            // A state lists its longest pattern first.
+            let length = automaton.pattern_len(automaton.match_pattern(state, 0));
             Some(end - length..end)
         })
     }
@@ -73,6 +74,7 @@ mod tests {
         let secrets: Vec<String> = (4..304).map(|length| "a".repeat(length)).collect();
         let finder = finder(&secrets);
         let text = "a".repeat(100_000);
+        // The shortest secret has four bytes, so no match ends in the first three.
         assert_eq!(finder.longest_matches(&text).count(), text.len() - 3);
         assert_eq!(finder.ranges(&text, &[]), vec![0..text.len(); 1]);
     }

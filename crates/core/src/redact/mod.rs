@@ -29,7 +29,10 @@ pub const MIN_SECRET_LENGTH: usize = 4;
 
 /// Replaces known secrets and the `user:password` part of URLs with [`REDACTED`].
 #[derive(Clone, Default)]
-pub struct Redactor(Option<Arc<KnownSecrets>>);
+pub struct Redactor {
+    /// `None` if no secrets are known, so that only URLs are redacted.
+    known: Option<Arc<KnownSecrets>>,
+}
 
 struct KnownSecrets {
     /// Every encoding of every secret.
@@ -47,7 +50,9 @@ impl Redactor {
             return Self::default();
         }
         let finder = SecretFinder::new(forms.iter().filter(|form| form.len() >= MIN_SECRET_LENGTH));
-        Self(Some(Arc::new(KnownSecrets { forms, finder })))
+        Self {
+            known: Some(Arc::new(KnownSecrets { forms, finder })),
+        }
     }
 
     /// Creates a redactor for all possible secrets in these Kubernetes objects.
@@ -59,6 +64,7 @@ impl Redactor {
     /// It also knows the individual words of each secret, because an error may quote only a part.
     pub fn for_request(object: &Value) -> Self {
         let mut found = secret_values(object);
+        // Take the words below sensitive keys, and for a Secret every word of its data.
         secrets::collect_words(object, false, &mut found);
         if is_secret(object) {
             for field in ["data", "stringData"] {
@@ -133,8 +139,8 @@ impl Redactor {
     /// Returns an empty string for invalid YAML, which cannot be redacted reliably.
     pub fn redact_yaml(&self, text: &str) -> String {
         // The parser reports positions in characters, not bytes.
-        let mut offsets: Vec<usize> = text.char_indices().map(|(offset, _)| offset).collect();
-        offsets.push(text.len());
+        let mut byte_offsets: Vec<usize> = text.char_indices().map(|(offset, _)| offset).collect();
+        byte_offsets.push(text.len());
         let mut output = String::with_capacity(text.len());
         let mut copied_to = 0;
         for event in Parser::new_from_str(text) {
@@ -151,8 +157,8 @@ impl Redactor {
             }
 
             if let (Some(&start), Some(&end)) = (
-                offsets.get(span.start.index()),
-                offsets.get(span.end.index()),
+                byte_offsets.get(span.start.index()),
+                byte_offsets.get(span.end.index()),
             ) {
                 let (Some(before), Some(source_text)) =
                     (text.get(copied_to..start), text.get(start..end))
@@ -160,6 +166,7 @@ impl Redactor {
                     return String::new();
                 };
 
+                // A block scalar keeps its lines and their indentation. Others become one line.
                 let indent = before.rsplit('\n').next().unwrap_or_default();
                 let redacted = match style {
                     ScalarStyle::Literal | ScalarStyle::Folded => redacted
@@ -179,7 +186,7 @@ impl Redactor {
 
     /// Replaces the known secrets. Overlapping secrets become one placeholder.
     fn replace_known(&self, text: &str, exempt_phrases: &[&str]) -> String {
-        let Some(known) = &self.0 else {
+        let Some(known) = &self.known else {
             return text.to_owned();
         };
         if known.forms.contains(text) {
@@ -192,13 +199,13 @@ impl Redactor {
             .map(|(start, phrase)| start..start + phrase.len())
             .collect();
         let mut output = String::new();
-        let mut end = 0;
+        let mut copied_to = 0;
         for range in known.finder.ranges(text, &exempt_ranges) {
-            output.extend([&text[end..range.start], REDACTED]);
-            end = range.end;
+            output.extend([&text[copied_to..range.start], REDACTED]);
+            copied_to = range.end;
         }
 
-        output + &text[end..]
+        output + &text[copied_to..]
     }
 }
 

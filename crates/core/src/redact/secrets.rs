@@ -122,12 +122,12 @@ fn secret_data(object: &Value) -> Vec<String> {
     let fields = object.as_object().into_iter().flatten();
     let templates = fields.filter(|(key, _)| key.to_lowercase().ends_with("template"));
     found.extend(templates.flat_map(|(_, template)| texts(&template["data"])));
-    found.retain(|text| !text.contains("{{") || is_secret(object));
+    if !is_secret(object) {
+        found.retain(|text| !text.contains("{{"));
+        return found;
+    }
 
-    for text in texts(&object["data"])
-        .into_iter()
-        .filter(|_| is_secret(object))
-    {
+    for text in texts(&object["data"]) {
         // The `base64` command wraps its output, and Kubernetes accepts that.
         let encoded: String = text.split_whitespace().collect();
         found.extend(
@@ -148,9 +148,9 @@ fn collect_from_arguments(items: &[&str], found: &mut Vec<String>) {
         let ends_name = |c: char| c == '=' || (item.starts_with('-') && c.is_whitespace());
         if let Some((name, value)) = item.split_once(ends_name) {
             found.extend(option_secrets(name, value.trim()));
-        } else if let Some(value) = items
-            .get(index + 1)
-            .filter(|next| item.starts_with('-') && !next.starts_with("--"))
+        } else if item.starts_with('-')
+            && let Some(value) = items.get(index + 1)
+            && !value.starts_with("--")
         {
             found.extend(option_secrets(item, value));
         }
@@ -161,23 +161,18 @@ fn collect_from_arguments(items: &[&str], found: &mut Vec<String>) {
 /// with and without a scheme such as `Bearer`.
 fn option_secrets(name: &str, value: &str) -> Vec<String> {
     let is_header = name.to_ascii_uppercase().contains("HEADER") || name == "-H";
-    let header = value
-        .split_once([':', '='])
-        .filter(|_| is_header)
-        .map(|(_, content)| content.trim().to_owned());
-    let token = header
-        .as_ref()
-        .and_then(|content| content.split_once(' '))
-        .map(|(_, token)| token.trim().to_owned());
-    let parts = [header, token]
-        .into_iter()
-        .flatten()
-        .filter(|part| !part.is_empty());
+    let mut secrets: Vec<String> = variable_secret(name, value).into_iter().collect();
+    if is_header && let Some((_header_name, content)) = value.split_once([':', '=']) {
+        let content = content.trim();
+        if !content.is_empty() {
+            secrets.push(content.to_owned());
+        }
+        if let Some((_scheme, token)) = content.split_once(' ') {
+            secrets.push(token.trim().to_owned());
+        }
+    }
 
-    variable_secret(name, value)
-        .into_iter()
-        .chain(parts)
-        .collect()
+    secrets
 }
 
 /// Collects secrets inside a string: embedded JSON, bearer tokens, and options or settings in a script.
@@ -201,8 +196,10 @@ fn collect_from_text(text: &str, found: &mut Vec<String>) {
         });
 
         let mut candidates: Vec<String> = bearer_pairs.map(|pair| pair[1].clone()).collect();
-        // A list item that is a single option was already handled by `collect_from_arguments`.
-        if words.len() > 1 && !words[0].contains('=') && !words[0].starts_with('-') {
+        // For example `run --token x` or `password = x`.
+        let is_command_or_setting =
+            words.len() > 1 && !words[0].contains('=') && !words[0].starts_with('-');
+        if is_command_or_setting {
             collect_from_arguments(
                 &words.iter().map(String::as_str).collect::<Vec<_>>(),
                 &mut candidates,
@@ -214,6 +211,8 @@ fn collect_from_text(text: &str, found: &mut Vec<String>) {
             candidates
                 .extend(setting.and_then(|(name, value)| variable_secret(name, &trimmed(value))));
         } else if text.contains('\n') {
+            // A line such as `--token=x` in a longer text. If it is a whole list item instead,
+            // `collect_from_value` has already handled it.
             collect_from_arguments(&[line.trim()], &mut candidates);
         }
 
@@ -227,12 +226,15 @@ fn collect_from_text(text: &str, found: &mut Vec<String>) {
 
 /// Returns the value of a field whose name marks it as a secret, rather than as a reference to one.
 fn field_secret(key: &str, value: &Value) -> Option<String> {
-    let last = key.rsplit('/').next().unwrap_or(key);
-    let upper = normalize_key(last);
-    let is_annotation = last.len() < key.len() && upper == "SECRET";
-    let is_reference = REFERENCE_SUFFIXES.iter().any(|end| upper.ends_with(end))
-        && !upper.ends_with("CLIENTSECRET");
-    let is_secret_key = is_annotation || (!is_reference && has_field_keyword(&upper));
+    let unprefixed = key.rsplit('/').next().unwrap_or(key);
+    let normalized = normalize_key(unprefixed);
+    // A key such as `example.com/secret` holds a secret, whereas a plain `secret` names one.
+    let is_secret_annotation = unprefixed.len() < key.len() && normalized == "SECRET";
+    let is_reference = REFERENCE_SUFFIXES
+        .iter()
+        .any(|end| normalized.ends_with(end))
+        && !normalized.ends_with("CLIENTSECRET");
+    let is_secret_key = is_secret_annotation || (!is_reference && has_field_keyword(&normalized));
     let text = match value {
         Value::String(text) => text.clone(),
         Value::Number(number) => {
@@ -269,12 +271,12 @@ fn may_be_secret(value: &str) -> bool {
 /// Returns the `user:password` part of a URL, and the password alone.
 fn url_secrets(url: &str) -> Vec<String> {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let Some((user, _)) = rest.rsplit_once('@') else {
+    let Some((userinfo, _)) = rest.rsplit_once('@') else {
         return Vec::new();
     };
 
-    let password = user.split_once(':').map(|(_, password)| password);
-    [Some(user), password]
+    let password = userinfo.split_once(':').map(|(_, password)| password);
+    [Some(userinfo), password]
         .into_iter()
         .flatten()
         .filter(|text| !text.is_empty())

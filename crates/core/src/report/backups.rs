@@ -1,6 +1,7 @@
 //! The report of `leeward backups`: the backups of a cluster, and how long each one is kept.
 //!
-//! Storages that are no longer written to come first, because their backups block a cleanup.
+//! Storages that are no longer written to come first: they cannot be removed from the cluster's
+//! manifest while backups still need them.
 
 use std::collections::BTreeSet;
 
@@ -22,17 +23,27 @@ const HEADERS: [&str; 6] = ["BACKUP", "STORAGE", "STATE", "AGE", "SIZE", "STAYS 
 pub struct BackupsReport {
     /// `NAMESPACE/NAME`.
     pub cluster: String,
-    /// The context and the server.
+    /// The kubeconfig context and the API server that the Backup objects were read from.
+    #[serde(rename = "live")]
+    // RENAME: read_from
     pub live: String,
+    /// The time that the ages of the backups are relative to.
+    #[serde(rename = "at")]
+    // RENAME: read_at
     pub at: Timestamp,
     /// The storages that backups are on.
     pub storages: Vec<StorageLine>,
     /// The backups, the oldest first.
     pub backups: Vec<RetainedBackupLine>,
     /// The errors of reads that failed.
+    #[serde(rename = "trouble")]
+    // RENAME: read_errors
     pub trouble: Vec<String>,
-    /// The script for `--copy-to`. It replaces the text output.
+    /// With `--copy-to`, the shell script that copies the backups. It replaces the text output.
+    #[serde(rename = "script")]
+    // RENAME: copy_script
     pub script: Option<String>,
+    /// The command that the user should run next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
 }
@@ -42,13 +53,17 @@ pub struct BackupsReport {
 pub struct StorageLine {
     pub name: String,
     /// Whether a schedule or the binlog collector writes there.
+    #[serde(rename = "is_used")]
+    // RENAME: is_written_to
     pub is_used: bool,
-    /// How many Backups need it.
+    /// The number of Backup objects on this storage.
+    #[serde(rename = "backups")]
+    // RENAME: backup_count
     pub backups: usize,
-    /// The number of those that stay until a user deletes them.
+    /// The number of backups that stay until a user deletes them.
     #[serde(rename = "for_somebody")]
     pub kept_indefinitely: usize,
-    /// The estimated time at which retention deletes the last of the others.
+    /// The estimated time at which retention deletes the last backup that expires by itself.
     #[serde(rename = "about")]
     pub estimated_deletion: Option<Timestamp>,
     /// The Secrets that these Backups need.
@@ -69,6 +84,8 @@ pub struct RetainedBackupLine {
     /// The total size of its objects; null if the storage was not listed.
     pub bytes: Option<u64>,
     /// The reason why it is kept: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`, `legacy-labels`, `unfinished`, `deleting`.
+    #[serde(rename = "kept")]
+    // RENAME: retention_reason
     pub kept: &'static str,
     /// The number of further successful runs of its schedule after which retention deletes it.
     pub runs_left: Option<u64>,
@@ -79,6 +96,7 @@ pub struct RetainedBackupLine {
     pub leaves_data: bool,
     /// The text of the column `STAYS UNTIL`.
     #[serde(skip)]
+    // RENAME: stays_until
     pub until: String,
 }
 
@@ -105,14 +123,14 @@ impl RetainedBackupLine {
 
 impl StorageLine {
     /// Summarizes the backups on the storage `name`.
-    pub fn new(name: &str, is_used: bool, retained: &[RetainedBackup]) -> Self {
+    pub fn new(name: &str, is_written_to: bool, retained: &[RetainedBackup]) -> Self {
         let on_storage: Vec<&RetainedBackup> = retained
             .iter()
             .filter(|retained| retained.backup.storage == name)
             .collect();
         Self {
             name: name.to_owned(),
-            is_used,
+            is_used: is_written_to,
             backups: on_storage.len(),
             kept_indefinitely: on_storage
                 .iter()
@@ -219,7 +237,7 @@ impl Report for BackupsReport {
         format!("Backups of {}", self.cluster)
     }
 
-    fn styled_text(&self, _: bool) -> StyledText {
+    fn styled_text(&self, _with_details: bool) -> StyledText {
         if let Some(script) = &self.script {
             return StyledText::plain(script.clone());
         }
@@ -238,13 +256,10 @@ impl Report for BackupsReport {
         };
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
         let row = |line: &RetainedBackupLine| {
-            let name = line.name.clone();
-            let storage = line.storage.clone();
-            let state = line.state.clone();
             vec![
-                name,
-                storage,
-                state,
+                line.name.clone(),
+                line.storage.clone(),
+                line.state.clone(),
                 or_dash(age(line)),
                 or_dash(line.bytes.map(format_size)),
                 line.until.clone(),
@@ -268,55 +283,69 @@ mod tests {
     use super::*;
     use crate::model::observed::BackupObject;
 
+    /// Returns a backup of the schedule `daily`, without a forecast of its deletion.
+    fn kept_because(reason: RetentionReason) -> RetainedBackup {
+        let labels = json!({"percona.com/backup-ancestor": "1a2b3-daily"});
+        RetainedBackup {
+            backup: BackupObject::from_value(&json!({"metadata": {"name": "b", "labels": labels}})),
+            reason,
+            runs_left: None,
+            estimated_deletion: None,
+            leaves_data: false,
+            secrets: Vec::new(),
+        }
+    }
+
     #[test]
     fn describes_how_long_each_backup_is_kept() {
-        let describe = |kept, runs_left, about: Option<&str>, leaves_data| {
-            let labels = json!({"percona.com/backup-ancestor": "1a2b3-daily"});
-            let backup =
-                BackupObject::from_value(&json!({"metadata": {"name": "b", "labels": labels}}));
-            let about = about.map(|at| at.parse().unwrap());
-            describe_retention(&RetainedBackup {
-                backup,
-                reason: kept,
-                runs_left,
-                estimated_deletion: about,
-                leaves_data,
-                secrets: Vec::new(),
-            })
+        let expiring = || RetainedBackup {
+            runs_left: Some(1),
+            estimated_deletion: Some("2026-11-23T03:00:00Z".parse().unwrap()),
+            ..kept_because(RetentionReason::Retention)
         };
 
-        let day = Some("2026-11-23T03:00:00Z");
-        assert_eq!(
-            describe(RetentionReason::Retention, Some(1), day, false),
-            "about 2026-11-23, by retention of daily"
-        );
-        assert_eq!(
-            describe(RetentionReason::Retention, Some(1), day, true),
-            "about 2026-11-23, by retention of daily; its data stays"
-        );
-        assert_eq!(
-            describe(RetentionReason::Retention, Some(2), None, false),
-            "2 more good backups of daily"
-        );
-        assert_eq!(
-            describe(RetentionReason::Retention, Some(0), day, false),
-            "retention of daily deletes it now"
-        );
-        assert_eq!(
-            describe(RetentionReason::ScheduleGone, None, None, true),
-            "you delete it: daily is no schedule any more"
-        );
-        assert_eq!(
-            describe(RetentionReason::NoLimit, None, None, false),
-            "you delete it: daily keeps all"
-        );
-        assert_eq!(
-            describe(RetentionReason::Deleting, None, None, false),
-            "being deleted; needs its storage for that"
-        );
-        assert_eq!(
-            describe(RetentionReason::Unfinished, None, None, false),
-            "not finished"
-        );
+        for (backup, expected) in [
+            (expiring(), "about 2026-11-23, by retention of daily"),
+            (
+                RetainedBackup {
+                    leaves_data: true,
+                    ..expiring()
+                },
+                "about 2026-11-23, by retention of daily; its data stays",
+            ),
+            (
+                RetainedBackup {
+                    runs_left: Some(2),
+                    estimated_deletion: None,
+                    ..expiring()
+                },
+                "2 more good backups of daily",
+            ),
+            (
+                RetainedBackup {
+                    runs_left: Some(0),
+                    ..expiring()
+                },
+                "retention of daily deletes it now",
+            ),
+            (
+                RetainedBackup {
+                    leaves_data: true,
+                    ..kept_because(RetentionReason::ScheduleGone)
+                },
+                "you delete it: daily is no schedule any more",
+            ),
+            (
+                kept_because(RetentionReason::NoLimit),
+                "you delete it: daily keeps all",
+            ),
+            (
+                kept_because(RetentionReason::Deleting),
+                "being deleted; needs its storage for that",
+            ),
+            (kept_because(RetentionReason::Unfinished), "not finished"),
+        ] {
+            assert_eq!(describe_retention(&backup), expected);
+        }
     }
 }

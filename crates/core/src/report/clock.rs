@@ -41,7 +41,9 @@ pub(super) fn format_time(time: Timestamp) -> String {
 /// Returns a duration in its two largest units: `3 d 7 h`, `7 h 12 min`, `41 min`.
 pub fn format_duration(seconds: i64) -> String {
     let minutes = seconds.max(0) / 60;
-    match (minutes / 1440, minutes / 60 % 24, minutes % 60) {
+    let hours = minutes / 60;
+    let days = hours / 24;
+    match (days, hours % 24, minutes % 60) {
         (0, 0, 0) => "less than a minute".to_owned(),
         (0, 0, minutes) => format!("{minutes} min"),
         (0, hours, 0) => format!("{hours} h"),
@@ -121,6 +123,7 @@ pub(super) fn write_summary<'a>(
     clocks: impl IntoIterator<Item = &'a ClockReport>,
 ) {
     let clocks: Vec<&ClockReport> = clocks.into_iter().collect();
+    // A clock that was computed from Git alone knows no backups, which does not mean there are none.
     let lacks_backup = |report: &&ClockReport| {
         report.clock.from != ClockFrom::Git && report.clock.restorable.is_none()
     };
@@ -132,10 +135,12 @@ pub(super) fn write_summary<'a>(
         .collect();
 
     let lists_unprotected = clocks.len() > 1 && !unprotected.is_empty();
-    writer.rows(
-        "at risk",
-        lists_unprotected.then(|| format!("{}: {NO_BACKUP}", unprotected.join(", "))),
-    );
+    if lists_unprotected {
+        writer.rows(
+            "at risk",
+            [format!("{}: {NO_BACKUP}", unprotected.join(", "))],
+        );
+    }
 
     let deadline = |report: &&&ClockReport| {
         report
@@ -151,9 +156,10 @@ pub(super) fn write_summary<'a>(
         } else {
             String::new()
         };
-        let risk = describe_risk(&most_urgent.clock)
-            .filter(|_| !(lists_unprotected && lacks_backup(most_urgent)));
-        writer.rows("at risk", risk.map(|text| format!("{prefix}{text}")));
+        let is_already_listed = lists_unprotected && lacks_backup(most_urgent);
+        if !is_already_listed && let Some(risk) = describe_risk(&most_urgent.clock) {
+            writer.rows("at risk", [format!("{prefix}{risk}")]);
+        }
 
         writer.rows(
             "act by",
@@ -247,7 +253,7 @@ fn describe_newest_backup(clock: &RiskClock) -> Option<String> {
     };
 
     let newest = describe_backup(clock.newest_backup.as_ref()?);
-    let is_on_failed = clock
+    let needs_failed_storage = clock
         .restorable
         .as_ref()
         .is_some_and(|point| point.needs.is_some());
@@ -256,7 +262,7 @@ fn describe_newest_backup(clock: &RiskClock) -> Option<String> {
             "{newest}; the newest on another storage {}",
             describe_backup(other)
         ),
-        None if is_on_failed && clock.restorable_without_failed.is_none() => {
+        None if needs_failed_storage && clock.restorable_without_failed.is_none() => {
             format!("{newest}; none on another storage")
         }
         None => newest,

@@ -1,4 +1,5 @@
-//! Findings in reports, and their text form.
+//! Findings in reports, and their text form. A finding is a refusal, a warning or a note. Its
+//! subject is the cluster or object that it is about.
 
 use std::collections::BTreeMap;
 
@@ -35,13 +36,15 @@ const ALWAYS_LISTED: [&str; 3] = [
 ];
 /// The level of a failed read. It appears only in text output.
 const UNREAD: &str = "unread";
+/// The subject of a finding that belongs to no single cluster or object.
+pub(super) const WHOLE_RUN: &str = "";
 
 impl FindingLine {
-    pub(super) fn read_error(fact: &str, hint: Option<&Hint>) -> Self {
+    pub(super) fn read_error(message: &str, hint: Option<&Hint>) -> Self {
         Self {
             id: String::new(),
             level: UNREAD.to_owned(),
-            message: fact.to_owned(),
+            message: message.to_owned(),
             hint: hint.cloned(),
         }
     }
@@ -50,14 +53,14 @@ impl FindingLine {
         let Finding {
             id,
             level,
-            message: fact,
+            message,
             hint,
         } = finding.clone();
 
         Self {
             id: id.to_owned(),
             level: level.as_str().to_owned(),
-            message: fact,
+            message,
             hint,
         }
     }
@@ -87,6 +90,8 @@ struct SharedFinding<'a> {
 }
 
 impl SharedFinding<'_> {
+    /// Appends the subjects to the message: their names, or `(all)` if each of the report's
+    /// `subject_count` subjects has the finding. A report's only subject is not named.
     fn to_line(&self, subject_count: usize) -> FindingLine {
         let mut line = self.finding.clone();
         if self.subjects.len() == subject_count {
@@ -118,7 +123,7 @@ impl TextWriter {
 
     /// Writes all findings except notes, and merges equal ones.
     ///
-    /// Each finding comes with the name of its cluster or object, or with `""` if it applies to the whole run.
+    /// Each finding comes with the name of its cluster or object, or with [`WHOLE_RUN`].
     /// `subject_count` is the number of clusters or objects in the report.
     pub(super) fn important_findings<'a>(
         &mut self,

@@ -31,6 +31,8 @@ pub struct KeyReport {
     pub clusters: Vec<String>,
     /// Whether every call was allowed; null if that is not known.
     pub works: Option<bool>,
+    #[serde(rename = "places")]
+    // RENAME: folders
     pub places: Vec<KeyFolder>,
     /// The Secrets that were checked for the old key before it was disabled.
     pub secrets: Vec<String>,
@@ -49,8 +51,12 @@ pub struct KeyFolder {
     pub path: String,
     pub calls: Vec<KeyCall>,
     /// Whether the key can also list objects outside the backup folders; null if that is not known.
+    #[serde(rename = "is_wider")]
+    // RENAME: can_list_outside
     pub is_wider: Option<bool>,
     /// The bucket and the key of an object that the test could not remove.
+    #[serde(rename = "left")]
+    // RENAME: leftover_object
     pub left: Option<String>,
 }
 
@@ -89,9 +95,9 @@ impl KeyCall {
 
 impl KeyReport {
     /// Returns whether the key works, or `None` if no call was refused but some had no clear response.
-    pub fn verdict(places: &[KeyFolder]) -> Option<bool> {
+    pub fn verdict(folders: &[KeyFolder]) -> Option<bool> {
         let any_call_is = |answer: &str| {
-            places
+            folders
                 .iter()
                 .flat_map(|folder| &folder.calls)
                 .any(|call| call.answer == answer)
@@ -99,8 +105,10 @@ impl KeyReport {
 
         if any_call_is("refused") {
             Some(false)
+        } else if any_call_is("unknown") {
+            None
         } else {
-            (!any_call_is("unknown")).then_some(true)
+            Some(true)
         }
     }
 
@@ -115,6 +123,7 @@ impl KeyReport {
         let calls = places
             .iter()
             .flat_map(|folder| folder.calls.iter().map(|call| (call, folder.path.as_str())));
+        // Report the first call that explains the verdict. If there is none, the key works.
         let deciding_answer = if self.works.is_none() {
             "unknown"
         } else {
@@ -122,7 +131,7 @@ impl KeyReport {
         };
         let grouped = group_by_key(calls);
 
-        let Some((call, folders)) = grouped
+        let Some((call, failing_folders)) = grouped
             .iter()
             .find(|(call, _)| call.answer == deciding_answer)
         else {
@@ -135,10 +144,10 @@ impl KeyReport {
             };
         };
 
-        let folders = if folders.len() == places.len() && places.len() > 1 {
+        let folders = if failing_folders.len() == places.len() && places.len() > 1 {
             "every folder"
         } else {
-            &abbreviate_list(folders)
+            &abbreviate_list(failing_folders)
         };
         let operation = call.operation;
         let why = call.why.as_deref().unwrap_or_default();
@@ -173,6 +182,29 @@ impl KeyReport {
         }
 
         writer.finish()
+    }
+
+    /// Writes the result of every call. Folders with the same results share a table.
+    fn write_call_tables(&self, writer: &mut TextWriter) {
+        let paths_by_result = group_by_key(self.places.iter().map(|folder| {
+            let result = (&folder.calls, folder.is_wider);
+            (result, folder.path.as_str())
+        }));
+
+        for ((calls, can_list_outside), paths) in paths_by_result {
+            let mut rows: Vec<Vec<String>> = calls
+                .iter()
+                .map(|call| vec![call.operation.to_owned(), call.describe()])
+                .collect();
+            if can_list_outside == Some(false) {
+                rows.push(vec![
+                    "ListObjectsV2 elsewhere".to_owned(),
+                    "refused, as it should be".to_owned(),
+                ]);
+            }
+            writer.rows("folders", [paths.join(", ")]);
+            writer.table(&HEADERS, rows);
+        }
     }
 
     /// Writes how each Secret gets the key.
@@ -269,23 +301,7 @@ impl Report for KeyReport {
                     .filter(|names| !names.is_empty()),
             );
 
-            // Folders with the same results share a table.
-            for ((calls, is_wider), folders) in group_by_key(
-                self.places
-                    .iter()
-                    .map(|folder| ((&folder.calls, folder.is_wider), folder.path.as_str())),
-            ) {
-                writer.rows("folders", [folders.join(", ")]);
-                let scope_check = (is_wider == Some(false))
-                    .then_some(["ListObjectsV2 elsewhere", "refused, as it should be"]);
-                let rows = calls
-                    .iter()
-                    .map(|call| vec![call.operation.to_owned(), call.describe()]);
-                writer.table(
-                    &HEADERS,
-                    rows.chain(scope_check.map(|row| row.map(str::to_owned).into())),
-                );
-            }
+            self.write_call_tables(&mut writer);
         }
 
         writer.rows(WARNING, &self.warnings);
@@ -311,15 +327,15 @@ mod tests {
             left: None,
         };
 
-        let places: Vec<KeyFolder> = answers.iter().enumerate().map(folder).collect();
+        let folders: Vec<KeyFolder> = answers.iter().enumerate().map(folder).collect();
         let report = KeyReport {
             operation: "tested",
             storage: "minio-a".to_owned(),
             endpoint: String::new(),
             file: "new.env".to_owned(),
             clusters: Vec::new(),
-            works: KeyReport::verdict(&places),
-            places,
+            works: KeyReport::verdict(&folders),
+            places: folders,
             secrets: Vec::new(),
             deliveries: Vec::new(),
             warnings: Vec::new(),

@@ -11,6 +11,7 @@ static LONG_BACKTICK_RUN: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("`{65,}").expect("the pattern is constant"));
 /// The bytes that are reserved in each part for the marker, the heading, the fences and the `details` element.
 pub(super) const MARKUP_BYTES: usize = 400;
+const MIN_FENCE_LENGTH: usize = 3;
 const MIN_COMMENT_BYTES: usize = 2_000;
 const TRUNCATION_NOTICE: &str = "\nCut to fit.\n";
 
@@ -21,7 +22,7 @@ pub(super) fn fenced(language: &str, text: &str) -> String {
         .map(str::len)
         .max()
         .unwrap_or_default();
-    let fence = "`".repeat(longest.max(2) + 1);
+    let fence = "`".repeat((longest + 1).max(MIN_FENCE_LENGTH));
     format!("{fence}{language}\n{}\n{fence}\n", text.trim_matches('\n'))
 }
 
@@ -58,12 +59,10 @@ pub(super) fn comments(
 /// Returns Markdown parts of at most `limit` bytes. The short text takes up to half of the first one.
 fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
     let short_parts = split(short, limit / 2);
-    let first = fenced("text", &short_parts[0])
-        + if short_parts.len() > 1 {
-            TRUNCATION_NOTICE
-        } else {
-            ""
-        };
+    let mut first = fenced("text", &short_parts[0]);
+    if short_parts.len() > 1 {
+        first.push_str(TRUNCATION_NOTICE);
+    }
     if short == details {
         return vec![first];
     }
@@ -84,6 +83,7 @@ fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
 }
 
 /// Splits `text` between lines so that each part fits into `limit` bytes with its markup. Truncates longer lines.
+/// Always returns at least one part.
 fn split(text: &str, limit: usize) -> Vec<String> {
     let capacity = limit.saturating_sub(MARKUP_BYTES);
     let mut parts = vec![String::new()];

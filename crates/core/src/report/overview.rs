@@ -31,6 +31,7 @@ pub fn render_overview(report: &Overview) -> String {
     let mut writer = TextWriter::default();
     if report.are_incidents_known {
         let clusters = match (report.clusters, report.storages.as_slice()) {
+            // Clusters exist, but all are unmanaged. They are listed below.
             (0, _) if !report.unmanaged.is_empty() => String::new(),
             (0, _) => "No cluster was found.".to_owned(),
             (count, []) => format!(

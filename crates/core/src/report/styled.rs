@@ -44,15 +44,15 @@ impl StyledText {
 
     /// Applies `redact` to the text. Drops the styles if a secret reaches across spans.
     pub(super) fn redacted(mut self, redact: impl Fn(&str) -> String) -> Self {
-        let redacted = redact(&self.to_string());
+        let redacted_as_whole = redact(&self.to_string());
         for (_, text) in &mut self.spans {
             *text = redact(text);
         }
 
-        if self.to_string() == redacted {
+        if self.to_string() == redacted_as_whole {
             self
         } else {
-            Self::plain(redacted)
+            Self::plain(redacted_as_whole)
         }
     }
 }

@@ -70,11 +70,12 @@ impl Report for WithdrawalReport {
                 .collect::<Vec<_>>()
         };
 
-        // Many forges close a pull request themselves when its branch is deleted.
-        let is_closed = |pull: &&PullRequestResult| {
-            pull.state == "closed" && (self.commit.is_some() || pull.operation == "closed")
-        };
-        let closed = self.pull_request.as_ref().filter(is_closed);
+        // Report a pull request only if this run closed it: directly, or by deleting its branch,
+        // after which many Git hosting services close it themselves.
+        let was_branch_removed = self.commit.is_some();
+        let closed = self.pull_request.as_ref().filter(|pull| {
+            pull.state == "closed" && (was_branch_removed || pull.operation == "closed")
+        });
         match &self.commit {
             Some(commit) => {
                 let locations = locations_with(Removal::Removed).join(" and ");
@@ -90,10 +91,9 @@ impl Report for WithdrawalReport {
                     "nothing to withdraw: no open proposal on {} {locations}",
                     self.branch
                 ));
-                writer.rows(
-                    "open",
-                    (!self.open.is_empty()).then(|| abbreviate_list(&self.open)),
-                );
+                if !self.open.is_empty() {
+                    writer.rows("open", [abbreviate_list(&self.open)]);
+                }
             }
             None => {}
         }

@@ -27,6 +27,7 @@ fn a_shell_reads_the_same_arguments_from_the_line() {
         "\"ä\" #",
     ];
 
+    // `printf` prints each argument that it receives, followed by a NUL byte.
     let mut command = SuggestedCommand::program("printf").operand("%s\\0");
     for value in values {
         command = command.operand(value);
@@ -79,6 +80,7 @@ fn a_value_is_never_taken_for_a_flag_or_a_placeholder() {
 #[test]
 fn hints_that_need_the_repository_name_it_once() {
     let relocate = |hint: Hint| hint.in_repository(Path::new("my repo"), Some("main"));
+    // Relocate twice, to show that the second call adds nothing.
     let render = |hint: Hint| relocate(relocate(hint)).to_string();
 
     assert_eq!(

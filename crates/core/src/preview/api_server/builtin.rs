@@ -21,18 +21,26 @@ pub(crate) type FieldLists = BTreeMap<String, Vec<String>>;
 /// The contents of `builtin.yaml`, which explains each table.
 #[derive(Deserialize)]
 pub(crate) struct BuiltinTables {
+    /// The API groups that Kubernetes itself serves.
     pub(crate) groups: Vec<String>,
+    /// The field managers of Kubernetes components and of the Percona operator.
     pub(crate) components: Vec<String>,
+    /// Fields that comparisons ignore, keyed by the JSON pointer of their parent.
     pub(crate) generated: FieldLists,
     pub(crate) immutable: FieldLists,
+    /// Exceptions inside the `immutable` fields.
     pub(crate) mutable: FieldLists,
+    /// Fields that cannot change once the object has `immutable: true`.
     pub(crate) frozen: FieldLists,
+    /// Fields that cannot change once they have a value.
     pub(crate) set_once: FieldLists,
     defaults: DefaultsTable,
     empty_structs: DefaultsTable,
     /// The JSON pointer to the pod template of each kind.
     templates: BTreeMap<String, String>,
+    /// The defaults of a pod spec.
     pod: Value,
+    /// The defaults of a container.
     container: Value,
 }
 

@@ -23,9 +23,12 @@ pub(crate) fn three_way_merge(
     match (sent, live, node) {
         (Value::Object(sent), Value::Object(live), _) => {
             let mut merged = live.clone();
-            merged.retain(|key, _| match sent.get(key) {
-                Some(value) => !value.is_null(),
-                None => last.get(key).is_none(),
+            merged.retain(|key, _| {
+                let is_removed = match sent.get(key) {
+                    Some(value) => value.is_null(),
+                    None => last.get(key).is_some(),
+                };
+                !is_removed
             });
             for (key, value) in sent.iter().filter(|(_, value)| !value.is_null()) {
                 let last = last.get(key).unwrap_or(&Value::Null);

@@ -1,8 +1,8 @@
 //! Checks a prediction against the API server's response to a dry run. Where they differ, the response wins and a
 //! finding reports the difference.
 //!
-//! Unlike a controller, a dry run does not first take over other field managers. It is therefore compared with a
-//! second prediction that does not either.
+//! A controller first takes over the fields of some other managers, such as kubectl. A dry run does
+//! not, so its response is compared with `Prediction::dry_run`, which is computed without that step.
 
 use serde_json::Value;
 
@@ -72,14 +72,14 @@ fn find_response<'a>(
     live: &'a LiveData,
     preview: &mut ObjectPreview,
 ) -> Option<&'a Value> {
-    let by_key = || {
+    let in_other_api_version = || {
         live.dry_runs
             .iter()
             .find(|(other, _)| is_same(other, id))
             .map(|(_, response)| response)
     };
 
-    match live.dry_runs.get(id).or_else(by_key)? {
+    match live.dry_runs.get(id).or_else(in_other_api_version)? {
         Ok(response) => Some(response),
         Err(error) => {
             preview.trouble = Some(error.clone());
@@ -101,8 +101,8 @@ pub(crate) fn is_representative(input: &ApplyInput<'_>, prediction: &Prediction)
         )
         .is_empty()
     };
-    input.controller.method != ApplyMethod::ArgoCd
-        || prediction.dry_run.as_ref().is_some_and(matches_prediction)
+    let is_server_side = input.controller.method != ApplyMethod::ArgoCd;
+    is_server_side || prediction.dry_run.as_ref().is_some_and(matches_prediction)
 }
 
 /// Returns the message of a rejected dry run, if the real apply will be rejected too.
@@ -120,9 +120,11 @@ pub(crate) fn rejection_message(
     let is_dry_run_only = error.message.contains("does not support dry run");
     let is_server_side_only = context.controller.method == ApplyMethod::ArgoCd
         && error.message.contains("not declared in schema");
-    let affects_apply =
-        !is_dry_run_only && !is_server_side_only && !context.creates_prerequisite(id);
-    affects_apply.then(|| error.message.clone())
+    // The dry run may also have lacked a namespace or CRD that the real apply creates first.
+    if is_dry_run_only || is_server_side_only || context.creates_prerequisite(id) {
+        return None;
+    }
+    Some(error.message.clone())
 }
 
 /// Writes the server's values into the predicted `value`, and warns about the difference.
@@ -164,13 +166,21 @@ mod tests {
     };
     use crate::preview::{ApplyMethod, ObjectAction};
 
-    /// Rejects the dry run of `after[0]`, and returns its action, number of effective changes and finding IDs.
-    fn refused(
+    #[derive(Debug, PartialEq)]
+    struct Outcome {
+        action: ObjectAction,
+        effective_changes: usize,
+        finding_ids: Vec<&'static str>,
+    }
+
+    /// Previews `after[0]`, whose dry run the server rejects with the message `why`. The object is
+    /// new if `before` is `None`. The other objects in `after` are always new.
+    fn preview_rejected(
         method: ApplyMethod,
         before: Option<&Value>,
         after: &[&Value],
         why: &str,
-    ) -> (ObjectAction, usize, Vec<&'static str>) {
+    ) -> Outcome {
         let mut live = live_state(
             &before
                 .map(|before| applied(before, method))
@@ -201,11 +211,11 @@ mod tests {
         );
 
         let object = &preview.objects[0];
-        (
-            object.action,
-            object.effective.len(),
-            object.findings.iter().map(|finding| finding.id).collect(),
-        )
+        Outcome {
+            action: object.action,
+            effective_changes: object.effective.len(),
+            finding_ids: object.findings.iter().map(|finding| finding.id).collect(),
+        }
     }
 
     #[test]
@@ -213,20 +223,28 @@ mod tests {
         let before = cluster(3, &json!({}));
         let after = cluster(5, &json!({}));
         let why = "a webhook rejects the object: size";
-        let changed = (
-            ObjectAction::Unchanged,
-            0,
-            vec!["dry-run-refused", "intended-vanishes"],
-        );
-        let created = (ObjectAction::Unchanged, 0, vec!["dry-run-refused"]);
+        let changed = Outcome {
+            action: ObjectAction::Unchanged,
+            effective_changes: 0,
+            finding_ids: vec!["dry-run-refused", "intended-vanishes"],
+        };
+        let created = Outcome {
+            action: ObjectAction::Unchanged,
+            effective_changes: 0,
+            finding_ids: vec!["dry-run-refused"],
+        };
 
         for method in METHODS {
             assert_eq!(
-                refused(method, Some(&before), &[&after], why),
+                preview_rejected(method, Some(&before), &[&after], why),
                 changed,
                 "{method:?}"
             );
-            assert_eq!(refused(method, None, &[&after], why), created, "{method:?}");
+            assert_eq!(
+                preview_rejected(method, None, &[&after], why),
+                created,
+                "{method:?}"
+            );
         }
     }
 
@@ -241,11 +259,11 @@ mod tests {
         let why = "`Service` is invalid: spec.ports[1].name: Duplicate value";
 
         assert_eq!(
-            refused(ApplyMethod::ArgoCd, Some(&before), &[&after], why).0,
+            preview_rejected(ApplyMethod::ArgoCd, Some(&before), &[&after], why).action,
             ObjectAction::Change
         );
         assert_eq!(
-            refused(ApplyMethod::Flux, Some(&before), &[&after], why).0,
+            preview_rejected(ApplyMethod::Flux, Some(&before), &[&after], why).action,
             ObjectAction::Unchanged
         );
     }
@@ -258,14 +276,14 @@ mod tests {
         let why = "namespace `pxc` does not exist";
         for method in METHODS {
             assert_eq!(
-                refused(method, None, &[&after, &namespace], why).0,
+                preview_rejected(method, None, &[&after, &namespace], why).action,
                 ObjectAction::Create,
                 "{method:?}"
             );
 
             let unsupported = "a webhook rejects the object: webhook does not support dry run";
             assert_eq!(
-                refused(method, None, &[&after], unsupported).0,
+                preview_rejected(method, None, &[&after], unsupported).action,
                 ObjectAction::Create,
                 "{method:?}"
             );

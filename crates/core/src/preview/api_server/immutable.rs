@@ -37,10 +37,17 @@ fn is_refused(id: &ObjectId, live: &Value, change: &FieldChange) -> bool {
             .any(|outer| is_within(&change.pointer, outer))
     };
 
-    (kind == "/PersistentVolumeClaim" && is_claim_change_refused(live, change))
-        || (is_listed_in(&TABLES.immutable) && !is_listed_in(&TABLES.mutable))
-        || (is_listed_in(&TABLES.frozen) && live.get("immutable") == Some(&Value::Bool(true)))
-        || (is_listed_in(&TABLES.set_once) && change.before.is_some())
+    let is_always_immutable = is_listed_in(&TABLES.immutable) && !is_listed_in(&TABLES.mutable);
+    let is_marked_immutable =
+        is_listed_in(&TABLES.frozen) && live.get("immutable") == Some(&Value::Bool(true));
+    let is_already_set = is_listed_in(&TABLES.set_once) && change.before.is_some();
+    // `kind` is `group/Kind`, and the core group is empty.
+    let is_claim = kind == "/PersistentVolumeClaim";
+
+    is_always_immutable
+        || is_marked_immutable
+        || is_already_set
+        || (is_claim && is_claim_change_refused(live, change))
 }
 
 /// The spec of a PVC is immutable, except that a bound claim may grow or change its volume attributes class,
@@ -48,6 +55,7 @@ fn is_refused(id: &ObjectId, live: &Value, change: &FieldChange) -> bool {
 fn is_claim_change_refused(live: &Value, change: &FieldChange) -> bool {
     let is_bound = live.pointer("/status/phase").and_then(Value::as_str) == Some("Bound");
     let is_size = is_within(&change.pointer, "/spec/resources/requests");
+    // If this older annotation names a class, the field can only be set to the same one.
     let annotation = "/metadata/annotations/volume.beta.kubernetes.io~1storage-class";
     let sets_first_class = change.pointer == "/spec/storageClassName"
         && change.before.is_none()
@@ -58,9 +66,10 @@ fn is_claim_change_refused(live: &Value, change: &FieldChange) -> bool {
         return false;
     }
 
-    let may_change = is_size || is_within(&change.pointer, "/spec/volumeAttributesClassName");
-    is_within(&change.pointer, "/spec")
-        && (!may_change || !is_bound || (is_size && shrinks(change)))
+    let grows = is_size && !shrinks(change);
+    let is_attributes_class = is_within(&change.pointer, "/spec/volumeAttributesClassName");
+    let is_allowed = is_bound && (grows || is_attributes_class);
+    is_within(&change.pointer, "/spec") && !is_allowed
 }
 
 /// Returns whether a size gets smaller.

@@ -1,4 +1,7 @@
 //! Parses `metadata.managedFields`, which records the fields that each field manager owns.
+//!
+//! Each manager lists its fields as a tree in the `fieldsV1` format. For example,
+//! `{"f:spec": {"f:replicas": {}}}` means that it owns `spec.replicas`.
 
 use std::collections::BTreeMap;
 
@@ -96,6 +99,7 @@ impl FieldSet {
     }
 
     /// Returns whether a direct child is in the set. A field that the schema declares also counts if a descendant is.
+    // RENAME: has_child
     pub(crate) fn has(&self, step: &PathElement, is_declared: bool) -> bool {
         self.children
             .get(step)

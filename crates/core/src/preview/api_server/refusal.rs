@@ -91,9 +91,10 @@ pub(crate) fn adjust_update(
     if is_forced(input) && is_invalid {
         let message = format!("{why}: the object is deleted and recreated (force)");
         preview.findings.push(Finding::warn(RECREATES_ID, message));
-        preview
-            .findings
-            .extend(data_loss_warning(input.id).filter(|_| !input.id.is_secret()));
+        // The warning for a Secret is about broken references, which recreating it repairs.
+        if !input.id.is_secret() {
+            preview.findings.extend(data_loss_warning(input.id));
+        }
         let mut value = input.sent.clone();
         builtin::apply_defaults(input.id, input.schema, &mut value);
 
@@ -160,15 +161,10 @@ mod tests {
     fn undeclared_field_named_immutable_is_no_reason_to_recreate() {
         let fields = ["spec.immutable".to_owned()];
 
-        assert!(
-            !ApplyRefusal::first_reason(&fields, &[], &[], None)
-                .unwrap()
-                .is_invalid
-        );
-        assert!(
-            ApplyRefusal::first_reason(&[], &fields, &[], None)
-                .unwrap()
-                .is_invalid
-        );
+        let undeclared = ApplyRefusal::first_reason(&fields, &[], &[], None).unwrap();
+        let immutable = ApplyRefusal::first_reason(&[], &fields, &[], None).unwrap();
+
+        assert!(!undeclared.is_invalid);
+        assert!(immutable.is_invalid);
     }
 }

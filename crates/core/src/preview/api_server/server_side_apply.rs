@@ -74,7 +74,8 @@ fn merge_values(live: &Value, sent: &Value, node: &SchemaNode) -> Value {
     }
 }
 
-/// Merges two lists. Items that only `live` has keep their position among their neighbours.
+/// Merges two lists in the order of `sent`. Items that only `live` has keep their position among
+/// their neighbours: live `[a, x, b]` and sent `[b, c]` give `[a, x, b, c]`.
 pub(crate) fn merge_lists(
     live: &[Value],
     sent: &[Value],
@@ -88,22 +89,24 @@ pub(crate) fn merge_lists(
             .collect::<Option<Vec<PathElement>>>()
     };
     let (Some(live_keys), Some(sent_keys)) = (keys_of(live), keys_of(sent)) else {
+        // The list is atomic, or an item has no key to merge by.
         return sent.to_vec();
     };
 
     let in_live = first_indexes(&live_keys);
     let in_sent = first_indexes(&sent_keys);
     let mut merged = Vec::new();
+    // The first item of `live` that has not been passed yet.
     let mut cursor = 0;
     for (index, key) in sent_keys.iter().enumerate() {
-        // Copy live-only items, and skip those already merged, up to the next item that is still to be merged.
-        while cursor < live_keys.len()
-            && in_sent
-                .get(&live_keys[cursor])
-                .is_none_or(|position| *position < index)
-        {
-            if !in_sent.contains_key(&live_keys[cursor]) {
-                merged.push(live[cursor].clone());
+        while let Some(live_key) = live_keys.get(cursor) {
+            match in_sent.get(live_key) {
+                // Only `live` has the item.
+                None => merged.push(live[cursor].clone()),
+                // An earlier iteration has merged the item.
+                Some(sent_index) if *sent_index < index => {}
+                // This iteration or a later one will merge the item.
+                Some(_) => break,
             }
             cursor += 1;
         }
@@ -140,32 +143,25 @@ fn first_indexes(steps: &[PathElement]) -> BTreeMap<&PathElement, usize> {
 /// Removes the fields that the controller `owned`, unless they are `kept`: sent again, or owned by another manager.
 fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &SchemaNode) -> Value {
     let empty = FieldSet::default();
-    let keep = |child: &Value, step: &PathElement, is_declared: bool, node: &SchemaNode| {
+    // Returns what remains of a map entry or list item, or `None` if all of it is removed.
+    let remainder = |child: &Value, step: &PathElement, is_declared: bool, node: &SchemaNode| {
         if owned.has(step, is_declared) && !kept.has(step, is_declared) {
             return None;
         }
 
-        Some(
-            match owned
-                .children
-                .get(step)
-                .filter(|owned| !owned.children.is_empty())
-            {
-                Some(owned) => remove_released(
-                    child,
-                    owned,
-                    kept.children.get(step).unwrap_or(&empty),
-                    node,
-                ),
-                None => child.clone(),
-            },
-        )
+        match owned.children.get(step) {
+            Some(owned_below) if !owned_below.children.is_empty() => {
+                let kept_below = kept.children.get(step).unwrap_or(&empty);
+                Some(remove_released(child, owned_below, kept_below, node))
+            }
+            _ => Some(child.clone()),
+        }
     };
 
     let remaining = match value {
         Value::Object(fields) if node.is_granular() => {
             let remaining = fields.iter().filter_map(|(key, child)| {
-                let child = keep(
+                let child = remainder(
                     child,
                     &PathElement::Field(key.clone()),
                     node.declares(key),
@@ -180,7 +176,7 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
                 items
                     .iter()
                     .filter_map(|item| match item_key(item, &node.server_merge) {
-                        Some(step) => keep(item, &step, false, node.element()),
+                        Some(step) => remainder(item, &step, false, node.element()),
                         None => Some(item.clone()),
                     });
             Value::Array(remaining.collect())
@@ -225,6 +221,7 @@ mod tests {
     fn keeps_fields_of_other_managers_unless_only_the_controller_owns_their_parent() {
         let live = json!({"a": {"x": {"k": 1, "o": 2}, "y": 2}});
         let owned = json!({"f:a": {"f:x": {".": {}, "f:k": {}}, "f:y": {}}});
+        // In `fieldsV1`, `.` means that a manager owns the map `x` itself, not only its entries.
         let kept = apply_with_owners(
             &live,
             &json!({"a": {}}),

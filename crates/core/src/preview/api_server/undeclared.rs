@@ -27,8 +27,9 @@ fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &KindSchema) ->
 }
 
 /// Returns whether an undeclared field is certain to make the apply fail.
-fn is_refused(sent: &Value, schema: &KindSchema, controller: &RootController) -> bool {
-    apply_method_for(sent, controller.method) != ApplyMethod::ArgoCd && !schema.is_embedded()
+fn is_refusal_certain(sent: &Value, schema: &KindSchema, controller: &RootController) -> bool {
+    let is_server_side = apply_method_for(sent, controller.method) != ApplyMethod::ArgoCd;
+    is_server_side && !schema.is_embedded()
 }
 
 /// Returns the undeclared fields that make the apply fail.
@@ -42,7 +43,7 @@ pub(crate) fn refused_fields(
     preview: &ObjectPreview,
 ) -> Vec<String> {
     let is_exempt = preview.basis == Basis::ServerVerified || context.creates_prerequisite(id);
-    if is_exempt || !is_refused(sent, schema, context.controller) {
+    if is_exempt || !is_refusal_certain(sent, schema, context.controller) {
         Vec::new()
     } else {
         undeclared_fields(sent, live, schema)
@@ -60,7 +61,7 @@ pub(crate) fn mark_unknown_outcome(
     let is_server_side = apply_method_for(sent, controller.method) != ApplyMethod::ArgoCd;
     let is_verified = preview.basis == Basis::ServerVerified && is_server_side;
     let is_applied = matches!(preview.action, ObjectAction::Create | ObjectAction::Change);
-    if !is_applied || is_verified || is_refused(sent, schema, controller) {
+    if !is_applied || is_verified || is_refusal_certain(sent, schema, controller) {
         return;
     }
 

@@ -52,6 +52,7 @@ fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &RequestError) -> Fi
         "`argocd-cm` was not read ({}), so the differences that it ignores for all Applications are not known; {consequence}",
         error.message
     );
+    // The unknown rules can only change the outcome if the sync respects them.
     let finding = if is_failure && is_respected {
         Finding::warn
     } else {

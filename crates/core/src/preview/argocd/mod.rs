@@ -106,12 +106,16 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     prediction
 }
 
+/// Returns whether `manager` is Argo CD's own server-side apply. leeward's dry run is always such
+/// an apply, so it starts from these fields only, however Argo CD syncs.
+fn is_own_apply(manager: &FieldManager) -> bool {
+    manager.is_apply && manager.name == MANAGER
+}
+
 fn predict_client_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     let value = client_apply(input, sent);
     let managers = field_managers(input.live).unwrap_or_default();
-    let dry_run_ownership = FieldOwnership::from_managers(&managers, |manager| {
-        manager.is_apply && manager.name == MANAGER
-    });
+    let dry_run_ownership = FieldOwnership::from_managers(&managers, is_own_apply);
     let mut prediction = Prediction::with_defaults(
         input,
         value,
@@ -133,16 +137,13 @@ fn predict_server_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
         return predict_without_managers(input, sent);
     };
 
-    let dry_run_ownership = FieldOwnership::from_managers(&managers, |manager| {
-        manager.is_apply && manager.name == MANAGER
-    });
-    let is_migration_off = input
+    let dry_run_ownership = FieldOwnership::from_managers(&managers, is_own_apply);
+    let migrates_kubectl = !input
         .controller
         .argo
         .has_option("ClientSideApplyMigration=false");
-    let is_controller = |manager: &FieldManager| {
-        (manager.is_apply && manager.name == MANAGER) || is_migrated(manager, !is_migration_off)
-    };
+    let is_controller =
+        |manager: &FieldManager| is_own_apply(manager) || is_migrated(manager, migrates_kubectl);
     let value = simulate_server_side_apply(
         input,
         sent,
@@ -168,12 +169,13 @@ fn is_migrated(manager: &FieldManager, is_kubectl_migrated: bool) -> bool {
 
 fn client_apply(input: &ApplyInput<'_>, sent: &Value) -> Value {
     let last = last_applied(input.live).unwrap_or(Value::Null);
-    three_way_merge(
-        &last,
-        sent,
-        input.live,
-        Some(&input.schema.root).filter(|_| is_built_in(input.id)),
-    )
+    // Only built-in kinds support strategic merge patch, which needs the schema.
+    let schema = if is_built_in(input.id) {
+        Some(&input.schema.root)
+    } else {
+        None
+    };
+    three_way_merge(&last, sent, input.live, schema)
 }
 
 /// Predicts `Replace=true`: only the manifest and the fields that the server generates remain.
@@ -191,6 +193,7 @@ fn predict_replacement(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
         }
     }
 
+    // The dry run is an apply, so it cannot confirm a replacement.
     let mut prediction = Prediction {
         dry_run: None,
         ..Prediction::with_defaults(input, value.clone(), value)
@@ -268,9 +271,10 @@ mod tests {
             deployment
         };
 
-        let action = |method: ApplyMethod, paused: bool| {
+        // Git drops `replicas`, which resets it to its default. `paused` is the optional other change.
+        let action = |method: ApplyMethod, has_other_change: bool| {
             let before = deployment(&json!(2), false);
-            let after = deployment(&Value::Null, paused);
+            let after = deployment(&Value::Null, has_other_change);
             let sync_options: &[&str] = if method == ApplyMethod::ArgoCd {
                 &[]
             } else {
@@ -321,6 +325,7 @@ mod tests {
                 .iter()
                 .map(|finding| finding.id)
                 .collect();
+            // The object is either recreated or refused, never both.
             assert_ne!(
                 ids.contains(&"recreates-object"),
                 ids.contains(&"immutable-field"),

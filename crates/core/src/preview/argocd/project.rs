@@ -15,11 +15,10 @@ use crate::preview::controller::settings::string_list;
 
 /// Returns warnings about the project's restrictions, or a finding that the project was not read.
 pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Finding> {
-    let Some(owner) = controller
-        .owner
-        .as_ref()
-        .filter(|_| !controller.method.is_flux())
-    else {
+    if controller.method.is_flux() {
+        return Vec::new();
+    }
+    let Some(owner) = &controller.owner else {
         return Vec::new();
     };
 

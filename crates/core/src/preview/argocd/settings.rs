@@ -86,6 +86,8 @@ impl ArgoSettings {
             .filter(|automated| !automated.is_null());
         let is_automated = automated
             .is_some_and(|automated| automated.get("enabled") != Some(&Value::Bool(false)));
+        let is_policy_on =
+            |name: &str| automated.and_then(|policy| policy.get(name)) == Some(&Value::Bool(true));
         let namespace = text("/metadata/namespace").unwrap_or("argocd").to_owned();
         let global_rules = global_ignore_rules(config_map);
         let application_rules = application_ignore_rules(spec);
@@ -94,11 +96,11 @@ impl ArgoSettings {
             .iter()
             .any(|option| option == "RespectIgnoreDifferences=true");
         let ignored = [global_rules, application_rules].concat();
-        let unmodelled_rules: Vec<UnmodelledSetting> = ignored
-            .iter()
-            .filter(|_| is_respected)
-            .filter_map(IgnoreRule::not_modelled)
-            .collect();
+        let mut not_modelled = unmodelled_settings(spec);
+        // Unless the sync respects them, ignore rules only affect the diff that Argo CD shows.
+        if is_respected {
+            not_modelled.extend(ignored.iter().filter_map(IgnoreRule::not_modelled));
+        }
 
         Self {
             identity: text("/metadata/name").map(|name| OwnerName {
@@ -106,15 +108,9 @@ impl ArgoSettings {
                 namespace,
             }),
             automated: Some(is_automated),
-            prune: Some(
-                is_automated
-                    && automated.and_then(|policy| policy.get("prune")) == Some(&Value::Bool(true)),
-            ),
-            forbids_empty: is_automated
-                && automated.and_then(|policy| policy.get("allowEmpty"))
-                    != Some(&Value::Bool(true)),
-            self_heal: is_automated
-                && automated.and_then(|policy| policy.get("selfHeal")) == Some(&Value::Bool(true)),
+            prune: Some(is_automated && is_policy_on("prune")),
+            forbids_empty: is_automated && !is_policy_on("allowEmpty"),
+            self_heal: is_automated && is_policy_on("selfHeal"),
             pause_reason: pause_reason(owner, is_automated),
             sources: sources(spec)
                 .into_iter()
@@ -134,10 +130,7 @@ impl ArgoSettings {
             options,
             ignored,
             tracking: Tracking::from_config_map(config_map),
-            not_modelled: unmodelled_settings(spec)
-                .into_iter()
-                .chain(unmodelled_rules)
-                .collect(),
+            not_modelled,
         }
     }
 
@@ -149,10 +142,13 @@ impl ArgoSettings {
     }
 
     /// Returns the source whose folder is `root`, or else the only source.
+    // RENAME: source_for
     pub(crate) fn origin(&self, root: &RepoPath) -> Option<FollowedSource> {
-        let by_folder = self.sources.iter().find(|(path, _)| path == root.as_str());
-        let only = || self.sources.first().filter(|_| self.sources.len() == 1);
-        by_folder.or_else(only).map(|(_, origin)| origin.clone())
+        let (_, source) = match self.sources.as_slice() {
+            [only] => only,
+            several => several.iter().find(|(path, _)| path == root.as_str())?,
+        };
+        Some(source.clone())
     }
 
     /// Returns the project of the Application.
@@ -190,6 +186,7 @@ impl ArgoSettings {
             .chain(self.options.iter().map(String::as_str))
             .map(str::trim);
 
+        // The first option with the same key decides, and those of the object come first.
         options.find(|candidate| candidate.split('=').next() == key) == Some(option)
     }
 }
@@ -273,6 +270,7 @@ fn unmodelled_kustomize_settings(
     value: &Value,
 ) -> Vec<UnmodelledSetting> {
     match (name, value.as_array()) {
+        // Fields such as `forceCommonLabels` only modify another option, which is reported itself.
         _ if is_empty(value) || BUILD_ONLY_FIELDS.contains(&name) || name.starts_with("force") => {
             Vec::new()
         }

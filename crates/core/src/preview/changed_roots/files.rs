@@ -31,6 +31,8 @@ pub fn parse_paths(paths: &[String]) -> (BTreeSet<RepoPath>, Option<Finding>) {
 
 /// Returns whether any of the changed `paths` is an input, or is inside a folder that is an input.
 pub fn is_touched(inputs: &BTreeSet<RepoPath>, paths: &BTreeSet<RepoPath>) -> bool {
+    // Paths with a common prefix are adjacent in the sorted set. The prefix `apps` also matches
+    // `apps-old/x`, so `is_in` makes the exact check.
     let contains_changed_path = |input: &RepoPath| {
         paths
             .range(input.clone()..)

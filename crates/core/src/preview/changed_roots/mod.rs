@@ -62,6 +62,7 @@ impl ChangedRoot {
             });
         }
 
+        // A root without any owner still gets one entry.
         if changed.is_empty() {
             changed.push(Self {
                 root: root.clone(),

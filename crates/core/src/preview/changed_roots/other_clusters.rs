@@ -2,6 +2,8 @@
 //!
 //! A repository can deploy to many clusters, often through Flux Kustomizations or Argo CD Applications with the same
 //! name. Without this check, the objects of another cluster would be reported as missing.
+//!
+//! A root is a deployed folder, and its owner is the Kustomization or Application that applies it.
 
 use serde_json::Value;
 
@@ -11,6 +13,7 @@ use crate::failure::{Failure, external};
 use crate::model::finding::Finding;
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::Object;
+use crate::preview::argocd::tracking::names_application;
 use crate::preview::is_different_owner;
 use crate::suggestion::{Hint, placeholder};
 
@@ -28,6 +31,7 @@ pub fn remove_roots_of_other_clusters(
     let mut findings = Vec::new();
     for change in std::mem::take(changed) {
         match &change.root.owner {
+            // A new owner is in no cluster yet, so its absence from this one proves nothing.
             Some(owner)
                 if change.was_deployed && is_applied_to_other_cluster(&change, owner, live) =>
             {
@@ -107,10 +111,7 @@ fn is_tracked_by_other_application(found: &Value, owner: &Owner) -> bool {
         .and_then(Value::as_str)
         .unwrap_or_default();
 
-    // An Application outside of Argo CD's namespace is written as `namespace_name`.
-    tracking_id
-        .and_then(|tracking_id| tracking_id.split(':').next())
-        .is_some_and(|app| app != name && app.split_once('_').is_none_or(|(_, app)| app != name))
+    tracking_id.is_some_and(|tracking_id| !names_application(tracking_id, name))
 }
 
 #[cfg(test)]
@@ -199,6 +200,7 @@ mod tests {
         };
         let removed = Err("nothing that changes is applied to context a: `clusters/b` is not previewed: `Owner ns/b` applies it to another cluster".to_owned());
 
+        // Flux: an absent Kustomization decides, unless it targets a remote cluster.
         assert_eq!(finding_ids(flux(json!({})), absent(), absent()), removed);
         assert_eq!(finding_ids(flux(json!({})), unread(), absent()), Ok(vec![]));
         assert_eq!(
@@ -210,6 +212,7 @@ mod tests {
             Ok(vec![])
         );
 
+        // Argo CD: the objects must be absent, and the Application must be absent or remote.
         let local = json!({"server": "https://kubernetes.default.svc"});
         let remote = json!({"server": "https://b.example"});
         assert_eq!(
@@ -233,6 +236,7 @@ mod tests {
             Ok(vec![])
         );
 
+        // An object counts as absent if an Application other than `b` tracks it.
         let tracked_by = |app: &str| {
             let tracking_id = format!("{app}:/ConfigMap:n/x");
             ReadResult::Found(

@@ -17,12 +17,13 @@ type RootsByPath = BTreeMap<RepoPath, Root>;
 pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -> Vec<Finding> {
     let old: Vec<&Owner> = base.get(path).into_iter().flat_map(Root::owners).collect();
     let new: Vec<&Owner> = head.get(path).into_iter().flat_map(Root::owners).collect();
-    // If the other root already had an owner of this name, that is a different object on another cluster.
+    // An owner has moved to another root only if that root gains it. If that root already had an
+    // owner of the same name in the base, the two are different objects on different clusters.
     let gains_owner = |root: &Root, owner: &Owner| {
-        is_owned_by(root, owner)
-            && !base
-                .get(&root.path)
-                .is_some_and(|root| is_owned_by(root, owner))
+        let had_owner = base
+            .get(&root.path)
+            .is_some_and(|in_base| is_owned_by(in_base, owner));
+        is_owned_by(root, owner) && !had_owner
     };
 
     let mut findings = Vec::new();
@@ -163,7 +164,7 @@ mod tests {
         };
 
         let pruning = ("K ns/a", json!({"spec": {"prune": true}}));
-        let moved = (
+        let edited = (
             "K ns/a",
             json!({"spec": {"prune": true, "targetNamespace": "other"}}),
         );
@@ -189,7 +190,7 @@ mod tests {
 
         let edits = "the change also edits `spec.targetNamespace` of `K ns/a`, which applies `a`: the preview uses the current settings";
         assert_eq!(
-            compare(&root(from_ref(&pruning)), &root(&[moved])),
+            compare(&root(from_ref(&pruning)), &root(&[edited])),
             [("owner-changes", edits.to_owned())]
         );
 

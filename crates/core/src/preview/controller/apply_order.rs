@@ -33,14 +33,15 @@ pub(crate) fn stop_after_refusal(
             sync_wave(pairs[index])
         }
     };
-    let first = (0..objects.len())
+    let first_refused = (0..objects.len())
         .filter(|index| refusal::is_refused(&objects[*index]))
         .min_by_key(|index| rank(*index))?;
     let is_flux = controller.method.is_flux();
-    let is_after =
-        |index: usize| rank(index) > rank(first) || (is_flux && rank(index) == rank(first));
+    let is_blocked_by_rank = |index: usize| {
+        rank(index) > rank(first_refused) || (is_flux && rank(index) == rank(first_refused))
+    };
     let is_stopped = |index: usize| match objects[index].action {
-        ObjectAction::Create | ObjectAction::Change => is_after(index),
+        ObjectAction::Create | ObjectAction::Change => is_blocked_by_rank(index),
         // Flux prunes last; Argo CD prunes first in its wave.
         ObjectAction::Delete => is_flux,
         ObjectAction::Unchanged | ObjectAction::CannotTell => false,
@@ -49,11 +50,12 @@ pub(crate) fn stop_after_refusal(
     let stopped: Vec<usize> = (0..objects.len())
         .filter(|index| is_stopped(*index))
         .collect();
-    let refused_id = objects[first].id.clone();
+    let refused_id = objects[first_refused].id.clone();
     for index in stopped {
         let object = &mut objects[index];
         object.action = ObjectAction::Unchanged;
         object.effective.clear();
+        // These warnings are about effects that no longer happen.
         object.findings.retain(|finding| {
             finding.id != "effective-beyond-intended" && finding.id != "deletes-data"
         });

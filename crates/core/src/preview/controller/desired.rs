@@ -29,9 +29,8 @@ pub(crate) fn desired_object(
     live: Option<&Value>,
 ) -> DesiredObject {
     let mut value = value.clone();
-    if let Some(fields) = value
-        .as_object_mut()
-        .filter(|_| id.kind != "CustomResourceDefinition")
+    if id.kind != "CustomResourceDefinition"
+        && let Some(fields) = value.as_object_mut()
     {
         fields.remove("status");
     }
@@ -88,19 +87,21 @@ fn prepare_for_flux(
         set_metadata(value, "annotations", key, text);
     }
 
+    // leeward's build does not produce these annotations, so assume that they keep their values.
     for key in &settings.build_metadata {
         if let Some(text) = live.and_then(|live| annotation(live, key)) {
             set_metadata(value, "annotations", key, text);
         }
     }
 
-    let name = format!("{FLUX_GROUP}/name");
-    let namespace = format!("{FLUX_GROUP}/namespace");
+    // The tracking labels name the Kustomization. If that is unknown, keep the live labels.
+    let name_label = format!("{FLUX_GROUP}/name");
+    let namespace_label = format!("{FLUX_GROUP}/namespace");
     if let Some(owner) = &settings.identity {
-        set_metadata(value, "labels", &name, &owner.name);
-        set_metadata(value, "labels", &namespace, &owner.namespace);
+        set_metadata(value, "labels", &name_label, &owner.name);
+        set_metadata(value, "labels", &namespace_label, &owner.namespace);
     } else if let Some(live) = live {
-        for key in [name, namespace] {
+        for key in [name_label, namespace_label] {
             if let Some(text) = label(live, &key) {
                 set_metadata(value, "labels", &key, text);
             }

@@ -160,6 +160,7 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
             findings.push(Finding::warn("not-modelled", message));
         }
 
+        // Argo CD overwrites ignored fields unless `RespectIgnoreDifferences=true` is set.
         if !is_flux && !argo.respects_ignored() {
             continue;
         }
@@ -252,15 +253,19 @@ mod tests {
                 .collect::<Vec<_>>()
         };
 
+        // Each rule as (number of paths, number of managers, has expressions).
+        let for_all_kinds = (0, 1, false);
+        let for_clusters = (1, 0, false);
+        let for_deployments = (0, 0, true);
         assert_eq!(
             matching_rules(&id("pxc.percona.com/v1", "PerconaXtraDBCluster")),
-            [(0, 1, false), (1, 0, false)]
+            [for_all_kinds, for_clusters]
         );
         assert_eq!(
             matching_rules(&id("apps/v1", "Deployment")),
-            [(0, 1, false), (0, 0, true)]
+            [for_all_kinds, for_deployments]
         );
-        assert_eq!(matching_rules(&id("v1", "Secret")), [(0, 1, false)]);
+        assert_eq!(matching_rules(&id("v1", "Secret")), [for_all_kinds]);
 
         let fields: Vec<&str> = settings
             .not_modelled

@@ -40,11 +40,13 @@ use crate::preview::{ApplyMethod, RootChange};
 pub struct RootController {
     pub method: ApplyMethod,
     /// How the controller was identified, for display.
+    // RENAME: detection_reason
     pub why: String,
     /// The owner for display, such as `Kustomization flux-system/pxc`.
     pub owner: Option<String>,
     pub findings: Vec<Finding>,
     /// Why the live owner was not read. The settings are then those in Git, or unknown.
+    // RENAME: read_error
     pub trouble: Option<RequestError>,
     /// Empty unless the owner is a Kustomization.
     pub(crate) flux: FluxSettings,
@@ -194,13 +196,14 @@ fn controller_from_owner(
     root_change: &RootChange,
     live: &LiveData,
 ) -> RootController {
-    let is_known = owner_object.manifest.get("spec").is_some();
+    // An owner that neither the cluster nor Git provided has only a name and a namespace.
+    let has_spec = owner_object.manifest.get("spec").is_some();
     let mut flux = FluxSettings::default();
     let mut argo = ArgoSettings::default();
     let mut findings: Vec<Finding> = owner_object.finding.into_iter().collect();
 
-    // If the live owner could not be read, whether it prunes stays unknown.
-    let is_prune_known = owner_object.trouble.is_none() && is_known;
+    // An unread live owner may differ from Git, so whether it prunes stays unknown.
+    let is_prune_known = owner_object.trouble.is_none() && has_spec;
     let method = if id.group == FLUX_GROUP {
         flux = FluxSettings::from_kustomization(&owner_object.manifest);
         if !is_prune_known {
@@ -217,7 +220,7 @@ fn controller_from_owner(
             argo.prune = None;
         }
 
-        if !is_known {
+        if !has_spec {
             argo.automated = None;
             argo.pause_reason = None;
         }
@@ -298,21 +301,21 @@ fn controller_without_owner(
 
 fn method_from_managers(value: &Value) -> Option<ApplyMethod> {
     let managers = field_managers(value)?;
-    let candidates = [
-        (ApplyMethod::Flux, true),
-        (ApplyMethod::ArgoCdSsa, true),
-        (ApplyMethod::ArgoCd, false),
+    let methods = [
+        ApplyMethod::Flux,
+        ApplyMethod::ArgoCdSsa,
+        ApplyMethod::ArgoCd,
     ];
-    let has_manager = |(method, is_apply): &(ApplyMethod, bool)| {
-        managers
+    methods.into_iter().find(|method| {
+        let mut entries = managers
             .iter()
-            .any(|manager| manager.name == method.field_manager() && manager.is_apply == *is_apply)
-    };
-
-    candidates
-        .into_iter()
-        .find(has_manager)
-        .map(|(method, _)| method)
+            .filter(|manager| manager.name == method.field_manager());
+        match method {
+            ApplyMethod::Flux | ApplyMethod::ArgoCdSsa => entries.any(|entry| entry.is_apply),
+            // The API server records a client-side apply as an `Update`.
+            ApplyMethod::ArgoCd => entries.any(|entry| !entry.is_apply),
+        }
+    })
 }
 
 fn git_objects(root_change: &RootChange) -> impl Iterator<Item = &Object> {
@@ -347,7 +350,11 @@ fn find_tracked_owner(
     in_git: Option<&Object>,
     live: &LiveData,
 ) -> Option<TrackedOwner> {
-    let adopted = root_change.after.iter().filter(|_| in_git.is_none());
+    let adopted: &[Object] = if in_git.is_none() {
+        &root_change.after
+    } else {
+        &[]
+    };
     live_objects(root_change.before.iter().chain(adopted), live).find_map(|value| {
         let name_label = format!("{FLUX_GROUP}/name");
         let namespace_label = format!("{FLUX_GROUP}/namespace");
@@ -360,6 +367,7 @@ fn find_tracked_owner(
             });
         }
 
+        // A tracking ID starts with `<name>:` or `<namespace>_<name>:`.
         let app = annotation(value, TRACKING_ID)?.split(':').next()?;
         let (namespace, name) = app.split_once('_').unwrap_or(("argocd", app));
         let id = ObjectId::namespaced(ARGO_GROUP, "v1alpha1", "Application", namespace, name);

@@ -66,11 +66,10 @@ fn with_namespace(mut object: Object, namespace: Option<String>) -> Object {
         .get_mut("metadata")
         .and_then(Value::as_object_mut)
     {
-        match &namespace {
-            Some(namespace) => {
-                drop(metadata.insert("namespace".to_owned(), namespace.as_str().into()));
-            }
-            None => drop(metadata.remove("namespace")),
+        if let Some(namespace) = &namespace {
+            metadata.insert("namespace".to_owned(), namespace.as_str().into());
+        } else {
+            metadata.remove("namespace");
         }
     }
 

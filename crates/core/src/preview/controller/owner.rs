@@ -14,6 +14,7 @@ pub(crate) struct ResolvedOwner {
     /// Has only a name and namespace if neither the cluster nor Git provided the object.
     pub(crate) manifest: Value,
     /// Why the live object was not read.
+    // RENAME: read_error
     pub(crate) trouble: Option<RequestError>,
     /// Where the manifest comes from, for display.
     pub(crate) source: &'static str,
@@ -148,7 +149,8 @@ pub(crate) fn find_live_object<'a>(
     match (found, unread) {
         (Some(found), _) => Ok(Some(found)),
         (None, Some(error)) => Err(error),
-        (None, None) if readings().next().is_some() => Ok(None),
+        // Every read found the object absent.
+        (None, None) if !candidates.is_empty() => Ok(None),
         (None, None) => Err(RequestError::new(ErrorReason::NotAsked, "not requested")),
     }
 }

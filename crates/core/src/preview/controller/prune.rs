@@ -34,18 +34,18 @@ pub(crate) fn predict_pruning(
     live: &Value,
     controller: &RootController,
 ) -> PruneOutcome {
-    let kept = if controller.method.is_flux() {
+    let protection = if controller.method.is_flux() {
         kept_by_flux(id, live, controller)
     } else {
         kept_by_argo(live, controller)
     };
-    let prune = if controller.method.is_flux() {
+    let is_pruning_on = if controller.method.is_flux() {
         controller.flux.prune
     } else {
         controller.argo.prune
     };
 
-    match (kept, prune) {
+    match (protection, is_pruning_on) {
         (Some(why), _) => PruneOutcome::Kept(why),
         (None, Some(true)) => PruneOutcome::Deleted,
         (None, Some(false)) if controller.method.is_flux() => {
@@ -101,8 +101,10 @@ fn kept_by_flux(id: &ObjectId, live: &Value, controller: &RootController) -> Opt
     }
 
     let inventory = controller.flux.inventory.as_ref()?;
-    (!inventory.iter().any(|other| is_same(other, id)))
-        .then(|| "Flux did not apply it: it is not in Flux's inventory".into())
+    if inventory.iter().any(|other| is_same(other, id)) {
+        return None;
+    }
+    Some("Flux did not apply it: it is not in Flux's inventory".into())
 }
 
 /// Returns why Argo CD does not delete an object.
@@ -143,7 +145,10 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
         .unwrap_or(INSTANCE_LABEL);
     let by_label = label(live, key) == Some(name);
 
-    (!by_annotation && !by_label).then(|| format!("the live object is not tracked by `{name}`"))
+    if by_annotation || by_label {
+        return None;
+    }
+    Some(format!("the live object is not tracked by `{name}`"))
 }
 
 /// Returns a warning if deleting this kind of object can lose data.

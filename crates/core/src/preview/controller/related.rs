@@ -9,6 +9,7 @@ use crate::preview::argocd::global_config::config_map_id;
 
 /// Returns the `GitRepository` of a Kustomization, or the `AppProject` of an Application.
 pub fn related_object_to_read(controller: &RootController) -> Option<ObjectId> {
+    // Without a known Kustomization or Application, nothing refers to such an object.
     controller.owner.as_ref()?;
     if controller.method.is_flux() {
         controller.flux.git_source().cloned()
@@ -141,16 +142,15 @@ mod tests {
                 .findings
                 .iter()
                 .filter(|finding| finding.id == "ignored-not-read");
-            (findings.next().unwrap().message.clone(), findings.count())
+            let message = findings.next().unwrap().message.clone();
+            assert_eq!(findings.count(), 0, "the finding is reported only once");
+            message
         };
         let start = "`argocd-cm` was not read (no), so the differences that it ignores for all Applications are not known;";
 
         assert_eq!(
             message(&preview),
-            (
-                format!("{start} the sync resets those fields all the same"),
-                0
-            )
+            format!("{start} the sync resets those fields all the same")
         );
 
         let preview = preview_with_unread(
@@ -160,7 +160,7 @@ mod tests {
         );
         assert_eq!(
             message(&preview),
-            (format!("{start} the sync leaves those fields alone"), 0)
+            format!("{start} the sync leaves those fields alone")
         );
     }
 }

@@ -100,6 +100,7 @@ impl TargetSelector {
             .or(entry.as_str());
         let parsed = text.map(|text| parse_documents(text).unwrap_or_default());
         match parsed.as_deref() {
+            // Without a patch text, the entry itself is the patch.
             None => Self::from_patch_body(entry),
             Some([patch]) => Self::from_patch_body(patch),
             // The patch is empty, is malformed or has several documents.

@@ -34,16 +34,16 @@ pub(crate) fn check_source(
     controller: &RootController,
     root: &RepoPath,
     live: &LiveData,
-    merged: &MergeTarget,
+    merge_target: &MergeTarget,
 ) -> SourceCheck {
-    let (origin, obstacle) = match controller.method {
+    let (followed, obstacle) = match controller.method {
         ApplyMethod::Flux => match controller
             .flux
             .source
             .as_ref()
             .map(|source| read_flux_source(source, live))
         {
-            Some(Ok((origin, obstacle))) => (Some(origin), obstacle),
+            Some(Ok((followed, obstacle))) => (Some(followed), obstacle),
             Some(Err(finding)) => return SourceCheck::Matches(Some(finding)),
             None => (None, None),
         },
@@ -53,7 +53,7 @@ pub(crate) fn check_source(
         ),
     };
 
-    let Some(origin) = origin else {
+    let Some(followed) = followed else {
         return SourceCheck::Matches(None);
     };
 
@@ -61,10 +61,10 @@ pub(crate) fn check_source(
         .owner
         .as_deref()
         .unwrap_or("the controller's object");
-    if let Some(address) = origin
+    if let Some(address) = followed
         .address
         .as_ref()
-        .filter(|address| is_other_repository(address, &merged.addresses))
+        .filter(|address| is_other_repository(address, &merge_target.addresses))
     {
         let message = format!(
             "`{owner}` applies `{}`, which is not a remote of this repository: unless both are the same, merging changes nothing there",
@@ -82,15 +82,15 @@ pub(crate) fn check_source(
         return SourceCheck::OtherRepository(finding.optional_hint(hint));
     }
 
-    if !origin
+    if !followed
         .revision
-        .differs_from(merged.branch.as_deref(), merged.is_default)
+        .differs_from(merge_target.branch.as_deref(), merge_target.is_default)
     {
         return SourceCheck::Matches(obstacle);
     }
 
-    let revision = origin.revision.describe();
-    let branch = merged
+    let revision = followed.revision.describe();
+    let branch = merge_target
         .branch
         .as_ref()
         .map_or_else(|| "a branch".to_owned(), |branch| format!("`{branch}`"));
@@ -137,7 +137,7 @@ fn read_flux_source(
     };
     match live.objects.get(source) {
         Some(ReadResult::Found(found)) => {
-            let origin = FollowedSource {
+            let followed = FollowedSource {
                 address: found
                     .pointer("/spec/url")
                     .and_then(Value::as_str)
@@ -148,7 +148,7 @@ fn read_flux_source(
             };
 
             let is_suspended = found.pointer("/spec/suspend") == Some(&Value::Bool(true));
-            Ok((origin, is_suspended.then(|| suspended_finding(source))))
+            Ok((followed, is_suspended.then(|| suspended_finding(source))))
         }
         Some(ReadResult::Absent(Absence::Kind)) => Err(Finding::note(
             "source-not-read",
@@ -169,17 +169,19 @@ fn read_flux_source(
 }
 
 /// Returns whether `address` differs from all `known` remotes, judging by the repository paths.
+/// Returns `false` if there is nothing to compare, as with local paths.
 fn is_other_repository(address: &str, known: &[String]) -> bool {
-    let known: Vec<GitAddress> = known
+    let Some(address) = GitAddress::parse(address) else {
+        return false;
+    };
+    let remotes: Vec<GitAddress> = known
         .iter()
-        .filter_map(|address| GitAddress::parse(address))
+        .filter_map(|url| GitAddress::parse(url))
         .collect();
-    let address = GitAddress::parse(address).filter(|_| !known.is_empty());
-    address.is_some_and(|address| {
-        !known
-            .iter()
-            .any(|other| other.may_be_same_repository(&address))
-    })
+    let matches_a_remote = remotes
+        .iter()
+        .any(|remote| remote.may_be_same_repository(&address));
+    !remotes.is_empty() && !matches_a_remote
 }
 
 /// Discards the predicted effects if the merge does not, or may not, reach the controller.
@@ -208,6 +210,7 @@ pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [Obj
             object.unsure.clear();
         }
 
+        // Keep the error of a failed read. Any other error concerned the discarded prediction.
         if !has_failed {
             let why = "whether it applies this repository is not known";
             object.trouble = may_be_mirror.then(|| RequestError::new(ErrorReason::Undecided, why));

@@ -108,6 +108,8 @@ fn target_cluster(owner: &Value) -> ClusterSettings {
                 let Some(value) = setting(&format!("/spec/destination/{field}")) else {
                     continue;
                 };
+                // Return both spellings of the local cluster, so that it is comparable with an
+                // owner that uses either field.
                 if value == local {
                     return LOCAL_DESTINATION
                         .map(|(field, local)| (field, Value::from(local)))

@@ -37,6 +37,7 @@ pub(crate) fn settings_affecting(
         .map(|setting| format!("`{}`", setting.field))
         .collect();
 
+    // Flux decrypts objects that SOPS encrypted, so their values are unknown.
     if controller.method.is_flux()
         && controller.flux.decryption.is_some()
         && value.get("sops").is_some_and(Value::is_object)

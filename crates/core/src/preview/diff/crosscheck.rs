@@ -1,6 +1,7 @@
 //! Compares the intended changes of an object (in Git) with the effective ones (in the cluster).
 //!
 //! Warns about every intended change that has no effect, and every effect that was not intended.
+//! *Drift* is a manual change in the cluster, which the apply may revert.
 
 use serde_json::Value;
 
@@ -65,6 +66,8 @@ impl Crosscheck<'_> {
         let wanted = path.get(&sent).filter(|value| !value.is_null());
         match (wanted, found) {
             (None, None) => true,
+            // Git sets the field. The prediction must have that value, and none of the list items
+            // that Git removed.
             (Some(wanted), Some(found)) => {
                 let node = self.input.schema.root.descendant(path.steps());
                 let dropped = change
@@ -76,10 +79,12 @@ impl Crosscheck<'_> {
                     && !dropped.iter().any(|item| contains_item(found, item, node))
             }
             (Some(_), None) => false,
-            (None, Some(found)) => !change
-                .before
-                .as_ref()
-                .is_some_and(|before| any_part_remains(before, found)),
+            // Git removes the field, but it still exists. That is fine if it only holds entries
+            // that others added.
+            (None, Some(found)) => match &change.before {
+                Some(before) => !any_part_remains(before, found),
+                None => true,
+            },
         }
     }
 
@@ -92,7 +97,9 @@ impl Crosscheck<'_> {
                 found,
                 self.input.schema.root.descendant(path.steps()),
             ),
-            (edited, found) => edited.is_none() && found.is_none(),
+            // A field that was removed by hand stays removed.
+            (None, None) => true,
+            _ => false,
         }
     }
 
@@ -195,12 +202,13 @@ pub(crate) fn is_subset(wanted: &Value, found: &Value, node: &SchemaNode) -> boo
 
 /// Returns the items of a non-atomic list that are in `before` but not in `wanted`.
 fn removed_items(before: &Value, wanted: &Value, node: &SchemaNode) -> Vec<Value> {
-    let items = before
+    if node.server_merge == ListMerge::Atomic {
+        return Vec::new();
+    }
+    before
         .as_array()
-        .filter(|_| node.server_merge != ListMerge::Atomic)
         .into_iter()
-        .flatten();
-    items
+        .flatten()
         .filter(|item| !contains_item(wanted, item, node))
         .cloned()
         .collect()
@@ -223,9 +231,10 @@ fn is_tracking_only(change: &FieldChange, tracking_pointers: &[String]) -> bool 
     let is_tracking = |pointer: &str| {
         tracking_pointers
             .iter()
-            .any(|mark| is_within(pointer, mark))
+            .any(|tracking_pointer| is_within(pointer, tracking_pointer))
     };
     let path = FieldPath::parse(&change.pointer);
+    // A change can also add or remove the whole map of labels or annotations.
     let has_only_tracking = |value: &Option<Value>| match value {
         Some(Value::Object(fields)) => fields
             .keys()

@@ -46,29 +46,28 @@ pub(crate) fn detect_drift(
     builtin::apply_defaults(id, schema, &mut expected);
     let found = differences(&normalized(&expected), &normalized(live), &schema.root);
     let managers = field_managers(live);
-    let controller_name = method.field_manager();
+    let attribution = Attribution {
+        managers: managers.as_deref().unwrap_or_default(),
+        controller_name: method.field_manager(),
+    };
+    let are_managers_known = managers.is_some();
     let mut drift = Drift::default();
 
     for difference in found {
         let path = FieldPath::parse(&difference.pointer);
-        match (&managers, &difference.before) {
-            (Some(managers), None) => {
-                let attribution = Attribution {
-                    managers,
-                    controller_name,
-                };
+        match &difference.before {
+            // Only the live object has the field.
+            None if are_managers_known => {
                 let value = difference.after.unwrap_or(Value::Null);
                 attribution.collect_additions(&path, &value, &mut drift.changes);
             }
-            (None, None) => classify_without_managers(difference, live, schema, &mut drift),
+            None => classify_without_managers(difference, live, schema, &mut drift),
             // Additional fields in list items are defaults, unless the list was edited manually.
-            (Some(managers), Some(before))
-                if before.is_array() && is_live_superset(before, &difference, schema) =>
+            Some(in_git)
+                if are_managers_known
+                    && in_git.is_array()
+                    && is_live_superset(in_git, &difference, schema) =>
             {
-                let attribution = Attribution {
-                    managers,
-                    controller_name,
-                };
                 if attribution.has_manual_edit(&path) {
                     drift.changes.push(FieldChange {
                         by: attribution.last_writer(&path),
@@ -76,13 +75,9 @@ pub(crate) fn detect_drift(
                     });
                 }
             }
-            (managers, Some(_)) => {
-                let managers = managers.as_deref().unwrap_or_default();
-                let by = Attribution {
-                    managers,
-                    controller_name,
-                }
-                .last_writer(&path);
+            // Git sets the field, and the live object has another value or none.
+            Some(_) => {
+                let by = attribution.last_writer(&path);
                 drift.changes.push(FieldChange { by, ..difference });
             }
         }
@@ -134,37 +129,39 @@ impl Attribution<'_> {
         let wrote = |manager: &&FieldManager| {
             manager.name != self.controller_name && manager.fields.touches(path.steps())
         };
+        // Among writes at the same time, prefer kubectl.
         let last = self
             .managers
             .iter()
             .filter(wrote)
             .max_by_key(|manager| (&manager.time, manager.name.starts_with("kubectl")))?;
-        let day = last.time.as_deref().and_then(|time| time.get(..10));
+        let day = last
+            .time
+            .as_deref()
+            .and_then(|time| time.get(.."YYYY-MM-DD".len()));
         Some(day.map_or_else(|| last.name.clone(), |day| format!("{}, {day}", last.name)))
     }
 
     /// Collects manual additions at a `path` that Git lacks. A subtree with only manual edits is one change.
     fn collect_additions(self, path: &FieldPath, value: &Value, changes: &mut Vec<FieldChange>) {
-        let is_person = |manager: &&FieldManager| self.is_manual_editor(manager, path);
-        let touches = |manager: &&FieldManager| manager.fields.touches(path.steps());
-        let mut editors = self
+        let (editors, automated): (Vec<&FieldManager>, Vec<&FieldManager>) = self
             .managers
             .iter()
-            .filter(is_person)
-            .filter(touches)
-            .peekable();
-
-        if editors.peek().is_none() {
+            .filter(|manager| manager.fields.touches(path.steps()))
+            .partition(|manager| self.is_manual_editor(manager, path));
+        if editors.is_empty() {
             return;
         }
 
-        let is_shared = self
-            .managers
-            .iter()
-            .any(|manager| !is_person(&manager) && touches(&manager));
-        let is_whole = editors.any(|manager| manager.fields.contains(path.steps()));
+        // If automation also writes into a map, check each entry. An empty map has no entries, so it
+        // is reported itself if an editor owns it.
+        let is_manual_empty_map = value.as_object().is_some_and(serde_json::Map::is_empty)
+            && editors
+                .iter()
+                .any(|editor| editor.fields.contains(path.steps()));
+        let is_shared = !automated.is_empty();
         match value {
-            Value::Object(fields) if is_shared && !(is_whole && fields.is_empty()) => {
+            Value::Object(fields) if is_shared && !is_manual_empty_map => {
                 for (key, child) in fields {
                     self.collect_additions(&path.child(key), child, changes);
                 }
@@ -261,6 +258,7 @@ mod tests {
             .len()
         };
 
+        // The number of drifted fields if the manager also writes `status`, `scale`, or neither.
         let counts = |name| {
             [
                 drift_with(name, "status"),

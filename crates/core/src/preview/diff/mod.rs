@@ -42,6 +42,7 @@ pub(crate) fn stored_differences(
     }
 
     let mut changes = Vec::new();
+    // Unlike `differences`, compare the values literally.
     compare(
         before,
         after,

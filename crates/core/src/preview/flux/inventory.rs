@@ -59,7 +59,10 @@ pub(crate) fn omitted_objects_finding(
     controller: &RootController,
 ) -> Option<Finding> {
     let may_prune = controller.method.is_flux() && controller.flux.prune != Some(false);
-    let why = incomparable_reason(root_change, controller).filter(|_| may_prune)?;
+    if !may_prune {
+        return None;
+    }
+    let why = incomparable_reason(root_change, controller)?;
     let count = entries_missing_from_git(in_git, controller).count();
     if count == 0 && !controller.flux.is_inventory_unclear {
         return None;
@@ -93,6 +96,8 @@ mod tests {
     #[test]
     fn reports_an_inventory_that_cannot_be_compared_with_git() {
         let manifest = cluster(3, &json!({}));
+        // The inventory lists the cluster and a ConfigMap that is not in Git. Returns the number of
+        // previewed objects and the notes about omitted ones, after editing the Kustomization.
         let preview_with = |change: &dyn Fn(&mut Value)| {
             let mut owner = kustomization();
             let ids = [
@@ -151,9 +156,7 @@ mod tests {
         );
 
         assert_eq!(preview_with(&malformed), (1, vec![messages]));
-        assert_eq!(
-            preview_with(&|owner| owner["spec"]["prune"] = false.into()).1,
-            Vec::<String>::new()
-        );
+        let (_, without_pruning) = preview_with(&|owner| owner["spec"]["prune"] = false.into());
+        assert_eq!(without_pruning, Vec::<String>::new());
     }
 }

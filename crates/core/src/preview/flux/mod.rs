@@ -47,9 +47,14 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
         skip_reason,
         findings,
     } = apply_ignore_rules(input);
+    // The `Merge` policy turns off both cleanups: removing annotations and taking over fields.
     let is_merge = has_policy(input.sent, "ssa", "Merge") || has_policy(input.live, "ssa", "Merge");
     let mut live = input.live.clone();
-    let is_cleaned = !is_merge && remove_annotations(&mut live);
+    let removed_annotations = if is_merge {
+        false
+    } else {
+        remove_annotations(&mut live)
+    };
     let input = &ApplyInput {
         live: &live,
         ..*input
@@ -59,15 +64,14 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
         return predict_without_managers(input, &sent);
     };
 
+    // leeward's dry run takes nothing over, so its result is predicted separately.
     let dry_run_ownership = FieldOwnership::from_managers(&managers, |manager| {
         manager.is_apply && manager.name == MANAGER
     });
     let is_controller = |manager: &FieldManager| {
         (manager.is_apply && manager.name == MANAGER) || (!is_merge && is_taken_over(manager))
     };
-    let takes_over = managers
-        .iter()
-        .any(|manager| !is_merge && is_taken_over(manager));
+    let takes_over = !is_merge && managers.iter().any(is_taken_over);
     let value = simulate_server_side_apply(
         input,
         &sent,
@@ -80,7 +84,9 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     );
     predicted.skip_reason = skip_reason;
     predicted.findings = findings;
-    if !is_cleaned && !takes_over && !detects_change(input, &predicted.value) {
+
+    let is_applied = removed_annotations || takes_over || detects_change(input, &predicted.value);
+    if !is_applied {
         let why = "Flux finds nothing to apply, because it ignores most of `metadata`";
         predicted.value = input.live.clone();
         predicted.skip_reason = Some(why.to_owned());
@@ -113,6 +119,7 @@ fn exclusion_reason(input: &ApplyInput<'_>) -> Option<String> {
 
 /// Returns whether Flux takes over the fields of `manager`.
 fn is_taken_over(manager: &FieldManager) -> bool {
+    // The API server assigns fields without a recorded owner to `before-first-apply`.
     let is_updater = !manager.is_apply
         && (manager.name.starts_with("before-first-apply") || manager.name.starts_with(MANAGER));
     manager.subresource.is_empty() && (manager.name.starts_with("kubectl") || is_updater)

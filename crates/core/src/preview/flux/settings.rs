@@ -197,15 +197,14 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
 
 /// Parses an entry whose ID has the form `<namespace>_<name>_<group>_<kind>`.
 fn parse_inventory_entry(entry: &Value) -> Option<ObjectId> {
-    let mut parts = entry.get("id")?.as_str()?.split('_');
-    let namespace = parts.next()?;
-    let name = parts.next()?;
+    let parts: Vec<&str> = entry.get("id")?.as_str()?.split('_').collect();
+    let [namespace, name_start, name_rest @ .., group, kind] = parts.as_slice() else {
+        return None;
+    };
 
-    // Flux encodes a colon, which RBAC names may contain, as two underscores.
-    let rest: Vec<&str> = parts.collect();
-    let kind = rest.last()?;
-    let group = rest.get(rest.len().checked_sub(2)?)?;
-    let name_suffix: String = rest[..rest.len() - 2]
+    // Flux encodes a colon, which RBAC names may contain, as two underscores. Splitting `a__b`
+    // therefore leaves an empty part where the colon was.
+    let name_suffix: String = name_rest
         .iter()
         .map(|part| if part.is_empty() { ":" } else { *part })
         .collect();
@@ -218,8 +217,8 @@ fn parse_inventory_entry(entry: &Value) -> Option<ObjectId> {
             .unwrap_or_default()
             .to_owned(),
         kind: (*kind).to_owned(),
-        namespace: Some(namespace.to_owned()).filter(|namespace| !namespace.is_empty()),
-        name: format!("{name}{name_suffix}"),
+        namespace: Some((*namespace).to_owned()).filter(|namespace| !namespace.is_empty()),
+        name: format!("{name_start}{name_suffix}"),
     })
 }
 

@@ -57,19 +57,20 @@ fn check_name(name: &str) -> Option<Finding> {
     let is_valid = name.starts_with(|c: char| !c.is_ascii_digit())
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
 
-    (!is_valid).then(|| {
-        let message = format!(
-            "`{}` is not a valid variable name: Flux refuses the build",
-            name.escape_debug()
-        );
-        Finding::warn(INVALID_ID, message).hint("spec.postBuild.substitute")
-    })
+    if is_valid {
+        return None;
+    }
+    let message = format!(
+        "`{}` is not a valid variable name: Flux refuses the build",
+        name.escape_debug()
+    );
+    Some(Finding::warn(INVALID_ID, message).hint("spec.postBuild.substitute"))
 }
 
 /// Reports the first unset variable of an object, or else the first unknown one that the change introduces.
 fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<Finding> {
     let mut after = pair.after?.clone();
-    let unfilled = substitution.apply(&mut after);
+    let unresolved = substitution.apply(&mut after);
     let locate = |field: &UnresolvedField| {
         format!(
             "`{}` of `{}`",
@@ -78,7 +79,7 @@ fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<F
         )
     };
 
-    if let Some(field) = unfilled.iter().find(|field| field.is_unset) {
+    if let Some(field) = unresolved.iter().find(|field| field.is_unset) {
         // In a Secret, text that looks like a variable may be part of a password.
         let reason = if pair.id.is_secret() {
             "a variable has neither a value nor a default: Flux 2.9 and newer refuse the build"
@@ -95,7 +96,7 @@ fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<F
     let mut before = pair.before.cloned().unwrap_or_default();
     substitution.apply(&mut before);
 
-    let field = unfilled
+    let field = unresolved
         .iter()
         .find(|field| before.pointer(&field.pointer) != after.pointer(&field.pointer))?;
     let message = format!(

@@ -1,6 +1,9 @@
 //! Previews one object: decides whether it is created, updated, moved or pruned, and computes its differences.
 //!
 //! An object that was not read is reported as unknown, never as unchanged.
+//!
+//! A root is a folder that a controller deploys. The differences are *intended* (base commit to head
+//! commit), *drift* (base commit to live object) and *effective* (what the apply changes).
 
 pub(super) mod create;
 pub(super) mod moved;
@@ -42,6 +45,7 @@ struct ObjectPreviewer<'a> {
 
 /// Returns the redacted preview of one object.
 pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) -> ObjectPreview {
+    // An object that moves here is compared with its manifest in the old root.
     let (old_root, old_manifest) = moved::find_old_root(pair, context).unzip();
     let pair = ManifestPair {
         before: pair.before.or(old_manifest),
@@ -173,6 +177,7 @@ impl ObjectPreviewer<'_> {
             preview.unsure = detected.unsure;
         }
 
+        // For an object that moves here: whether the old root prunes it before this root adopts it.
         let handover = self
             .old_root
             .map(|old_root| moved::predict_handover(id, live, old_root, self.current_root()));
@@ -287,6 +292,7 @@ fn discard_secret_values(preview: &mut ObjectPreview) {
         .effective
         .retain(|change| !is_value(&change.pointer));
     preview.unsure.retain(|unsure| !is_value(&unsure.pointer));
+    // These warnings came from a comparison with a live object that lacks its values.
     preview.findings.retain(|finding| {
         !["intended-vanishes", "effective-beyond-intended"].contains(&finding.id)
     });

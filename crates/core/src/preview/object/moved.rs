@@ -1,4 +1,4 @@
-//! Previews an object that moves from one root to another in the same change.
+//! Previews an object that moves from one root (deployed folder) to another in the same change.
 //!
 //! The controller of the old root may prune the object before the controller of the new root adopts it.
 //! If nothing fixes the order of the two, the outcome is reported as unknown.
@@ -78,7 +78,8 @@ pub(crate) fn predict_handover(
     };
     let is_same_owner =
         old.controller.owner.is_some() && old.controller.owner == new.controller.owner;
-    if is_same_owner && !old.root.in_head && !new.root.in_base {
+    let is_folder_renamed = !old.root.in_head && !new.root.in_base;
+    if is_same_owner && is_folder_renamed {
         return PruneOutcome::Kept(format!("{}{APPLIES_BOTH}", name(old)));
     }
 
@@ -89,14 +90,16 @@ pub(crate) fn predict_handover(
         PruneOutcome::Unsure(error) => PruneOutcome::Unsure(error),
         PruneOutcome::Deleted
             if !is_same_owner
-                && let Some(is_kept) = is_adopted_first(old.controller, new.controller) =>
+                && let Some(order) = handover_order(old.controller, new.controller) =>
         {
-            if is_kept {
-                PruneOutcome::Kept(format!("{}{TAKES_OVER}", name(new)))
-            } else {
-                PruneOutcome::Deleted
+            match order {
+                HandoverOrder::AdoptedFirst => {
+                    PruneOutcome::Kept(format!("{}{TAKES_OVER}", name(new)))
+                }
+                HandoverOrder::Pruned => PruneOutcome::Deleted,
             }
         }
+        // Either can come first. Suggest protecting the object from pruning.
         PruneOutcome::Deleted => {
             let message = format!("{}{MAY_DELETE}{}{ORDER_UNDEFINED}", name(old), name(new));
             let annotation = match old.controller.method {
@@ -115,11 +118,18 @@ pub(crate) fn predict_handover(
     }
 }
 
-/// Returns whether `new` adopts the object before `old` can prune it, or `None` if the order is undefined.
-fn is_adopted_first(old: &RootController, new: &RootController) -> Option<bool> {
+enum HandoverOrder {
+    /// The new controller adopts the object, so the old one no longer prunes it.
+    AdoptedFirst,
+    /// The old controller prunes the object.
+    Pruned,
+}
+
+/// Returns `None` if nothing fixes the order of the two controllers.
+fn handover_order(old: &RootController, new: &RootController) -> Option<HandoverOrder> {
     // Flux and Argo CD keep each other's tracking metadata, so the old controller prunes the object in any case.
     if old.method.is_flux() != new.method.is_flux() {
-        return Some(false);
+        return Some(HandoverOrder::Pruned);
     }
 
     let is_paused = |controller: &RootController| {
@@ -130,11 +140,13 @@ fn is_adopted_first(old: &RootController, new: &RootController) -> Option<bool> 
         }
     };
 
+    // A paused controller runs second, and so does one that depends on the other.
     match (is_paused(old), is_paused(new)) {
-        (true, false) => Some(true),
-        (false, true) => Some(false),
-        _ if depends_on(old, new) => Some(true),
-        _ => depends_on(new, old).then_some(false),
+        (true, false) => Some(HandoverOrder::AdoptedFirst),
+        (false, true) => Some(HandoverOrder::Pruned),
+        _ if depends_on(old, new) => Some(HandoverOrder::AdoptedFirst),
+        _ if depends_on(new, old) => Some(HandoverOrder::Pruned),
+        _ => None,
     }
 }
 
@@ -156,10 +168,9 @@ pub(crate) fn preview_recreation(
     new: ControlledRoot<'_>,
     preview: &mut ObjectPreview,
 ) {
-    if old.controller.method.is_flux()
-        && !new.controller.method.is_flux()
-        && !new.controller.argo.self_heal
-    {
+    // Flux may delete the object after Argo CD has synced. Only self-heal would then restore it.
+    let is_flux_to_argo = old.controller.method.is_flux() && !new.controller.method.is_flux();
+    if is_flux_to_argo && !new.controller.argo.self_heal {
         preview.trouble = Some(RequestError::new(ErrorReason::Undecided, NOT_HEALED));
         return;
     }

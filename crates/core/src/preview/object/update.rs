@@ -1,6 +1,7 @@
 //! Previews an update: the object exists in the cluster, and is in Git after the merge.
 //!
 //! The predicted result is checked against the API server's dry run, if there is one, and against the change in Git.
+//! Changes in Git are *intended*, and predicted changes to the live object are *effective*.
 
 use serde_json::Value;
 
@@ -66,6 +67,7 @@ fn record_changes(
         mark_delayed_defaults(input, preview);
     }
 
+    // A field with an unknown outcome must not also be listed as a certain change.
     preview.effective.retain(|change| {
         !preview
             .unsure
@@ -75,6 +77,7 @@ fn record_changes(
     preview.action = if !preview.effective.is_empty() {
         ObjectAction::Change
     } else if preview.trouble.is_some() && preview.basis == Basis::Nothing {
+        // There were changes, but `mark_unsure` found none of them certain.
         ObjectAction::CannotTell
     } else {
         ObjectAction::Unchanged
@@ -166,10 +169,10 @@ fn mark_possible_defaults(
             .before
             .as_ref()
             .is_some_and(|value| !value.is_object() && !value.is_array());
-        change.after.is_none()
-            && (is_scalar || is_recreated)
-            && is_within(&change.pointer, "/spec")
-            && parent.declares(last)
+        let is_removed = change.after.is_none();
+        // Only declared fields of `spec` get defaults. Arbitrary map keys, such as labels, do not.
+        let may_have_default = is_within(&change.pointer, "/spec") && parent.declares(last);
+        is_removed && may_have_default && (is_scalar || is_recreated)
     };
 
     mark_unsure(

@@ -8,17 +8,18 @@ use super::node::SchemaNode;
 pub(super) fn apply_defaults(value: &mut Value, node: &SchemaNode) {
     if let Value::Object(map) = value {
         for (name, field) in &node.shape.fields {
-            if let Some(default) = field.default.as_ref().filter(|_| !map.contains_key(name)) {
+            if let Some(default) = &field.default
+                && !map.contains_key(name)
+            {
                 map.insert(name.clone(), default.clone());
             }
         }
     }
 
     for_each_child(value, node, &|value, node| {
-        if let Some(default) = node
-            .default
-            .as_ref()
-            .filter(|_| is_forbidden_null(value, node))
+        // A null that the schema forbids gets the default, like a missing field.
+        if is_forbidden_null(value, node)
+            && let Some(default) = &node.default
         {
             *value = default.clone();
         }
@@ -68,8 +69,11 @@ pub(super) fn collect_undeclared(
             }
         }
         Value::Array(list) => {
-            for (value, item) in list.iter().filter_map(|value| Some((value, node.item()?))) {
-                collect_undeclared(value, item, &format!("{path}[]"), found);
+            let Some(item_schema) = node.item() else {
+                return;
+            };
+            for item in list {
+                collect_undeclared(item, item_schema, &format!("{path}[]"), found);
             }
         }
         _ => {}

@@ -54,6 +54,7 @@ static OPERATORS: [(&str, LazyLock<Value>); 9] = [
 ];
 /// The metadata that every object has.
 pub(super) static METADATA: LazyLock<SchemaNode> = LazyLock::new(|| {
+    // Every built-in kind has the same `metadata`, so take it from any of them.
     let namespace = ObjectId::namespaced("", "v1", "Namespace", "", "");
     let root = openapi::parse_document(&KUBERNETES, &namespace);
     root.and_then(|root| root.child("metadata").cloned())

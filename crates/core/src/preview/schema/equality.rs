@@ -24,10 +24,10 @@ impl SchemaNode {
 
 /// Returns the normal form of a value. `node` is `None` for an undeclared field.
 fn normalize(value: &Value, node: Option<&SchemaNode>) -> Value {
-    let form = node.map_or(ValueType::Any, |node| node.shape.value_type);
+    let value_type = node.map_or(ValueType::Any, |node| node.shape.value_type);
     match value {
-        Value::String(text) if form == ValueType::Quantity => normalize_quantity(text),
-        Value::Number(number) if form == ValueType::Quantity => {
+        Value::String(text) if value_type == ValueType::Quantity => normalize_quantity(text),
+        Value::Number(number) if value_type == ValueType::Quantity => {
             normalize_quantity(&number.to_string())
         }
         Value::Number(number) => as_integer(number).map_or_else(|| value.clone(), Value::from),
@@ -59,6 +59,7 @@ fn normalize_quantity(text: &str) -> Value {
     quantity::parse_nanos(text).map_or_else(|| text.into(), |nanos| format!("{nanos}n").into())
 }
 
+/// Returns a number such as `1` or `1.0` as an integer. Floats are exact only up to about 9e15.
 fn as_integer(number: &serde_json::Number) -> Option<i64> {
     #[expect(
         clippy::cast_possible_truncation,
@@ -66,10 +67,9 @@ fn as_integer(number: &serde_json::Number) -> Option<i64> {
     )]
     let from_float =
         |float: f64| (float.fract() == 0.0 && float.abs() < 9e15).then_some(float as i64);
-    number.as_i64().or_else(|| {
-        number
-            .as_f64()
-            .filter(|_| number.is_f64())
-            .and_then(from_float)
-    })
+    if number.is_f64() {
+        number.as_f64().and_then(from_float)
+    } else {
+        number.as_i64()
+    }
 }

@@ -77,13 +77,13 @@ pub struct TypeShape {
 
 impl TypeShape {
     /// Creates a type without fields or items.
-    pub(super) fn new(form: ValueType) -> Self {
+    pub(super) fn new(value_type: ValueType) -> Self {
         Self {
-            value_type: form,
+            value_type,
             fields: BTreeMap::new(),
             inner: None,
             map: MapMerge::Granular,
-            preserves_unknown_fields: form == ValueType::Any,
+            preserves_unknown_fields: value_type == ValueType::Any,
             is_resource: false,
         }
     }
@@ -113,18 +113,18 @@ impl SchemaNode {
 
     /// Returns the schema of a list's items.
     pub fn item(&self) -> Option<&Self> {
-        self.shape
-            .inner
-            .as_ref()
-            .filter(|_| self.shape.value_type == ValueType::List)
+        match self.shape.value_type {
+            ValueType::List => self.shape.inner.as_ref(),
+            _ => None,
+        }
     }
 
     /// Returns the schema of a map's values (`additionalProperties`).
     pub fn values(&self) -> Option<&Self> {
-        self.shape
-            .inner
-            .as_ref()
-            .filter(|_| self.shape.value_type == ValueType::Object)
+        match self.shape.value_type {
+            ValueType::Object => self.shape.inner.as_ref(),
+            _ => None,
+        }
     }
 
     /// Returns the declared fields, sorted by name.

@@ -110,7 +110,7 @@ impl<'a> SchemaParser<'a> {
             .cloned();
         node.nullable |= schema["nullable"] == true;
         if node.shape.value_type == ValueType::List {
-            node.server_merge = list_merge(schema);
+            node.server_merge = server_merge(schema);
         }
 
         node.client_merge = client_merge(schema);
@@ -123,15 +123,20 @@ impl<'a> SchemaParser<'a> {
             return node.clone();
         }
 
+        let is_recursive = self.in_progress.contains(&name);
+        if is_recursive {
+            return SchemaNode::anything();
+        }
         let schema = self
             .definitions
             .and_then(|definitions| definitions.get(name));
-        let Some(schema) = schema.filter(|_| !self.in_progress.contains(&name)) else {
+        let Some(schema) = schema else {
             return SchemaNode::anything();
         };
 
         self.in_progress.push(name);
-        // Only the embedded documents have named definitions for custom resources, and those names have no dot.
+        // An API server only refers to Go types, which have dotted names (`io.k8s.api.…`). leeward's
+        // embedded documents also refer to parts of custom resources, by names without a dot.
         let origin = if name.contains('.') {
             DefinitionOrigin::Compiled
         } else {
@@ -216,7 +221,8 @@ fn value_type(schema: &Value) -> ValueType {
     }
 }
 
-fn list_merge(schema: &Value) -> ListMerge {
+/// Returns how a server-side apply merges a list.
+fn server_merge(schema: &Value) -> ListMerge {
     let keys = schema["x-kubernetes-list-map-keys"].as_array();
     let keys = || {
         keys.into_iter()

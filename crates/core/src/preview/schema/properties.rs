@@ -48,6 +48,7 @@ fn values() -> impl Strategy<Value = Value> {
 
     let leaf = select([scalars, others].concat());
     let deeper = |inner: BoxedStrategy<Value>| {
+        // The schema declares `a` to `h`, but not `z`.
         let names =
             select(vec!["a", "b", "c", "d", "e", "f", "g", "h", "z"]).prop_map(str::to_owned);
         let object = prop::collection::btree_map(names, inner.clone(), 0..6)
@@ -97,7 +98,9 @@ proptest! {
         let same = |first: &Value, other: &Value| schema.root.are_equivalent(first, other);
         prop_assert!(same(&first, &first));
         prop_assert_eq!(same(&first, &second), same(&second, &first));
-        prop_assert!(!(same(&first, &second) && same(&second, &third)) || same(&first, &third));
+        if same(&first, &second) && same(&second, &third) {
+            prop_assert!(same(&first, &third));
+        }
     }
 
     #[test]

@@ -192,6 +192,7 @@ fn a_document_is_read_through_its_references() {
     let list = schema.root.child("list").unwrap();
     assert_eq!(list.client_merge, ListMerge::Map(vec!["name".to_owned()]));
 
+    // Only `protocol` is filled in. The defaults `""` and `{}` are Go zero values and do not count.
     let mut value = json!({"list": [{"part": {"any": 1}}], "raw": {"kept": 1}});
     schema.apply_defaults(&mut value);
     assert_eq!(

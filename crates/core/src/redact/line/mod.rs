@@ -27,6 +27,10 @@ use value::value_end;
 const MAX_CLIENT_DISTANCE: usize = 300;
 /// Shorter unquoted values are taken for words of a sentence.
 const MIN_UNQUOTED_CHARS: usize = 4;
+/// Shorter values of `-p` are not taken for a password.
+const MIN_CLIENT_PASSWORD_BYTES: usize = 3;
+/// A word with fewer bytes for each slash is taken for a path. Random base64 averages 64.
+const MIN_KEY_BYTES_PER_SLASH: usize = 12;
 
 /// The cache size of the combined automaton. With a smaller one, it keeps rebuilding its states.
 const DFA_CACHE_BYTES: usize = 32 << 20;
@@ -57,8 +61,8 @@ static ANSI_ESCAPES: LazyLock<Regex> = LazyLock::new(|| {
 const ENCODED_KEY_LENGTHS: RangeInclusive<usize> = 40..=4096;
 
 fn compile_rule(pattern: &str) -> bytes::Regex {
-    let compile_rule = bytes::RegexBuilder::new(pattern).unicode(false).build();
-    compile_rule.expect("the rules are constants that the tests compile")
+    let regex = bytes::RegexBuilder::new(pattern).unicode(false).build();
+    regex.expect("the rules are constants that the tests compile")
 }
 
 fn compile(pattern: &str) -> Regex {
@@ -117,6 +121,7 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
     userinfo::find_userinfo(line, &mut found);
     found.retain(|range| !range.is_empty());
     found.sort_by_key(|range| (range.start, range.end));
+    // Merge overlapping ranges: extend the earlier one, and let `dedup_by` drop the later one.
     found.dedup_by(|next, last| {
         let overlaps = next.start < last.end;
         if overlaps {
@@ -147,11 +152,6 @@ fn add_secret_range(
     found: &mut Vec<Range<usize>>,
 ) {
     let matched = captures.get_match().range();
-    let end = |ends: fn(char) -> bool| {
-        line[matched.end..]
-            .find(ends)
-            .map_or(line.len(), |offset| matched.end + offset)
-    };
     let range = match extent {
         SecretExtent::Value
         | SecretExtent::ValueUnlessProse
@@ -159,7 +159,9 @@ fn add_secret_range(
         | SecretExtent::Generated
         | SecretExtent::UserAndPassword => matched.end..value_end(line, matched.end),
         SecretExtent::Parameter => {
-            matched.end..end(|c| c.is_whitespace() || ",;&\"'<>".contains(c))
+            let is_delimiter = |c: char| c.is_whitespace() || ",;&\"'<>".contains(c);
+            let rest = &line[matched.end..];
+            matched.end..matched.end + rest.find(is_delimiter).unwrap_or(rest.len())
         }
         SecretExtent::XmlText => matched.end..element_end(line, matched.end),
         SecretExtent::Rest => {
@@ -221,8 +223,8 @@ fn is_false_positive(
 ) -> bool {
     let value = &line[range.clone()];
     let unquoted = value.trim_matches(['"', '\'', '\\', '$']);
-    if value.starts_with(REDACTED) || (!value.is_empty() && unquoted.is_empty()) || is_object(value)
-    {
+    let is_only_quotes = !value.is_empty() && unquoted.is_empty();
+    if value.starts_with(REDACTED) || is_only_quotes || is_object(value) {
         return true;
     }
 
@@ -231,24 +233,25 @@ fn is_false_positive(
         SecretExtent::ValueUnlessProse => {
             let is_short =
                 is_unquoted && !value.is_empty() && value.chars().count() < MIN_UNQUOTED_CHARS;
+            // MySQL ends a failed login with `(using password: YES)`.
+            let is_mysql_login_error = ["YES)", "NO)"].contains(&value);
             is_short
                 || UNSET_MESSAGE.is_match(&line[range.start..])
-                || ["YES)", "NO)"].contains(&value)
+                || is_mysql_login_error
                 || is_prose(line, matched, range)
         }
         SecretExtent::ClientPassword => {
-            let preceding = line[line
-                .floor_char_boundary(matched.start.saturating_sub(MAX_CLIENT_DISTANCE))
-                ..matched.start]
-                .to_ascii_lowercase();
-            value.len() < 3
-                || value.starts_with('-')
-                || !DATABASE_CLIENTS
-                    .iter()
-                    .any(|client| preceding.contains(client))
+            let search_start =
+                line.floor_char_boundary(matched.start.saturating_sub(MAX_CLIENT_DISTANCE));
+            let preceding = line[search_start..matched.start].to_ascii_lowercase();
+            let follows_client = DATABASE_CLIENTS
+                .iter()
+                .any(|client| preceding.contains(client));
+            value.len() < MIN_CLIENT_PASSWORD_BYTES || value.starts_with('-') || !follows_client
         }
         SecretExtent::Generated => !is_generated(unquoted),
         SecretExtent::UserAndPassword => {
+            // Other programs follow `-u` with a URL, an option or a format, as in `date -u +%H:%M`.
             !value.contains(':')
                 || ["http://", "https://", "+", "-"]
                     .iter()
@@ -268,11 +271,13 @@ fn is_object(value: &str) -> bool {
 /// Returns whether the word after `secret:` continues a sentence: `failed to get secret: secrets "x" not found`.
 fn is_prose(line: &str, matched: &Range<usize>, range: &Range<usize>) -> bool {
     let name = line[matched.start..matched.end].trim_end();
-    let is_plain = name.to_ascii_lowercase().trim_start_matches(['_', '-']) == "secret:"
+    let follows_word_secret = name.to_ascii_lowercase().trim_start_matches(['_', '-']) == "secret:"
         && line[..matched.end].ends_with(' ');
     let rest = &line[range.end..];
     let has_more_words = rest.starts_with(char::is_whitespace) && !rest.trim().is_empty();
-    is_plain && has_more_words && line[range.clone()].chars().all(|c| c.is_ascii_alphabetic())
+    follows_word_secret
+        && has_more_words
+        && line[range.clone()].chars().all(|c| c.is_ascii_alphabetic())
 }
 
 /// Returns whether a word looks like a base64-encoded key. A word with many slashes is more likely a path.
@@ -290,14 +295,16 @@ fn looks_like_encoded_key(word: &str) -> bool {
     has(u8::is_ascii_digit)
         && has(u8::is_ascii_lowercase)
         && has(u8::is_ascii_uppercase)
-        && slashes * 12 <= word.len()
+        && slashes * MIN_KEY_BYTES_PER_SLASH <= word.len()
 }
 
 /// Returns whether a value looks machine-generated rather than like an ordinary word.
 fn is_generated(value: &str) -> bool {
     let value = value.trim_end_matches(['.', ',', ';', ':', ')', '"', '\'']);
     let has = |predicate: fn(&char) -> bool| value.chars().any(|c| predicate(&c));
-    let is_long =
+    let is_long_mixed_case =
         value.len() >= 32 && has(char::is_ascii_lowercase) && has(char::is_ascii_uppercase);
-    !value.starts_with("AWS4-") && (is_long || value.len() >= 6 && has(char::is_ascii_digit))
+    let is_word_with_digit = value.len() >= 6 && has(char::is_ascii_digit);
+    // `AWS4-HMAC-SHA256` has digits, but only names the signing algorithm.
+    !value.starts_with("AWS4-") && (is_long_mixed_case || is_word_with_digit)
 }

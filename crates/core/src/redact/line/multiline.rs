@@ -71,10 +71,10 @@ pub struct MultilineRedactor {
 impl MultilineRedactor {
     /// Redacts the next line.
     pub fn redact_next(&mut self, line: &str) -> String {
-        let state = self.state;
+        let previous_state = self.state;
         self.advance(line);
         let indent = line.len() - line.trim_start().len();
-        match state {
+        match previous_state {
             OpenConstruct::Key(_) if !KEY_END.is_match(line) => REDACTED.to_owned(),
             OpenConstruct::Block(key_indent) if indent > key_indent => {
                 format!("{}{REDACTED}", &line[..indent])
@@ -103,6 +103,8 @@ impl MultilineRedactor {
         let mut offset = 0;
         let mut processed_to = 0;
         while offset < lines.len() {
+            // Inside a key or a block, any line can end it. Elsewhere, jump to the next line that
+            // may open one.
             if !matches!(self.state, OpenConstruct::Key(_) | OpenConstruct::Block(_)) {
                 let Some(found) = OPENERS.find(&lines[offset..]) else {
                     break;
@@ -166,7 +168,8 @@ fn unclosed_quote(line: &str) -> Option<char> {
         .filter(|last| last.end == line.len())?;
     let value = line[last].trim_start_matches('$');
     let quote = value.chars().next().filter(|c| "\"'".contains(*c))?;
-    (value.len() == 1 || !value.ends_with(quote)).then_some(quote)
+    let is_closed = value.len() > 1 && value.ends_with(quote);
+    if is_closed { None } else { Some(quote) }
 }
 
 #[cfg(test)]
@@ -232,6 +235,7 @@ mod tests {
         let mut reference = MultilineRedactor::default();
         for (index, line) in lines.iter().enumerate() {
             let expected = reference.redact_next(line);
+            // Skip the earlier lines in two calls, split at every possible line.
             for from in 0..=index {
                 let mut redactor = MultilineRedactor::default();
                 let part = |lines: &[&str]| {

@@ -2,6 +2,9 @@
 //!
 //! Each rule is a regular expression, and a [`SecretExtent`] that says which text to redact when it matches.
 //! To cover a new format, add a rule or extend `SENSITIVE_NAMES`.
+//!
+//! Logs often quote JSON or URLs, so several fragments recur: `\\*["']` is a quote behind any number
+//! of backslashes, `%(?:25)*3d` is `=` URL-encoded once or more, and `\\+u003d` is its JSON escape.
 
 use std::sync::LazyLock;
 
@@ -132,13 +135,16 @@ fn program_rules() -> Vec<(String, SecretExtent)> {
             SecretExtent::TwoArguments,
         ),
         (format!(r#"(?i)\badmin{GAP}user{GAP}add{GAP}[^\s"',]+{GAP}"#), SecretExtent::TwoArguments),
+        // echo SECRET | mysql.
         (
             r"(?i)\b(?:echo|printf)\s+(?:-\w+\s+)*([^|;&]*[^|;&\s])\s*\|\s*(?:\S*/)?(?:mc|mysql|aws)\b".to_owned(),
             SecretExtent::Group,
         ),
+        // mysql -pSECRET.
         (r#"[\s"']-p(?:\s+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::ClientPassword),
         // curl -u user:password.
         (r#"[\s"'](?:-[uU]|--(?:proxy-)?user)(?:[\s=]+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::UserAndPassword),
+        // AUTH SECRET and AUTH PLAIN SECRET, as in Redis and SMTP.
         (r"(?i)\bAUTH\s+(?:PLAIN\s+|LOGIN\s+)?".to_owned(), SecretExtent::Generated),
         // MySQL's data source names.
         (r"\b[\w-]+:(\S+)@tcp\(".to_owned(), SecretExtent::Group),
@@ -163,10 +169,12 @@ fn request_rules() -> [(&'static str, SecretExtent); 13] {
             r"(?i)(?:credential|signature|security-token|\bsig|[&;]sig|%26sig)%(?:25)*3D",
             SecretExtent::Parameter,
         ),
+        // The header of Signature Version 2: AWS KEY:SIGNATURE.
         (
             r"\bAWS ([A-Za-z0-9]{3,}:[A-Za-z0-9+/=]{20,})",
             SecretExtent::Group,
         ),
+        // Authorization headers, with a known scheme and then without one.
         (
             r#"(?i)\bauthorization\\*["']?\s*[=:]\s*\\*["']?(?:bearer|basic|token|negotiate|digest|apikey)\s+"#,
             SecretExtent::Parameter,

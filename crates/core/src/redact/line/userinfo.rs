@@ -10,10 +10,10 @@ use crate::redact::REDACTED;
 pub(super) fn find_userinfo(line: &str, found: &mut Vec<Range<usize>>) {
     let mut from = 0;
     while let Some(offset) = line[from..].find("://") {
-        let start = from + offset + 3;
+        let start = from + offset + "://".len();
         from = start;
-        if let Some(end) =
-            userinfo_end(&line[start..]).filter(|end| &line[start..start + end] != REDACTED)
+        if let Some(end) = userinfo_end(&line[start..])
+            && &line[start..start + end] != REDACTED
         {
             found.push(start..start + end);
             from = start + end;
@@ -26,6 +26,8 @@ pub(super) fn find_userinfo(line: &str, found: &mut Vec<Range<usize>>) {
 /// A password can contain slashes and quotes, and a path can contain `@`. The URL therefore counts as having userinfo
 /// if the part before the first slash contains `@` or is not a plausible `host:port`.
 fn userinfo_end(after_scheme: &str) -> Option<usize> {
+    // `word` reaches to the next whitespace. `url` also stops at a quote or at the next URL, which
+    // is too early if that character belongs to a password.
     let word = &after_scheme[..after_scheme
         .find(char::is_whitespace)
         .unwrap_or(after_scheme.len())];
@@ -34,6 +36,7 @@ fn userinfo_end(after_scheme: &str) -> Option<usize> {
         .unwrap_or(word.len())];
     let url = &url[..next_url_start(url).unwrap_or(url.len())];
     let authority = url.split(['/', '?', '#']).next().unwrap_or_default();
+    // The userinfo is already redacted.
     if let Some(rest) = authority.strip_prefix("***@")
         && !rest.contains('@')
     {
@@ -57,7 +60,8 @@ fn userinfo_end(after_scheme: &str) -> Option<usize> {
     // In `user:12/3@host.example`, the password looks like a port, but the real host follows.
     let has_later_host = authority.contains(':') && starts_with_host(&word[end + 1..]);
 
-    (!has_only_hosts || has_later_host).then_some(end)
+    let has_userinfo = !has_only_hosts || has_later_host;
+    has_userinfo.then_some(end)
 }
 
 /// Returns whether a text starts with `host:port` or a dotted host name, as opposed to a version such as `v1`.

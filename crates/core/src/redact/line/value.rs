@@ -44,9 +44,14 @@ fn quoted_end(bytes: &[u8], from: usize, quote: u8, escapes: usize) -> usize {
             continue;
         }
 
-        if byte == quote && (backslashes < escapes || backslashes % (2 * (escapes + 1)) == escapes)
-        {
-            match quote_escape_length(&bytes[offset..], quote, offset == from + 1) {
+        // With fewer backslashes than the opening quote, this one closes an enclosing string.
+        let closes_outer_string = backslashes < escapes;
+        // Literal backslashes at the end of the value come before those of the closing quote.
+        let literal_backslash_width = 2 * (escapes + 1);
+        let closes_value = backslashes % literal_backslash_width == escapes;
+        if byte == quote && (closes_outer_string || closes_value) {
+            let is_value_empty = offset == from + 1;
+            match quote_escape_length(&bytes[offset..], quote, is_value_empty) {
                 Some(length) if escapes == 0 => offset += length,
                 _ => return offset,
             }
@@ -60,10 +65,10 @@ fn quoted_end(bytes: &[u8], from: usize, quote: u8, escapes: usize) -> usize {
 
 /// Returns the number of bytes to skip if an apparent closing quote is really an escape.
 /// SQL and YAML double the quote, and a shell writes `'\''`.
-fn quote_escape_length(after: &[u8], quote: u8, is_empty: bool) -> Option<usize> {
+fn quote_escape_length(after: &[u8], quote: u8, is_value_empty: bool) -> Option<usize> {
     match after {
         [b'\\', b'\'' | b'"', open, ..] if *open == quote => Some(3),
-        [double, ..] if *double == quote && !is_empty => Some(1),
+        [double, ..] if *double == quote && !is_value_empty => Some(1),
         _ => None,
     }
 }
@@ -101,6 +106,7 @@ mod tests {
 
     #[test]
     fn finds_the_end_of_a_value_in_every_quoting_style() {
+        // Each text starts with a value. `rest` is what must follow the value's end.
         for (text, rest) in [
             ("abc def", " def"),
             ("abc\"} x", "\"} x"),

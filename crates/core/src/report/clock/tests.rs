@@ -76,33 +76,27 @@ fn details_start_with_the_deadline_and_end_with_assumptions() {
 
 #[test]
 fn a_duration_has_its_two_largest_units() {
-    let formatted = [
-        -5, 59, 60, 2_460, 3_600, 25_920, 86_400, 285_120, 31_536_000,
-    ]
-    .map(format_duration);
-    let expected = [
-        "less than a minute",
-        "less than a minute",
-        "1 min",
-        "41 min",
-        "1 h",
-        "7 h 12 min",
-        "1 d",
-        "3 d 7 h",
-        "365 d",
-    ];
-
-    assert_eq!(formatted, expected);
+    for (seconds, expected) in [
+        (-5, "less than a minute"),
+        (59, "less than a minute"),
+        (60, "1 min"),
+        (2_460, "41 min"),
+        (3_600, "1 h"),
+        (25_920, "7 h 12 min"),
+        (86_400, "1 d"),
+        (285_120, "3 d 7 h"),
+        (31_536_000, "365 d"),
+    ] {
+        assert_eq!(format_duration(seconds), expected);
+    }
 }
 
 #[test]
 fn all_data_is_at_risk_without_a_backup_unless_only_git_was_read() {
     let report = |clock: RiskClock| ClockReport::new(&clock, "pxc/cluster1");
-    let restorable = None;
-    let at_risk_seconds = None;
     let without_backup = RiskClock {
-        restorable,
-        at_risk_seconds,
+        restorable: None,
+        at_risk_seconds: None,
         newest_backup: None,
         act_before: None,
         ..clock().clock
@@ -156,6 +150,7 @@ fn describes_passed_deadlines_gaps_and_disabled_expiry() {
         &"point in time: binlogs after `cron-a` have a gap: it does not work until the next full backup".to_owned()
     ));
 
+    // An expiry of zero seconds turns purging off.
     clock.clock.binlogs = Some(BinlogClock {
         expiry: BinlogExpiry::from_user(0),
         safe_until: None,
@@ -188,10 +183,9 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
         "point in time: reaches to 2026-11-22 03:01 UTC, into `minio-a-binlogs`, which failed"
     );
 
-    (
-        clock.clock.restorable_without_failed,
-        clock.clock.newest_elsewhere,
-    ) = (None, None);
+    // No other storage has a backup.
+    clock.clock.restorable_without_failed = None;
+    clock.clock.newest_elsewhere = None;
     assert_eq!(
         detail_lines(&clock)[1],
         format!("{risk}nothing can be restored")

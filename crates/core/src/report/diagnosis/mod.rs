@@ -17,6 +17,7 @@ use crate::diagnose::{
 use crate::model::live::ErrorReason;
 use crate::suggestion::Hint;
 
+/// For a buffer, which keeps backups on persistent volumes until an S3 storage is available.
 const ADVICE_BUFFER: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
                         backups are on S3 again";
 /// The logs blame a storage that leeward's own probe can use.
@@ -44,18 +45,24 @@ pub struct DiagnosisReport {
     #[serde(default)]
     pub subject: SubjectLine,
     /// The kind of remedy.
+    #[serde(rename = "calls_for")]
+    // RENAME: remedy
     pub calls_for: Remedy,
     /// The remedy in a sentence.
     pub advice: String,
     /// Other possible causes, the likeliest first.
     pub others: Vec<SuspectLine>,
     /// Problems that have ended, as far as the evidence shows.
+    #[serde(rename = "over")]
+    // RENAME: resolved
     pub over: Vec<SuspectLine>,
     /// A contradiction between the pods' logs and leeward's probe.
     #[serde(default)]
     pub contradiction: Option<ContradictionLine>,
     /// The results of leeward's probes, which may differ from what the pods see.
     #[serde(default)]
+    #[serde(rename = "places")]
+    // RENAME: probes
     pub places: Vec<ProbeSummary>,
     /// With `--as-target`, whether backups can move to the probed storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -72,6 +79,8 @@ pub struct DiagnosisReport {
     #[serde(default)]
     pub clock: Vec<ClockReport>,
     /// The logs that were read.
+    #[serde(rename = "looked_at")]
+    // RENAME: logs_read
     pub looked_at: Vec<SourceLine>,
     /// The next command, if anything has to be done.
     #[serde(
@@ -126,6 +135,8 @@ pub struct ContradictionLine {
     #[serde(flatten)]
     pub found: Contradiction,
     /// The contradiction in a sentence.
+    #[serde(rename = "says")]
+    // RENAME: explanation
     pub says: String,
 }
 
@@ -153,8 +164,12 @@ pub struct SiteReport {
     /// Other obstacles to a backup, and remarks.
     pub findings: Vec<FindingLine>,
     /// The causes that the objects rule out.
+    #[serde(rename = "not")]
+    // RENAME: ruled_out
     pub not: Vec<String>,
     /// The objects and logs that could not be read.
+    #[serde(rename = "unseen")]
+    // RENAME: failed_reads
     pub unseen: Vec<UnseenLine>,
 }
 
@@ -166,6 +181,8 @@ pub struct UnseenLine {
     /// Why it could not be read.
     pub reason: ErrorReason,
     /// The error message.
+    #[serde(rename = "fact")]
+    // RENAME: message
     pub fact: String,
     /// The suggested fix.
     pub hint: Option<Hint>,
@@ -198,7 +215,8 @@ impl DiagnosisReport {
             .is_some_and(|found| found.kind == Mismatch::OnlyTheLogs);
         let is_write_untested =
             cause == Cause::Healthy && leading.confidence == Confidence::Possible;
-        let (calls_for, advice) = match cause.remedy() {
+        // If the evidence is too weak to act on, advise a further check instead of the usual remedy.
+        let (remedy, advice) = match cause.remedy() {
             _ if only_logs_fail => (Remedy::LookFurther, ADVICE_PROBE_SUCCEEDED),
             Remedy::Failover if leading.is_only_possible_from_here() => {
                 (Remedy::LookFurther, ADVICE_ONLY_PROBE_FAILED)
@@ -214,22 +232,23 @@ impl DiagnosisReport {
         };
 
         let lines = |suspects: &[Suspect]| suspects.iter().map(SuspectLine::new).collect();
-        let mut line = SuspectLine::new(leading);
-        let site = diagnosis.context.as_ref();
+        let mut leading_line = SuspectLine::new(leading);
+        let context = diagnosis.context.as_ref();
         let storage = evidence
             .storage
             .as_ref()
-            .or(site.and_then(|site| site.storages.first()));
-        if let (Some(site), Some(storage), Side::Storage) = (site, storage, cause.side()) {
-            let subject = format!("storage `{storage}` of {} ", site.cluster);
-            line.claim = line.claim.replacen("the storage ", &subject, 1);
+            .or(context.and_then(|context| context.storages.first()));
+        // If the storage is at fault, name it in the generic sentence about the cause.
+        if let (Some(context), Some(storage), Side::Storage) = (context, storage, cause.side()) {
+            let subject = format!("storage `{storage}` of {} ", context.cluster);
+            leading_line.claim = leading_line.claim.replacen("the storage ", &subject, 1);
         }
 
         Self {
-            leading: line,
+            leading: leading_line,
             side: cause.side(),
             subject: SubjectLine::default(),
-            calls_for,
+            calls_for: remedy,
             advice: advice.to_owned(),
             others: lines(&diagnosis.others),
             over: lines(&diagnosis.resolved),
@@ -240,9 +259,9 @@ impl DiagnosisReport {
             places: diagnosis.probes.clone(),
             target: None,
             notes: diagnosis.notes.clone(),
-            site: site
+            site: context
                 .zip(evidence.observed.as_ref())
-                .map(|(site, observed)| SiteReport::new(site, observed)),
+                .map(|(context, observed)| SiteReport::new(context, observed)),
             elsewhere: diagnosis
                 .elsewhere
                 .iter()
@@ -303,7 +322,9 @@ impl DiagnosisReport {
 
     /// Replaces a failover with `remedy`, for a repository that has no S3 target, and adds notes.
     pub fn adapt_to_targets(&mut self, remedy: Option<Remedy>, notes: Vec<String>) {
-        if let Some(remedy) = remedy.filter(|_| self.calls_for == Remedy::Failover) {
+        if let Some(remedy) = remedy
+            && self.calls_for == Remedy::Failover
+        {
             self.calls_for = remedy;
             ADVICE_BUFFER.clone_into(&mut self.advice);
         }
@@ -323,22 +344,21 @@ impl SuspectLine {
             }
         }
 
+        let duplicates = suspect.citations.len() - evidence.len();
         Self {
             cause: suspect.cause,
             confidence: suspect.confidence,
             claim: suspect.cause.claim().to_owned(),
             endpoint: suspect.endpoint.clone(),
             operations: suspect.operations.clone(),
-            lines: suspect
-                .count
-                .saturating_sub((suspect.citations.len() - evidence.len()) as u64),
+            lines: suspect.count.saturating_sub(duplicates as u64),
             evidence,
         }
     }
 }
 
 impl SiteReport {
-    fn new(site: &FailureContext, observed: &Observed) -> Self {
+    fn new(context: &FailureContext, observed: &Observed) -> Self {
         let counts = [
             (observed.backups.len(), "Backup"),
             (observed.jobs.len(), "Job"),
@@ -351,7 +371,7 @@ impl SiteReport {
 
         let objects = counts
             .map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
-        let unseen = |entry: &crate::diagnose::FailedRead| UnseenLine {
+        let failed_read_line = |entry: &crate::diagnose::FailedRead| UnseenLine {
             what: entry.what.clone(),
             reason: entry.trouble.reason,
             fact: entry.trouble.message.clone(),
@@ -359,18 +379,18 @@ impl SiteReport {
         };
 
         Self {
-            cluster: site.cluster.clone(),
+            cluster: context.cluster.clone(),
             at: observed.read_at,
             objects: objects.join(", "),
-            storages: site.storages.clone(),
-            endpoint: site.endpoint.clone(),
-            since: site.since.clone(),
-            last_good: site.last_good.clone(),
-            being_deleted: site.pending_deletions.clone(),
-            keep_commands: keep_data::commands(&site.namespace, &site.pending_deletions),
-            findings: site.findings.iter().map(FindingLine::new).collect(),
-            not: site.ruled_out.clone(),
-            unseen: site.failed_reads.iter().map(unseen).collect(),
+            storages: context.storages.clone(),
+            endpoint: context.endpoint.clone(),
+            since: context.since.clone(),
+            last_good: context.last_good.clone(),
+            being_deleted: context.pending_deletions.clone(),
+            keep_commands: keep_data::commands(&context.namespace, &context.pending_deletions),
+            findings: context.findings.iter().map(FindingLine::new).collect(),
+            not: context.ruled_out.clone(),
+            unseen: context.failed_reads.iter().map(failed_read_line).collect(),
         }
     }
 }

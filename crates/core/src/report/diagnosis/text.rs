@@ -4,12 +4,14 @@ use super::{DiagnosisReport, SiteReport, SuspectLine, TargetLine, UnseenLine};
 use crate::diagnose::{Cause, ProbeSummary};
 use crate::report::StyledText;
 use crate::report::clock::{self, format_time};
+use crate::report::finding::WHOLE_RUN;
 use crate::report::phrases::{abbreviate_list, pluralize, quote_names};
 use crate::report::writer::{INDENT, TextWriter};
 
 pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
     let leading = &report.leading;
+    // The state of the live cluster's objects, if they were read.
     let site = report.site.as_ref();
 
     // Data that is about to be lost comes first.
@@ -43,11 +45,13 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
             writer.rows("from here", report.places.iter().map(describe_probe));
         }
 
+        // No finding is attributed to a particular cluster or object here.
+        let subject_count = 0;
         writer.important_findings(
-            0,
+            subject_count,
             site.iter()
                 .flat_map(|site| &site.findings)
-                .map(|finding| ("", finding.clone())),
+                .map(|finding| (WHOLE_RUN, finding.clone())),
         );
 
         clock::write_summary(&mut writer, &report.clock);
@@ -58,23 +62,30 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
         "to do",
         [format!("{}: {}", report.calls_for.as_str(), report.advice)],
     );
-    let hidden = [
-        (report.others.len(), "other cause", "other causes"),
-        (report.notes.len(), "note", "notes"),
-    ];
-    let hidden = hidden
-        .into_iter()
-        .filter(|(count, ..)| *count > 0 && !with_details);
-    let hidden: Vec<String> = hidden
-        .map(|(count, singular, plural)| pluralize(count, singular, plural))
-        .collect();
-    writer.unwrapped_rows(
-        "more",
-        (!hidden.is_empty()).then(|| format!("{}: --details", hidden.join(", "))),
-    );
+    if !with_details {
+        write_omitted_counts(&mut writer, report);
+    }
     writer.next_commands(&report.next);
 
     writer.finish()
+}
+
+/// Writes how many other causes and notes only `--details` shows.
+fn write_omitted_counts(writer: &mut TextWriter, report: &DiagnosisReport) {
+    let mut counts = Vec::new();
+    if !report.others.is_empty() {
+        counts.push(pluralize(
+            report.others.len(),
+            "other cause",
+            "other causes",
+        ));
+    }
+    if !report.notes.is_empty() {
+        counts.push(pluralize(report.notes.len(), "note", "notes"));
+    }
+    if !counts.is_empty() {
+        writer.unwrapped_rows("more", [format!("{}: --details", counts.join(", "))]);
+    }
 }
 
 /// Writes the other possible causes, every finding, and the sources that were read.
@@ -199,12 +210,13 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
         .as_ref()
         .filter(|site| !site.storages.is_empty());
     let configured = site.and_then(|site| site.endpoint.as_ref());
-    let from_logs = report
+    // Mention the endpoint from the logs only if it differs from the configured one.
+    let other_endpoint = report
         .leading
         .endpoint
         .iter()
         .filter(|endpoint| Some(*endpoint) != configured);
-    let from_logs = from_logs
+    let from_logs = other_endpoint
         .chain(&report.leading.operations)
         .cloned()
         .collect::<Vec<_>>()

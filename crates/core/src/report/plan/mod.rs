@@ -1,4 +1,7 @@
 //! The report of `leeward plan` and `leeward propose`. The field names are part of the JSON output.
+//!
+//! A plan changes the files of the base, the branch that the GitOps controller applies. It adds an
+//! overlay (a Kustomize Component) to each affected root (a kustomization that is deployed).
 
 mod change;
 mod diff;
@@ -43,6 +46,8 @@ pub struct PlanReport {
     pub next: Option<Hint>,
     /// The lines of the script for `--direct`, which makes the change without Git.
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(rename = "direct")]
+    // RENAME: direct_script
     pub direct: Vec<String>,
     /// Why leeward refused the plan, or why the push or the pull request failed.
     pub refusal: Option<RefusalLine>,
@@ -119,6 +124,8 @@ pub struct ClusterReport {
     /// The two numbers of "step 1 of 2".
     pub stage_number: (u8, u8),
     /// The storages that the failure covers.
+    #[serde(rename = "from")]
+    // RENAME: failed_storages
     pub from: Vec<String>,
     pub changes: Vec<BackupChange>,
     /// Schedules that stay as they are.

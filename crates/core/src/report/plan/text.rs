@@ -1,4 +1,8 @@
 //! The text output of `leeward plan` and `leeward propose`.
+//!
+//! A plan covers one stage of a recovery. `protect` redirects the backups, and `resume` turns
+//! point-in-time recovery on again. For a planned `move`, `protect` only adds the storage and
+//! `resume` redirects the backups. `failback` returns them, and `cleanup` makes the result permanent.
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -10,11 +14,14 @@ use crate::model::finding::Level;
 use crate::model::incident::{Action, Stage};
 use crate::model::shell::comment;
 use crate::plan::BackupChange;
-use crate::report::finding::FindingLine;
+use crate::report::finding::{FindingLine, WHOLE_RUN};
 use crate::report::phrases::pluralize;
 use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
 use crate::report::{Style, StyledText, clock};
+
+/// The `stage_number` of "step 1 of 2".
+const FIRST_OF_TWO_STEPS: (u8, u8) = (1, 2);
 
 /// The ids of notes about skipped checks, each with its phrase in the row `unchecked`.
 const UNCHECKED: [(&str, &str); 7] = [
@@ -78,7 +85,7 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
         );
     }
 
-    findings.extend(report.findings.iter().map(|finding| ("", finding)));
+    findings.extend(report.findings.iter().map(|finding| (WHOLE_RUN, finding)));
     writer.important_findings(
         report.clusters.len(),
         findings
@@ -87,6 +94,7 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
     );
     clock::write_summary(writer, &report.clock);
 
+    // Notes are only counted, except those about the size of backup volumes and about skipped checks.
     let mut capacities = BTreeSet::new();
     let mut notes = BTreeSet::new();
     for (_, finding) in findings {
@@ -274,18 +282,17 @@ fn headline(report: &PlanReport) -> String {
 
 /// Returns, for example, `daily, weekly → minio-b; no point-in-time recovery until step 2`.
 fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
-    let mut schedules: Vec<&str> = Vec::new();
+    let mut moved_names: Vec<&str> = Vec::new();
     let mut others: Vec<String> = Vec::new();
     for change in &cluster.changes {
         match change {
             BackupChange::MoveSchedule { was, now } => {
-                schedules.push(&was.name);
+                moved_names.push(&was.name);
                 let before = change::retention(&was.value);
                 let after = change::retention(&now.value);
-                others.extend(
-                    (before != after)
-                        .then(|| format!("{} keeps {after} backups, not {before}", was.name)),
-                );
+                if before != after {
+                    others.push(format!("{} keeps {after} backups, not {before}", was.name));
+                }
             }
             BackupChange::SetPitr {
                 field,
@@ -294,7 +301,7 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
             } if field == "enabled" => {
                 let state = match (is_on, cluster.stage_number) {
                     (true, _) => "point-in-time recovery on",
-                    (false, (1, 2)) => "no point-in-time recovery until step 2",
+                    (false, FIRST_OF_TWO_STEPS) => "no point-in-time recovery until step 2",
                     (false, _) => "no point-in-time recovery",
                 };
                 others.push(state.to_owned());
@@ -310,7 +317,7 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
             BackupChange::SetPitr { field, .. }
                 if field == "storageName" && report.action == Action::Move =>
             {
-                schedules.push("binlogs");
+                moved_names.push("binlogs");
             }
             BackupChange::AddStorage { name, .. }
                 if (report.stage, report.action) == (Stage::Protect, Action::Move) =>
@@ -331,13 +338,12 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
     } else {
         report.target.clone()
     };
-    let schedules = (!schedules.is_empty()).then(|| format!("{} → {to}", schedules.join(", ")));
-
-    schedules
-        .into_iter()
-        .chain(others)
-        .collect::<Vec<_>>()
-        .join("; ")
+    let mut parts = Vec::new();
+    if !moved_names.is_empty() {
+        parts.push(format!("{} → {to}", moved_names.join(", ")));
+    }
+    parts.extend(others);
+    parts.join("; ")
 }
 
 /// Returns the storages that schedules return to.

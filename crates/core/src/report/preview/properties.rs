@@ -13,7 +13,7 @@ use crate::model::path::RepoPath;
 use crate::preview::{ApplyMethod, Basis, FieldChange, UnsureField};
 
 /// Generates text with Markdown, HTML and terminal escape sequences.
-fn hostile() -> impl Strategy<Value = String> {
+fn hostile_text() -> impl Strategy<Value = String> {
     let special = [
         "```",
         "</details>",
@@ -46,176 +46,230 @@ fn hostile() -> impl Strategy<Value = String> {
         0..12,
     );
 
-    prop_oneof![4 => pieces.prop_map(|pieces| pieces.concat()), 1 => (1usize..1_200).prop_map(|n| "w`<".repeat(n)), 1 => (1usize..1_200).prop_map(|n| "`".repeat(n))]
+    let mixture = pieces.prop_map(|pieces| pieces.concat());
+    // A word that cannot be wrapped, and that may not fit into one comment.
+    let long_word = (1usize..1_200).prop_map(|count| "w`<".repeat(count));
+    // Backticks that could close the enclosing code fence.
+    let backtick_run = (1usize..1_200).prop_map(|count| "`".repeat(count));
+
+    prop_oneof![4 => mixture, 1 => long_word, 1 => backtick_run]
 }
 
-fn value() -> impl Strategy<Value = Value> {
+/// Generates nested JSON with hostile keys and strings.
+fn json_value() -> impl Strategy<Value = Value> {
     let leaf = prop_oneof![
-        hostile().prop_map(Value::from),
+        hostile_text().prop_map(Value::from),
         any::<i32>().prop_map(Value::from),
         Just(Value::Null)
     ];
-    leaf.prop_recursive(3, 12, 4, |inner| {
+    let max_depth = 3;
+    let desired_nodes = 12;
+    let items_per_collection = 4;
+    leaf.prop_recursive(max_depth, desired_nodes, items_per_collection, |inner| {
         prop_oneof![
             vec(inner.clone(), 0..4).prop_map(Value::from),
-            vec((hostile(), inner), 0..4)
+            vec((hostile_text(), inner), 0..4)
                 .prop_map(|fields| Value::Object(fields.into_iter().collect())),
         ]
     })
 }
 
-fn change() -> impl Strategy<Value = FieldChange> {
-    (
-        hostile(),
-        option::of(value()),
-        option::of(value()),
-        option::of(hostile()),
-    )
-        .prop_map(|(path, before, after, by)| FieldChange {
-            pointer: format!("/{path}"),
-            path,
-            before,
-            after,
-            by,
-        })
+prop_compose! {
+    fn field_change()(
+        path in hostile_text(),
+        before in option::of(json_value()),
+        after in option::of(json_value()),
+        field_manager in option::of(hostile_text()),
+    ) -> FieldChange {
+        FieldChange { pointer: format!("/{path}"), path, before, after, by: field_manager }
+    }
 }
 
-fn object() -> impl Strategy<Value = ObjectPreview> {
-    let action = proptest::sample::select(vec![
+fn action() -> impl Strategy<Value = ObjectAction> {
+    proptest::sample::select(vec![
         ObjectAction::Create,
         ObjectAction::Change,
         ObjectAction::Delete,
         ObjectAction::Unchanged,
         ObjectAction::CannotTell,
-    ]);
-    let finding = (hostile(), option::of(hostile())).prop_map(|(message, hint)| Finding {
-        hint: hint.map(Into::into),
-        ..Finding::warn("some-guard", message)
-    });
-    let changes = || vec(change(), 0..4);
-    let messages = (
-        option::of((hostile(), option::of(hostile()))),
-        vec((hostile(), hostile()), 0..3),
-        vec(finding, 0..3),
-    );
-
-    (
-        "[a-z]{8,20}",
-        hostile(),
-        action,
-        (changes(), changes(), changes()),
-        messages,
-    )
-        .prop_map(
-            |(name, kind, action, (intended, drift, effective), (trouble, unsure, findings))| {
-                ObjectPreview {
-                    id: ObjectId {
-                        group: String::new(),
-                        version: "v1".to_owned(),
-                        kind: kind.chars().take(20).collect(),
-                        namespace: None,
-                        name,
-                    },
-                    action,
-                    trouble: trouble.map(|(message, hint)| RequestError {
-                        reason: ErrorReason::Forbidden,
-                        message,
-                        hint: hint.map(Into::into),
-                    }),
-                    basis: Basis::Predicted,
-                    intended,
-                    drift,
-                    effective,
-                    unsure: unsure
-                        .into_iter()
-                        .map(|(path, why)| UnsureField {
-                            pointer: path.clone(),
-                            path,
-                            why,
-                        })
-                        .collect(),
-                    findings,
-                }
-            },
-        )
+    ])
 }
 
-fn report() -> impl Strategy<Value = PreviewReport> {
-    let root = (
-        vec(object(), 0..4),
-        hostile(),
-        option::of(hostile()),
-        0..1000u32,
-    )
-        .prop_map(|(objects, why, owner, n)| RootPreview {
-            path: RepoPath::parse(&format!("root-{n}")).unwrap(),
+fn warning() -> impl Strategy<Value = Finding> {
+    (hostile_text(), option::of(hostile_text())).prop_map(|(message, hint)| Finding {
+        hint: hint.map(Into::into),
+        ..Finding::warn("some-guard", message)
+    })
+}
+
+fn read_error() -> impl Strategy<Value = RequestError> {
+    (hostile_text(), option::of(hostile_text())).prop_map(|(message, hint)| RequestError {
+        reason: ErrorReason::Forbidden,
+        message,
+        hint: hint.map(Into::into),
+    })
+}
+
+/// Generates a field whose value after the merge cannot be predicted.
+fn unsure_field() -> impl Strategy<Value = UnsureField> {
+    (hostile_text(), hostile_text()).prop_map(|(path, why)| UnsureField {
+        pointer: path.clone(),
+        path,
+        why,
+    })
+}
+
+prop_compose! {
+    /// Generates an object. Its name is plain, so that a test can search the output for it.
+    fn object_preview()(
+        name in "[a-z]{8,20}",
+        kind in hostile_text(),
+        action in action(),
+        intended in vec(field_change(), 0..4),
+        drift in vec(field_change(), 0..4),
+        effective in vec(field_change(), 0..4),
+        error in option::of(read_error()),
+        unsure in vec(unsure_field(), 0..3),
+        findings in vec(warning(), 0..3),
+    ) -> ObjectPreview {
+        ObjectPreview {
+            id: ObjectId {
+                group: String::new(),
+                version: "v1".to_owned(),
+                kind: kind.chars().take(20).collect(),
+                namespace: None,
+                name,
+            },
+            action,
+            trouble: error,
+            basis: Basis::Predicted,
+            intended,
+            drift,
+            effective,
+            unsure,
+            findings,
+        }
+    }
+}
+
+prop_compose! {
+    /// Generates a root: a folder that Flux deploys, with its objects.
+    fn root_preview()(
+        objects in vec(object_preview(), 0..4),
+        text in hostile_text(),
+        flux_kustomization in option::of(hostile_text()),
+        number in 0..1000u32,
+    ) -> RootPreview {
+        RootPreview {
+            path: RepoPath::parse(&format!("root-{number}")).unwrap(),
             method: ApplyMethod::Flux,
-            findings: vec![Finding::note("some-note", why.clone())],
-            why,
-            owner,
+            findings: vec![Finding::note("some-note", text.clone())],
+            why: text,
+            owner: flux_kustomization,
             trouble: None,
             objects,
-        });
+        }
+    }
+}
 
-    (vec(root, 0..4), hostile(), hostile(), option::of(hostile())).prop_map(
-        |(roots, name, live, next)| PreviewReport {
-            base: RevisionLine {
-                name: name.clone(),
-                commit: "0".repeat(40),
-            },
-            head: RevisionLine {
-                name: name.clone(),
-                commit: "1".repeat(40),
-            },
-            findings: vec![Finding::warn("whole-run", live.clone()).hint(name)],
-            live,
+prop_compose! {
+    fn report()(
+        roots in vec(root_preview(), 0..4),
+        branch in hostile_text(),
+        text in hostile_text(),
+        next_command in option::of(hostile_text()),
+    ) -> PreviewReport {
+        PreviewReport {
+            base: RevisionLine { name: branch.clone(), commit: "0".repeat(40) },
+            head: RevisionLine { name: branch.clone(), commit: "1".repeat(40) },
+            findings: vec![Finding::warn("whole-run", text.clone()).hint(branch)],
+            live: text,
             requests: None,
             builder: "leeward".to_owned(),
             roots,
-            next: next.map(Into::into),
+            next: next_command.map(Into::into),
             is_partial: false,
-        },
-    )
+        }
+    }
+}
+
+/// Returns whether a line is fixed Markdown of the report, or a heading without special characters.
+fn is_own_markup(line: &str) -> bool {
+    let fixed_lines = [
+        "",
+        "<details><summary>Details</summary>",
+        "</details>",
+        "Cut to fit.",
+    ];
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "# ,:".contains(c);
+    let is_plain_heading = line.starts_with("## ") && line.chars().all(is_plain);
+    fixed_lines.contains(&line) || is_plain_heading
+}
+
+/// Asserts that generated text appears only inside code fences, and that every fence is closed.
+fn assert_text_is_fenced(comment: &str) {
+    // Inside a fence, the backticks that opened it. The same backticks close it.
+    let mut open_fence: Option<String> = None;
+    // The first line is the `<!-- leeward:preview … -->` marker.
+    for line in comment.lines().skip(1) {
+        if let Some(backticks) = &open_fence {
+            if line == backticks {
+                open_fence = None;
+            }
+        } else if line.ends_with("```text") {
+            open_fence = Some(line.replace("text", ""));
+        } else {
+            assert!(is_own_markup(line), "{line}");
+        }
+    }
+    assert_eq!(open_fence, None, "{comment}");
+}
+
+/// Returns whether a character could control a terminal or reverse the direction of the text.
+fn is_unsafe(c: char) -> bool {
+    const RIGHT_TO_LEFT_OVERRIDE: char = '\u{202e}';
+    c != '\n' && (c.is_control() || c == RIGHT_TO_LEFT_OVERRIDE)
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: 64,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
 
+    /// A long report is split into several pull request comments, which are rendered separately.
     #[test]
-    fn every_comment_is_valid_by_itself(report in report(), limit in 2_000usize..20_000) {
-        let parts = report.comments("preview", limit);
-        for (number, part) in parts.iter().enumerate() {
-            prop_assert!(part.len() <= limit, "part {} has {} of {limit}", number + 1, part.len());
-            let head = format!("<!-- leeward:preview part={} of={} -->\n## ", number + 1, parts.len());
-            prop_assert!(part.starts_with(&head));
-            // Text from the repository appears only inside code fences.
-            let mut fence = None::<String>;
-            for line in part.lines().skip(1) {
-                match &fence {
-                    Some(end) if line == end => fence = None,
-                    Some(_) => {}
-                    None if line.ends_with("```text") => fence = Some(line.replace("text", "")),
-                    None => prop_assert!(
-                        ["", "<details><summary>Details</summary>", "</details>", "Cut to fit."].contains(&line)
-                            || line.starts_with("## ") && line.chars().all(|c| c.is_ascii_alphanumeric() || "# ,:".contains(c)),
-                        "{}", line
-                    ),
-                }
-            }
-            prop_assert_eq!(fence, None, "{}", part);
+    fn every_comment_is_valid_by_itself(report in report(), max_bytes in 2_000usize..20_000) {
+        let comments = report.comments("preview", max_bytes);
+        let total = comments.len();
+        for (index, comment) in comments.iter().enumerate() {
+            let number = index + 1;
+            let size = comment.len();
+            prop_assert!(size <= max_bytes, "part {number} has {size} of {max_bytes}");
+
+            let start = format!("<!-- leeward:preview part={number} of={total} -->\n## ");
+            prop_assert!(comment.starts_with(&start));
+            assert_text_is_fenced(comment);
         }
+
+        // Splitting loses no object that has something to report.
         for object in report.roots.iter().flat_map(notable_objects) {
-            prop_assert!(parts.concat().contains(&object.id.name), "{}", object.id);
+            prop_assert!(comments.concat().contains(&object.id.name), "{}", object.id);
         }
     }
 
     #[test]
     fn output_has_no_control_characters(report in report()) {
-        let texts = [report.text(true) + &report.text(false), report.json(), report.comments("preview", usize::MAX).concat()];
-        for text in &texts {
-            let is_unsafe = |c: char| c != '\n' && (c.is_control() || c == '\u{202e}');
-            prop_assert!(!text.chars().any(is_unsafe), "{text:?}");
+        let detailed_text = report.text(true);
+        let short_text = report.text(false);
+        let json = report.json();
+        let markdown = report.comments("preview", usize::MAX).concat();
+
+        for output in [&detailed_text, &short_text, &json, &markdown] {
+            prop_assert!(!output.chars().any(is_unsafe), "{output:?}");
         }
-        prop_assert!(serde_json::from_str::<Value>(&texts[1]).is_ok());
+        // Escaping must keep the JSON valid.
+        prop_assert!(serde_json::from_str::<Value>(&json).is_ok());
     }
 }

@@ -31,21 +31,23 @@ impl PreviewSummary {
     pub fn from_roots(roots: &[RootPreview]) -> Self {
         let mut summary = Self::default();
         for object in roots.iter().flat_map(|root| &root.objects) {
-            *match object.action {
+            let count = match object.action {
                 ObjectAction::Create => &mut summary.create,
                 ObjectAction::Change => &mut summary.change,
                 ObjectAction::Delete => &mut summary.delete,
                 ObjectAction::Unchanged => &mut summary.unchanged,
                 ObjectAction::CannotTell => &mut summary.cannot_tell,
-            } += 1;
+            };
+            *count += 1;
 
-            // A refused apply changes nothing, but it is not "no difference".
+            // A warning counts as a difference. For example, an apply that the server would refuse
+            // changes nothing, but must not be reported as "no difference".
             summary.differs |= has_warning(&object.findings);
             summary.differs |= match object.action {
                 ObjectAction::Unchanged => !object.effective.is_empty(),
                 // Secrets are read only on request. One that Git does not change is not a difference.
-                ObjectAction::CannotTell => {
-                    !(is_skipped_secret(object) && object.intended.is_empty())
+                ObjectAction::CannotTell if is_skipped_secret(object) => {
+                    !object.intended.is_empty()
                 }
                 _ => true,
             };

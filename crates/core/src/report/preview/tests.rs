@@ -10,6 +10,11 @@ use crate::preview::{ApplyMethod, Basis, FieldChange, UnsureField};
 use crate::report::Style;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
+/// The exit code if merging changes something.
+const EXIT_DIFFERS: u8 = 1;
+/// The exit code if a needed read failed.
+const EXIT_READ_FAILED: u8 = 4;
+
 fn id(api: &str, kind: &str, name: &str) -> ObjectId {
     let (group, version) = api.split_once('/').unwrap_or(("", api));
     let [group, version, kind, name] = [group, version, kind, name].map(str::to_owned);
@@ -272,21 +277,17 @@ fn failover_as_a_comment() {
 #[test]
 fn failover_as_json() {
     let failover = failover();
-    assert_eq!(
-        (
-            failover.summary().exit_code(),
-            failover.summary().change,
-            failover.summary().unchanged
-        ),
-        (1, 1, 2)
-    );
+    let summary = failover.summary();
+    assert_eq!(summary.exit_code(), EXIT_DIFFERS);
+    assert_eq!(summary.change, 1);
+    assert_eq!(summary.unchanged, 2);
     insta::assert_snapshot!("story_json", failover.json());
 }
 
 #[test]
 fn shows_every_action_and_escapes_values() {
     let mixed = mixed();
-    assert_eq!(mixed.summary().exit_code(), 4);
+    assert_eq!(mixed.summary().exit_code(), EXIT_READ_FAILED);
     insta::assert_snapshot!("mixed_short", mixed.text(false));
     insta::assert_snapshot!("mixed_text", mixed.text(true));
     assert!(!mixed.json().contains(":pw@"));
@@ -295,6 +296,7 @@ fn shows_every_action_and_escapes_values() {
 #[test]
 fn styles_mark_diff_lines_and_labels_but_not_similar_values() {
     let mut report = failover();
+    // This value reads like the label of the fixture's one warning, but must not get its style.
     report.live = "warning".to_owned();
 
     let text = report.styled_text(true);
@@ -401,7 +403,7 @@ fn says_no_difference_only_where_everything_was_read() {
         ErrorReason::TimedOut,
         "no answer in 10 s",
     ));
-    assert_eq!(unread.summary().exit_code(), 4);
+    assert_eq!(unread.summary().exit_code(), EXIT_READ_FAILED);
 
     for text in [
         unread.text(true),
@@ -419,7 +421,7 @@ fn says_no_difference_only_where_everything_was_read() {
         ErrorReason::Unreachable,
         "the connection broke",
     ));
-    assert_eq!(unverified.summary().exit_code(), 4);
+    assert_eq!(unverified.summary().exit_code(), EXIT_READ_FAILED);
 
     for text in [
         unverified.text(true),

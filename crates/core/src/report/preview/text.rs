@@ -1,9 +1,15 @@
 //! The text output of `leeward preview`.
+//!
+//! Objects are grouped by root, a folder that Argo CD or Flux deploys. Each has three diffs:
+//! *intended* (in Git), *drift* (manual changes) and *effective* (what the controller will change).
+//! A root or an object is *quiet* if there is nothing to report about it.
 
 use super::summary::{describe_controllers, method_name};
 use super::{PreviewReport, difference, is_quiet, is_quiet_root, notable_objects};
+use crate::model::finding::Finding;
+use crate::model::live::RequestError;
 use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview};
-use crate::report::finding::FindingLine;
+use crate::report::finding::{FindingLine, WHOLE_RUN};
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{INDENT, TextWriter};
 use crate::report::{Report as _, Style, StyledText, revision};
@@ -34,34 +40,35 @@ fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
             .iter()
             .map(|object| (object.id.to_string(), summarize_effect(object))),
     );
-    let root_problems = report
-        .roots
-        .iter()
-        .map(|root| (root.path.to_string(), &root.findings, root.trouble.as_ref()));
-    let object_problems = objects.iter().map(|object| {
-        (
-            object.id.to_string(),
+    let mut problems: Vec<(String, FindingLine)> = Vec::new();
+    let mut add_problems = |subject: &str, findings: &[Finding], error: Option<&RequestError>| {
+        for finding in findings {
+            problems.push((subject.to_owned(), FindingLine::new(finding)));
+        }
+        if let Some(error) = error {
+            let line = FindingLine::read_error(&error.message, error.hint.as_ref());
+            problems.push((subject.to_owned(), line));
+        }
+    };
+    for object in &objects {
+        add_problems(
+            &object.id.to_string(),
             &object.findings,
             object.trouble.as_ref(),
-        )
-    });
+        );
+    }
+    for root in &report.roots {
+        let path = root.path.to_string();
+        add_problems(&path, &root.findings, root.trouble.as_ref());
+    }
+    add_problems(WHOLE_RUN, &report.findings, None);
 
-    let problems: Vec<_> = object_problems
-        .chain(root_problems)
-        .chain([(String::new(), &report.findings, None)])
-        .collect();
-    let lines = problems.iter().flat_map(|(subject, findings, error)| {
-        let unread = error
+    writer.important_findings(
+        objects.len(),
+        problems
             .iter()
-            .map(|error| FindingLine::read_error(&error.message, error.hint.as_ref()));
-        findings
-            .iter()
-            .map(FindingLine::new)
-            .chain(unread)
-            .map(move |line| (subject.as_str(), line))
-    });
-
-    writer.important_findings(objects.len(), lines);
+            .map(|(subject, line)| (subject.as_str(), line.clone())),
+    );
     writer.rows(
         "live",
         [format!("{}; all differences: --details", report.live)],

@@ -12,6 +12,7 @@ use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
 
 /// The most `verify` commands that are listed for clusters in the same state.
 const MAX_VERIFY_COMMANDS: usize = 5;
+/// The state after the merge, once a backup has succeeded on the storage that is then in use.
 const VERIFIED: Rollout = Rollout::Merged(BackupEvidence::OnCurrentStorage);
 
 /// The input for the closing sections of a pull request.
@@ -50,6 +51,7 @@ impl FollowUp {
 
         blocks.push("### How to go back".to_owned());
         if let Some(cluster) = self.clusters.first() {
+            // Explain both cases: before the merge and after it.
             for rollout in [Rollout::Proposed, VERIFIED] {
                 let undo = lifecycle::undo(cluster.state, rollout);
                 blocks.push(describe_undo(undo).to_owned());
@@ -118,6 +120,8 @@ fn describe_verification(clusters: &[&ClusterFollowUp]) -> Vec<String> {
     blocks
 }
 
+/// Describes the stage that follows this one. In the sentences, "then" is the successful backup
+/// that the preceding paragraph asks for.
 fn describe_next_stage(state: IncidentState) -> Option<&'static str> {
     let sentence = match (lifecycle::next_step(state, VERIFIED), state.is_pitr_paused) {
         (NextStep::Propose(Stage::Resume), true) => {

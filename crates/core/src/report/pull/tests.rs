@@ -10,6 +10,9 @@ use crate::model::incident::{Action, Stage};
 use crate::report::{BuildProof, ClusterReport, FileLine, RevisionLine};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
+/// The smallest limit on the body of a pull request among the Git hosting services (forges).
+const SMALLEST_BODY_LIMIT: usize = 65_024;
+
 /// Returns a cluster report with Markdown syntax in its finding.
 fn cluster(number: usize, diff: &str) -> ClusterReport {
     ClusterReport {
@@ -126,6 +129,7 @@ fn diffs_are_dropped_first_when_the_body_is_too_long() {
     assert!(whole.contains("+ a line of a diff") && !whole.contains("Cut to fit"));
     assert_well_formed(&whole);
 
+    // One byte less drops the diffs, but keeps the list of files down to its last entry, `c/2`.
     let shorter = pull_body(&report, None, &follow_up(), whole.len() - 1);
     assert!(
         !shorter.contains("+ a line of a diff")
@@ -142,10 +146,10 @@ fn a_thousand_clusters_fit_the_smallest_forge() {
         &"+ a line of a diff\n".repeat(40),
         &"reason ".repeat(20_000),
     );
-    let text = pull_body(&report, None, &follow_up(), 65_024);
+    let text = pull_body(&report, None, &follow_up(), SMALLEST_BODY_LIMIT);
 
     assert!(
-        text.len() <= 65_024 && text.contains("\nCut to fit.\n"),
+        text.len() <= SMALLEST_BODY_LIMIT && text.contains("\nCut to fit.\n"),
         "{}",
         text.len()
     );

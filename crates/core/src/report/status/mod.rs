@@ -75,6 +75,8 @@ pub struct IncidentLine {
     #[serde(rename = "standing")]
     pub git_state: IncidentGitState,
     /// That state in a sentence.
+    #[serde(rename = "fact")]
+    // RENAME: state_description
     pub fact: String,
     /// The stage in the base, else the proposed one.
     pub stage: Option<Stage>,
@@ -155,6 +157,8 @@ pub struct LiveLine {
     pub confirmed_backup: Option<String>,
     /// Whether the cluster has the change and the base does not: the controller undoes it, unless the change is merged first.
     #[serde(default)]
+    #[serde(rename = "is_ahead")]
+    // RENAME: is_ahead_of_git
     pub is_ahead: bool,
     /// The Backups on storages that the incident left and that nothing writes to any more.
     #[serde(default)]
@@ -163,6 +167,8 @@ pub struct LiveLine {
     #[serde(default)]
     pub old_backups_shown_by: Option<String>,
     /// The errors of reads that failed.
+    #[serde(rename = "trouble")]
+    // RENAME: read_errors
     pub trouble: Vec<String>,
 }
 
@@ -193,26 +199,23 @@ impl IncidentLine {
             self.git_state,
             IncidentGitState::Proposed | IncidentGitState::Abandoned
         );
-        let next_proposal = self
-            .proposed
-            .as_ref()
-            .filter(|_| !is_only_proposed)
-            .map(|proposed| {
-                format!(
-                    "{} {}",
-                    proposed.stage.as_str(),
-                    if proposed.is_abandoned {
-                        "abandoned"
-                    } else {
-                        "proposed"
-                    }
-                )
-            });
+        // If nothing is merged yet, `stage` and `git_state` already describe the proposal.
+        let next_proposal = match &self.proposed {
+            Some(proposed) if !is_only_proposed => {
+                let state = if proposed.is_abandoned {
+                    "abandoned"
+                } else {
+                    "proposed"
+                };
+                format!("{} {state}", proposed.stage.as_str())
+            }
+            _ => String::new(),
+        };
 
         let parts = [
             self.stage.map_or("", Stage::as_str),
             self.git_state.as_str(),
-            next_proposal.as_deref().unwrap_or_default(),
+            next_proposal.as_str(),
         ];
         parts
             .into_iter()

@@ -3,7 +3,7 @@
 use super::{IncidentGitState, IncidentLine, LiveLine, StatusReport};
 use crate::report::StyledText;
 use crate::report::clock::{self, format_duration};
-use crate::report::finding::FindingLine;
+use crate::report::finding::{FindingLine, WHOLE_RUN};
 use crate::report::phrases::{abbreviate_list, group_by_key};
 use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
@@ -16,6 +16,7 @@ const HEADERS: [&str; 6] = [
     "AGE",
     "PULL REQUEST",
 ];
+const CLUSTER_COLUMN: usize = 1;
 
 /// The most commands that the short output lists.
 const MAX_COMMANDS: usize = 3;
@@ -88,7 +89,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
         let errors = line.live.iter().flat_map(|live| &live.trouble);
         errors.map(|message| {
             (
-                line.cluster.as_deref().unwrap_or_default(),
+                line.cluster.as_deref().unwrap_or(WHOLE_RUN),
                 FindingLine::read_error(message, None),
             )
         })
@@ -99,7 +100,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
         report
             .findings
             .iter()
-            .map(|finding| ("", finding.clone()))
+            .map(|finding| (WHOLE_RUN, finding.clone()))
             .chain(read_errors),
     );
 
@@ -127,7 +128,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
 /// Writes the table. Clusters of one incident that differ in nothing else are one row.
 fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-    let cells = |line: &IncidentLine| {
+    let shared_cells = |line: &IncidentLine| {
         let age = line.age_seconds.map(|seconds| {
             if seconds < 60 {
                 "0 min".to_owned()
@@ -139,31 +140,30 @@ fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
             .latest_pull_request()
             .map(|pull| format!("#{} {}", pull.number, pull.state));
 
-        (
-            [
-                line.incident.clone(),
-                line.describe_route(),
-                line.describe_stage(),
-                or_dash(age),
-                or_dash(pull),
-            ],
-            or_dash(line.cluster.clone()),
-        )
+        vec![
+            line.incident.clone(),
+            line.describe_route(),
+            line.describe_stage(),
+            or_dash(age),
+            or_dash(pull),
+        ]
     };
-
-    let row = |([incident, rest @ ..], clusters): ([String; 5], Vec<String>)| {
-        let clusters = if let [only] = clusters.as_slice() {
-            only.clone()
-        } else {
-            format!("{} clusters", clusters.len())
-        };
-        [incident, clusters].into_iter().chain(rest).collect()
-    };
-
-    writer.table(
-        &HEADERS,
-        group_by_key(lines.iter().map(cells)).into_iter().map(row),
+    let clusters_by_cells = group_by_key(
+        lines
+            .iter()
+            .map(|line| (shared_cells(line), or_dash(line.cluster.clone()))),
     );
+
+    let mut rows = Vec::new();
+    for (mut cells, clusters) in clusters_by_cells {
+        let cluster_cell = match clusters.as_slice() {
+            [only] => only.clone(),
+            several => format!("{} clusters", several.len()),
+        };
+        cells.insert(CLUSTER_COLUMN, cluster_cell);
+        rows.push(cells);
+    }
+    writer.table(&HEADERS, rows);
 }
 
 fn write_details(writer: &mut TextWriter, line: &IncidentLine) {

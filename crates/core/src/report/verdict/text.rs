@@ -51,25 +51,23 @@ fn headline(report: &VerdictReport) -> String {
             .count()
     };
     let total = pluralize(report.checks.len(), "check", "checks");
-    let others = [Outcome::Failed, Outcome::Waiting, Outcome::CannotTell]
-        .into_iter()
-        .filter(|outcome| count(*outcome) > 0);
-    let others = others.map(|outcome| format!("{} {}", count(outcome), outcome.as_str()));
-    let passed = std::iter::once(format!("{} of {total} passed", count(Outcome::Passed)));
+    let mut parts = vec![format!("{} of {total} passed", count(Outcome::Passed))];
+    for outcome in [Outcome::Failed, Outcome::Waiting, Outcome::CannotTell] {
+        if count(outcome) > 0 {
+            parts.push(format!("{} {}", count(outcome), outcome.as_str()));
+        }
+    }
 
-    passed.chain(others).collect::<Vec<_>>().join(", ")
-        + &describe_elapsed_time(report).unwrap_or_default()
+    parts.join(", ") + &describe_elapsed_time(report).unwrap_or_default()
 }
 
 /// Describes how long the recovery took, if all checks passed.
 fn describe_elapsed_time(report: &VerdictReport) -> Option<String> {
     let opened: Timestamp = report.opened_at.parse().ok()?;
     let verified: Timestamp = report.at.parse().ok()?;
-    let is_known = report.verdict == Outcome::Passed && verified >= opened;
-    is_known.then(|| {
-        format!(
-            "; {} after the incident was opened",
-            format_duration(verified.duration_since(opened).as_secs())
-        )
-    })
+    if report.verdict != Outcome::Passed || verified < opened {
+        return None;
+    }
+    let elapsed = format_duration(verified.duration_since(opened).as_secs());
+    Some(format!("; {elapsed} after the incident was opened"))
 }

@@ -70,6 +70,7 @@ fn flux_outcome(spec: &Value, options: &PreviewOptions) -> (ObjectAction, Option
 fn outcome(preview: &RootPreview) -> (ObjectAction, Option<String>) {
     let object = &preview.objects[0];
     assert_eq!(object.intended.len(), 1);
+    // Git always changes the size. That has an effect only if the action is `Change`.
     assert_eq!(
         object.effective.is_empty(),
         object.action != ObjectAction::Change
@@ -113,6 +114,7 @@ fn flux_follows_the_first_of_the_fields_that_is_set() {
         )
     };
 
+    // The order of precedence is `commit`, `name`, `semver`, `tag`, `branch`.
     assert_eq!(outcome_for(json!({"branch": "main"})), is_followed);
     assert_eq!(
         outcome_for(json!({"name": "refs/heads/main", "branch": "old"})),
@@ -299,11 +301,11 @@ fn reports_an_unread_source() {
         (ObjectAction::Change, Some(absent.to_owned()))
     );
 
-    let mut bucket = owner();
-    bucket["spec"]["sourceRef"] = json!({"kind": "OCIRepository", "name": "fleet"});
+    let mut with_oci_source = owner();
+    with_oci_source["spec"]["sourceRef"] = json!({"kind": "OCIRepository", "name": "fleet"});
     let (_, reported) = outcome(&preview_resize(
         ApplyMethod::Flux,
-        &bucket,
+        &with_oci_source,
         None,
         &merge_into_main(),
     ));
@@ -384,6 +386,7 @@ fn matches_azure_devops_urls_and_keeps_drift_for_another_repository() {
         (ObjectAction::Change, None)
     );
 
+    // With another repository, a live size of 5 instead of Git's 3 is still reported as drift.
     let before = cluster(3, &json!({}));
     let mut live = live_state(
         &[applied(&cluster(5, &json!({})), ApplyMethod::Flux)],

@@ -100,12 +100,12 @@ fn set_up(
                 .unwrap()
                 .remove(normalize::LAST_APPLIED);
         }
-        ApplyObstacle::NoApplyHistory => drop(
+        ApplyObstacle::NoApplyHistory => {
             object["metadata"]
                 .as_object_mut()
                 .unwrap()
-                .remove("managedFields"),
-        ),
+                .remove("managedFields");
+        }
         ApplyObstacle::Excluded => {
             let key = if method == ApplyMethod::Flux {
                 "kustomize.toolkit.fluxcd.io/ssa"
@@ -170,6 +170,23 @@ fn took_effect(change: &FieldChange, object: &Value) -> bool {
     }
 }
 
+/// Returns whether the preview admits that it cannot predict the changed field.
+fn is_reported_as_unknown(change: &FieldChange, object: &ObjectPreview) -> bool {
+    let overlaps_unsure_field = object.unsure.iter().any(|unsure| {
+        change.pointer.starts_with(&unsure.pointer) || unsure.pointer.starts_with(&change.pointer)
+    });
+    object.action == ObjectAction::CannotTell || overlaps_unsure_field
+}
+
+/// Returns whether the preview warns that the change has no effect.
+fn has_warning(change: &FieldChange, object: &ObjectPreview) -> bool {
+    let prefix = format!("`{}` will not change: ", change.path);
+    object
+        .findings
+        .iter()
+        .any(|finding| finding.id == "intended-vanishes" && finding.message.starts_with(&prefix))
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
@@ -190,12 +207,12 @@ proptest! {
             prop_assert_eq!(&result.id, &id);
             let final_object = replay_changes(&object, &result);
             for change in &result.intended {
-                let is_unknown = result.action == ObjectAction::CannotTell
-                    || result.unsure.iter().any(|unsure| change.pointer.starts_with(&unsure.pointer)
-                        || unsure.pointer.starts_with(&change.pointer));
-                let prefix = format!("`{}` will not change: ", change.path);
-                let has_warning = result.findings.iter().any(|finding| finding.id == "intended-vanishes" && finding.message.starts_with(&prefix));
-                prop_assert!(is_unknown || took_effect(change, &final_object) || has_warning, "{obstacle:?} {method:?} {change:?} of {result:?}");
+                prop_assert!(
+                    took_effect(change, &final_object)
+                        || has_warning(change, &result)
+                        || is_reported_as_unknown(change, &result),
+                    "{obstacle:?} {method:?} {change:?} of {result:?}"
+                );
             }
         }
     }

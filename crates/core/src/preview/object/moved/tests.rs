@@ -1,4 +1,6 @@
 //! Tests of objects that move between roots, for each order in which the two controllers can run.
+//!
+//! A root is a deployed folder, and its owner is the Kustomization or Application that applies it.
 
 use serde_json::{Value, json};
 
@@ -28,10 +30,14 @@ fn owner(method: ApplyMethod, name: &str) -> Value {
 
 /// Moves an object from the root `pxc` to the root `new`, whose owners are `from` and `to`.
 /// Returns its previews in the old and the new root.
-fn preview_move(live_as: ApplyMethod, from: &Value, to: &Value) -> (ObjectPreview, ObjectPreview) {
+fn preview_move(
+    applied_with: ApplyMethod,
+    from: &Value,
+    to: &Value,
+) -> (ObjectPreview, ObjectPreview) {
     let before = cluster(3, &json!({}));
     let after = cluster(4, &json!({}));
-    let mut live = live_state(&[applied(&before, live_as)], from.clone());
+    let mut live = live_state(&[applied(&before, applied_with)], from.clone());
     live.objects.insert(
         Object::new(to.clone()).id,
         crate::model::live::ReadResult::Found(to.clone()),
@@ -389,10 +395,12 @@ fn roots_of_two_clusters_hand_nothing_over() {
         }
     });
 
-    let actions = |kube_config: Value, in_git: bool| {
+    // Returns the action in the old root, and whether a move is reported. Both owners have the same
+    // name. `remote_owner` points the new one at another cluster.
+    let actions = |remote_owner: Option<&Value>, are_folders_known: bool| {
         let controller_for = |root_change: &RootChange, git: &Value| {
             let controller = find_controller(std::slice::from_ref(&same), &live, root_change, None);
-            if in_git {
+            if are_folders_known {
                 controller.with_git_owners(Some(git), Some(git))
             } else {
                 controller
@@ -401,8 +409,8 @@ fn roots_of_two_clusters_hand_nothing_over() {
 
         let old_controller = controller_for(&old, &same);
         let mut new_controller = controller_for(&new, &other);
-        if !kube_config.is_null() {
-            new_controller.target = DeployTarget::from_owner(&kube_config);
+        if let Some(remote_owner) = remote_owner {
+            new_controller.target = DeployTarget::from_owner(remote_owner);
         }
 
         let options = default_options();
@@ -419,14 +427,13 @@ fn roots_of_two_clusters_hand_nothing_over() {
     };
 
     // Nothing shows that the clusters differ, so this may be a move.
-    assert_eq!(
-        actions(Value::Null, false),
-        (ObjectAction::CannotTell, true)
-    );
+    assert_eq!(actions(None, false), (ObjectAction::CannotTell, true));
 
     // Two owners with the same name and different folders in one commit must be on different clusters.
-    assert_eq!(actions(Value::Null, true), (ObjectAction::Delete, false));
+    assert_eq!(actions(None, true), (ObjectAction::Delete, false));
+
+    // So must two owners of which only one has a `kubeConfig`.
     let mut remote = same.clone();
     remote["spec"]["kubeConfig"] = json!({"secretRef": {"name": "b"}});
-    assert_eq!(actions(remote, false), (ObjectAction::Delete, false));
+    assert_eq!(actions(Some(&remote), false), (ObjectAction::Delete, false));
 }
