@@ -1,10 +1,12 @@
-//! The tests of a working day: the built program over whole repositories, and the rooms against real `git`, played API
-//! servers, forges and storages. `cargo test --test fast flow::` runs those of one folder.
+//! The everyday test suite. It runs the leeward binary on whole repositories, and its adapters
+//! against real `git` and against fake API servers, forges and storages.
+//!
+//! `cargo test --test fast plan::` runs the tests of one folder.
 
 #![expect(
     clippy::unwrap_used,
     clippy::panic,
-    reason = "helpers of tests fail as tests do"
+    reason = "test helpers panic on failure, as tests do"
 )]
 
 mod backups;

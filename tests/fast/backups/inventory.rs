@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::http::Response;
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::repo::{Run, TestRepo, env_var};
@@ -10,6 +11,8 @@ use crate::support::s3::FakeS3;
 use crate::support::script::write_script;
 
 /// A stub for kubectl and rclone. It logs its arguments and prints a fixed checksum, Secret value or UID.
+///
+/// For an `.md5` file, only `copyto` succeeds, so no backup appears to be copied already.
 const STUB_PROGRAM: &str = r#"echo "$(basename "$0") $*" >>"$CALLS"
 case "$*" in
     *.md5) [ "$1" = copyto ] ;;
@@ -156,8 +159,8 @@ fn sizes_come_from_the_storage_or_are_not_known() {
         "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l", "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
     });
 
-    for (code, exit_code, bytes) in [(200, 0, json!(2048)), (403, 4, Value::Null)] {
-        let storage = FakeS3::always(Response::new(code, bucket_listing("d1-full/part")));
+    for (http_status, exit_code, bytes) in [(200, 0, json!(2048)), (403, EXTERNAL, Value::Null)] {
+        let storage = FakeS3::always(Response::new(http_status, bucket_listing("d1-full/part")));
         let mut backup = backup("d1", 20, None);
         backup["status"]["s3"]["endpointUrl"] = storage.endpoint().into();
         let (run, _) = run_backups(
@@ -248,10 +251,11 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
             (is_complete, is_complete),
             "{calls}"
         );
-        assert!(
-            !is_complete || md5_copy > position("copy --checksum FROM_1:pxc-a/c1/ "),
-            "{calls}"
-        );
+        if is_complete {
+            // The `.md5` file marks a backup as complete, so it must follow the data.
+            let data_copy = position("copy --checksum FROM_1:pxc-a/c1/ ");
+            assert!(md5_copy > data_copy, "{calls}");
+        }
         assert!(!file("restores/pxc/c1/u-c1/d3.yaml").exists(), "{calls}");
     }
 }
@@ -262,37 +266,37 @@ fn an_unusable_source_or_target_is_refused_with_a_hint() {
     for (flags, code, message, hint) in [
         (
             &["--storage", "olt"][..],
-            3,
+            REFUSED,
             "neither the cluster nor a Backup has storage `olt`",
             "--storage old",
         ),
         (
             &["--copy-to", "newer"],
-            3,
+            REFUSED,
             "neither the cluster nor leeward.yaml has a storage `newer`",
             "--copy-to new",
         ),
         (
             &["--copy-to", "volumes"],
-            3,
+            REFUSED,
             "`volumes` is not on S3",
             "--copy-to NAME",
         ),
         (
             &["--copy-to", "nas"],
-            3,
+            REFUSED,
             "`nas` is not on S3",
             "--copy-to NAME",
         ),
         (
             &["--copy-to", "old", "--storage", "old"],
-            3,
+            REFUSED,
             "there is nothing to copy to `old`",
             "--storage NAME",
         ),
         (
             &["--cluster", "pxc/c2"],
-            3,
+            REFUSED,
             "there is no PerconaXtraDBCluster `pxc/c2`",
             "--cluster NAMESPACE/NAME",
         ),
@@ -306,7 +310,7 @@ fn an_unusable_source_or_target_is_refused_with_a_hint() {
     }
 
     let without_context = repo.leeward(&["backups", "--copy-to", "new"]);
-    assert_eq!(without_context.code, 2, "{without_context:?}");
+    assert_eq!(without_context.code, USAGE, "{without_context:?}");
     assert!(
         without_context
             .stderr

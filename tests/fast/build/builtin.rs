@@ -38,6 +38,7 @@ fn builds_every_fixture_as_kustomize_does() {
         let matches_kustomize = match (&result, std::fs::read_to_string(case.join("expected.yaml")))
         {
             (Ok(built), Ok(expected)) => built.text == expected,
+            // An unsupported feature is never a match, even if kustomize fails too.
             (Err(BuildError::Unsupported { .. }), _) => false,
             (Err(_), Err(_)) => case.join("expected-failure").is_file(),
             _ => false,
@@ -84,6 +85,7 @@ fn a_partial_build_stops_at_the_requested_extent() {
             .text
     };
 
+    // The extents end before the root's patches, after them, and after all remaining steps.
     assert!(!build_until(Extent::Accumulated).contains("renamed"));
     assert_eq!(build_until(Extent::Patched).matches("renamed").count(), 1);
     assert_eq!(build_until(Extent::Whole).matches("renamed").count(), 2);

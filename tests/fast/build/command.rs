@@ -5,6 +5,7 @@
 use std::fs;
 use std::os::unix::ffi::OsStrExt as _;
 
+use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::repo::{Run, TestRepo, search_path};
 
 /// The output of the fake kustomize.
@@ -59,6 +60,8 @@ fn a_build_by_the_external_program_is_noted_on_stderr() {
     );
     let bin = repo.temp_dir().join("bin").display().to_string();
 
+    // By default, the program runs only for what the built-in builder does not support.
+
     let plain = leeward(&repo, &bin, &["build", "plain"]);
     assert_eq!(
         plain,
@@ -99,6 +102,7 @@ fn a_build_by_the_external_program_is_noted_on_stderr() {
         (external.code, external.stderr.as_str()),
         (0, "note: built by kustomize v5.6.0\n")
     );
+    // `verify` runs both builders, and says nothing if they agree.
 
     let both = leeward(&repo, &bin, &["build", "plain", "--builder", "verify"]);
     assert_eq!(
@@ -148,6 +152,7 @@ fn build_notes_an_unknown_kustomize_version() {
 #[test]
 fn a_plan_warns_of_a_version_that_leeward_does_not_know() {
     let repo = TestRepo::gitops();
+    // The fake reports an old version. It drops the argument `build` and lets kubectl do the work.
     let kubectl = find_kubectl();
     install_fake_kustomize(
         &repo,
@@ -192,6 +197,7 @@ fn a_plan_warns_of_a_version_that_leeward_does_not_know() {
 fn a_branch_with_manual_commits_costs_only_one_more_build() {
     let kubectl = find_kubectl();
     let repo = TestRepo::gitops();
+    // Each build adds one line to the log.
     let log = repo.temp_dir().join("log");
     install_fake_kustomize(
         &repo,
@@ -275,7 +281,7 @@ fn errors_show_the_users_paths_instead_of_temporary_ones() {
     assert_eq!(
         run,
         Run {
-            code: 3,
+            code: REFUSED,
             stdout: String::new(),
             stderr: expected
         }
@@ -315,7 +321,7 @@ fn folders_that_cannot_be_built_are_refused_by_name() {
         assert_eq!(
             repo.leeward(&["build", dir]),
             Run {
-                code: 3,
+                code: REFUSED,
                 stdout: String::new(),
                 stderr
             }
@@ -333,7 +339,7 @@ fn folders_that_cannot_be_built_are_refused_by_name() {
                 .arg(std::ffi::OsStr::from_bytes(b"odd\xff")),
         );
 
-        assert_eq!(run.code, 3, "{run:?}");
+        assert_eq!(run.code, REFUSED, "{run:?}");
         assert!(
             run.stderr.contains("odd\\xff") && run.stderr.contains("is not UTF-8"),
             "{run:?}"
@@ -359,7 +365,7 @@ fn an_unsupported_format_or_timeout_is_a_usage_error() {
         assert_eq!(
             run,
             Run {
-                code: 2,
+                code: USAGE,
                 stdout: String::new(),
                 stderr: expected
             }
@@ -368,10 +374,13 @@ fn an_unsupported_format_or_timeout_is_a_usage_error() {
 
     let run = repo.leeward_with_env(&["schema"], &[("LEEWARD_FORMAT", "json")]);
     let failure: serde_json::Value = serde_json::from_str(&run.stdout).unwrap();
-    assert_eq!((run.code, &failure["kind"]), (2, &"Failure".into()));
+    assert_eq!((run.code, &failure["kind"]), (USAGE, &"Failure".into()));
 
     for seconds in ["0", "18446744073709551615"] {
         let run = repo.leeward(&["build", ".", "--timeout", seconds]);
-        assert!(run.code == 2 && run.stderr.contains("--timeout"), "{run:?}");
+        assert!(
+            run.code == USAGE && run.stderr.contains("--timeout"),
+            "{run:?}"
+        );
     }
 }

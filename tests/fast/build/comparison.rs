@@ -109,6 +109,7 @@ fn both_builders_agree_on_partial_builds() {
     ]);
 
     let root = RepoPath::parse("prod").expect("a path");
+    // A build can stop before the root's patches, after them, or at the end.
     for extent in [Extent::Accumulated, Extent::Patched, Extent::Whole] {
         let built = builder.build(&files, &root, Restrictor::RootOnly, extent);
         assert!(

@@ -65,6 +65,8 @@ fn partial_builds_stop_before_the_transformers_of_the_root() {
             .unwrap()
     };
 
+    // `Accumulated` includes the component, which adds `part`. `Patched` also includes the root's
+    // patch, which adds `own`. Only `Whole` sets the namespace and the prefix.
     let accumulated = build(Extent::Accumulated);
     assert_eq!(
         summarize(&accumulated),
@@ -155,6 +157,7 @@ fn a_root_at_the_top_of_the_tree_builds() {
 #[test]
 fn invalid_or_unsafe_input_is_refused_with_a_clear_error() {
     let builder = external_builder();
+    // Each level has nine aliases of the previous one, so the document grows exponentially.
     let level = |level: usize| {
         format!(
             "a{level}: &a{level} [{}]\n",
@@ -200,6 +203,7 @@ fn invalid_or_unsafe_input_is_refused_with_a_clear_error() {
             )]),
             "remote base",
         ),
+        // A generator that would run a program.
         (
             memory_tree(&[
                 ("kustomization.yaml", "generators: [x.yaml]"),
@@ -264,6 +268,7 @@ fn a_program_that_hangs_or_prints_too_much_is_killed() {
 fn the_program_sees_no_configuration_and_no_network() {
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("kustomize");
+    // The fake kustomize prints its environment as a YAML object.
     crate::support::script::write_script(
         &program,
         "printf 'kind: Env\\nvars: |\\n'; env | sed 's/^/  /'",
@@ -303,6 +308,7 @@ fn the_program_sees_no_configuration_and_no_network() {
 fn the_description_includes_the_kustomize_version() {
     let builder = external_builder();
     let files = memory_tree(&[("r/kustomization.yaml", "namePrefix: x-\nresources: []\n")]);
+    // The description names the programs that have run, so build something first.
     drop(builder.build(
         &files,
         &RepoPath::parse("r").unwrap(),

@@ -1,5 +1,11 @@
 //! Invalid flags, and environment variables that replace flags.
+//!
+//! `TestRepo::gitops` has the clusters `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the
+//! folders that Flux deploys, are `clusters/prod-a/pxc` and `clusters/prod-b/pxc`. `FAILOVER`
+//! proposes to move the backups of `pxc-a/cluster1` from the storage `minio-a` to the target
+//! `minio-b`.
 
+use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::TestRepo;
 
@@ -32,7 +38,7 @@ fn refuses_invalid_incident_ids() {
             "error: incident id `` is not a DNS label of at most 24 characters\nhint: --incident minio-a-1122\n",
         ),
     ] {
-        repo.assert_refuses(&failover_with(&["--incident", id]), 3, stderr);
+        repo.assert_refuses(&failover_with(&["--incident", id]), REFUSED, stderr);
     }
 }
 
@@ -53,14 +59,14 @@ fn refuses_unknown_or_ambiguous_selections() {
 
     repo.assert_refuses(
         &plan_cluster("pxc-c/cluster1"),
-        3,
+        REFUSED,
         "error: no cluster `pxc-c/cluster1`: there are `clusters/prod-a/pxc:pxc-a/cluster1`, \
         `clusters/prod-b/pxc:pxc-b/cluster1`\n\
         hint: --cluster clusters/prod-a/pxc:pxc-a/cluster1\n",
     );
     repo.assert_refuses(
         &plan_cluster("cluster1"),
-        3,
+        REFUSED,
         "error: `cluster1` names several clusters: there are `clusters/prod-a/pxc:pxc-a/cluster1`, \
         `clusters/prod-b/pxc:pxc-b/cluster1`\n\
         hint: --cluster clusters/prod-a/pxc:pxc-a/cluster1\n",
@@ -68,22 +74,22 @@ fn refuses_unknown_or_ambiguous_selections() {
 
     repo.assert_refuses(
         &plan_cluster("clusters/nowhere:cluster1"),
-        3,
+        REFUSED,
         "error: no folder `clusters/nowhere` in the tree\nhint: --cluster ROOT:NAMESPACE/NAME\n",
     );
     repo.assert_refuses(
         &plan_cluster("../..:cluster1"),
-        3,
+        REFUSED,
         "error: path `../..` leaves the repository\n",
     );
     repo.assert_refuses(
         &["plan", "--all", "--storage", "nowhere", "--to", "minio-b"],
-        3,
+        REFUSED,
         "error: no storage `nowhere`; the clusters have `archive`, `minio-a`, `minio-a-binlogs`\nhint: --storage NAME\n",
     );
     repo.assert_refuses(
         &["plan", "--all", "--to", "minio-b"],
-        2,
+        USAGE,
         "error: `--storage` is missing: backups go to `minio-a`, `archive`\n\
         hint: leeward plan --to minio-b --storage minio-a\n",
     );
@@ -101,7 +107,7 @@ fn refuses_unknown_or_ambiguous_selections() {
 
     repo.assert_refuses(
         &exclude_all,
-        3,
+        REFUSED,
         "error: no cluster is left\nhint: leave out --exclude\n",
     );
 }
@@ -137,7 +143,7 @@ fn refuses_flags_that_contradict_each_other() {
         let run = repo.leeward(args);
         assert_eq!(
             (run.code, run.stdout.as_str()),
-            (2, ""),
+            (USAGE, ""),
             "{args:?}: {run:?}"
         );
         assert!(run.stderr.contains("error: "), "{args:?}: {run:?}");
@@ -179,10 +185,10 @@ fn variables_set_flags_and_flags_override_them() {
     assert!(run.stdout.contains("by-flag, base main"), "{run:?}");
 
     let run = repo.leeward_with_env(&["plan"], &[("LEEWARD_FORMAT", "xml")]);
-    assert_eq!(run.code, 2, "{run:?}");
+    assert_eq!(run.code, USAGE, "{run:?}");
 
     let run = repo.leeward_with_env(&FAILOVER, &[("LEEWARD_NOW", "yesterday")]);
-    assert_eq!(run.code, 2, "{run:?}");
+    assert_eq!(run.code, USAGE, "{run:?}");
 }
 
 #[test]
@@ -204,12 +210,12 @@ fn refuses_an_output_path_that_is_not_an_empty_folder() {
 
     repo.assert_refuses(
         &args("flux"),
-        3,
+        REFUSED,
         "error: failed to write to `flux`\ncaused by: the folder is not empty\nhint: --out DIR\n",
     );
     repo.assert_refuses(
         &args("leeward.yaml"),
-        3,
+        REFUSED,
         "error: failed to write to `leeward.yaml`\ncaused by: it is not a folder\nhint: --out DIR\n",
     );
 }

@@ -4,6 +4,8 @@ use crate::support::repo::{LEEWARD, TestRepo};
 
 /// Returns bash's completions for the last argument.
 fn complete(repo: &TestRepo, dir: &std::path::Path, args: &[&str]) -> Vec<String> {
+    // Simulate a press of Tab (character 9). Bash passes the command, the current word and the
+    // previous word to the completion function.
     let script = r#"
         source <("$LEEWARD" completions bash)
         COMP_WORDS=(leeward "$@"); COMP_CWORD=$#; COMP_TYPE=9

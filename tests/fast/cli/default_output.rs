@@ -54,11 +54,13 @@ fn a_failover_from_plan_to_cleanup() {
 #[test]
 fn twelve_clusters_fit_in_25_lines_with_all_warnings() {
     let repo = TestRepo::gitops();
+    // Add ten clusters to the two of the example repository.
     let root = repo.read("clusters/prod-a/pxc/kustomization.yaml");
     for number in 0..10 {
         let root = root.replace("pxc-a", &format!("pxc-{number}"));
         repo.write(&format!("clusters/c{number}/pxc/kustomization.yaml"), &root);
     }
+    // Without any Flux objects, leeward assumes that all twelve folders are deployed.
     repo.git(&["rm", "-qr", "flux"]);
     repo.commit("a fleet");
 

@@ -2,6 +2,7 @@
 //!
 //! These tests check the text of hints. `support::suggestions` also follows each hint to check that it works.
 
+use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::repo::{Run, TestRepo};
 
 /// A cluster manifest without its `spec`.
@@ -39,7 +40,8 @@ fn run_with_inline_target(repo: &TestRepo, command: &str, flags: &[&str]) -> Run
 
 #[track_caller]
 fn assert_error_ends_with(run: &Run, end: &str) {
-    assert!(run.code > 1 && run.stderr.ends_with(end), "{run:?}");
+    let is_error = [USAGE, REFUSED, EXTERNAL].contains(&run.code);
+    assert!(is_error && run.stderr.ends_with(end), "{run:?}");
 }
 
 #[test]
@@ -51,6 +53,7 @@ fn an_incident_remembers_a_target_that_was_typed_inline() {
     let patch = "db/recovery/minio-a-1122/backup-patch.yaml";
     let kustomization = "db/kustomization.yaml";
     let original_patch = repo.read(patch);
+    // Remove leeward's entry. The repair must recreate the same patch without the target's flags.
     repo.write(kustomization, "resources: [cr.yaml]\n");
     repo.commit("cleaned up");
 
@@ -80,6 +83,7 @@ fn an_unsupported_cr_version_suggests_an_upgrade_instead_of_a_flag() {
 
 #[test]
 fn a_mistyped_storage_or_cluster_suggests_the_closest_name() {
+    // Add a second storage, so that the hint has to choose.
     let storages = "archive: {type: s3, s3: {bucket: old, credentialsSecret: keys, endpointUrl: 'https://old.example'}}, minio-a:";
     let repo = repo_with_cluster(
         "1.19.0",
@@ -124,6 +128,7 @@ fn a_mistyped_target_suggests_the_closest_name() {
     }
 }
 
+/// A buffer keeps backups on volumes for a while. Here, that is the target `nas`.
 #[test]
 fn retargeting_a_buffer_suggests_a_new_failover() {
     let repo = TestRepo::gitops();
@@ -153,6 +158,7 @@ fn retargeting_a_buffer_suggests_a_new_failover() {
 #[test]
 fn a_target_that_is_only_in_the_work_tree_suggests_the_config_flag() {
     let repo = TestRepo::gitops();
+    // With a remote, leeward reads `origin/main`, which lacks even the committed target.
     repo.git(&["update-ref", "refs/remotes/origin/main", "main"]);
     repo.git(&["remote", "add", "origin", repo.temp_dir().to_str().unwrap()]);
     let new = "  new-store: {type: s3, endpoint: 'https://new.example', bucket: new, credentialsSecret: keys}\n";
@@ -191,6 +197,7 @@ fn a_cluster_without_storages_has_nothing_to_move() {
 #[test]
 fn a_git_hint_changes_to_the_directory_of_the_repo_flag() {
     let repo = repo_with_cluster("1.19.0", BACKUP);
+    // This branch prevents the creation of any branch below `leeward/`.
     repo.git(&["branch", "leeward"]);
     let repo_path = repo.path().display().to_string();
     let run = run_with_inline_target(

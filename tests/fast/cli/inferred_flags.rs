@@ -1,7 +1,11 @@
 //! leeward infers omitted flags from the repository. If several values are possible, it prompts or lists them in an error.
+//!
+//! The example clusters back up to the storages `minio-a` and `archive`. `leeward.yaml` has two
+//! targets: `minio-b` on S3, and `nas`, a buffer on volumes.
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::repo::{Run, TestRepo};
 
 /// A second S3 target.
@@ -23,7 +27,12 @@ fn summarize(plan: &Value) -> Value {
         .iter()
         .map(|cluster| &cluster["cluster"])
         .collect();
-    json!({"storage": plan["storage"], "target": plan["target"], "clusters": clusters, "files": plan["files"]})
+    json!({
+        "storage": plan["storage"],
+        "target": plan["target"],
+        "clusters": clusters,
+        "files": plan["files"],
+    })
 }
 
 #[test]
@@ -74,9 +83,9 @@ fn one_error_names_everything_that_is_missing() {
     repo.commit("a second target");
     let expected = "error: `--storage` is missing: backups go to `minio-a`, `archive`; `--to` is missing: `leeward.yaml` has the \
                 targets `minio-b`, `minio-c`, `nas`\nhint: leeward plan --reason disk --storage minio-a --to minio-b\n";
-    repo.assert_refuses(&["plan", "--reason", "disk"], 2, expected);
+    repo.assert_refuses(&["plan", "--reason", "disk"], USAGE, expected);
     // The hint guesses values, so it suggests `plan`, which commits nothing.
-    repo.assert_refuses(&["propose", "--reason", "disk"], 2, expected);
+    repo.assert_refuses(&["propose", "--reason", "disk"], USAGE, expected);
 }
 
 #[test]
@@ -123,11 +132,15 @@ fn a_plan_uses_a_config_that_is_not_committed() {
         "leeward propose --config leeward.yaml --storage minio-a --to minio-c"
     );
 
-    assert_eq!(repo.leeward(&[&["propose"][..], &to_c].concat()).code, 3);
+    // `propose`, and `plan` with an explicit base, read only the committed config.
+    assert_eq!(
+        repo.leeward(&[&["propose"][..], &to_c].concat()).code,
+        REFUSED
+    );
     assert_eq!(
         repo.leeward(&[&["plan", "--base", "main"][..], &to_c].concat())
             .code,
-        3
+        REFUSED
     );
 
     repo.commit("a second target");
@@ -145,11 +158,12 @@ fn a_buffer_needs_a_size_and_keeps_its_name() {
     assert_eq!(run_json(&repo, &buffer)["target"], "nas");
 
     let config = repo.read("leeward.yaml");
-    repo.write("leeward.yaml", config.split_once("  nas:").unwrap().0);
+    let (without_nas, _) = config.split_once("  nas:").unwrap();
+    repo.write("leeward.yaml", without_nas);
     repo.commit("no volumes");
     let expected = "error: `--size` is missing: the size of one volume, which has to hold one backup\n\
                 hint: leeward plan --storage minio-a --action buffer --size 200Gi\n";
-    repo.assert_refuses(&buffer, 2, expected);
+    repo.assert_refuses(&buffer, USAGE, expected);
 
     let sized = |size: &'static str| [&buffer[..], &["--size", size]].concat();
     assert_eq!(run_json(&repo, &sized("1Gi"))["target"], "buffer");
@@ -195,5 +209,5 @@ fn a_merged_incident_hides_no_other_outage() {
     // Backups on the buffer can move to S3, so `nas` is a candidate too.
     let expected = "error: `--storage` is missing: backups go to `nas`, `archive`\n\
                 hint: leeward plan --to minio-b --storage nas\n";
-    repo.assert_refuses(&["plan", "--to", "minio-b"], 2, expected);
+    repo.assert_refuses(&["plan", "--to", "minio-b"], USAGE, expected);
 }

@@ -1,7 +1,10 @@
 //! Output is safe in every format: it has no secrets or control characters, and JSON and Markdown stay well-formed.
+//!
+//! `FAILOVER` is a `propose` command line. `FAILOVER[1..]` reuses its flags for another command.
 
 use serde_json::Value;
 
+use crate::support::exit_code::REFUSED;
 use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::{Run, TestRepo};
 
@@ -113,7 +116,9 @@ fn assert_well_formed(markdown: &str) {
             None if ticks.len() >= 3 => fence = Some(ticks),
             None if line.starts_with('|') => {
                 let cells = line.replace("\\|", "").matches('|').count();
-                assert_eq!(*columns.get_or_insert(cells), cells, "{line}");
+                // The first row of a table is its header.
+                let header_cells = *columns.get_or_insert(cells);
+                assert_eq!(header_cells, cells, "{line}");
             }
             None => columns = None,
         }
@@ -159,7 +164,7 @@ fn markdown_stays_well_formed_with_fences_and_pipes_in_the_input() {
     );
 
     let refused = repo.leeward_details(&[&["plan", "--only-storage"], &all[..]].concat());
-    assert_eq!(refused.code, 3);
+    assert_eq!(refused.code, REFUSED);
     assert_well_formed(&refused.stdout);
 }
 
@@ -214,6 +219,7 @@ fn a_reason_is_sanitized_in_the_report_the_incident_and_the_commit() {
 #[test]
 fn control_characters_from_the_repository_are_escaped() {
     let repo = TestRepo::gitops();
+    // The name tries to clear the screen and to forge a line of the report.
     repo.replace(
         MANIFEST,
         "- name: monthly\n",
@@ -224,6 +230,7 @@ fn control_characters_from_the_repository_are_escaped() {
     for format in ["text", "markdown", "json"] {
         let run =
             repo.leeward_details(&[&["plan"], &FAILOVER[1..], &["--format", format]].concat());
+        // U+202E reverses the direction of the text.
         let is_control = |c: char| (c.is_control() && c != '\n') || c == '\u{202e}';
         assert!(
             !run.stdout.contains(is_control) && !run.stderr.contains(is_control),
@@ -346,6 +353,7 @@ fn the_next_command_repeats_a_sanitized_reason() {
 fn an_error_about_an_overridden_patch_prints_no_secret() {
     let repo = TestRepo::gitops();
     let root = "clusters/prod-a/pxc/kustomization.yaml";
+    // The replacement copies a storage with a secret over a field that leeward sets.
     let patch = "replacements:\n\
         - source: {kind: PerconaXtraDBCluster, fieldPath: spec.backup.storages.minio-a}\n  \
           targets:\n  \

@@ -1,5 +1,6 @@
 //! `leeward` without a command prints an overview of the repository.
 
+use crate::support::exit_code::USAGE;
 use crate::support::repo::{Run, TestRepo};
 
 #[test]
@@ -75,7 +76,7 @@ fn prints_the_usage_outside_a_repository() {
     );
 
     assert!(
-        run.code == 2 && run.stderr.contains("Usage: leeward"),
+        run.code == USAGE && run.stderr.contains("Usage: leeward"),
         "{run:?}"
     );
 }

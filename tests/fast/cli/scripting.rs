@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::gitops::FAILOVER;
 use crate::support::repo::TestRepo;
 
@@ -10,12 +11,12 @@ fn usage_errors_are_reported_as_json() {
     let repo = TestRepo::gitops();
     let usage_error = |args: &[&str], variables: &[(&str, &str)]| {
         let run = repo.leeward_with_env(args, variables);
-        assert_eq!(run.code, 2, "{args:?}: {run:?}");
+        assert_eq!(run.code, USAGE, "{args:?}: {run:?}");
         assert!(!run.stderr.is_empty(), "{args:?}");
         let failure = run.json();
         assert_eq!(
             (&failure["kind"], &failure["reason"], &failure["exit_code"]),
-            (&"Failure".into(), &"usage".into(), &2.into())
+            (&"Failure".into(), &"usage".into(), &USAGE.into())
         );
         failure["error"].as_str().unwrap().to_owned()
     };
@@ -67,7 +68,7 @@ fn a_refused_plan_has_the_error_in_its_json() {
     ];
 
     let run = repo.leeward(&all);
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
 
     let plan = run.json();
     assert_eq!(plan["kind"], "Plan");
@@ -111,6 +112,7 @@ fn irrelevant_or_overridden_variables_are_ignored() {
         );
     }
 
+    // Flags for an S3 target override a variable for a volume target.
     let inline = [
         "--endpoint",
         "https://c.example",
@@ -122,7 +124,8 @@ fn irrelevant_or_overridden_variables_are_ignored() {
         "c",
     ];
 
-    let inline = [&plan[..plan.len() - 2], &inline].concat();
+    let plan_without_target = plan.strip_suffix(&["--to", "minio-b"]).unwrap();
+    let inline = [plan_without_target, &inline[..]].concat();
     let run = repo.leeward_with_env(&inline, &[("LEEWARD_SIZE", "1Gi")]);
     assert_eq!(run, repo.leeward(&inline));
     assert_eq!(run.code, 0, "{run:?}");
@@ -139,11 +142,12 @@ fn irrelevant_or_overridden_variables_are_ignored() {
         ("LEEWARD_CLUSTER", "pxc-a/cluster1"),
     ];
 
-    assert_eq!(repo.leeward_with_env(&by_variable, &both).code, 2);
+    // Conflicting or invalid variables are an error, but only for a command that uses them.
+    assert_eq!(repo.leeward_with_env(&by_variable, &both).code, USAGE);
     assert_eq!(
         repo.leeward_with_env(&plan, &[("LEEWARD_ALL", "maybe")])
             .code,
-        2
+        USAGE
     );
 
     repo.leeward_with_env(&["demo"], &both).success();

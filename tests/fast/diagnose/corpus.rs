@@ -51,15 +51,15 @@ type ConfusionMatrix = BTreeMap<Cause, BTreeMap<Cause, Vec<String>>>;
 
 fn confusion_matrix(part: &str) -> ConfusionMatrix {
     let mut matrix = ConfusionMatrix::new();
-    for cause in sorted_entries(&part_folder(part)) {
-        let name = cause.file_name().unwrap().to_str().unwrap();
+    for cause_folder in sorted_entries(&part_folder(part)) {
+        let name = cause_folder.file_name().unwrap().to_str().unwrap();
         let expected = Cause::ALL
             .iter()
             .copied()
             .find(|cause| cause.name() == name)
             .unwrap_or_else(|| panic!("no cause `{name}`"));
 
-        for excerpt in sorted_entries(&cause) {
+        for excerpt in sorted_entries(&cause_folder) {
             let actual = diagnose_log(&std::fs::read(&excerpt).unwrap())
                 .leading
                 .cause;
@@ -114,11 +114,11 @@ impl Accuracy {
         for (expected, row) in matrix {
             for (actual, excerpts) in row {
                 self.total += excerpts.len();
+                let blames_a_side = actual.side() != Side::None;
+                let sides_differ = is_database(expected) != is_database(actual);
                 if actual == expected {
                     self.correct += excerpts.len();
-                } else if is_database(expected) != is_database(actual)
-                    && actual.side() != Side::None
-                {
+                } else if blames_a_side && sides_differ {
                     self.wrong_side += excerpts.len();
                 }
             }
@@ -166,6 +166,7 @@ fn errors_about_a_host_that_is_not_a_storage_become_notes() {
             continue;
         };
 
+        // If the failing host is one of the storages, the main (`leading`) cause stays the same.
         assert_eq!(
             diagnose_with_endpoints(&bytes, &[&endpoint, "minio.b.example:9000"]).leading,
             baseline,

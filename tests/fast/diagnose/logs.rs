@@ -4,6 +4,7 @@ use std::io::Write as _;
 
 use serde_json::Value;
 
+use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::git;
 use crate::support::repo::{Run, TestRepo};
 
@@ -126,7 +127,7 @@ fn stdin_can_be_combined_with_files_but_only_once() {
     let expected = "error: stdin is given twice\nhint: --log -\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
 }
 
@@ -152,7 +153,7 @@ fn never_shows_a_secret() {
 fn a_log_without_a_known_error_exits_with_4() {
     let repo = repo_with_log("all quiet\n");
     let run = repo.leeward(&["diagnose", "--log", "pod.log"]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(
         run.stdout
             .starts_with("CannotTell: the evidence names no cause\n"),
@@ -187,13 +188,13 @@ fn a_missing_compressed_or_unreadable_log_is_refused() {
         let run = repo.leeward(&["diagnose", "--log", file]);
         assert_eq!(
             (run.code, run.stdout.as_str(), run.stderr.as_str()),
-            (3, "", expected)
+            (REFUSED, "", expected)
         );
     }
 
     let run = repo.leeward(&["diagnose"]);
     let expected = "error: there is no evidence\nhint: leeward diagnose --log FILE\n";
-    assert_eq!((run.code, run.stderr.as_str()), (2, expected));
+    assert_eq!((run.code, run.stderr.as_str()), (USAGE, expected));
 }
 
 #[test]
@@ -220,7 +221,7 @@ fn a_log_needs_no_flag() {
     let empty = run_with_stdin(&repo, &["diagnose"], b"");
     assert_eq!(
         (empty.code, empty.stderr.lines().next()),
-        (2, Some("error: stdin is empty"))
+        (USAGE, Some("error: stdin is empty"))
     );
 }
 
@@ -229,6 +230,7 @@ fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
     let repo = TestRepo::empty();
     let mut file =
         std::io::BufWriter::new(std::fs::File::create(repo.path().join("pod.log")).unwrap());
+    // The file name in this harmless line must not be taken for an S3 error.
     let line = "261122 03:01:10 xbcloud: [1] successfully uploaded chunk: c1-full/app/AccessDenied.ibd.00000000000000000017, size: 10485760\n";
     let lines = 50_000_000 / line.len();
     for number in 0..lines {
@@ -243,6 +245,7 @@ fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
     )
     .unwrap();
     file.into_inner().unwrap();
+    // Limit the address space to about 400 MB.
     let run = repo.leeward_through(
         &["sh", "-c", "ulimit -v 400000; exec \"$@\"", "sh"],
         &["diagnose", "--log", "pod.log"],
@@ -251,6 +254,7 @@ fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
 
     assert_eq!(run.code, 0, "{run:?}");
     assert!(run.stdout.starts_with("QuotaExceeded: "), "{run:?}");
+    // The error follows the filler lines and the one line of invalid UTF-8.
     assert!(
         run.stdout.contains(&format!("pod.log:{}\n", lines + 2)),
         "{run:?}"
@@ -275,10 +279,11 @@ fn a_signature_error_suggests_testing_the_key_before_rotating_it() {
     let next = "Next: leeward diagnose --probe https://HOST:PORT/BUCKET --credentials FILE\n";
     assert!(run.stdout.ends_with(next), "{run:?}");
 
+    // If only a write has a bad signature, the key is not the likely cause.
     repo.write("pod.log", &refused.replace("ListObjectsV2", "PutObject"));
     let run = repo.leeward(&["diagnose", "--log", "pod.log"]);
     assert!(
-        run.code == 4 && run.stdout.contains("a proxy that changes the host"),
+        run.code == EXTERNAL && run.stdout.contains("a proxy that changes the host"),
         "{run:?}"
     );
 }

@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::repo::{Run, TestRepo};
 use crate::support::s3::{
     FakeS3, KEY_FILE, KEY_VARIABLES, dead_endpoint, is_signed, repo_with_storages, s3_error,
@@ -12,11 +13,11 @@ use crate::support::text::one_line;
 
 #[track_caller]
 fn next_command(run: &Run) -> &str {
-    run.stdout
+    let (_, command) = run
+        .stdout
         .split_once("Next:")
-        .unwrap_or_else(|| panic!("{run:?}"))
-        .1
-        .trim()
+        .unwrap_or_else(|| panic!("{run:?}"));
+    command.trim()
 }
 
 #[test]
@@ -41,11 +42,12 @@ fn the_next_probe_repeats_the_url_and_flags() {
     assert_eq!(
         (run.code, next_command(&run)),
         (
-            4,
+            EXTERNAL,
             format!("leeward diagnose --probe {url} --credentials FILE").as_str()
         )
     );
 
+    // After these errors, the suggestion is to repeat the same probe.
     for (code, status) in [
         ("RequestTimeTooSkewed", 403),
         ("NoSuchBucket", 404),
@@ -148,7 +150,7 @@ fn an_unknown_name_gets_a_note_and_is_not_repeated() {
         &["diagnose", "--log", "nosuch.log", "--cluster", "x"],
         &KEY_VARIABLES,
     );
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     assert!(
         !one_line(&run.stderr).contains("Git has no cluster"),
         "{run:?}"

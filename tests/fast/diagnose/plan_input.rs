@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::logs::UNKNOWN_KEY_LOG;
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::TestRepo;
 
 /// Returns the example repository, with the diagnosis of this log in `../diagnosis.json`.
@@ -106,6 +107,7 @@ fn secrets_in_an_edited_diagnosis_are_not_committed() {
 fn an_action_that_the_cause_does_not_call_for_is_a_finding() {
     let unreachable = repo_with_diagnosis(UNREACHABLE_LOG);
     let unknown_key = repo_with_diagnosis(UNKNOWN_KEY_LOG);
+    // Returns `LEVEL ID HINT` for each finding about the diagnosis. The hint may be empty.
     let findings = |repo: &TestRepo, args: &[&str]| {
         let run = repo.leeward(&[&["plan", "--format", "json"], args].concat());
         assert_eq!(run.code, 0, "{run:?}");
@@ -127,6 +129,7 @@ fn an_action_that_the_cause_does_not_call_for_is_a_finding() {
             .collect::<Vec<_>>()
     };
 
+    // An unreachable storage needs a failover, and an unknown key needs a rotation.
     assert_eq!(findings(&unreachable, &FAILOVER_FLAGS), [""; 0]);
     assert_eq!(
         findings(&unknown_key, &FAILOVER_FLAGS),
@@ -164,7 +167,7 @@ fn a_file_that_is_not_a_diagnosis_is_refused() {
     let error_for = |text: &str| {
         std::fs::write(repo.temp_dir().join("diagnosis.json"), text).unwrap();
         let run = repo.leeward(&[&["plan"], &FAILOVER_FLAGS[..]].concat());
-        assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
+        assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""), "{run:?}");
         run.stderr
     };
     let prefix = "error: failed to read diagnosis `../diagnosis.json`\ncaused by: it is ";

@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::TestRepo;
 
 const UNREACHABLE_LOG: &str =
@@ -127,7 +128,8 @@ fn without_a_storage_name_the_endpoint_is_compared() {
     .unwrap();
     let warnings: Vec<[String; 3]> = subject_warnings(&repo, &cluster_a);
     assert_eq!(warnings.len(), 1, "{warnings:?}");
-    assert!(warnings[0][1].starts_with(
+    let [_level, message, _hint] = &warnings[0];
+    assert!(message.starts_with(
         "the diagnosis is about `minio.z.example:9000`, not about `minio.a.example:9000`"
     ));
 
@@ -158,6 +160,6 @@ fn a_folder_is_refused_as_a_diagnosis() {
     let expected = "error: failed to read diagnosis `..`\ncaused by: it is a folder\nhint: leeward diagnose --log FILE --format json\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
 }

@@ -1,7 +1,10 @@
 //! `diagnose --probe URL` sends requests to an S3 storage and derives a cause from the responses.
+//!
+//! `KEY_VARIABLES` sets the access key and the secret key. Both contain `sesame`.
 
 use std::time::{Duration, Instant};
 
+use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::http::Response;
 use crate::support::repo::{NOW, Run, TestRepo};
 use crate::support::s3::{
@@ -122,6 +125,7 @@ fn each_s3_error_maps_to_its_cause() {
             "Throttled",
         ),
     ] {
+        // A response to HEAD has no body, so MinIO puts the error in headers.
         let head_error = minio_header_error(status, code)
             .with_header("x-minio-error-desc", &format!("\"{message}\""));
         let body = format!(
@@ -200,7 +204,7 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
     // Without keys, the header is the only evidence.
     let run = repo.leeward_with_env(
         &["diagnose", "--probe", &storage.probe_url()],
-        &twenty_minutes_behind[2..],
+        &[("LEEWARD_NOW", "2026-11-22T09:40:00Z")],
     );
     assert!(
         run.stdout.starts_with(
@@ -208,6 +212,7 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
         ),
         "{run:?}"
     );
+    // The 1200 s above rely on the fake server's clock being at this time.
     assert_eq!(NOW, "2026-11-22T10:00:00Z");
 }
 
@@ -310,15 +315,15 @@ fn a_probe_needs_a_key_and_a_valid_url() {
     let repo = TestRepo::empty();
     let storage = FakeS3::start();
     let run = repo.leeward(&["diagnose", "--probe", &storage.probe_url()]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
 
     let run = repo.leeward(&["diagnose", "--probe", "minio:9000/pxc-a"]);
     let expected = "error: the place to probe has no scheme: the operator would use plain http\nhint: --probe https://HOST:PORT/BUCKET\n";
-    assert_eq!((run.code, run.stderr.as_str()), (3, expected));
+    assert_eq!((run.code, run.stderr.as_str()), (REFUSED, expected));
 
     let run = repo.leeward(&["diagnose", "--log", "x", "--region", "r"]);
     assert!(
-        run.code == 2
+        run.code == USAGE
             && run
                 .stderr
                 .contains("the argument '--region' needs '--probe'"),

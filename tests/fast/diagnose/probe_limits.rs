@@ -1,8 +1,12 @@
 //! A probe runs on the user's machine, often with other keys than the cluster has, and it only reads by default.
 //! These tests check that the report claims no more than such a probe can show, and that the probe leaks nothing.
+//!
+//! `repo_with_storages` defines the cluster `pxc/db`. The last argument of `spec` names the
+//! storage's Secret. All keys contain `sesame`. The marker is the test object of `--write-probe`.
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{EXTERNAL, USAGE};
 use crate::support::http::Response;
 use crate::support::repo::TestRepo;
 use crate::support::s3::{
@@ -141,7 +145,7 @@ fn rejected_keys_from_the_environment_do_not_justify_a_rotation() {
     ];
     let run = repo.leeward_with_env(&["diagnose", "--cluster", "db"], &variables);
 
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(one_line(&run.stdout).contains(
         "leeward does not send the environment's session token over plain http, no right tried"
     ));
@@ -193,13 +197,14 @@ fn health_is_certain_only_after_a_write_probe() {
     // There are no keys for `minio-b`. That matters only once a schedule uses it.
     assert!(diagnose(&[]).stdout.starts_with("Healthy: "));
 
+    // Insert a second schedule, `x`, into the JSON manifest.
     let cluster = repo.read("pxc/cluster.yaml").replace(
         "\"daily\"",
         "\"x\",\"schedule\":\"0 4 * * *\",\"storageName\":\"minio-b\"},{\"name\":\"daily\"",
     );
     repo.write("pxc/cluster.yaml", &cluster);
     repo.commit("second");
-    assert_eq!(diagnose(&[]).code, 4, "{:?}", diagnose(&[]));
+    assert_eq!(diagnose(&[]).code, EXTERNAL, "{:?}", diagnose(&[]));
 }
 
 #[test]
@@ -209,7 +214,7 @@ fn a_cluster_internal_host_is_not_probed() {
         "--probe",
         "http://minio.minio.svc.cluster.local:9000/b",
     ]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(
         one_line(&run.stdout).contains("only a pod can ask this name, so nothing was asked"),
         "{run:?}"
@@ -267,7 +272,10 @@ fn probe_flags_without_a_probe_are_refused() {
         let run = TestRepo::empty()
             .leeward(&[&["diagnose", "--log", "x", "--cluster", "db"], flag].concat());
         let expected = format!("the argument '{}' needs '--probe'", flag[0]);
-        assert!(run.code == 2 && run.stderr.contains(&expected), "{run:?}");
+        assert!(
+            run.code == USAGE && run.stderr.contains(&expected),
+            "{run:?}"
+        );
     }
 }
 
@@ -398,6 +406,7 @@ fn a_storage_that_returns_errors_is_not_suggested_as_a_target() {
         );
     }
 
+    // For comparison, a working storage is suggested.
     let storage = FakeS3::start();
     let repo = repo_with_storages(
         &json!({"minio-a": storage_spec(&dead_endpoint(), "a"), "minio-b": storage.spec("b")}),

@@ -3,6 +3,7 @@
 
 use serde_json::Value;
 
+use crate::support::exit_code::EXTERNAL;
 use crate::support::gitops::FAILOVER;
 use crate::support::repo::TestRepo;
 
@@ -167,9 +168,13 @@ fn a_cause_that_git_cannot_fix_suggests_another_diagnosis() {
         "pxc-a/cluster1",
     ]);
     let logs = "hint: kubectl logs -n pxc-a -l percona.com/cluster=cluster1,percona.com/backup-type=xtrabackup --all-containers --prefix --tail=-1 | leeward diagnose --log - --cluster pxc-a/cluster1\n";
-    assert!(run.code == 4 && run.stderr.ends_with(logs), "{run:?}");
+    assert!(
+        run.code == EXTERNAL && run.stderr.ends_with(logs),
+        "{run:?}"
+    );
 }
 
+/// The risk clock is the part of the report about restorable data and upcoming backups.
 #[test]
 fn the_risk_clock_from_git_has_schedules_but_no_backup_times() {
     let repo = repo_with_log(UNREACHABLE_LOG);
@@ -233,6 +238,7 @@ fn the_markdown_plan_includes_the_risk_clock_of_the_diagnosis() {
         "json",
     ]);
 
+    // Put a password and a pipe into a schedule's name, to check that the plan masks the password.
     let text = diagnosis
         .stdout
         .replace("\"daily\"", "\"https://pat:sesame@h|x\"");
@@ -282,7 +288,7 @@ fn a_storage_that_an_open_incident_left_is_not_proposed() {
     std::fs::write(repo.temp_dir().join("pod.log"), TARGET_UNREACHABLE_LOG).unwrap();
     let next = |report: &Value| report["next"].as_str().unwrap().to_owned();
     let flags = ["--cluster", "pxc-a/cluster1"];
-    let target = |host: &str| {
+    let set_target_host = |host: &str| {
         commit_targets(
             &repo,
             &format!(
@@ -297,7 +303,7 @@ fn a_storage_that_an_open_incident_left_is_not_proposed() {
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/protect"]);
-    target("minio.a.example");
+    set_target_host("minio.a.example");
     let report = diagnose_json(&repo, &flags);
     assert!(next(&report).ends_with(" --to archive"), "{report}");
 
@@ -307,9 +313,10 @@ fn a_storage_that_an_open_incident_left_is_not_proposed() {
         "{report}"
     );
 
-    target("minio.c.example");
+    set_target_host("minio.c.example");
     assert!(next(&diagnose_json(&repo, &flags)).ends_with(" --to other"));
 
+    // An error of the original storage needs no new plan.
     std::fs::write(repo.temp_dir().join("pod.log"), UNREACHABLE_LOG).unwrap();
     let report = diagnose_json(&repo, &flags);
     let advice =
@@ -369,6 +376,7 @@ fn the_working_directory_does_not_change_the_cause() {
         "{in_repo}"
     );
 
+    // With `--cluster`, an error about a host that this cluster does not use is not a cause.
     let with_cluster_flag = inside.leeward(&[
         "diagnose",
         "--log",
@@ -378,7 +386,7 @@ fn the_working_directory_does_not_change_the_cause() {
     ]);
 
     assert!(
-        with_cluster_flag.code == 4 && with_cluster_flag.stdout.starts_with("CannotTell: "),
+        with_cluster_flag.code == EXTERNAL && with_cluster_flag.stdout.starts_with("CannotTell: "),
         "{with_cluster_flag:?}"
     );
 }

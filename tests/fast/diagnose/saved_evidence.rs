@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::logs::{UNKNOWN_KEY_LOG, repo_with_log, run_with_stdin};
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::{TestRepo, files_below};
 
 #[test]
@@ -72,9 +73,10 @@ fn a_failed_save_leaves_no_files_that_block_a_retry() {
         ]);
 
         assert!(
-            run.code == 3 && run.stderr.contains("failed to read log `nosuch.log`"),
+            run.code == REFUSED && run.stderr.contains("failed to read log `nosuch.log`"),
             "{run:?}"
         );
+        // leeward removes a folder that it created, and keeps one that already existed.
         assert_eq!(repo.path().join(folder).exists(), folder == "kept");
 
         let run = repo.leeward(&["diagnose", "--log", "pod.log", "--save", folder]);
@@ -117,6 +119,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
             &sources[..],
         ]
         .concat();
+        // Stdin has a colour code, a secret in nested JSON, and a truncated last line.
         let input =
             b"\x1b[31m{\"msg\": \"{\\\"secretKey\\\": \\\"sesame-street\\\"}\"}\n(SignatureDoesN";
         let first = run_with_stdin(&repo, &args, input);
@@ -126,6 +129,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
         assert_eq!(again, first);
 
         let saved = files_below(&repo.path().join(&bundle));
+        // The index and the three logs.
         assert_eq!(saved.len(), 4);
 
         for (path, bytes) in saved {
@@ -150,7 +154,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
     let expected = "error: failed to save the evidence to `bundle-text`\ncaused by: the folder is not empty\nhint: --save DIR\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
 }
 
@@ -165,7 +169,7 @@ fn an_index_that_is_invalid_or_points_outside_its_folder_is_refused() {
     let error_for = |index: &str| {
         repo.write("bundle/evidence.json", index);
         let run = repo.leeward(&["diagnose", "--evidence", "bundle"]);
-        assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
+        assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""), "{run:?}");
         run.stderr
     };
 
@@ -189,7 +193,7 @@ fn an_index_that_is_invalid_or_points_outside_its_folder_is_refused() {
 
     let run = repo.leeward(&["diagnose", "--evidence", "nowhere"]);
     assert!(
-        run.code == 3 && run.stderr.contains("it has no file `evidence.json`"),
+        run.code == REFUSED && run.stderr.contains("it has no file `evidence.json`"),
         "{run:?}"
     );
 }

@@ -1,7 +1,11 @@
 //! Without a kubeconfig, `diagnose --cluster` probes each storage that Git defines for the cluster.
+//!
+//! `repo_with_storages` defines the cluster `pxc/db`. The last argument of `spec` names the
+//! storage's Secret. All keys contain `sesame`.
 
 use serde_json::json;
 
+use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::http::closed_port;
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::TestRepo;
@@ -20,6 +24,7 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
         "local": {"type": "filesystem"},
     }));
     repo.enable_details();
+    // The key file does not exist yet.
     let run = repo.leeward_with_env(
         &[
             "diagnose",
@@ -31,7 +36,7 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
         &[],
     );
 
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     assert!(
         run.stderr.contains("failed to read credentials `keys.env`")
             && run.stderr.contains("no such file"),
@@ -120,7 +125,7 @@ fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
     let run = repo.leeward_with_env(&["diagnose", "--cluster", "pxc/db"], &KEY_VARIABLES);
     assert_eq!(
         (run.code, storage_a.count_requests(is_signed)),
-        (4, 2),
+        (EXTERNAL, 2),
         "{run:?}"
     );
     assert!(run.stdout.contains("no right tried"), "{run:?}");
@@ -141,7 +146,10 @@ fn an_endpoint_without_a_scheme_is_a_configuration_error() {
         report["places"][0]["summary"],
         "not asked: its settings are wrong"
     );
+}
 
+#[test]
+fn a_storage_with_a_ca_bundle_is_still_probed() {
     let bundle = json!({
         "type": "s3",
         "s3": {
@@ -175,6 +183,7 @@ fn a_test_object_that_cannot_be_deleted_is_reported() {
         .collect();
     assert_eq!(methods, ["PUT", "GET", "DELETE"], "{requests:?}");
 
+    // The request line is `PUT /pxc/KEY`, possibly with a query.
     let key = requests[0]
         .split(['?', ' '])
         .nth(1)
@@ -208,25 +217,25 @@ fn an_invalid_selection_is_refused() {
     for (args, code, message) in [
         (
             &["--cluster", "nobody"][..],
-            3,
+            REFUSED,
             "error: no cluster `nobody`: there are `pxc:pxc/db`\nhint: --cluster pxc:pxc/db\n",
         ),
         (
             &["--cluster", "db", "--storage", "x"],
-            2,
+            USAGE,
             "error: the cluster has no storage `x`, only `minio-a`\nhint: --storage NAME\n",
         ),
         (
             &["--cluster", "db", "--credentials", "x=y"],
-            2,
+            USAGE,
             "error: the cluster has no storage `x`, only `minio-a`\nhint: --credentials STORAGE=FILE\n",
         ),
         (
             &["--cluster", "db", "--no-probe"],
-            2,
+            USAGE,
             "error: there is no evidence\nhint: leeward diagnose --log FILE\n",
         ),
-        (&["--cluster", "db", "--base", "nowhere"], 3, ""),
+        (&["--cluster", "db", "--base", "nowhere"], REFUSED, ""),
     ] {
         let run = repo.leeward(&[&["diagnose"], args].concat());
         assert_eq!((run.code, run.stdout.as_str()), (code, ""), "{run:?}");
@@ -235,7 +244,7 @@ fn an_invalid_selection_is_refused() {
 
     let run = repo.leeward(&["diagnose", "--log", "x", "--write-probe"]);
     assert!(
-        run.code == 2
+        run.code == USAGE
             && run
                 .stderr
                 .contains("the argument '--write-probe' needs '--probe'"),

@@ -9,6 +9,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ServerConfig, SupportedProtocolVersion};
 use serde_json::{Value, json};
 
+use crate::support::exit_code::EXTERNAL;
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::repo::TestRepo;
 use crate::support::s3::{FakeS3, KEY_VARIABLES};
@@ -145,7 +146,7 @@ fn the_kubernetes_client_verifies_each_algorithm() {
         create_certificates(&repo, algorithms);
         let url = api.listen_tls(server_config(&repo, &rustls::version::TLS13));
 
-        for (ca, code) in [("ca.pem", 0), ("other.pem", 4)] {
+        for (ca, code) in [("ca.pem", 0), ("other.pem", EXTERNAL)] {
             kubeconfig["clusters"][0]["cluster"] =
                 json!({"server": url, "certificate-authority": ca});
             std::fs::write(&path, kubeconfig.to_string()).unwrap();

@@ -1,5 +1,8 @@
 //! Probes of endpoints that do not behave like S3: dropped connections, web pages, other protocols and corrupted data.
 //! leeward must neither call them healthy nor mistake their responses for S3 errors.
+//!
+//! In the JSON report, `calls_for` is the recommended action, `others` lists further causes, and
+//! `places` has the result for each storage.
 
 use serde_json::{Value, json};
 
@@ -132,6 +135,7 @@ fn the_list_error_explains_a_bare_404_and_prevents_the_write_probe() {
 
 #[test]
 fn a_test_object_that_is_read_back_corrupted_is_reported() {
+    // The test object (the marker) has 1 MiB and starts with `Written by`.
     for (body, difference) in [
         (
             "corrupt!",

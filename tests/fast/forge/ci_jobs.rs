@@ -1,4 +1,7 @@
 //! Runs the GitLab jobs from `docs/pipelines.md` and the scripts of the GitHub Actions against a fake forge.
+//!
+//! A forge is GitHub, GitLab or Gitea. `CANARY` is its token. Most jobs run twice: the first run
+//! reports the operation `created`, and the second reports `none`.
 
 use std::process::Command;
 
@@ -95,6 +98,7 @@ fn the_gitlab_propose_job_passes_its_results_to_later_jobs() {
              PROPOSAL_PULL_REQUEST_NUMBER={number}\nPROPOSAL_OPERATION={operation}\nPROPOSAL_EXIT_MEANING=done\n"
         );
 
+        // Each run appends to the file.
         assert_eq!(
             dotenv.strip_prefix(previous_dotenv.as_str()),
             Some(expected.as_str())
@@ -200,6 +204,7 @@ fn the_preview_action_compares_with_the_target_branch() {
     assert_eq!(repo.forge.only_pull().base, "release");
 
     repo.local.git(&["switch", "-q", "--detach", BRANCH]);
+    // The base comes either from the pull request's target branch or from the action's input.
     for (base, target_branch) in [("", "release"), ("origin/release", "")] {
         let url = repo.forge.server.url();
         let mut bash = repo.local.command_in_repo("bash");
@@ -236,6 +241,7 @@ fn the_token_input_overrides_credentials_of_the_job_and_the_checkout() {
     for kind in [ForgeKind::GitHub, ForgeKind::Gitea] {
         let repo = HostedRepo::new(kind);
         let url = repo.forge.server.url();
+        // Configure wrong credentials in every place that Git or leeward might read.
         repo.local.git(&[
             "config",
             &format!("http.{url}/.extraheader"),

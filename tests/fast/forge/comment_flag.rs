@@ -6,6 +6,7 @@ use crate::forge::fake::endpoints;
 use crate::forge::fake::state::StoredPull;
 use crate::forge::fixture::BRANCH;
 use crate::forge::hosted_repo::{HostedRepo, LIVE_OBJECTS_FILE};
+use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::http::{Response, closed_port};
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::Run;
@@ -31,7 +32,7 @@ fn preview_keeps_one_comment_up_to_date() {
         assert_eq!(
             (run.code, run.stderr),
             (
-                1,
+                FOUND,
                 format!("note: comments of pull request {number}: created\n")
             )
         );
@@ -113,10 +114,11 @@ fn ignores_the_pull_request_number_of_another_project() {
     for repo in HostedRepo::on_each_forge() {
         repo.propose(&[]).success();
         let number = repo.forge.only_pull().number;
+        let unrelated_number = number + 40;
         repo.forge.edit(|state| {
             state
                 .pulls
-                .push(StoredPull::new(number + 40, "ann", "another", ""));
+                .push(StoredPull::new(unrelated_number, "ann", "another", ""));
         });
         let args = [
             "preview",
@@ -129,11 +131,11 @@ fn ignores_the_pull_request_number_of_another_project() {
             "pxc-a/cluster1",
         ];
 
-        let run = run_in_ci(&repo, &args, "apps/shop", number + 40);
+        let run = run_in_ci(&repo, &args, "apps/shop", unrelated_number);
         assert_eq!(
             (run.code, run.stderr),
             (
-                1,
+                FOUND,
                 format!("note: comments of pull request {number}: created\n")
             )
         );
@@ -145,6 +147,7 @@ fn the_timeout_flag_limits_the_wait_for_the_forge() {
     let repo = HostedRepo::new(ForgeKind::GitHub);
     repo.propose(&[]).success();
     repo.forge.server.clear_requests();
+    // Stall both the request and its retry.
     for _ in 0..2 {
         repo.forge
             .fail_next(&endpoints::current_user(ForgeKind::GitHub), Response::Stall);
@@ -167,7 +170,7 @@ fn the_timeout_flag_limits_the_wait_for_the_forge() {
     let expected = format!(
         "error: failed to comment on the pull request: failed to update the comments on pull request 1: `{host}` did not answer completely within 1 s\nhint: --timeout 120\n"
     );
-    assert_eq!((run.code, run.stderr), (4, expected));
+    assert_eq!((run.code, run.stderr), (EXTERNAL, expected));
     repo.forge.assert_no_writes();
 }
 
@@ -190,7 +193,7 @@ fn commenting_fails_without_an_open_pull_request() {
             &[],
         );
 
-        assert_eq!(run.code, 4, "{run:?}");
+        assert_eq!(run.code, EXTERNAL, "{run:?}");
         let expected = "error: failed to comment on the pull request: there is no open pull request of `lonely`\nhint: --pull-request NUMBER\n";
         assert_eq!(run.stderr, expected);
 
@@ -221,7 +224,7 @@ fn verify_keeps_its_verdict_in_one_comment() {
         assert_eq!(
             (run.code, run.stderr),
             (
-                1,
+                FOUND,
                 format!("note: comments of pull request {number}: created\n")
             )
         );
@@ -236,7 +239,7 @@ fn verify_keeps_its_verdict_in_one_comment() {
         );
 
         let rerun = repo.leeward(&args, &[]);
-        assert_eq!(rerun.code, 1, "{rerun:?}");
+        assert_eq!(rerun.code, FOUND, "{rerun:?}");
         assert_eq!(repo.forge.state().comments.len(), 1);
     }
 }

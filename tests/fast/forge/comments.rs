@@ -1,5 +1,7 @@
 //! Tests how the client maintains its comments on a pull request. A long report is split into parts, one per comment.
 //! A hidden marker on the first line lets a later run update or delete them without touching other comments.
+//!
+//! The client is the user `bot`, and works on pull request 5.
 
 use leeward::forge::CommentCounts;
 
@@ -32,6 +34,7 @@ fn creates_updates_and_deletes_only_its_own_comments() {
             removed,
         };
 
+        // Each step starts with the comments that the previous one left.
         for (texts, expected) in [
             (vec!["a", "b", "c"], counts(3, 0, 0)),
             (vec!["a", "b", "c"], counts(0, 0, 0)),
@@ -75,6 +78,7 @@ fn an_oversized_or_unmarked_part_is_never_sent() {
 
         for wrong in [
             vec!["no mark".to_owned()],
+            // Part 2 of 2, in the position of the first part.
             preview_parts(&["a", "b"])[1..].to_vec(),
         ] {
             let error = fake

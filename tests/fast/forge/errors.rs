@@ -11,8 +11,9 @@ use crate::forge::fake::responses::{
 };
 use crate::forge::fake::{FakeForge, endpoints};
 use crate::forge::fixture::{
-    BRANCH, ErrorText, connect, connect_with_timeout, marker, sample_draft,
+    BRANCH, ErrorText, connect, connect_with_timeout, marker, sample_spec,
 };
+use crate::support::exit_code::EXTERNAL;
 use crate::support::http::{Response, Server, closed_port};
 
 /// Returns the error for a server that gives every request the same response.
@@ -21,12 +22,12 @@ fn error_for_response(kind: ForgeKind, response: Response) -> ErrorText {
     expect_error(&connect(kind, &server), server.port)
 }
 
-/// Tries to open a pull request, and asserts that this fails with exit code 4.
+/// Tries to open a pull request, and asserts that this fails as an external error.
 fn expect_error(client: &Forge, port: u16) -> ErrorText {
     let error = client
-        .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+        .open_or_update(&sample_spec(), &marker(), ReopenPolicy::default())
         .unwrap_err();
-    assert_eq!(kind_of(&error).exit_code(), 4);
+    assert_eq!(i32::from(kind_of(&error).exit_code()), EXTERNAL);
     ErrorText::new(&error, port)
 }
 
@@ -150,15 +151,13 @@ fn each_kind_of_unexpected_response_has_its_own_message() {
         );
     }
 
+    // This server returns an object where the client expects the list of pull requests.
     let server = Server::start(|request| {
-        json_response(
-            200,
-            &if request.path.ends_with("user") {
-                json!({"login": "bot"})
-            } else {
-                json!({})
-            },
-        )
+        if request.path.ends_with("user") {
+            json_response(200, &json!({"login": "bot"}))
+        } else {
+            json_response(200, &json!({}))
+        }
     });
 
     assert_eq!(
@@ -216,7 +215,8 @@ fn retries_while_the_forge_restarts() {
         fake.fail_next("GET /api/v1/user", response);
     }
 
-    fake.open_or_update(&sample_draft()).unwrap();
+    fake.open_or_update(&sample_spec()).unwrap();
+    // Four failures and one success.
     assert_eq!(fake.server.request_lines()[..5], ["GET /api/v1/user"; 5]);
     fake.assert_requests_were_valid();
 }

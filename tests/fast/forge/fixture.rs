@@ -55,7 +55,7 @@ pub(crate) fn marker() -> Marker {
 }
 
 /// Returns the desired content of the sample pull request.
-pub(crate) fn sample_draft() -> PullRequestSpec {
+pub(crate) fn sample_spec() -> PullRequestSpec {
     PullRequestSpec {
         title: "Fail over backups of pxc to minio-b".to_owned(),
         body: "## What happened\n\nminio-a is unreachable.".to_owned(),

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::forge::fake::FakeForge;
 use crate::forge::fake::state::StoredPull;
-use crate::forge::fixture::{marker, preview_parts, sample_draft};
+use crate::forge::fixture::{marker, preview_parts, sample_spec};
 
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
@@ -13,7 +13,7 @@ fn the_first_run_sends_these_requests_in_order() {
     let draft = PullRequestSpec {
         reviewers: vec!["ann".to_owned()],
         is_draft: true,
-        ..sample_draft()
+        ..sample_spec()
     };
     let client = fake.client();
 
@@ -25,6 +25,7 @@ fn the_first_run_sends_these_requests_in_order() {
         .unwrap();
     let repo = "/api/v1/repos/o/r";
 
+    // The fake gives the new label the id 101, and the pull request the number 102.
     assert_eq!(
         fake.server.request_lines(),
         [
@@ -46,17 +47,20 @@ fn the_first_run_sends_these_requests_in_order() {
     );
 
     let requests = fake.server.requests();
+    let new_label = requests[5].json();
+    let new_pull = requests[8].json();
+    let review_request = requests[10].json();
     assert_eq!(
-        requests[5].json(),
+        new_label,
         json!({"name": "leeward/protect", "color": "#0e8a8a", "description": "set by leeward"})
     );
     assert_eq!(
-        requests[8].json()["title"],
-        json!(format!("WIP: {}", sample_draft().title))
+        new_pull["title"],
+        json!(format!("WIP: {}", sample_spec().title))
     );
-    assert_eq!(requests[8].json()["labels"], json!([101]));
+    assert_eq!(new_pull["labels"], json!([101]));
     assert_eq!(
-        requests[10].json(),
+        review_request,
         json!({"reviewers": ["ann"], "team_reviewers": []})
     );
 
@@ -66,9 +70,10 @@ fn the_first_run_sends_these_requests_in_order() {
 #[test]
 fn uses_the_oldest_of_two_labels_with_the_same_name_on_a_later_page() {
     let fake = FakeForge::new(ForgeKind::Gitea);
+    // The labels get the ids 1 to 4, and the fake returns two on each page.
     let names = ["other", "more", "leeward/protect", "leeward/protect"];
     fake.edit(|state| state.labels.extend((1..).zip(names.map(str::to_owned))));
-    fake.open_or_update(&sample_draft()).unwrap();
+    fake.open_or_update(&sample_spec()).unwrap();
     let sent = fake
         .server
         .requests()
@@ -82,7 +87,7 @@ fn uses_the_oldest_of_two_labels_with_the_same_name_on_a_later_page() {
 #[test]
 fn a_rerun_lists_only_open_pull_requests() {
     let fake = FakeForge::new(ForgeKind::Gitea);
-    fake.open_or_update(&sample_draft()).unwrap();
+    fake.open_or_update(&sample_spec()).unwrap();
     fake.edit(|state| {
         let old = (1..50).map(|number| StoredPull {
             is_open: false,
@@ -92,7 +97,7 @@ fn a_rerun_lists_only_open_pull_requests() {
     });
 
     fake.server.clear_requests();
-    fake.open_or_update(&sample_draft()).unwrap();
+    fake.open_or_update(&sample_spec()).unwrap();
     assert_eq!(
         fake.server.request_lines(),
         ["GET /api/v1/user", "GET /api/v1/repos/o/r/pulls"]

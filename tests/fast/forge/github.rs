@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::forge::fake::FakeForge;
 use crate::forge::fake::state::StoredPull;
-use crate::forge::fixture::{BRANCH, CANARY, marker, preview_parts, sample_draft};
+use crate::forge::fixture::{BRANCH, CANARY, marker, preview_parts, sample_spec};
 
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
@@ -13,7 +13,7 @@ fn the_first_run_sends_these_requests_in_order() {
     let draft = PullRequestSpec {
         reviewers: vec!["ann".to_owned(), "acme/dba".to_owned()],
         is_draft: true,
-        ..sample_draft()
+        ..sample_spec()
     };
     let client = fake.client();
 
@@ -25,6 +25,8 @@ fn the_first_run_sends_these_requests_in_order() {
         .unwrap();
     let repo = "/api/v3/repos/o/r";
 
+    // The new pull request is number 101. The client lists again after it creates a pull request or
+    // a comment, to detect duplicates from a concurrent run.
     assert_eq!(
         fake.server.request_lines(),
         [
@@ -43,27 +45,34 @@ fn the_first_run_sends_these_requests_in_order() {
     );
 
     let requests = fake.server.requests();
+    let list_pulls = &requests[1];
+    let create_pull = &requests[2];
+    let create_label = &requests[5];
+    let add_labels = &requests[6];
+    let request_reviews = &requests[7];
+    let create_comment = &requests[9];
+
     assert_eq!(
-        requests[1].query,
+        list_pulls.query,
         "head=o%3Aleeward%2Fminio-a-1122%2Fprotect&state=all&sort=created&direction=desc&per_page=100&page=1"
     );
 
-    let sent = requests[2].json();
-    assert_eq!(sent["title"], sample_draft().title);
+    let sent = create_pull.json();
+    assert_eq!(sent["title"], sample_spec().title);
     assert_eq!(sent["head"], BRANCH);
     assert_eq!(sent["base"], "main");
     assert_eq!(sent["draft"], true);
     assert_eq!(
-        requests[5].json(),
+        create_label.json(),
         json!({"name": "leeward/protect", "color": "0e8a8a", "description": "set by leeward"})
     );
-    assert_eq!(requests[6].json(), json!({"labels": ["leeward/protect"]}));
+    assert_eq!(add_labels.json(), json!({"labels": ["leeward/protect"]}));
     assert_eq!(
-        requests[7].json(),
+        request_reviews.json(),
         json!({"reviewers": ["ann"], "team_reviewers": ["dba"]})
     );
     assert_eq!(
-        requests[9].json(),
+        create_comment.json(),
         json!({"body": preview_parts(&["one"])[0]})
     );
 
@@ -73,9 +82,9 @@ fn the_first_run_sends_these_requests_in_order() {
 #[test]
 fn a_rerun_sends_two_requests() {
     let fake = FakeForge::new(ForgeKind::GitHub);
-    fake.open_or_update(&sample_draft()).unwrap();
+    fake.open_or_update(&sample_spec()).unwrap();
     fake.server.clear_requests();
-    fake.open_or_update(&sample_draft()).unwrap();
+    fake.open_or_update(&sample_spec()).unwrap();
     assert_eq!(
         fake.server.request_lines(),
         ["GET /api/v3/user", "GET /api/v3/repos/o/r/pulls"]
@@ -85,11 +94,11 @@ fn a_rerun_sends_two_requests() {
 #[test]
 fn an_update_sends_only_the_changed_fields() {
     let fake = FakeForge::new(ForgeKind::GitHub);
-    fake.open_or_update(&sample_draft()).unwrap();
+    fake.open_or_update(&sample_spec()).unwrap();
     fake.server.clear_requests();
     fake.open_or_update(&PullRequestSpec {
         body: "new".to_owned(),
-        ..sample_draft()
+        ..sample_spec()
     })
     .unwrap();
     let edit = fake.server.requests().pop().unwrap();
@@ -105,7 +114,7 @@ fn an_update_sends_only_the_changed_fields() {
 fn an_existing_label_is_not_created_again() {
     let fake = FakeForge::new(ForgeKind::GitHub);
     fake.edit(|state| state.labels.push((3, "leeward/protect".to_owned())));
-    fake.open_or_update(&sample_draft()).unwrap();
+    fake.open_or_update(&sample_spec()).unwrap();
     assert!(
         !fake
             .server

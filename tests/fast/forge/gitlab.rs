@@ -4,7 +4,7 @@ use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
 use crate::forge::fake::FakeForge;
-use crate::forge::fixture::{BRANCH, marker, preview_parts, sample_draft};
+use crate::forge::fixture::{BRANCH, marker, preview_parts, sample_spec};
 
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
@@ -12,7 +12,7 @@ fn the_first_run_sends_these_requests_in_order() {
     let draft = PullRequestSpec {
         reviewers: vec!["ann".to_owned()],
         is_draft: true,
-        ..sample_draft()
+        ..sample_spec()
     };
     let client = fake.client();
 
@@ -40,15 +40,17 @@ fn the_first_run_sends_these_requests_in_order() {
     );
 
     let requests = fake.server.requests();
-    let sent = requests[2].json();
+    let new_merge_request = requests[2].json();
     assert_eq!(
-        sent["title"],
-        json!(format!("Draft: {}", sample_draft().title))
+        new_merge_request["title"],
+        json!(format!("Draft: {}", sample_spec().title))
     );
-    assert_eq!(&sent["source_branch"], &json!(BRANCH));
-    assert_eq!(&sent["target_branch"], &json!("main"));
-    assert_eq!(sent["labels"], "leeward/protect");
-    assert_eq!(requests[5].json(), json!({"reviewer_ids": [1003]}));
+    assert_eq!(&new_merge_request["source_branch"], &json!(BRANCH));
+    assert_eq!(&new_merge_request["target_branch"], &json!("main"));
+    assert_eq!(new_merge_request["labels"], "leeward/protect");
+    let set_reviewers = &requests[5];
+    let ann_id = 1003;
+    assert_eq!(set_reviewers.json(), json!({"reviewer_ids": [ann_id]}));
     assert!(
         requests
             .iter()
@@ -66,7 +68,7 @@ fn quick_actions_are_escaped() {
     let client = fake.client();
     let draft = PullRequestSpec {
         body: text.to_owned(),
-        ..sample_draft()
+        ..sample_spec()
     };
 
     let result = client
@@ -87,6 +89,7 @@ fn quick_actions_are_escaped() {
             .ends_with("\n\\/merge\n\n```\n/srv/data\n```")
     );
 
+    // The escaping must not look like a change to the next run.
     fake.server.clear_requests();
     client
         .open_or_update(&draft, &marker(), ReopenPolicy::default())
@@ -100,11 +103,11 @@ fn quick_actions_are_escaped() {
 #[test]
 fn manually_added_reviewers_are_kept() {
     let fake = FakeForge::new(ForgeKind::GitLab);
-    fake.open_or_update(&sample_draft()).unwrap();
+    fake.open_or_update(&sample_spec()).unwrap();
     fake.edit(|state| state.pulls[0].reviewers.push("carla".to_owned()));
     let with_reviewers = PullRequestSpec {
         reviewers: vec!["ann".to_owned()],
-        ..sample_draft()
+        ..sample_spec()
     };
     fake.open_or_update(&with_reviewers).unwrap();
 

@@ -62,6 +62,8 @@ impl HostedRepo {
             git_http::serve(&root, request)
         });
 
+        // The leading `!` makes git run the helper as shell code. It reads the token from the
+        // variable.
         let helper = format!(
             "!f() {{ echo username=oauth2; echo \"password=${}\"; }}; f",
             token_variable(kind)

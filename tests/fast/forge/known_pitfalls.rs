@@ -9,6 +9,7 @@ use crate::forge::fake::state::StoredPull;
 use crate::forge::fixture::BRANCH;
 use crate::forge::hosted_repo::{HostedRepo, LIVE_OBJECTS_FILE, PROPOSE_PR};
 use crate::support::colleague::commit_and_push;
+use crate::support::exit_code::EXTERNAL;
 use crate::support::http::Response;
 use crate::support::repo::Run;
 
@@ -289,7 +290,7 @@ fn no_pull_request_is_opened_if_listing_them_fails() {
                 .fail_next(&endpoints::list_pulls(repo.forge.kind), response);
 
             let run = repo.propose(&[]);
-            assert_eq!(run.code, 4, "{run:?}");
+            assert_eq!(run.code, EXTERNAL, "{run:?}");
             repo.forge.assert_no_writes();
             repo.forge.assert_one_pull();
         }
@@ -345,13 +346,19 @@ fn a_long_preview_is_split_into_well_formed_comments() {
     let comments = repo.forge.state().comments;
     assert!(comments.len() > 1, "{}", comments.len());
 
+    let github_comment_limit = 65_536;
     for (index, comment) in comments.iter().enumerate() {
         assert!(comment.body.starts_with(&format!(
             "<!-- leeward:preview part={} of={} -->\n",
             index + 1,
             comments.len()
         )));
-        assert!(comment.body.len() <= 65_536, "{}", comment.body.len());
+        assert!(
+            comment.body.len() <= github_comment_limit,
+            "{}",
+            comment.body.len()
+        );
+        // Every code fence and every `<details>` is closed within its comment.
         assert_eq!(
             comment.body.matches("\n```").count() % 2,
             0,
@@ -369,6 +376,7 @@ fn a_long_preview_is_split_into_well_formed_comments() {
         &[
             "preview",
             "--head",
+            // The local proposal branch does not have the commit with the ConfigMaps.
             &format!("{BRANCH}~0"),
             "--live",
             LIVE_OBJECTS_FILE,

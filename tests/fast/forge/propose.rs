@@ -8,6 +8,7 @@ use crate::forge::fake::responses::json_response;
 use crate::forge::fake::state::StoredPull;
 use crate::forge::fixture::BRANCH;
 use crate::forge::hosted_repo::{HostedRepo, PROPOSE_PR, last_line_with_prefix, run_without_leak};
+use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::repo::Run;
 
 /// Returns the pull request in a run's JSON output.
@@ -84,6 +85,7 @@ fn a_rerun_writes_only_the_changes() {
         );
         assert!(repo.forge.only_pull().labels.contains(&"urgent".to_owned()));
 
+        // GitLab has no separate request for labels. It sets them with a PUT of the merge request.
         let writes = repo.forge.take_writes();
         assert!(
             writes
@@ -174,12 +176,12 @@ fn refuses_a_base_other_than_the_target_of_the_open_pull_request() {
         );
         assert_eq!(
             (run.code, run.stdout.as_str(), run.stderr),
-            (3, "", expected)
+            (REFUSED, "", expected)
         );
 
         // The pull request is also left unchanged if there is nothing to commit.
         let run = repo.propose(&["--base", "origin/release"]);
-        assert_eq!(run.code, 4, "{run:?}");
+        assert_eq!(run.code, EXTERNAL, "{run:?}");
         assert!(
             run.stderr
                 .contains("goes to `main`, not to `release`\nhint: --incident ID\n"),
@@ -212,7 +214,7 @@ fn refuses_a_base_that_lacks_the_commit_that_the_branch_starts_from() {
         );
         assert_eq!(
             (run.code, run.stdout.as_str(), run.stderr),
-            (3, "", expected)
+            (REFUSED, "", expected)
         );
     }
 
@@ -238,11 +240,11 @@ fn opens_a_draft_on_each_forge() {
             "{}",
             created.title
         );
-        assert_eq!(
-            (state, is_draft),
-            (json!("draft"), prefix.is_empty()),
-            "{run:?}"
-        );
+        assert_eq!(state, json!("draft"), "{run:?}");
+
+        // Only GitHub has a draft flag. The other forges use the prefix of the title.
+        let has_draft_flag = repo.forge.kind == ForgeKind::GitHub;
+        assert_eq!(is_draft, has_draft_flag, "{run:?}");
     }
 }
 
@@ -288,7 +290,10 @@ fn pushes_the_branch_and_prints_a_compare_url_if_the_forge_refuses() {
         (404, json!({"message": "Not Found"}), "404: Not Found"),
         (
             422,
-            json!({"message": "Validation Failed", "errors": [{"field": "base", "code": "invalid"}]}),
+            json!({
+                "message": "Validation Failed",
+                "errors": [{"field": "base", "code": "invalid"}],
+            }),
             "`base` is invalid",
         ),
     ] {
@@ -302,7 +307,7 @@ fn pushes_the_branch_and_prints_a_compare_url_if_the_forge_refuses() {
             repo.forge.fail_next(&line, json_response(code, &body));
 
             let run = repo.propose(&[]);
-            assert_eq!(run.code, 4, "{run:?}");
+            assert_eq!(run.code, EXTERNAL, "{run:?}");
 
             let (error, hint) = run
                 .stderr
@@ -313,6 +318,7 @@ fn pushes_the_branch_and_prints_a_compare_url_if_the_forge_refuses() {
                 error.starts_with("error: ") && error.contains(message),
                 "{run:?}"
             );
+            // Only the validation error has no hint.
             assert_eq!(hint.is_empty(), code == 422, "{run:?}");
 
             // The pull request may exist already, so leeward must not open one.
@@ -330,7 +336,9 @@ fn pushes_the_branch_and_prints_a_compare_url_if_the_forge_refuses() {
 #[test]
 fn waits_for_a_short_rate_limit_and_reports_a_long_one() {
     let rate_limit = |seconds: &str| {
-        let body = json!({"message": "You have exceeded a secondary rate limit. Please wait a few minutes."});
+        let body = json!({
+            "message": "You have exceeded a secondary rate limit. Please wait a few minutes.",
+        });
         json_response(403, &body).with_header("retry-after", seconds)
     };
     let repo = HostedRepo::new(ForgeKind::GitHub);
@@ -346,7 +354,7 @@ fn waits_for_a_short_rate_limit_and_reports_a_long_one() {
         rate_limit("3600"),
     );
     let run = repo.propose(&[]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(run.stderr.contains("secondary rate limit"), "{run:?}");
 }
 
@@ -358,6 +366,6 @@ fn pushes_the_branch_even_if_the_forge_type_is_unknown() {
         "note: `{BRANCH}` is on `origin`; open the pull request there by hand\n\
          error: the type of the forge `127.0.0.1` is not known: github, gitlab or gitea\nhint: --forge FORGE\n"
     );
-    assert_eq!((run.code, run.stderr), (4, expected));
+    assert_eq!((run.code, run.stderr), (EXTERNAL, expected));
     assert_eq!(repo.origin.rev_parse(BRANCH), repo.local.rev_parse(BRANCH));
 }

@@ -1,15 +1,19 @@
 //! Tests how the client maintains one pull request for each stage of an incident, on all three forges.
+//!
+//! The client is the user `bot`. It recognizes its pull request by the author and by the marker, a
+//! hidden HTML comment in the body.
 
 use leeward::forge::{PullRequestAction, PullRequestSpec, PullRequestState, ReopenPolicy};
 
 use crate::forge::fake::FakeForge;
 use crate::forge::fake::state::StoredPull;
-use crate::forge::fixture::{BRANCH, marker, sample_draft};
+use crate::forge::fixture::{BRANCH, marker, sample_spec};
+use crate::support::exit_code::REFUSED;
 
 #[test]
 fn opens_a_pull_request_and_a_rerun_writes_nothing() {
     for fake in FakeForge::all() {
-        let first = fake.open_or_update(&sample_draft()).unwrap();
+        let first = fake.open_or_update(&sample_spec()).unwrap();
         assert_eq!(
             (first.action, first.warnings),
             (PullRequestAction::Created, vec![])
@@ -18,11 +22,11 @@ fn opens_a_pull_request_and_a_rerun_writes_nothing() {
         let stored = fake.only_pull();
         assert_eq!(
             (stored.title, stored.head, stored.base),
-            (sample_draft().title, BRANCH.to_owned(), "main".to_owned())
+            (sample_spec().title, BRANCH.to_owned(), "main".to_owned())
         );
         assert_eq!(
             (stored.labels, stored.is_draft),
-            (sample_draft().labels, false)
+            (sample_spec().labels, false)
         );
         assert!(
             stored
@@ -34,7 +38,7 @@ fn opens_a_pull_request_and_a_rerun_writes_nothing() {
 
         fake.server.clear_requests();
         for _ in 0..3 {
-            let rerun = fake.open_or_update(&sample_draft()).unwrap();
+            let rerun = fake.open_or_update(&sample_spec()).unwrap();
             assert_eq!(rerun.action, PullRequestAction::Nothing);
             assert_eq!(rerun.pull.state, PullRequestState::Open);
             assert!(rerun.pull.is_ours);
@@ -49,7 +53,7 @@ fn a_draft_stays_a_draft_when_its_title_changes() {
     for fake in FakeForge::all() {
         let draft = PullRequestSpec {
             is_draft: true,
-            ..sample_draft()
+            ..sample_spec()
         };
         fake.open_or_update(&draft).unwrap();
 
@@ -59,7 +63,7 @@ fn a_draft_stays_a_draft_when_its_title_changes() {
             (
                 PullRequestAction::Nothing,
                 PullRequestState::Draft,
-                sample_draft().title
+                sample_spec().title
             )
         );
 
@@ -85,7 +89,7 @@ fn a_draft_stays_a_draft_when_its_title_changes() {
 #[test]
 fn an_update_keeps_text_labels_and_reviewers_that_people_added() {
     for fake in FakeForge::all() {
-        fake.open_or_update(&sample_draft()).unwrap();
+        fake.open_or_update(&sample_spec()).unwrap();
         fake.edit(|state| {
             let pull = &mut state.pulls[0];
             pull.labels.push("urgent".to_owned());
@@ -99,7 +103,7 @@ fn an_update_keeps_text_labels_and_reviewers_that_people_added() {
         fake.server.clear_requests();
         let updated = PullRequestSpec {
             body: "## New\n\nwords".to_owned(),
-            ..sample_draft()
+            ..sample_spec()
         };
 
         let result = fake.open_or_update(&updated).unwrap();
@@ -129,11 +133,11 @@ fn an_update_keeps_text_labels_and_reviewers_that_people_added() {
 #[test]
 fn a_closed_pull_request_is_reopened_only_on_request() {
     for fake in FakeForge::all() {
-        fake.open_or_update(&sample_draft()).unwrap();
+        fake.open_or_update(&sample_spec()).unwrap();
         fake.edit(|state| state.pulls[0].is_open = false);
         fake.server.clear_requests();
 
-        let unchanged = fake.open_or_update(&sample_draft()).unwrap();
+        let unchanged = fake.open_or_update(&sample_spec()).unwrap();
         assert_eq!(
             (unchanged.action, unchanged.pull.state),
             (PullRequestAction::Nothing, PullRequestState::Closed)
@@ -146,7 +150,7 @@ fn a_closed_pull_request_is_reopened_only_on_request() {
         };
         let opened = fake
             .client()
-            .open_or_update(&sample_draft(), &marker(), options)
+            .open_or_update(&sample_spec(), &marker(), options)
             .unwrap();
 
         assert_eq!(
@@ -161,11 +165,11 @@ fn a_closed_pull_request_is_reopened_only_on_request() {
 #[test]
 fn a_merged_pull_request_is_reported_with_its_commit_and_replaced_on_request() {
     for fake in FakeForge::all() {
-        fake.open_or_update(&sample_draft()).unwrap();
+        fake.open_or_update(&sample_spec()).unwrap();
         fake.merge_latest_pull("c0ffee");
         fake.server.clear_requests();
 
-        let result = fake.open_or_update(&sample_draft()).unwrap();
+        let result = fake.open_or_update(&sample_spec()).unwrap();
         assert_eq!(
             (result.action, result.pull.state),
             (
@@ -185,7 +189,7 @@ fn a_merged_pull_request_is_reported_with_its_commit_and_replaced_on_request() {
         };
         let other = fake
             .client()
-            .open_or_update(&sample_draft(), &marker(), options)
+            .open_or_update(&sample_spec(), &marker(), options)
             .unwrap();
 
         assert_eq!(
@@ -196,7 +200,7 @@ fn a_merged_pull_request_is_reported_with_its_commit_and_replaced_on_request() {
 
         // Later runs use the open pull request.
         assert_eq!(
-            fake.open_or_update(&sample_draft()).unwrap().action,
+            fake.open_or_update(&sample_spec()).unwrap().action,
             PullRequestAction::Nothing
         );
     }
@@ -205,9 +209,11 @@ fn a_merged_pull_request_is_reported_with_its_commit_and_replaced_on_request() {
 #[test]
 fn prefers_the_open_pull_request_and_then_the_newest_across_pages() {
     for fake in FakeForge::all() {
-        fake.open_or_update(&sample_draft()).unwrap();
+        fake.open_or_update(&sample_spec()).unwrap();
         let body = fake.only_pull().body;
         let number = fake.only_pull().number;
+        // Surround the open pull request with two older closed ones, five from another branch, one
+        // from a fork, and a newer merged one without the marker.
         fake.edit(|state| {
             let current = state.pulls.remove(0);
             let closed_pull = |number| StoredPull {
@@ -258,7 +264,7 @@ fn prefers_the_open_pull_request_and_then_the_newest_across_pages() {
 #[test]
 fn never_edits_a_pull_request_with_another_author_or_without_the_marker() {
     for fake in FakeForge::all() {
-        fake.open_or_update(&sample_draft()).unwrap();
+        fake.open_or_update(&sample_spec()).unwrap();
         let marked = fake.only_pull().body;
         for (author, body) in [
             ("ann", marked.as_str()),
@@ -269,7 +275,7 @@ fn never_edits_a_pull_request_with_another_author_or_without_the_marker() {
             fake.server.clear_requests();
             let updated = PullRequestSpec {
                 body: "new".to_owned(),
-                ..sample_draft()
+                ..sample_spec()
             };
 
             let result = fake.open_or_update(&updated).unwrap();
@@ -286,12 +292,12 @@ fn never_edits_a_pull_request_with_another_author_or_without_the_marker() {
 fn finds_its_pull_request_with_a_token_that_cannot_read_its_user() {
     for fake in FakeForge::all() {
         fake.edit(|state| state.forbids_user_lookup = true);
-        fake.open_or_update(&sample_draft()).unwrap();
+        fake.open_or_update(&sample_spec()).unwrap();
 
         // On GitHub, only the tokens of bots are denied `GET /user`.
         fake.edit(|state| state.pulls[0].author = "github-actions[bot]".to_owned());
         fake.server.clear_requests();
-        let rerun = fake.open_or_update(&sample_draft()).unwrap();
+        let rerun = fake.open_or_update(&sample_spec()).unwrap();
         assert_eq!(rerun.action, PullRequestAction::Nothing);
         assert!(rerun.pull.is_ours);
         fake.assert_no_writes();
@@ -303,15 +309,17 @@ fn reviews_are_requested_once_and_an_unknown_reviewer_is_not_an_error() {
     for fake in FakeForge::all() {
         let with_reviewers = PullRequestSpec {
             reviewers: vec!["ann".to_owned(), "bot".to_owned()],
-            ..sample_draft()
+            ..sample_spec()
         };
         let result = fake.open_or_update(&with_reviewers).unwrap();
         assert_eq!(
             (result.action, result.warnings),
             (PullRequestAction::Created, vec![])
         );
+        // The author, `bot`, is not asked for a review.
         assert_eq!(fake.only_pull().reviewers.len(), 1);
 
+        // A reviewer who has left the list is not asked again.
         fake.edit(|state| state.pulls[0].reviewers.clear());
         fake.server.clear_requests();
         assert_eq!(
@@ -320,9 +328,10 @@ fn reviews_are_requested_once_and_an_unknown_reviewer_is_not_an_error() {
         );
         fake.assert_no_writes();
 
+        // The fake forge does not know the user `nobody`.
         let with_reviewers = PullRequestSpec {
             reviewers: vec!["nobody".to_owned()],
-            ..sample_draft()
+            ..sample_spec()
         };
         let result = fake.open_or_update(&with_reviewers).unwrap();
         assert_eq!(
@@ -337,20 +346,23 @@ fn an_oversized_body_is_refused_and_a_long_title_is_shortened() {
     for fake in FakeForge::all() {
         let long = PullRequestSpec {
             body: "x".repeat(1_000_000),
-            ..sample_draft()
+            ..sample_spec()
         };
         let error = fake.open_or_update(&long).unwrap_err();
-        assert_eq!(leeward::failure::kind_of(&error).exit_code(), 3);
+        assert_eq!(
+            i32::from(leeward::failure::kind_of(&error).exit_code()),
+            REFUSED
+        );
 
         let fits = PullRequestSpec {
             body: "x".repeat(fake.client().max_body_bytes()),
-            ..sample_draft()
+            ..sample_spec()
         };
         fake.server.clear_requests();
         fake.open_or_update(&fits).unwrap();
         let long_title = PullRequestSpec {
             title: "t\n".repeat(999),
-            ..sample_draft()
+            ..sample_spec()
         };
         fake.open_or_update(&long_title).unwrap();
 

@@ -1,4 +1,7 @@
 //! Tests concurrent runs and lost responses. Neither may lead to a duplicate pull request or comment.
+//!
+//! With `moved_branch: false`, a run is a follower: it found the branch already pushed, so another
+//! run is probably about to open the pull request.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -11,7 +14,7 @@ use crate::forge::fake::responses::{
 };
 use crate::forge::fake::state::{DelayedLabels, StoredPull};
 use crate::forge::fake::{FakeForge, endpoints};
-use crate::forge::fixture::{BRANCH, ErrorText, in_parallel, marker, preview_parts, sample_draft};
+use crate::forge::fixture::{BRANCH, ErrorText, in_parallel, marker, preview_parts, sample_spec};
 use crate::support::http::Response;
 
 fn wait_for_first_request(fake: &FakeForge) {
@@ -26,11 +29,11 @@ fn wait_for_first_request(fake: &FakeForge) {
 #[test]
 fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
     for fake in FakeForge::all() {
-        let created: usize = thread::scope(|scope| {
+        let actions: Vec<PullRequestAction> = thread::scope(|scope| {
             let run = || {
                 let client = fake.client();
                 let result = client
-                    .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+                    .open_or_update(&sample_spec(), &marker(), ReopenPolicy::default())
                     .unwrap();
                 assert_eq!(result.warnings, []);
 
@@ -41,14 +44,17 @@ fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
                         &preview_parts(&["one", "two"]),
                     )
                     .unwrap();
-                usize::from(result.action == PullRequestAction::Created)
+                result.action
             };
 
             let runs: Vec<_> = (0..20).map(|_| scope.spawn(run)).collect();
-            runs.into_iter().map(|run| run.join().unwrap()).sum()
+            runs.into_iter().map(|run| run.join().unwrap()).collect()
         });
 
-        assert_eq!(created, 1);
+        let creations = actions
+            .iter()
+            .filter(|action| **action == PullRequestAction::Created);
+        assert_eq!(creations.count(), 1);
         fake.assert_one_pull();
 
         let state = fake.state();
@@ -66,16 +72,16 @@ fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
 
 #[test]
 fn a_run_that_did_not_push_waits_for_another_to_open_the_pull_request() {
-    let follower_draft = PullRequestSpec {
+    let follower_spec = PullRequestSpec {
         moved_branch: false,
-        ..sample_draft()
+        ..sample_spec()
     };
     for fake in FakeForge::all() {
         thread::scope(|scope| {
-            let follower = scope.spawn(|| fake.open_or_update(&follower_draft).unwrap());
+            let follower = scope.spawn(|| fake.open_or_update(&follower_spec).unwrap());
             wait_for_first_request(&fake);
             assert_eq!(
-                fake.open_or_update(&sample_draft()).unwrap().action,
+                fake.open_or_update(&sample_spec()).unwrap().action,
                 PullRequestAction::Created
             );
             assert_ne!(follower.join().unwrap().action, PullRequestAction::Created);
@@ -86,23 +92,23 @@ fn a_run_that_did_not_push_waits_for_another_to_open_the_pull_request() {
     // If no other run opens the pull request, the waiting run does.
     let fake = FakeForge::new(ForgeKind::Gitea);
     assert_eq!(
-        fake.open_or_update(&follower_draft).unwrap().action,
+        fake.open_or_update(&follower_spec).unwrap().action,
         PullRequestAction::Created
     );
 }
 
 #[test]
 fn a_run_that_finds_the_pull_request_before_its_labels_writes_nothing() {
-    let follower_draft = PullRequestSpec {
+    let follower_spec = PullRequestSpec {
         moved_branch: false,
-        ..sample_draft()
+        ..sample_spec()
     };
 
     // On GitHub, labels need a separate request after the pull request is created.
     let fake = FakeForge::new(ForgeKind::GitHub);
     let unlabelled = PullRequestSpec {
         labels: Vec::new(),
-        ..sample_draft()
+        ..sample_spec()
     };
     assert_eq!(
         fake.open_or_update(&unlabelled).unwrap().action,
@@ -113,12 +119,12 @@ fn a_run_that_finds_the_pull_request_before_its_labels_writes_nothing() {
     fake.edit(|state| {
         state.delayed_labels = Some(DelayedLabels {
             after_listings: 1,
-            names: follower_draft.labels.clone(),
+            names: follower_spec.labels.clone(),
         });
     });
 
     assert_eq!(
-        fake.open_or_update(&follower_draft).unwrap().action,
+        fake.open_or_update(&follower_spec).unwrap().action,
         PullRequestAction::Nothing
     );
 
@@ -127,17 +133,17 @@ fn a_run_that_finds_the_pull_request_before_its_labels_writes_nothing() {
     // The run adds the labels if they never appear, because a person removed them or the first run crashed.
     fake.edit(|state| state.pulls[0].labels.clear());
     assert_eq!(
-        fake.open_or_update(&follower_draft).unwrap().action,
+        fake.open_or_update(&follower_spec).unwrap().action,
         PullRequestAction::Updated
     );
-    assert_eq!(fake.only_pull().labels, follower_draft.labels);
+    assert_eq!(fake.only_pull().labels, follower_spec.labels);
 }
 
 #[test]
 fn gitlab_and_gitea_get_the_labels_with_the_new_pull_request() {
     for kind in [ForgeKind::GitLab, ForgeKind::Gitea] {
         let fake = FakeForge::new(kind);
-        fake.open_or_update(&sample_draft()).unwrap();
+        fake.open_or_update(&sample_spec()).unwrap();
         let last = fake.take_writes().pop();
         assert_eq!(last, Some(endpoints::create_pull(kind)));
         assert_eq!(fake.only_pull().labels, ["leeward/protect"]);
@@ -159,7 +165,7 @@ fn forbidden_labels_are_neither_an_error_nor_an_update() {
         };
 
         deny_twice();
-        let first = fake.open_or_update(&sample_draft()).unwrap();
+        let first = fake.open_or_update(&sample_spec()).unwrap();
         assert_eq!(
             (first.action, first.warnings.len()),
             (PullRequestAction::Created, 1),
@@ -167,7 +173,7 @@ fn forbidden_labels_are_neither_an_error_nor_an_update() {
         );
 
         deny_twice();
-        let rerun = fake.open_or_update(&sample_draft()).unwrap();
+        let rerun = fake.open_or_update(&sample_spec()).unwrap();
         assert_eq!(
             (rerun.action, rerun.warnings.len()),
             (PullRequestAction::Nothing, 1),
@@ -187,7 +193,7 @@ fn a_401_after_successful_requests_is_retried() {
         }
 
         assert_eq!(
-            fake.open_or_update(&sample_draft()).unwrap().action,
+            fake.open_or_update(&sample_spec()).unwrap().action,
             PullRequestAction::Created
         );
 
@@ -208,14 +214,14 @@ fn after_an_unclear_response_the_client_checks_whether_the_pull_request_exists()
             fake.edit(|state| state.pulls.clear());
             fake.replace_next_response(&endpoints::create_pull(fake.kind), response.clone());
 
-            let result = fake.open_or_update(&sample_draft()).unwrap();
+            let result = fake.open_or_update(&sample_spec()).unwrap();
             assert_eq!(result.action, PullRequestAction::Created, "{response:?}");
             fake.assert_one_pull();
 
             // The request itself is lost, so the client sends it again.
             fake.fail_next(&endpoints::create_pull(fake.kind), response.clone());
             fake.edit(|state| state.pulls.clear());
-            let result = fake.open_or_update(&sample_draft()).unwrap();
+            let result = fake.open_or_update(&sample_spec()).unwrap();
             assert_eq!(result.action, PullRequestAction::Created, "{response:?}");
             fake.assert_one_pull();
         }
@@ -226,7 +232,7 @@ fn after_an_unclear_response_the_client_checks_whether_the_pull_request_exists()
             fake.fail_next(&endpoints::create_pull(fake.kind), Response::Disconnect);
         }
 
-        let error = fake.open_or_update(&sample_draft()).unwrap_err();
+        let error = fake.open_or_update(&sample_spec()).unwrap_err();
         let ErrorText { message, .. } = ErrorText::new(&error, fake.server.port);
         assert_eq!(
             message,
@@ -257,18 +263,21 @@ fn a_conflict_is_reported_and_the_next_run_finds_the_other_pull_request() {
         let conflict = match fake.kind {
             ForgeKind::GitHub => json_response(
                 422,
-                &json!({"message": "Validation Failed", "errors": [{"message": "A pull request already exists for o:x."}]}),
+                &json!({
+                    "message": "Validation Failed",
+                    "errors": [{"message": "A pull request already exists for o:x."}],
+                }),
             ),
             _ => error_response(409, "already exists"),
         };
         fake.fail_next(&endpoints::create_pull(fake.kind), conflict);
 
-        let error = fake.open_or_update(&sample_draft()).unwrap_err();
+        let error = fake.open_or_update(&sample_spec()).unwrap_err();
         assert!(format!("{error:#}").contains("already exists"), "{error:#}");
 
         fake.edit(|state| state.pulls.push(StoredPull::new(7, "ann", BRANCH, "mine")));
         fake.server.clear_requests();
-        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().pull.number, 7);
+        assert_eq!(fake.open_or_update(&sample_spec()).unwrap().pull.number, 7);
         fake.assert_no_writes();
     }
 }
@@ -277,7 +286,7 @@ fn a_conflict_is_reported_and_the_next_run_finds_the_other_pull_request() {
 fn closes_its_new_pull_request_if_an_older_duplicate_appears() {
     for fake in FakeForge::all() {
         // This forge allows duplicates, and lists the older one only after the new one is created.
-        fake.open_or_update(&sample_draft()).unwrap();
+        fake.open_or_update(&sample_spec()).unwrap();
         let older = fake.only_pull();
         fake.merge_latest_pull("c0ffee");
         fake.edit(|state| {
@@ -293,7 +302,7 @@ fn closes_its_new_pull_request_if_an_older_duplicate_appears() {
         };
         let result = fake
             .client()
-            .open_or_update(&sample_draft(), &marker(), options)
+            .open_or_update(&sample_spec(), &marker(), options)
             .unwrap();
         assert_eq!(result.pull.number, 50);
 

@@ -6,7 +6,7 @@ use leeward::forge::{ForgeKind, PullRequestAction, ReopenPolicy};
 
 use crate::forge::fake::FakeForge;
 use crate::forge::fake::responses::error_response;
-use crate::forge::fixture::{ErrorText, connect_with_timeout, in_parallel, marker, sample_draft};
+use crate::forge::fixture::{ErrorText, connect_with_timeout, in_parallel, marker, sample_spec};
 use crate::support::http::{Response, Server};
 
 const PRIMARY_LIMIT: &str = "API rate limit exceeded for user";
@@ -42,7 +42,7 @@ fn a_rate_limited_post_is_retried_after_the_wait() {
 
             let started = Instant::now();
             assert_eq!(
-                fake.open_or_update(&sample_draft()).unwrap().action,
+                fake.open_or_update(&sample_spec()).unwrap().action,
                 PullRequestAction::Created
             );
             assert!(
@@ -63,13 +63,14 @@ fn a_wait_beyond_the_timeout_fails_at_once() {
         // Without a usable time, GitHub asks clients to wait for a minute.
         (error_response(403, SECONDARY_LIMIT), SECONDARY_LIMIT, 60),
         (secondary_limit("99999999999999999999"), SECONDARY_LIMIT, 60),
+        // The client waits until one second after the reset.
         (primary_limit(3600), PRIMARY_LIMIT, 3601),
     ] {
         let fake = FakeForge::new(ForgeKind::GitHub);
         fake.fail_next(CREATE_PULL, response);
         let started = Instant::now();
 
-        let error = fake.open_or_update(&sample_draft()).unwrap_err();
+        let error = fake.open_or_update(&sample_spec()).unwrap_err();
         assert!(started.elapsed() < Duration::from_secs(5));
         let ErrorText { message, hint, .. } = ErrorText::new(&error, fake.server.port);
         assert_eq!(
@@ -86,7 +87,7 @@ fn retries_of_a_permanent_limit_stop_at_the_timeout() {
     let server = Server::always(error_response(429, "slow down"));
     let started = Instant::now();
     let error = connect_with_timeout(ForgeKind::GitLab, server.port, Duration::from_millis(400))
-        .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+        .open_or_update(&sample_spec(), &marker(), ReopenPolicy::default())
         .unwrap_err();
     assert!(started.elapsed() < Duration::from_secs(3));
 

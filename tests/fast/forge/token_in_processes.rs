@@ -71,6 +71,7 @@ fn no_program_gets_the_token_in_an_argument_and_only_git_in_its_environment() {
         search_path_with_leeward().display()
     );
 
+    // The first run starts git, ssh-keygen and the credential plugin. The second starts kustomize.
     let signing_args = PROPOSE_PR.map(|arg| if arg == "--no-sign" { "--sign" } else { arg });
     repo.leeward(
         &[&signing_args[..], &["--kubeconfig", "../kubeconfig"]].concat(),

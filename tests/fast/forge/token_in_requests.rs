@@ -1,4 +1,6 @@
 //! Checks that the client sends the token only in one header and only to the forge, and never prints it.
+//!
+//! `CANARY` is the token.
 
 use leeward::forge::{ForgeEnvironment, ForgeKind, Project, ReopenPolicy};
 use serde_json::json;
@@ -6,7 +8,7 @@ use serde_json::json;
 use crate::forge::fake::FakeForge;
 use crate::forge::fake::responses::{html_response, json_response};
 use crate::forge::fixture::{
-    ALL_KINDS, CANARY, ErrorText, connect, in_parallel, marker, preview_parts, sample_draft,
+    ALL_KINDS, CANARY, ErrorText, connect, in_parallel, marker, preview_parts, sample_spec,
 };
 use crate::support::http::{Response, Server, closed_port};
 
@@ -16,7 +18,10 @@ fn a_token_that_the_forge_echoes_is_masked_in_errors() {
     let responses = [
         json_response(
             401,
-            &json!({"message": format!("Bearer {CANARY} is wrong"), "errors": [{"message": CANARY}]}),
+            &json!({
+                "message": format!("Bearer {CANARY} is wrong"),
+                "errors": [{"message": CANARY}],
+            }),
         ),
         json_response(422, &json!({"message": {CANARY: [CANARY]}})),
         Response::new(500, format!("{CANARY}\u{1b}[2J\n{CANARY}")).with_content_type("text/plain"),
@@ -33,7 +38,7 @@ fn a_token_that_the_forge_echoes_is_masked_in_errors() {
             let client = connect(kind, &server);
 
             let error = client
-                .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+                .open_or_update(&sample_spec(), &marker(), ReopenPolicy::default())
                 .unwrap_err();
 
             // Another error, such as a timeout, would not contain the token in the first place.
@@ -54,7 +59,7 @@ fn the_token_is_in_one_header_of_each_request_and_nowhere_else() {
     for fake in FakeForge::all() {
         let client = fake.client();
         let result = client
-            .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+            .open_or_update(&sample_spec(), &marker(), ReopenPolicy::default())
             .unwrap();
         client
             .sync_comments(result.pull.number, "preview", &preview_parts(&["one"]))
@@ -99,7 +104,7 @@ fn no_redirect_and_no_link_is_followed_to_another_server() {
             Server::always(json_response(status, &json!({})).with_header("location", &other_url));
 
         let error = connect(ForgeKind::GitHub, &server)
-            .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+            .open_or_update(&sample_spec(), &marker(), ReopenPolicy::default())
             .unwrap_err();
         assert!(
             ErrorText::new(&error, server.port)
@@ -109,6 +114,7 @@ fn no_redirect_and_no_link_is_followed_to_another_server() {
         );
     }
 
+    // The client requests the next page from the forge, wherever the link points.
     let link = format!("<{other_url}>; rel=\"next\"");
     let server =
         Server::start(
@@ -125,6 +131,7 @@ fn no_redirect_and_no_link_is_followed_to_another_server() {
             .unwrap(),
         None
     );
+    // The user, the first page and the second page.
     assert_eq!(server.request_lines().len(), 3);
     assert_eq!(other.request_lines(), Vec::<String>::new());
 }

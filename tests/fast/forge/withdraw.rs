@@ -8,6 +8,7 @@ use crate::forge::fake::responses::error_response;
 use crate::forge::fake::state::StoredPull;
 use crate::forge::fixture::BRANCH;
 use crate::forge::hosted_repo::{HostedRepo, last_line_with_prefix};
+use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::repo::Run;
 
 /// Returns the name of the proposal branch if the remote has it, and an empty string otherwise.
@@ -89,7 +90,7 @@ fn changes_nothing_if_the_branch_has_a_manual_commit() {
             "error: somebody else made commit {} `a note` on `{BRANCH}`\nhint: git push ",
             &manual_commit[..7]
         );
-        assert_eq!(run.code, 3, "{run:?}");
+        assert_eq!(run.code, REFUSED, "{run:?}");
         assert_eq!(run.stdout.as_str(), "", "{run:?}");
         assert!(run.stderr.starts_with(&message), "{run:?}");
         assert_eq!(repo.origin.rev_parse(BRANCH), manual_commit);
@@ -109,7 +110,7 @@ fn reports_a_partial_withdrawal_and_the_next_run_completes_it() {
         );
 
         let run = withdraw(&repo);
-        assert_eq!(run.code, 4, "{run:?}");
+        assert_eq!(run.code, EXTERNAL, "{run:?}");
         assert_eq!(remote_branch(&repo), "", "{run:?}");
         assert!(repo.forge.only_pull().is_open, "{run:?}");
         assert!(
@@ -136,7 +137,7 @@ fn reports_a_partial_withdrawal_and_the_next_run_completes_it() {
         repo.reject_next_push("protected branch hook declined");
         let tip = repo.local.rev_parse(BRANCH);
         let run = withdraw(&repo);
-        assert_eq!(run.code, 4, "{run:?}");
+        assert_eq!(run.code, EXTERNAL, "{run:?}");
         assert_eq!(remote_branch(&repo).trim(), BRANCH, "{run:?}");
         assert!(!repo.forge.only_pull().is_open, "{run:?}");
         assert!(
@@ -165,7 +166,7 @@ fn reports_a_pull_request_that_was_merged_during_the_run() {
         assert_eq!(
             (run.code, run.stderr),
             (
-                4,
+                EXTERNAL,
                 format!("{message}hint: leeward status --incident minio-a-1122\n")
             )
         );
@@ -196,9 +197,11 @@ fn a_pull_request_that_cannot_be_reopened_is_replaced_once() {
         // A missing permission is no reason for a second pull request.
         repo.forge
             .fail_next(&reopen, error_response(403, "Forbidden"));
-        assert_eq!(repo.propose(&["--reopen"]).code, 4);
+        assert_eq!(repo.propose(&["--reopen"]).code, EXTERNAL);
         assert_eq!(open_states(), [false]);
 
+        // Status 422 means that it cannot be reopened. The first run replaces it, and the second
+        // run reuses the replacement.
         repo.forge
             .fail_next(&reopen, error_response(422, "Validation Failed"));
         for _ in 0..2 {

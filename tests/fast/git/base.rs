@@ -1,4 +1,7 @@
 //! Tests how the adapter finds the base, the commit that a proposal starts from: by default and from `--base`.
+//!
+//! `base(None)` chooses the default. `assert_fails` takes the kind of error, its hint, and parts of
+//! its message.
 
 use leeward::failure::FailureKind;
 
@@ -41,6 +44,7 @@ fn falls_back_to_main_or_master_if_the_remote_has_no_default() {
         &["both `main` and `master`"],
     );
 
+    // A default that points to a missing branch is ignored.
     clone.git(&["update-ref", "-d", "refs/remotes/origin/main"]);
     clone.git(&[
         "symbolic-ref",
@@ -78,9 +82,11 @@ fn chooses_among_several_remotes() {
         &["`fork`, `other`"],
     );
 
+    // The order is: the remote that the current branch tracks, then `origin`, then the only remote.
     repo.git(&["config", "branch.main.remote", "other"]);
     assert_eq!(default_base(&repo), "other/main");
 
+    // `.` means that the branch tracks a local branch.
     repo.git(&["config", "branch.main.remote", "."]);
     repo.git(&["remote", "rename", "fork", "origin"]);
     assert_eq!(default_base(&repo), "origin/main");
@@ -210,6 +216,7 @@ fn lists_local_and_remote_leeward_branches_once() {
     let repo = sample_repo();
     propose(&repo.open(), "main", &sample_changes()).unwrap();
     repo.git(&["branch", "leeward/minio-a/resume", "main"]);
+    // This name lacks the form `leeward/INCIDENT/STAGE`, so it is not listed.
     repo.git(&["branch", "leeward/odd", "main"]);
     let clone = repo.clone_to("clone", &[]).with_local_settings();
     clone.git(&["branch", BRANCH, "main"]);
@@ -238,12 +245,12 @@ fn finds_the_target_branch_and_whether_it_is_the_default() {
     let repo = sample_repo();
     repo.git(&["branch", "release/1"]);
     let clone = repo.clone_to("clone", &[]).with_local_settings();
-    let trunk_for = |base: Option<&str>| {
+    let branch_and_is_default = |base: Option<&str>| {
         let repository = clone.open();
-        let trunk = repository
+        let target = repository
             .base_branch(&repository.base(base).unwrap())
             .unwrap();
-        (trunk.branch, trunk.is_default)
+        (target.branch, target.is_default)
     };
 
     let main = (Some("main".to_owned()), Some(true));
@@ -254,17 +261,22 @@ fn finds_the_target_branch_and_whether_it_is_the_default() {
         Some("origin/HEAD"),
         Some("refs/heads/main"),
     ] {
-        assert_eq!(trunk_for(base), main, "{base:?}");
+        assert_eq!(branch_and_is_default(base), main, "{base:?}");
     }
 
     assert_eq!(
-        trunk_for(Some("origin/release/1")),
+        branch_and_is_default(Some("origin/release/1")),
         (Some("release/1".to_owned()), Some(false))
     );
-    assert_eq!(trunk_for(Some("HEAD~0")), (None, None));
+    // This revision names no branch.
+    assert_eq!(branch_and_is_default(Some("HEAD~0")), (None, None));
 
+    // Without `origin/HEAD`, the default branch is unknown.
     clone.git(&["remote", "set-head", "origin", "--delete"]);
-    assert_eq!(trunk_for(Some("main")), (Some("main".to_owned()), None));
+    assert_eq!(
+        branch_and_is_default(Some("main")),
+        (Some("main".to_owned()), None)
+    );
 }
 
 #[test]

@@ -127,6 +127,7 @@ fn result_line(repo: &Path, job: fn(&Repository) -> anyhow::Result<String>) -> S
         hint: hint_of(&error).map(ToString::to_string).unwrap_or_default(),
         message: format!("{error:#}"),
     });
+    // The newline ends the line on which the test harness has printed the test's name.
     format!(
         "\n{RESULT_PREFIX}{}",
         serde_json::to_string(&result).unwrap()

@@ -1,4 +1,8 @@
 //! Tests the step that moves the proposal branch: concurrent updates, lock files, work trees and the committer.
+//!
+//! `propose` commits changes to `BRANCH`, on top of a base revision. The sample changes add the
+//! file `OVERLAY` and edit the kustomization. `assert_fails` takes the kind of error, its hint, and
+//! parts of its message.
 
 use leeward::failure::FailureKind;
 use leeward::git::{CommitRequest, Signing};
@@ -32,6 +36,7 @@ fn commit_with_interference(repo: &TestRepo, interfere: impl FnOnce()) -> anyhow
 fn never_moves_a_branch_that_moved_meanwhile() {
     let retry_hint = Some("run the command again");
     let repo = sample_repo();
+    // Another process creates the branch.
     let result = commit_with_interference(&repo, || drop(repo.git(&["branch", BRANCH, "main"])));
     assert_fails(
         result,
@@ -45,6 +50,7 @@ fn never_moves_a_branch_that_moved_meanwhile() {
         "the concurrent update is kept"
     );
 
+    // Another process resets the branch.
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     let result = commit_with_interference(&repo, || {
         drop(repo.git(&["update-ref", &format!("refs/heads/{BRANCH}"), "main"]));
@@ -61,6 +67,7 @@ fn never_moves_a_branch_that_moved_meanwhile() {
         "the concurrent update is kept"
     );
 
+    // Another process deletes the branch.
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     let result = commit_with_interference(&repo, || drop(repo.git(&["branch", "-D", BRANCH])));
     assert_fails(
@@ -143,6 +150,7 @@ fn refuses_a_branch_that_is_checked_out_anywhere() {
         &["checked out"],
     );
 
+    // Git still counts a deleted work tree until it is pruned.
     std::fs::remove_dir_all(&linked).unwrap();
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),
@@ -208,6 +216,7 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
     let identities =
         |repo: &TestRepo| repo.git(&["log", "-1", "--format=%an <%ae>, %cn <%ce>", BRANCH]);
     let delete_branch = |repo: &TestRepo| drop(repo.try_git(&["branch", "-D", BRANCH]));
+    // The fixture's `user.name` is Jane Doe, and its `user.email` is jane@example.org.
     repo.git(&["config", "author.name", "Ann"]);
     repo.git(&["config", "committer.email", "bot@example.org"]);
     run_child(&mut propose_command(&[], &repo.path()));
@@ -217,6 +226,7 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
         "Ann <jane@example.org>, Jane Doe <bot@example.org>"
     );
 
+    // Variables take precedence. Characters that are invalid in a name are dropped.
     delete_branch(&repo);
     run_child(
         propose_command(&[], &repo.path())
@@ -230,6 +240,7 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
 
     delete_branch(&repo);
 
+    // Without an identity, the hint asks first for the name and then for the address.
     for key in ["user.name", "user.email", "author.name", "committer.email"] {
         repo.git(&["config", "--unset", key]);
     }

@@ -1,4 +1,8 @@
 //! Tests that leeward keeps commits that people add to its proposal branch, and refuses to overwrite their edits.
+//!
+//! `propose` commits changes to `BRANCH`, on top of a base revision. The sample changes add the
+//! file `OVERLAY` and edit the kustomization. `assert_fails` takes the kind of error, its hint, and
+//! parts of its message.
 
 use leeward::failure::FailureKind;
 use leeward::git::BranchUpdate;
@@ -42,6 +46,7 @@ fn builds_on_a_manual_commit_to_an_unrelated_file() {
 #[test]
 fn carries_changes_over_to_a_new_base() {
     let repo = repo_with_proposal();
+    // The branch edits the first line of the README, and the base edits the last one.
     repo.commit_on(
         BRANCH,
         "docs/README.md",
@@ -86,7 +91,7 @@ fn carries_changes_over_to_a_new_base() {
     assert_eq!(repo.show(BRANCH, "docs/runbook.md"), "call Pat\n");
     assert_eq!(repo.show(BRANCH, "docs/other.md"), "the base moved again\n");
 
-    repo.git(&["merge-base", "--is-ancestor", &merge.id, BRANCH]);
+    assert!(repo.is_ancestor(&merge.id, BRANCH));
     repo.assert_fsck_passes();
 }
 
@@ -194,6 +199,7 @@ fn a_conflict_with_the_base_is_refused_and_names_the_manual_commit() {
     assert_fails(result, FailureKind::Refused, Some(&hint), &fragments);
     assert_eq!(repo.rev_parse(BRANCH), manual_commit);
 
+    // Follow the advice, and resolve the conflict in favour of the branch.
     repo.git(&["switch", "-q", BRANCH]);
     repo.git(&["merge", "-q", "--no-edit", "-X", "ours", "main"]);
     repo.git(&["switch", "-q", "main"]);

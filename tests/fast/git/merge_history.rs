@@ -10,6 +10,7 @@ use crate::support::repo::TestRepo;
 /// Looks up the sample proposal in the history of `main`.
 fn merge_state(repo: &Repository) -> ChangeStatus {
     let base = repo.base(Some("main")).unwrap().commit;
+    // The proposal counts as present while its file `OVERLAY` has this content.
     repo.change_status(&base, OVERLAY, INCIDENT, &|bytes| {
         bytes.starts_with(b"kind: Incident")
     })
@@ -114,6 +115,7 @@ fn the_oldest_commit_of_a_shallow_clone_is_not_mistaken_for_the_merge() {
     let shallow = repo
         .clone_to("shallow", &["--depth", "2"])
         .with_local_settings();
+    // The proposal is merged, but both commits are beyond the clone's history.
     assert_eq!(commit_and_merge_ids(&shallow), (None, None));
     assert_eq!(shallow.open().commit_by_id(&repo.rev_parse("main~3")), None);
     assert_eq!(repo.open().commit_by_id("no id"), None);

@@ -1,4 +1,6 @@
 //! Tests which kinds of repository the adapter opens, and that the hints for unsupported ones work.
+//!
+//! `assert_fails` takes the kind of error, its hint, and parts of its message.
 
 use std::process::Command;
 
@@ -40,6 +42,7 @@ fn opens_a_subfolder_a_bare_repository_and_linked_work_trees() {
     propose(&bare.open(), "main", &sample_changes()).unwrap();
     bare.assert_fsck_passes();
 
+    // A clone whose Git directory is outside its work tree.
     let work_tree = repo.temp_dir().join("apart");
     let git_folder = repo.temp_dir().join("apart.git");
     let option = format!("--separate-git-dir={}", git_folder.display());
@@ -232,6 +235,7 @@ fn refuses_sha256_until_it_is_converted() {
     other.write("a", "a\n");
     other.commit("first");
     assert_refused_then_run_hint(&other, &["SHA-256"]);
+    // The hint creates a converted copy in `../sha1`.
     assert_eq!(
         repo.sibling("sha1")
             .open()
@@ -256,6 +260,7 @@ fn refuses_reftable_and_unknown_extensions() {
         &["reftable"],
     );
 
+    // Git itself may refuse the repository now, so name the configuration file directly.
     repo.git(&[
         "config",
         "-f",

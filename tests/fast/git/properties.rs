@@ -80,12 +80,8 @@ impl History {
             }
             Event::MergeBaseIntoBranch => {
                 self.repo.git(&["switch", "-q", BRANCH]);
-                if !self
-                    .repo
-                    .try_git(&["merge", "-q", "--no-edit", "main"])
-                    .status
-                    .success()
-                {
+                let merge = self.repo.try_git(&["merge", "-q", "--no-edit", "main"]);
+                if !merge.status.success() {
                     self.repo.git(&["merge", "--abort"]);
                 }
                 self.repo.git(&["switch", "-q", "main"]);
@@ -105,6 +101,7 @@ impl History {
     fn merge(&self, options: &[&str]) {
         let args = [&["merge", "-q"], options, &[BRANCH]].concat();
         if self.repo.try_git(&args).status.success() {
+            // Only a squash leaves something to commit. After a real merge, this fails harmlessly.
             self.repo.try_git(&["commit", "-q", "-m", "squashed"]);
         } else {
             self.repo.git(&["reset", "-q", "--hard", "HEAD"]);
@@ -134,8 +131,7 @@ impl History {
 
         if old_tip.status.success() {
             let old_tip = String::from_utf8(old_tip.stdout).unwrap();
-            self.repo
-                .git(&["merge-base", "--is-ancestor", old_tip.trim(), BRANCH]);
+            assert!(self.repo.is_ancestor(old_tip.trim(), BRANCH));
         }
         self.assert_contents(&commit.id, &proposed, &outcome);
 
@@ -161,6 +157,7 @@ impl History {
             assert_eq!(self.repo.show(id, path), *text, "{path} {outcome:?}");
         }
 
+        // A branch that was left unchanged may be behind `main`, and so differ in other files too.
         if !matches!(outcome, BranchUpdate::AlreadyProposed(_)) {
             for path in self
                 .repo

@@ -1,4 +1,8 @@
 //! Tests each outcome of committing a proposal: the resulting files, the parent commits and the branch position.
+//!
+//! `propose` commits changes to `BRANCH`, on top of a base revision. The sample changes add the
+//! file `OVERLAY` and edit the kustomization. `assert_fails` takes the kind of error, its hint, and
+//! parts of its message.
 
 use std::os::unix::fs::PermissionsExt as _;
 
@@ -70,10 +74,8 @@ fn starts_with_one_commit_on_the_base() {
 fn makes_the_same_commit_from_the_same_input() {
     let ids: Vec<String> = (0..2)
         .map(|_| {
-            propose(&sample_repo().open(), "main", &sample_changes())
-                .unwrap()
-                .1
-                .id
+            let (_, commit) = propose(&sample_repo().open(), "main", &sample_changes()).unwrap();
+            commit.id
         })
         .collect();
     assert_eq!(ids[0], ids[1]);
@@ -88,14 +90,14 @@ fn prepared_files_can_be_read_before_the_commit() {
         (OVERLAY, Some("kind: Incident\n")),
         ("docs/README.md", None),
     ]);
-    let draft = CommitRequest {
+    let request = CommitRequest {
         base: &base,
         branch: BRANCH,
         changes: &changes,
         incident: INCIDENT,
     };
 
-    let prepared = repository.prepare(&draft).unwrap();
+    let prepared = repository.prepare(&request).unwrap();
     assert_eq!(
         &*prepared.files().read(OVERLAY).unwrap(),
         b"kind: Incident\n"
@@ -125,6 +127,7 @@ fn does_nothing_when_it_is_proposed_already() {
     assert_eq!(outcome, BranchUpdate::AlreadyProposed(first.clone()));
     assert_eq!(repo.rev_parse(BRANCH), first.id);
 
+    // After a squash, the base itself has the files.
     repo.git(&["merge", "-q", "--squash", BRANCH]);
     repo.commit("squashed");
     repo.git(&["branch", "-q", "-D", BRANCH]);
@@ -217,7 +220,7 @@ fn starts_again_when_its_branch_is_merged() {
     assert_eq!(outcome, BranchUpdate::New);
     assert_eq!(repo.parents(BRANCH), [repo.rev_parse("main")]);
 
-    repo.git(&["merge-base", "--is-ancestor", &first.id, BRANCH]);
+    assert!(repo.is_ancestor(&first.id, BRANCH));
 }
 
 #[test]
@@ -226,9 +229,11 @@ fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
     let (_, first) = propose(&repo.open(), "main", &sample_changes()).unwrap();
     let clone = repo.clone_to("clone", &[]).with_local_settings();
 
+    // The clone has no local branch.
     let (outcome, _) = propose(&clone.open(), "origin/main", &sample_changes()).unwrap();
     assert_eq!(outcome, BranchUpdate::AlreadyProposed(first.clone()));
 
+    // The local branch falls behind the remote one.
     clone.git(&["branch", "-q", BRANCH, &format!("origin/{BRANCH}")]);
 
     let (_, second) = propose(
@@ -253,6 +258,7 @@ fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
     );
     assert_eq!(clone.parents(BRANCH), std::slice::from_ref(&second.id));
 
+    // Make the branches diverge: commit on top of `first` while the remote branch is hidden.
     clone.git(&["update-ref", &format!("refs/heads/{BRANCH}"), &first.id]);
     let other = file_changes(&[(OVERLAY, Some("four\n"))]);
     clone.git(&["update-ref", "-d", &format!("refs/remotes/origin/{BRANCH}")]);
@@ -268,6 +274,7 @@ fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
     .unwrap();
     assert_eq!(outcome, BranchUpdate::FastForward { tip: second });
 
+    // An unpushed manual commit is never discarded.
     clone.git(&["update-ref", &format!("refs/heads/{BRANCH}"), &first.id]);
     clone.commit_on(BRANCH, "docs/README.md", "by a person\n");
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
@@ -329,7 +336,7 @@ fn refuses_conflicting_and_invalid_branch_names() {
         "leeward/a\n/b",
         "leeward/a.lock",
     ] {
-        let draft = CommitRequest {
+        let request = CommitRequest {
             base: &base,
             branch,
             changes: &sample_changes(),
@@ -337,7 +344,7 @@ fn refuses_conflicting_and_invalid_branch_names() {
         };
 
         assert_fails(
-            repository.prepare(&draft).map(drop),
+            repository.prepare(&request).map(drop),
             FailureKind::Refused,
             None,
             &["not a branch of leeward"],
@@ -357,6 +364,7 @@ fn keeps_modes_and_refuses_to_write_through_links_and_submodules() {
     std::os::unix::fs::symlink("clusters", repo.path().join("linked")).unwrap();
     repo.git(&["add", "-A"]);
     let head = repo.rev_parse("HEAD");
+    // In Git, mode 160000 is a submodule, and 120000 is a symbolic link.
     repo.git(&[
         "update-index",
         "--add",
@@ -424,6 +432,7 @@ fn is_not_disturbed_by_attributes_filters_and_hooks() {
         "version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 5\n",
     );
     repo.commit("pointers");
+    // Every filter and hook would fail if it ran.
     for key in ["filter.lfs.clean", "filter.lfs.smudge"] {
         repo.git(&["config", key, "false"]);
     }

@@ -1,4 +1,6 @@
 //! Tests commit signing with SSH and GPG keys. `git verify-commit` checks the signatures.
+//!
+//! In `git log`, `%G?` prints `G` for a good signature and `N` for none.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -69,6 +71,7 @@ fn signs_with_an_ssh_key_as_configured() {
         "gpg.ssh.defaultKeyCommand",
         &format!("cat {}", public_key.display()),
     ]);
+    // This wrapper starts an agent with the key, signs, and stops the agent again.
     let agent = repo.temp_dir().join("ssh-keygen");
     write_script(
         &agent,
@@ -97,7 +100,7 @@ fn signing_flags_override_the_git_settings() {
         let repository = repo.open();
         let base = repository.base(Some("main")).unwrap().commit;
         let changes = sample_changes();
-        let draft = CommitRequest {
+        let request = CommitRequest {
             base: &base,
             branch: BRANCH,
             changes: &changes,
@@ -105,7 +108,12 @@ fn signing_flags_override_the_git_settings() {
         };
 
         repository
-            .commit(repository.prepare(&draft).unwrap(), MESSAGE, now(), signing)
+            .commit(
+                repository.prepare(&request).unwrap(),
+                MESSAGE,
+                now(),
+                signing,
+            )
             .unwrap();
         assert_eq!(repo.git(&["log", "-1", "--format=%G?", BRANCH]), expected);
 
@@ -165,6 +173,7 @@ fn signs_with_gpg() {
     );
     assert!(!repo.has_branch(BRANCH));
 
+    // Stop the agent that gpg started for the temporary home.
     drop(
         Command::new("gpgconf")
             .env("GNUPGHOME", home.path())

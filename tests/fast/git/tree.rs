@@ -18,6 +18,7 @@ fn repo_with_every_entry_type() -> TestRepo {
     repo.git(&["add", "-A"]);
     repo.git(&["update-index", "--chmod=+x", "bin/run"]);
     let head = repo.rev_parse("HEAD");
+    // Mode 160000 is a submodule.
     repo.git(&[
         "update-index",
         "--add",
@@ -60,6 +61,7 @@ fn shows_files_folders_links_and_submodules() {
     };
 
     let hex_id = repo.rev_parse("main:bin/run");
+    // Decode the 20 bytes of the SHA-1 id.
     let expected_id = (0..20).map(|n| u8::from_str_radix(&hex_id[2 * n..2 * n + 2], 16).unwrap());
     assert_eq!(id.to_vec(), expected_id.collect::<Vec<_>>());
     assert_eq!(&*tree.read("bin/run").unwrap(), b"#!/bin/sh\n");
@@ -147,6 +149,7 @@ fn a_missing_or_corrupt_object_is_an_error_not_an_absent_file() {
 #[test]
 fn a_file_whose_name_is_not_utf8_can_be_read_by_its_listed_name() {
     let repo = sample_repo();
+    // Create the branch `odd` with one file, named `ä.txt` in Latin-1 (octal 344).
     let script = "blob=$(git hash-object -w docs/README.md); \
          tree=$(printf '100644 blob %s\\t\\344.txt\\0' $blob | git mktree -z); \
          git update-ref refs/heads/odd $(git commit-tree $tree -m odd)";
@@ -217,6 +220,7 @@ fn reports_file_sizes_and_refuses_an_oversized_link() {
     let repo = repo_with_every_entry_type();
     repo.write("long", &"x".repeat(5000));
     let id = repo.git(&["hash-object", "-w", "long"]);
+    // Mode 120000 makes this blob the target of a symbolic link.
     repo.git(&[
         "update-index",
         "--add",

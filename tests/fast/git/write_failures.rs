@@ -98,6 +98,7 @@ fn reports_a_read_only_repository() {
 fn reports_an_exceeded_file_size_limit() {
     let repo = sample_repo();
     let branches = repo.git(&["for-each-ref"]);
+    // With SIGXFSZ ignored, a write beyond the limit fails instead of killing the process.
     let mut child = propose_command(
         &["sh", "-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"],
         &repo.path(),
@@ -146,9 +147,7 @@ fn reports_a_full_disk() {
 
 #[test]
 fn the_next_run_makes_the_same_commit_after_a_kill() {
-    let expected = propose(&sample_repo().open(), "main", &sample_changes())
-        .unwrap()
-        .1;
+    let (_, expected) = propose(&sample_repo().open(), "main", &sample_changes()).unwrap();
     let mut killed = 0;
     let mut locked = 0;
     let mut round: u64 = 0;
@@ -170,11 +169,14 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
         std::thread::sleep(Duration::from_micros(delay_micros));
         round += 1;
         child.kill().unwrap();
-        killed += usize::from(!child.wait().unwrap().success());
+        if !child.wait().unwrap().success() {
+            killed += 1;
+        }
 
         assert_eq!(before, repo.work_tree_snapshot());
         repo.assert_fsck_passes();
 
+        // leeward never removes a stale lock itself, so do what its hint tells the user.
         let lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
         if lock.exists() {
             locked += 1;

@@ -9,6 +9,7 @@ use leeward::cli::Cli;
 use leeward::suggestion::{Hint, Writes};
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED};
 use crate::support::http::{Request, Response};
 use crate::support::repo::{Run, TestRepo, files_below};
 use crate::support::s3::{
@@ -110,6 +111,7 @@ fn a_key_is_created_once_and_tested_on_each_run() {
     assert_eq!(report["operation"], "tested", "{again:?}");
     assert_eq!(report["works"], true, "{again:?}");
 
+    // `places` lists the tested folders. `is_wider` means that the key reaches beyond them.
     let location = &report["places"][0];
     let allowed_calls = location["calls"]
         .as_array()
@@ -156,7 +158,7 @@ fn a_rerun_completes_an_interrupted_run() {
     // The server failed, so it may or may not have the key.
     let (repo, _) = repo_with_minio(Some(Response::new(503, "{\"Code\":\"SlowDown\"}")));
     let run = run_key(&repo, &[]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(
         run.stderr
             .contains("(SlowDown); the storage may have the key of `../new.env`"),
@@ -205,7 +207,7 @@ fn no_file_remains_if_the_key_was_not_created() {
     let (repo, _) = repo_with_minio(Some(Response::new(403, "{\"Code\":\"AccessDenied\"}")));
     let run = run_key(&repo, &[]);
     assert!(
-        run.code == 4
+        run.code == EXTERNAL
             && run
                 .stderr
                 .contains("the admin credentials lack a right (AccessDenied)"),
@@ -220,7 +222,7 @@ fn no_file_remains_if_the_key_was_not_created() {
     let repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
     let run = run_key(&repo, &[]);
     assert!(
-        run.code == 3 && run.stderr.contains("the storage is no MinIO"),
+        run.code == REFUSED && run.stderr.contains("the storage is no MinIO"),
         "{run:?}"
     );
     assert!(!key_file(&repo).exists());
@@ -233,7 +235,10 @@ fn a_key_file_in_the_work_tree_must_be_ignored_by_git() {
     let file_in_repo = ["key", "--credentials", "new.env", "--storage", "minio-a"];
     let run = repo.leeward_with_env(&file_in_repo, &ADMIN_VARIABLES);
     let hint = format!("hint: --credentials {}\n", key_file(&repo).display());
-    assert!(run.code == 3 && run.stderr.ends_with(&hint), "{run:?}");
+    assert!(
+        run.code == REFUSED && run.stderr.ends_with(&hint),
+        "{run:?}"
+    );
     assert!(!repo.path().join("new.env").exists());
 
     repo.write(".gitignore", "*.env\n");
@@ -242,9 +247,10 @@ fn a_key_file_in_the_work_tree_must_be_ignored_by_git() {
         0
     );
 
+    // Creating another key needs admin credentials.
     let run = repo.leeward(&["key", "--credentials", "other.env", "--storage", "minio-a"]);
     assert!(
-        run.code == 3 && run.stderr.ends_with("hint: --admin-credentials FILE\n"),
+        run.code == REFUSED && run.stderr.ends_with("hint: --admin-credentials FILE\n"),
         "{run:?}"
     );
 }
@@ -284,7 +290,7 @@ fn the_report_names_failing_calls_and_excess_permissions() {
     let expected = "The key in ../new.env does not work on minio-a: PutObject is refused in pxc/c1 (AccessDenied) ";
 
     assert!(
-        run.code == 1 && one_line(&run.stdout).starts_with(expected),
+        run.code == FOUND && one_line(&run.stdout).starts_with(expected),
         "{run:?}"
     );
     assert!(
@@ -405,6 +411,7 @@ fn the_next_command_records_the_expiry_date() {
 #[test]
 fn a_rotation_is_suggested_only_for_clusters_with_a_binlog_collector() {
     let (repo, _) = repo_with_minio(None);
+    // Turn off point-in-time recovery in `pxc-b`, by extending the patch just above `resources`.
     let anchor = "resources:\n";
     let patch = "      - op: replace\n        path: /spec/backup/pitr/enabled\n        value: false\nresources:\n";
     repo.replace("clusters/prod-b/pxc/kustomization.yaml", anchor, patch);

@@ -30,6 +30,7 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
         "leeward/minio-a-1122/protect",
     );
 
+    // There is no warning 31 days before the date.
     assert!(!output_at(&["status"], "2027-01-29T10:00:00Z").contains("key-expires"));
 
     let before_expiry = output_at(&["status"], "2027-02-20T10:00:00Z");

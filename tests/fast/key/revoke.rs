@@ -1,10 +1,13 @@
 //! `key --revoke` disables the old key, but only after it has confirmed that nothing uses the key any more.
 //! Anything that leeward cannot read counts as a possible user.
+//!
+//! Every key contains `sesame`, so that a leak is easy to detect. A site is one Kubernetes cluster.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
+use crate::support::exit_code::REFUSED;
 use crate::support::http::Response;
 use crate::support::kube_api::responses::{failure, failure_with_details};
 use crate::support::kube_api::{FakeKubeApi, kubeconfig_for};
@@ -97,9 +100,10 @@ impl Rotation {
         let storage = start_minio();
         let mut live = LiveCluster::during_outage();
         live.set_endpoint(&storage.endpoint());
-        live.collector_pods = vec![collector_pod(
-            &json!({"restartCount": 0, "state": {"running": {"startedAt": "2026-11-22T09:00:00Z"}}}),
-        )];
+        live.collector_pods = vec![collector_pod(&json!({
+            "restartCount": 0,
+            "state": {"running": {"startedAt": "2026-11-22T09:00:00Z"}},
+        }))];
         edit(&mut live);
 
         let repo = TestRepo::empty();
@@ -137,6 +141,7 @@ impl Rotation {
             )
             .start_api();
 
+        // Prepend the new server and context to the lists in the first site's kubeconfig.
         let server = format!(
             "clusters: [{{name: us, cluster: {{server: 'http://127.0.0.1:{}'}}}}, ",
             site.port
@@ -178,7 +183,7 @@ impl Rotation {
     fn assert_revoke_refused(&self, reason: &str) {
         let run = self.revoke();
         assert!(
-            run.code == 3 && run.stderr.contains(reason),
+            run.code == REFUSED && run.stderr.contains(reason),
             "{reason}: {run:?}"
         );
         assert!(!self.is_old_key_disabled(), "{run:?}");
@@ -243,7 +248,8 @@ fn a_key_that_the_cluster_uses_or_may_use_stays() {
     ))
     .assert_revoke_refused("Secret `pxc/keys` still has the old key");
 
-    Rotation::with_secret(Response::json(200, &secret(NEW_KEY_BASE64, "2026-11-22T09:30:00Z"))).assert_revoke_refused(
+    let changed_after_restart = secret(NEW_KEY_BASE64, "2026-11-22T09:30:00Z");
+    Rotation::with_secret(Response::json(200, &changed_after_restart)).assert_revoke_refused(
         "the binlog collector of pxc/cluster1 may use the old key: it started before its Secret changed",
     );
 
@@ -313,14 +319,15 @@ fn the_old_key_is_read_from_its_secret_only_with_read_secrets() {
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
 
         let text = std::fs::read_to_string(rotation.repo.path().join(file)).unwrap();
+        let reads_secrets = flags.contains(&"--read-secrets");
         assert_eq!(
             text.contains("\nOLD_ACCESS_KEY_ID=sesame-old\n"),
-            !flags.is_empty(),
+            reads_secrets,
             "{file}"
         );
         assert_eq!(
             run.stdout.contains("--revoke needs the old access key"),
-            flags.is_empty(),
+            !reads_secrets,
             "{run:?}"
         );
     }
@@ -350,6 +357,7 @@ fn the_old_key_is_added_to_an_existing_file_while_a_secret_has_it() {
             kubeconfig.to_str().unwrap(),
         ];
 
+        // The second run must not add the line again.
         for _ in 0..2 {
             let run = rotation.repo.leeward(&command);
             assert_eq!(
@@ -461,7 +469,7 @@ fn a_named_site_is_checked_even_if_git_does_not_show_it() {
         .repo
         .leeward_with_env(&command, &[("KUBECONFIG", kubeconfig.to_str().unwrap())]);
     assert!(
-        run.code == 3 && run.stderr.contains("still has the old key in context `us`"),
+        run.code == REFUSED && run.stderr.contains("still has the old key in context `us`"),
         "{run:?}"
     );
 }

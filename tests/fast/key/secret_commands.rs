@@ -11,6 +11,10 @@ use crate::support::repo::{Run, TestRepo};
 use crate::support::s3::FakeS3;
 
 const SITES: [&str; 2] = ["eu", "us"];
+// The position of each site in the list of deliveries.
+const EU: usize = 0;
+const US: usize = 1;
+
 const KEY: &str = "AWS_ACCESS_KEY_ID=sesame-id\nAWS_SECRET_ACCESS_KEY=sesame/+=\n";
 const CONTEXTS: &str =
     "version: 1\nclusters: {'eu:shop/db': {context: eu}, 'us:shop/db': {context: us}}\n";
@@ -246,13 +250,14 @@ fn commands_store_exactly_the_tested_key() {
     for content in [KEY, KEY.trim_end(), &format!("{unrelated}{KEY}")] {
         sites.write_key(content.as_bytes());
         let scripts = sites.scripts();
-        assert_eq!(sites.capture_input(&scripts[0]), "sesame-id|sesame/+=|");
-        assert_eq!(sites.capture_input(&scripts[1]), KEY);
+        // `eu` stores each value with one call of `vault`. `us` passes the lines to `kubectl`.
+        assert_eq!(sites.capture_input(&scripts[EU]), "sesame-id|sesame/+=|");
+        assert_eq!(sites.capture_input(&scripts[US]), KEY);
     }
 
     sites.write_key(format!("{KEY}AWS_SESSION_TOKEN=t\n").as_bytes());
     assert_eq!(
-        sites.capture_input(&sites.scripts()[0]),
+        sites.capture_input(&sites.scripts()[EU]),
         "sesame-id|sesame/+=|t|"
     );
 }
@@ -301,7 +306,7 @@ fn a_key_file_of_an_earlier_release_still_works() {
         "{report}"
     );
     assert_eq!(
-        sites.capture_input(&sites.scripts()[0]),
+        sites.capture_input(&sites.scripts()[EU]),
         content.split_inclusive('\n').take(2).collect::<String>()
     );
 }
@@ -310,9 +315,10 @@ fn a_key_file_of_an_earlier_release_still_works() {
 fn kubectl_names_each_site_or_is_not_printed() {
     let sites = SitesWithSecrets::new();
     let scripts = sites.scripts();
-    assert_contains(&scripts[0], "| kubectl --context eu apply ");
-    assert_contains(&scripts[1], "| kubectl --context us apply ");
+    assert_contains(&scripts[EU], "| kubectl --context eu apply ");
+    assert_contains(&scripts[US], "| kubectl --context us apply ");
 
+    // Without configured contexts, a command could reach the wrong site, so both scripts are empty.
     sites.repo.write("leeward.yaml", "version: 1\n");
     assert_eq!(sites.scripts(), ["", ""]);
     assert!(
@@ -328,14 +334,14 @@ fn each_site_gets_the_file_that_is_deployed_to_it() {
     let sites = SitesWithSecrets::new();
     sites.add("secrets/one", "keys", &encrypted_secret("age1us"));
     sites.deploy("us", "secrets", json!({"path": "secrets/one"}));
-    assert_eq!(sites.scripts()[0], "");
+    assert_eq!(sites.scripts()[EU], "");
 
     sites.add("secrets/two", "keys", &encrypted_secret("age1eu"));
     sites.deploy("eu", "secrets", json!({"path": "secrets/two"}));
     let scripts = sites.scripts();
-    assert_contains(&scripts[0], "--age age1eu ");
-    assert_contains(&scripts[0], "--output secrets/two/keys.yaml");
-    assert_contains(&scripts[1], "--output secrets/one/keys.yaml");
+    assert_contains(&scripts[EU], "--age age1eu ");
+    assert_contains(&scripts[EU], "--output secrets/two/keys.yaml");
+    assert_contains(&scripts[US], "--output secrets/one/keys.yaml");
     assert_eq!(sites.folders_of_eu(), ["backups/eu"]);
 }
 
@@ -356,7 +362,7 @@ fn a_shared_base_widens_the_key_until_an_overlay_overrides_it() {
         "patches: [{path: patch.yaml, target: {kind: Secret}}]",
     );
     assert_eq!(sites.folders_of_eu(), ["backups/eu"]);
-    assert_contains(&sites.scripts()[0], "--value-stdin eu/patch.yaml");
+    assert_contains(&sites.scripts()[EU], "--value-stdin eu/patch.yaml");
 }
 
 #[test]
@@ -365,6 +371,7 @@ fn the_key_covers_every_cluster_that_reads_the_secret_or_its_store_entry() {
     sites.add("eu", "second", &cluster("second", "second"));
     assert_eq!(sites.folders_of_eu(), ["backups/eu", "backups/second"]);
 
+    // `kv/data/db` is another spelling of the Vault entry that `eu` reads.
     sites.add("us", "keys", &external_secret(extract_spec("kv/data/db")));
     sites.add("us", "store", &secret_store(&vault_provider("kv")));
     assert!(sites.folders_of_eu().contains(&"backups/us".to_owned()));
@@ -378,7 +385,7 @@ fn a_secret_that_also_serves_another_server_gets_no_command() {
         .repo
         .replace("eu/second.yaml", &ENDPOINT, "https://other.example");
 
-    let delivery = &sites.report(&["--cluster", "eu:shop/db"])["deliveries"][0];
+    let delivery = &sites.report(&["--cluster", "eu:shop/db"])["deliveries"][EU];
     assert_eq!(delivery["commands"], json!([]));
     assert_contains(delivery["note"].as_str().unwrap(), "other.example");
 }
@@ -406,7 +413,7 @@ fn a_secret_that_git_creates_is_never_applied_with_kubectl() {
             "apiVersion: onepassword.com/v1\nkind: OnePasswordItem\nmetadata: {name: keys}\n",
         );
 
-        let delivery = &sites.report(&[])["deliveries"][0];
+        let delivery = &sites.report(&[])["deliveries"][EU];
         assert_eq!(delivery["kept_by"], kept_by);
         assert_eq!(delivery["commands"], json!([]));
     }
@@ -418,6 +425,7 @@ fn sops_never_overwrites_other_objects_or_writes_plain_text() {
     for site in SITES {
         sites.add(site, "keys", &encrypted_secret("a"));
     }
+    // The file of `eu` also holds another object, and the values of `us` are not encrypted.
     let config_map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: other}";
     sites.repo.write(
         "eu/keys.yaml",
@@ -471,11 +479,11 @@ fn kubeseal_uses_the_certificate_or_controller_of_its_own_site() {
     sites.repo.write("sealed-secrets.pem", CERTIFICATE);
     let scripts = sites.scripts();
     assert_contains(
-        &scripts[0],
+        &scripts[EU],
         "kubeseal --context eu --format yaml --merge-into eu/keys.yaml",
     );
     assert_contains(
-        &scripts[1],
+        &scripts[US],
         "--cert flux/us/pub-sealed-secrets.pem --merge-into us/keys.yaml",
     );
 
@@ -493,12 +501,12 @@ fn kubeseal_uses_the_certificate_or_controller_of_its_own_site() {
     sites.add("infra", "release", &release);
     sites.deploy("eu", "infra", json!({"path": "infra"}));
     assert_contains(
-        &sites.scripts()[0],
+        &sites.scripts()[EU],
         "--controller-namespace tools --controller-name sealed-secrets ",
     );
 
     sites.repo.write("leeward.yaml", "version: 1\n");
-    assert_eq!(sites.scripts()[0], "");
+    assert_eq!(sites.scripts()[EU], "");
 }
 
 #[test]
@@ -522,14 +530,14 @@ fn a_store_is_read_as_each_site_deploys_it() {
     let infra = |site| json!({"path": "infra", "postBuild": {"substitute": {"SITE": site}}});
 
     sites.deploy("us", "infra", infra("us"));
-    assert_eq!(sites.scripts()[0], "");
+    assert_eq!(sites.scripts()[EU], "");
 
     sites.deploy("eu", "infra", infra("eu"));
     let scripts = sites.scripts();
-    assert_contains(&scripts[0], "-mount=eu db ");
-    assert_contains(&scripts[1], "-mount=us db ");
+    assert_contains(&scripts[EU], "-mount=eu db ");
+    assert_contains(&scripts[US], "-mount=us db ");
     assert_contains(
-        &scripts[1],
+        &scripts[US],
         "kubectl --context us annotate externalsecret keys -n shop ",
     );
 
@@ -540,7 +548,7 @@ fn a_store_is_read_as_each_site_deploys_it() {
         let mut spec = infra("eu");
         spec[field] = value;
         sites.deploy("eu", "infra", spec);
-        assert_eq!(sites.scripts()[0], "", "{field}");
+        assert_eq!(sites.scripts()[EU], "", "{field}");
     }
 }
 
@@ -585,7 +593,7 @@ fn commands_name_the_whole_address() {
 
     for (spec, provider, address) in cases {
         assert_contains(
-            &SitesWithSecrets::with_store(spec, &provider).scripts()[0],
+            &SitesWithSecrets::with_store(spec, &provider).scripts()[EU],
             address,
         );
     }
@@ -599,17 +607,21 @@ fn an_uncertain_address_gets_no_command() {
     half_known["data"][1]["remoteRef"]["property"] = "value".into();
 
     let cases = [
+        // The mount is an unresolved variable.
         (extract_spec("db"), vault_provider("${MOUNT}")),
+        // The server is reachable only inside the cluster.
         (
             extract_spec("db"),
             json!({"vault": {"server": "http://vault.tools.svc:8200", "path": "kv"}}),
         ),
         (extract_spec("db"), json!({"onepassword": {}})),
         (computed, vault_provider("kv")),
+        // Either entry may hold the key.
         (
             json!({"dataFrom": [{"extract": {"key": "a"}}, {"extract": {"key": "b"}}]}),
             vault_provider("kv"),
         ),
+        // A pinned version would not see the update.
         (
             json!({"dataFrom": [{"extract": {"key": "a", "version": "3"}}]}),
             vault_provider("kv"),
@@ -625,16 +637,20 @@ fn an_uncertain_address_gets_no_command() {
             vault_provider("kv"),
         ),
         (half_known, json!({"gcpsm": {"projectID": "live"}})),
+        // The project is not known.
         (two_entry_spec(), json!({"gcpsm": {}})),
+        // The role may belong to another account.
         (
             two_entry_spec(),
-            json!({"aws": {"service": "SecretsManager", "region": "eu-west-3", "role": "arn:other"}}),
+            json!({
+                "aws": {"service": "SecretsManager", "region": "eu-west-3", "role": "arn:other"},
+            }),
         ),
     ];
 
     for (spec, provider) in cases {
         assert_eq!(
-            SitesWithSecrets::with_store(spec.clone(), &provider).scripts()[0],
+            SitesWithSecrets::with_store(spec.clone(), &provider).scripts()[EU],
             "",
             "{spec} {provider}"
         );
@@ -650,8 +666,8 @@ fn no_refresh_is_printed_if_the_operator_would_ignore_it() {
         let mut spec = extract_spec("db");
         spec[field] = value.into();
 
-        let delivery =
-            &SitesWithSecrets::with_store(spec, &vault_provider("kv")).report(&[])["deliveries"][0];
+        let delivery = &SitesWithSecrets::with_store(spec, &vault_provider("kv")).report(&[])["deliveries"]
+            [EU];
         assert!(
             !delivery["commands"].to_string().contains("force-sync"),
             "{delivery}"

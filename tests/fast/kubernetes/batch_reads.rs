@@ -22,6 +22,7 @@ use crate::support::kube_api::responses::{
 
 const CONFIG_MAPS_PATH: &str = "/api/v1/namespaces/pxc/configmaps";
 const FIRST_PAGE: &str = "/api/v1/namespaces/pxc/configmaps?limit=500";
+/// The URL for the continue token `t+k`.
 const SECOND_PAGE: &str = "/api/v1/namespaces/pxc/configmaps?limit=500&continue=t%2Bk";
 
 fn numbered_names(count: usize) -> Vec<String> {
@@ -111,9 +112,15 @@ fn objects_that_the_list_does_not_return_are_read_by_name() {
     let first_half = |metadata: Value| list_page(&names[..10], &metadata);
     let second_half = || list_page(&names[10..], &json!({}));
     let continues = json!({"continue": "t+k", "remainingItemCount": 10});
-    let secret_list = json!({"kind": "SecretList", "apiVersion": "v1", "metadata": {}, "items": [config_map("m00")]});
+    let secret_list = json!({
+        "kind": "SecretList",
+        "apiVersion": "v1",
+        "metadata": {},
+        "items": [config_map("m00")],
+    });
     let expired = || failure(410, "Expired", "the token is too old");
 
+    // The last value of each case is how many of the 20 objects need a request of their own.
     for (case, first_page, second_page, reads_by_name) in [
         (
             "whole in two pages",
@@ -280,10 +287,12 @@ fn an_empty_list_alone_does_not_prove_absence() {
             route(NAMESPACE_PATH, namespace_not_found()),
         ]
     };
+    // The server has no routes for the objects, so no response says that they are missing.
     let (results, _) = read_config_maps(routes(), &names);
     let is_inconclusive = |result: &ReadResult| matches!(result, ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell);
     assert!(results.values().all(is_inconclusive), "{results:?}");
 
+    // Now each object gets a 404 that names it.
     let missing = |name: &String| {
         failure_with_details(
             404,
@@ -352,7 +361,7 @@ fn objects_in_many_namespaces_are_read_with_one_list() {
 #[test]
 fn secrets_and_metadata_are_never_listed() {
     let names = numbered_names(60);
-    for (kind, plural, depth) in [
+    for (kind, plural, detail) in [
         ("Secret", "secrets", ReadDetail::Whole),
         ("Secret", "secrets", ReadDetail::MetadataOnly),
         ("ConfigMap", "configmaps", ReadDetail::MetadataOnly),
@@ -360,7 +369,7 @@ fn secrets_and_metadata_are_never_listed() {
         let api = healthy_api();
         let requests: Vec<ReadRequest> = names
             .iter()
-            .map(|name| read_request(&object_id("", kind, name), depth))
+            .map(|name| read_request(&object_id("", kind, name), detail))
             .collect();
         api.client().read(&requests);
 
@@ -370,7 +379,7 @@ fn secrets_and_metadata_are_never_listed() {
         assert_eq!(
             lines.iter().filter(|line| is_named(line)).count(),
             60,
-            "{kind} {depth:?}"
+            "{kind} {detail:?}"
         );
         assert!(!lines.iter().any(|line| line.contains('?')), "{lines:?}");
     }
@@ -378,13 +387,18 @@ fn secrets_and_metadata_are_never_listed() {
 
 #[test]
 fn discovery_corrects_a_wrong_built_in_scope() {
+    // The client assumes that this kind is namespaced, but this server has it at cluster scope.
     let path = "/apis/pxc.percona.com/v1/perconaxtradbclusters/c1";
     let mut object = pxc_object();
     object["metadata"]
         .as_object_mut()
         .unwrap()
         .remove("namespace");
-    let resource = json!({"name": "perconaxtradbclusters", "kind": "PerconaXtraDBCluster", "namespaced": false});
+    let resource = json!({
+        "name": "perconaxtradbclusters",
+        "kind": "PerconaXtraDBCluster",
+        "namespaced": false,
+    });
     let kinds = json!({
         "kind": "APIResourceList",
         "groupVersion": "pxc.percona.com/v1",

@@ -1,5 +1,8 @@
 //! Responses that are truncated, slow, endless or not from an API server. The client must report an error, and never
 //! conclude that the object exists or is absent.
+//!
+//! The client knows the API path of `pxc_id()`, but needs discovery for `thing_id()`. In messages,
+//! `SERVER` stands for the server's URL.
 
 use std::time::{Duration, Instant};
 
@@ -318,6 +321,7 @@ fn a_missing_object_namespace_and_kind_are_distinguished() {
 
 #[test]
 fn a_version_is_absent_only_if_the_group_list_confirms_it() {
+    // In each case, `/apis` either still lists the version or gives no usable answer.
     for (name, groups) in [
         ("listed", served_groups()),
         (

@@ -1,5 +1,7 @@
 //! Connecting to an API server. Errors name the faulty kubeconfig entry or credential plugin, but never quote its
 //! content, which may include a token.
+//!
+//! `kubeconfig_for(port, user)` has one context, `here`, with the cluster `c` and the user `u`.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -52,6 +54,7 @@ fn an_unusable_kubeconfig_is_refused_with_the_faulty_entry() {
     let context_prefix = "failed to use context `here` of kubeconfig `DIR/kubeconfig`: ";
     let file_prefix = "failed to use kubeconfig `DIR/kubeconfig`: ";
     let valid = || kubeconfig_for(1, "{token: t0ken-t0ken}");
+    // Adds a field to the cluster and switches its server to HTTPS.
     let with_tls_field =
         |field: &str| valid().replace("server: \"http", &format!("{field}, server: \"https"));
     let context_hint = Some("--context here");
@@ -327,6 +330,7 @@ fn an_https_url_of_a_plain_http_server_is_unreachable() {
 #[test]
 fn a_server_behind_a_refusing_proxy_is_unreachable() {
     let proxy = Server::always(page_not_found());
+    // The text goes inside the quotes of `server: "..."`, so it can close them and add a field.
     let server_and_proxy = format!("https://api.example.com\", proxy-url: \"{}", proxy.url());
     assert_unreachable(
         &server_and_proxy,

@@ -53,6 +53,7 @@ fn an_apply_sets_dry_run_and_escapes_the_field_manager() {
 
         let sent = api.requests().remove(0);
         assert_eq!(sent.headers["content-type"], "application/apply-patch+yaml");
+        // The server-generated metadata was removed, and the namespace was added.
         assert_eq!(sent.json(), pxc_object());
     }
 }
@@ -148,7 +149,8 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
             message: message.to_owned(),
             hint: hint.map(Into::into),
         };
-        assert_eq!(dry_run(response).1, Err(expected));
+        let (_api, result) = dry_run(response);
+        assert_eq!(result, Err(expected));
     }
 }
 

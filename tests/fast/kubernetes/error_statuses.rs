@@ -25,6 +25,7 @@ fn each_error_status_has_its_own_reason_and_hint() {
     let grant = "grant verb `get` on `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`";
     let login = "log in again, then: kubectl auth whoami";
     let impersonate = "users \"ops\" is forbidden: User \"dev\" cannot impersonate resource \"users\" in API group \"\" at the cluster scope";
+    // Each case is the code, reason and message of the server's `Status`, and the expected error.
     for (code, reason, message, expected) in [
         (
             403,
@@ -112,8 +113,10 @@ fn each_error_status_has_its_own_reason_and_hint() {
             RequestError::new(ErrorReason::CannotTell, "the API server failed (410): too old"),
         ),
     ] {
-        let api = healthy_api_with([(PXC_PATH, failure_with_details(code, reason, &message, details()))]);
-        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Unread(expected.clone()), "{code} {message}");
+        let response = failure_with_details(code, reason, &message, details());
+        let api = healthy_api_with([(PXC_PATH, response)]);
+        let result = api.read(&pxc_id(), ReadDetail::Whole);
+        assert_eq!(result, ReadResult::Unread(expected.clone()), "{code} {message}");
 
 // The same status during discovery gives the same reason.
         let api = healthy_api_with([(THING_DISCOVERY_PATH, failure(code, reason, &message))]);

@@ -68,10 +68,10 @@ pub(super) fn config_map(name: &str) -> Value {
     })
 }
 
-pub(super) fn read_request(id: &ObjectId, depth: ReadDetail) -> ReadRequest {
+pub(super) fn read_request(id: &ObjectId, detail: ReadDetail) -> ReadRequest {
     ReadRequest {
         id: id.clone(),
-        detail: depth,
+        detail,
     }
 }
 
@@ -148,8 +148,8 @@ impl FakeKubeApi {
     }
 
     /// Reads one object with a new client.
-    pub(super) fn read(&self, id: &ObjectId, depth: ReadDetail) -> ReadResult {
-        let mut results = self.client().read(&[read_request(id, depth)]);
+    pub(super) fn read(&self, id: &ObjectId, detail: ReadDetail) -> ReadResult {
+        let mut results = self.client().read(&[read_request(id, detail)]);
         let result = results.remove(id).unwrap();
         assert!(results.is_empty(), "{results:?}");
         result

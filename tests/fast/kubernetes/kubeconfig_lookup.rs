@@ -66,6 +66,7 @@ fn check_each_environment() {
         std::fs::create_dir_all(folder.path().join(name).parent().unwrap()).unwrap();
         std::fs::write(folder.path().join(name), text).unwrap();
     };
+    // The port in the result, 1 or 2, shows which file was used. An error reads `MESSAGE | HINT`.
     write("home/.kube/config", &kubeconfig_for(1, "{}"));
     write("two", &kubeconfig_for(2, "{}").replace("here", "two"));
     write("broken", "{");
@@ -95,6 +96,7 @@ fn check_each_environment() {
             vec![home, ("KUBECONFIG", "DIR/two:DIR/home/.kube/config")],
             "context `two` at `http://127.0.0.1:2`".to_owned(),
         ),
+        // The debug override of the `kube` crate is ignored.
         (
             vec![home, ("KUBE_RS_DEBUG_OVERRIDE_URL", "http://127.0.0.1:9")],
             "context `here` at `http://127.0.0.1:1`".to_owned(),
@@ -131,6 +133,7 @@ fn check_each_environment() {
         );
     }
 
+    // Only a pod without any kubeconfig tries its service account.
     let empty_home = TempDir::new().unwrap();
     let error = connect_in_child(empty_home.path(), &[("HOME", "DIR"), in_pod]);
     assert!(

@@ -45,6 +45,7 @@ fn pod(name: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": "pxc"}})
 }
 
+/// Returns a page of pods. An empty token marks the last page.
 fn page(items: &Value, continue_token: &str) -> Response {
     let metadata = json!({"continue": continue_token});
     Response::json(
@@ -78,14 +79,11 @@ fn all_pages_are_read_and_items_get_their_kind() {
         requests,
         [format!("GET {FIRST_PAGE}"), format!("GET {SECOND_PAGE}")]
     );
-    assert_eq!(
-        list_pods([(FIRST_PAGE, page(&json!([]), ""))]).0,
-        Ok(Vec::new())
-    );
-    assert_eq!(
-        list_pods([(FIRST_PAGE, page(&Value::Null, ""))]).0,
-        Ok(Vec::new())
-    );
+
+    for no_items in [json!([]), Value::Null] {
+        let (result, _) = list_pods([(FIRST_PAGE, page(&no_items, ""))]);
+        assert_eq!(result, Ok(Vec::new()));
+    }
 }
 
 #[test]
@@ -115,6 +113,7 @@ fn an_expired_continue_token_restarts_the_list() {
         api.client().list(&pod_query()),
         Ok(vec![pod("a"), pod("c")])
     );
+    // Both pages were requested twice.
     assert_eq!(api.requests().len(), 4);
 
     // The client gives up after three attempts.
@@ -232,6 +231,7 @@ fn a_kind_is_absent_only_if_discovery_confirms_it() {
         Err(RequestError::new(ErrorReason::Absent, message))
     );
 
+    // Here discovery lists the kind, so the 404 proves nothing.
     let api = healthy_api_with([(BACKUPS_URL, page_not_found())]);
     let error = api.client().list(&backup_query()).unwrap_err();
     assert_eq!(

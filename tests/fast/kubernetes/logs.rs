@@ -56,6 +56,7 @@ fn log_options_become_query_parameters() {
 
 #[test]
 fn the_size_limit_keeps_the_end_of_a_log() {
+    // `log_request` sets a limit of 100 bytes.
     let long = "0123456789".repeat(1_000_000);
     assert_eq!(read_log(log_response(&long)), Ok("0123456789".repeat(10)));
     let exact = "x".repeat(100);
@@ -145,6 +146,7 @@ fn a_partly_received_log_is_an_error_and_is_not_retried() {
         Err(broken.clone())
     );
 
+    // When streaming, the caller keeps the lines that arrived. A retry would deliver them twice.
     let api = healthy_api_with([
         (LOG_URL, Response::Raw(truncated.into())),
         (

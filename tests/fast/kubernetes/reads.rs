@@ -31,6 +31,7 @@ fn a_failed_read_does_not_affect_other_objects() {
         "/apis/broken.io/v1".to_owned(),
         failure(503, "ServiceUnavailable", "x"),
     )];
+    // `Ok(None)` stands for an absent object, and `Err` for one that could not be read.
     let mut expected = BTreeMap::new();
     for index in 0..100 {
         let name = format!("m{index:02}");
@@ -190,6 +191,7 @@ fn an_incomplete_id_is_not_requested() {
         );
     }
 
+    // Only discovery requests were sent.
     let lines = api.sorted_requests();
     assert!(
         lines

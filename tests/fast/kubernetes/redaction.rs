@@ -20,7 +20,10 @@ fn secret() -> Value {
         "data": {"PASSWORD": PASSWORD_BASE64},
         "stringData": {"OTHER": PASSWORD},
     });
-    let annotations = json!({"kubectl.kubernetes.io/last-applied-configuration": applied.to_string(), "kept": "yes"});
+    let annotations = json!({
+        "kubectl.kubernetes.io/last-applied-configuration": applied.to_string(),
+        "kept": "yes",
+    });
 
     json!({
         "apiVersion": "v1",

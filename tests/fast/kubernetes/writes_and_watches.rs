@@ -173,6 +173,7 @@ fn time_watch(response: Response) -> Duration {
     let elapsed = started.elapsed();
 
     let requests = api.sorted_requests();
+    // The server-side timeout is longer than the wait, so the client ends the watch.
     let line = format!(
         "GET {COLLECTION_PATH}?watch=true&fieldSelector=metadata.name%3Dc1&timeoutSeconds=3"
     );

@@ -1,5 +1,11 @@
 //! Bad input: repositories, revisions, and trees that cannot be read.
+//!
+//! `TestRepo::gitops` has the clusters `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the
+//! folders that Flux deploys, are `clusters/prod-a/pxc` and `clusters/prod-b/pxc`. `FAILOVER`
+//! proposes to move the backups of `pxc-a/cluster1` from the storage `minio-a` to the target
+//! `minio-b`. In expected errors, `@` stands for the temporary directory.
 
+use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::TestRepo;
 
@@ -10,14 +16,14 @@ fn refuses_a_folder_outside_any_repository() {
     let path = repo.temp_dir().join("elsewhere");
     repo.assert_refuses(
         &failover_with(&["--repo", path.to_str().unwrap()]),
-        3,
+        REFUSED,
         "error: failed to open repository `@/elsewhere`\ncaused by: not inside a git repository\nhint: --repo DIR\n",
     );
     let path = repo.temp_dir().join("nowhere");
 
     repo.assert_refuses(
         &failover_with(&["--repo", path.to_str().unwrap()]),
-        3,
+        REFUSED,
         "error: failed to open repository `@/nowhere`\ncaused by: no such folder\nhint: --repo DIR\n",
     );
 }
@@ -27,13 +33,13 @@ fn refuses_an_unknown_revision() {
     let repo = TestRepo::gitops();
     repo.assert_refuses(
         &failover_with(&["--base", "nope"]),
-        3,
+        REFUSED,
         "error: failed to resolve revision `nope`\ncaused by: no such revision\nhint: --base main\n",
     );
 
     repo.assert_refuses(
         &failover_with(&["--base", "HEAD:leeward.yaml"]),
-        3,
+        REFUSED,
         "error: failed to resolve revision `HEAD:leeward.yaml`\ncaused by: it is not a commit\nhint: --base REV\n",
     );
 }
@@ -42,7 +48,7 @@ fn refuses_an_unknown_revision() {
 fn refuses_an_empty_repository() {
     TestRepo::empty().assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to choose the base\ncaused by: branch `main` has no commit yet\nhint: --base REV\n",
     );
 }
@@ -60,7 +66,7 @@ fn refuses_a_tree_without_a_cluster() {
 
     repo.assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: no `PerconaXtraDBCluster` in any root of the base\nhint: --base REV\n",
     );
 }
@@ -79,7 +85,7 @@ fn reports_a_missing_git_object() {
 
     repo.assert_refuses(
         &FAILOVER,
-        4,
+        EXTERNAL,
         "error: failed to read `base/pxc/cluster.yaml`: object \
             `3f30d7634c90ae71e1bd763e5328fb4176ea57a1` is not in the repository\n",
     );
@@ -98,7 +104,7 @@ fn needs_kustomize_only_for_features_that_the_built_in_builder_lacks() {
     repo.assert_refuses_through(
         &without_programs,
         &FAILOVER,
-        3,
+        REFUSED,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: \
         unsupported: `clusters/prod-a/pxc/kustomization.yaml` uses `validators`, which the \
         built-in builder does not support\n\
@@ -118,7 +124,7 @@ fn refuses_a_root_that_does_not_build() {
 
     repo.assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: \
             `clusters/prod-a/pxc/kustomization.yaml` is invalid: `missing.yaml` is \
             neither a file nor a folder\n",
@@ -144,7 +150,7 @@ fn refuses_a_patch_that_does_not_apply() {
             "--to",
             "minio-b",
         ],
-        3,
+        REFUSED,
         "error: cluster `pxc-b/cluster1` cannot be read: failed to build `clusters/prod-b/pxc`: \
             `clusters/prod-b/pxc/kustomization.yaml` is invalid: a JSON patch names the \
             missing path `/spec/backup/nowhere/at/all`\n",
@@ -174,7 +180,7 @@ fn refuses_a_remote_base() {
 
     repo.assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: remote base `https://github.com/example/base//pxc?ref=v1` in `clusters/prod-a/pxc/kustomization.yaml` cannot be built: leeward does not download bases\nhint: vendor the base into the repository as a folder\n",
     );
 }
@@ -191,7 +197,7 @@ fn refuses_a_resource_outside_the_repository() {
 
     repo.assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: \
             `clusters/prod-a/pxc` is invalid: the path `../../../../outside` leaves the \
             tree\n",
@@ -211,6 +217,7 @@ fn follows_a_symlinked_kustomization_only_inside_the_repository() {
     let branch = "leeward/minio-a-1122/protect";
     let shared = repo.show(branch, "shared.yaml");
     assert!(shared.contains("recovery/minio-a-1122"), "{shared}");
+    // The file is still a symbolic link, which has mode 120000 in Git.
     assert!(
         repo.git(&["ls-tree", branch, "clusters/prod-a/pxc/kustomization.yaml"])
             .starts_with("120000")
@@ -221,7 +228,7 @@ fn follows_a_symlinked_kustomization_only_inside_the_repository() {
     repo.commit("link out");
     repo.assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
         `clusters/prod-a/pxc` is left out: symbolic link `clusters/prod-a/pxc/kustomization.yaml` leaves the \
         repository\n\

@@ -1,5 +1,9 @@
 //! Bad input: unknown storages and targets, and invalid inline targets. Errors never print a password from an endpoint.
+//!
+//! A target is the new destination of the backups. An inline target is given by flags instead of
+//! `leeward.yaml`. Its default name is `secondary` for S3 and `buffer` for volumes.
 
+use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::repo::TestRepo;
 
 #[test]
@@ -9,7 +13,7 @@ fn refuses_unknown_storages_and_targets() {
         |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1"], flags].concat();
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b"]),
-        2,
+        USAGE,
         "error: `--storage` is missing: backups go to `minio-a`, `archive`\n\
         hint: leeward plan --to minio-b --cluster pxc-a/cluster1 --storage minio-a\n",
     );
@@ -30,7 +34,7 @@ fn refuses_unknown_storages_and_targets() {
         ),
     ] {
         let run = repo.leeward(&plan_with(&flags));
-        assert_eq!((run.stderr.as_str(), run.code), (stderr, 3));
+        assert_eq!((run.stderr.as_str(), run.code), (stderr, REFUSED));
         assert!(
             run.stdout.starts_with(
                 "Refused, nothing was changed: move the backups of pxc-a/cluster1 from"
@@ -138,7 +142,7 @@ fn refuses_invalid_endpoints_buckets_and_prefixes() {
         ]
         .concat();
 
-        repo.assert_refuses(&args, 3, stderr);
+        repo.assert_refuses(&args, REFUSED, stderr);
         let run = repo.leeward_details(&args);
         assert!(!(run.stdout + &run.stderr).contains("sesame"));
     }
@@ -166,34 +170,34 @@ fn refuses_invalid_secrets_names_regions_and_sizes() {
     };
     repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "Keys!"]),
-        3,
+        REFUSED,
         "error: target `secondary`: Secret `Keys!` is not a name Kubernetes accepts\n\
         hint: --credentials-secret NAME\n",
     );
 
     repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "keys", "--ca-secret", "ca"]),
-        3,
+        REFUSED,
         "error: CA Secret `ca` is not `NAME/KEY`\n\
         hint: --ca-secret NAME/ca.crt\n",
     );
     repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "keys", "--to", "Minio_C"]),
-        3,
+        REFUSED,
         "error: target `Minio_C`: name `Minio_C` is not a DNS label (lower case letters, digits, \
         inner hyphens)\n",
     );
 
     repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "keys", "--region", "us east"]),
-        3,
+        REFUSED,
         "error: target `secondary`: region `us east` is not a region name\n\
         hint: --region us-east-1\n",
     );
 
     repo.assert_refuses(
         &plan_with(&["--size", "lots"]),
-        3,
+        REFUSED,
         "error: target `buffer`: size `lots` is not a quantity like `500Gi`\n\
         hint: --size 500Gi\n",
     );
@@ -218,14 +222,14 @@ fn refuses_flags_that_do_not_fit_the_target() {
 
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--credentials-secret", "keys"]),
-        2,
+        USAGE,
         "error: failed to plan for `pxc-a/cluster1`\n\
         caused by: `--credentials-secret` needs `--endpoint`, or a rotation\n\
         hint: --action rotate\n",
     );
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--action", "buffer"]),
-        2,
+        USAGE,
         "error: failed to plan for `pxc-a/cluster1`\n\
         caused by: target `minio-b` cannot be used for a buffer\n\
         hint: leave out --action\n",
@@ -233,12 +237,12 @@ fn refuses_flags_that_do_not_fit_the_target() {
 
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--operator-version", "latest"]),
-        3,
+        REFUSED,
         "error: operator version `latest` is not like `1.19.0`\n",
     );
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--operator-version", "1.9.0"]),
-        3,
+        REFUSED,
         "error: failed to plan for `pxc-a/cluster1`\ncaused by: operator 1.9.0 is not supported: leeward knows 1.10.0 to 1.20.0\nhint: --operator-version 1.19.0\n",
     );
 }

@@ -1,5 +1,11 @@
 //! Bad input: YAML with syntax errors, duplicate keys or unknown fields, and YAML that exhausts memory.
+//!
+//! `TestRepo::gitops` has the clusters `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the
+//! folders that Flux deploys, are `clusters/prod-a/pxc` and `clusters/prod-b/pxc`. `FAILOVER`
+//! proposes to move the backups of `pxc-a/cluster1` from the storage `minio-a` to the target
+//! `minio-b`.
 
+use crate::support::exit_code::REFUSED;
 use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::TestRepo;
 
@@ -35,7 +41,7 @@ fn repo_with_appended(path: &str, suffix: &str) -> TestRepo {
 fn refuses_a_broken_kustomization() {
     repo_with_file(KUSTOMIZATION, "resources: [../../../base/pxc\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
         `clusters/prod-a/pxc` is left out: `clusters/prod-a/pxc/kustomization.yaml` cannot be read: did not find \
         expected ',' or ']' at line 2 column 1, while parsing a flow sequence at line 1 column 12\n\
@@ -44,7 +50,7 @@ fn refuses_a_broken_kustomization() {
 
     repo_with_file(KUSTOMIZATION, "- a list\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
         `clusters/prod-a/pxc` is left out: `clusters/prod-a/pxc/kustomization.yaml` cannot be read: line 1: not \
         a mapping of fields\n\
@@ -53,7 +59,7 @@ fn refuses_a_broken_kustomization() {
 
     repo_with_appended(KUSTOMIZATION, "namespace: twice\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
         `clusters/prod-a/pxc` is left out: `clusters/prod-a/pxc/kustomization.yaml` cannot be read: duplicate \
         entry with key \"namespace\"\n\
@@ -79,7 +85,7 @@ fn refuses_a_broken_cluster() {
     ] {
         repo_with_appended(MANIFEST, suffix).assert_refuses(
             &FAILOVER,
-            3,
+            REFUSED,
             &unreadable_manifest_error(cause),
         );
     }
@@ -101,7 +107,7 @@ fn refuses_a_backup_field_of_the_wrong_type() {
     repo.commit("bad");
     repo.assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read the clusters of main\n\
         caused by: failed to read the objects of `clusters/prod-a/pxc`\n\
         caused by: `pitr/enabled` of the backup block is not true or false\n",
@@ -112,14 +118,14 @@ fn refuses_a_backup_field_of_the_wrong_type() {
 fn refuses_a_broken_config() {
     repo_with_file("leeward.yaml", "version: 1\ntargets: [\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: did not find expected node content at line 3 column 1, while parsing a flow \
         node\n",
     );
     repo_with_appended("leeward.yaml", "    endpont: https://c\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.nas: unknown field `endpont`, expected one of `type`, `endpoint`, \
         `bucket`, `prefix`, `region`, `credentialsSecret`, `ca`, `verifyTLS`, `storageClass`, \
@@ -129,14 +135,14 @@ fn refuses_a_broken_config() {
 
     repo_with_appended("leeward.yaml", "    quota: 4Ti\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.nas: duplicate entry with key \"quota\" at line 10 column 5\n",
     );
 
     repo_with_appended("leeward.yaml", "cluster: {}\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: unknown field `cluster`, expected one of `version`, `targets`, `clusters` at \
         line 15 column 1\n\
@@ -148,12 +154,12 @@ fn refuses_a_broken_config() {
 fn refuses_a_config_with_missing_or_invalid_values() {
     repo_with_file("leeward.yaml", "version: 2\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\ncaused by: leeward.yaml has the unknown version `2`\nhint: version: 1\n",
     );
     repo_with_file("leeward.yaml", "").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\ncaused by: missing field `version`\nhint: version: 1\n",
     );
     repo_with_file(
@@ -162,7 +168,7 @@ fn refuses_a_config_with_missing_or_invalid_values() {
     )
     .assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.minio-b.type: unknown variant `ftp`, expected `s3` or `filesystem` at \
         line 2 column 27\n",
@@ -174,7 +180,7 @@ fn refuses_a_config_with_missing_or_invalid_values() {
     )
     .assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: target `minio-b`: field `endpoint` is missing\n\
         hint: endpoint: …\n",
@@ -185,7 +191,7 @@ fn refuses_a_config_with_missing_or_invalid_values() {
         credentialsSecret: k}}\n";
     repo_with_file("leeward.yaml", with_password).assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\ncaused by: target `minio-b`: endpoint `https://***@b` contains a user or password, which would be committed\nhint: endpoint: https://minio.b.example:9000\n",
     );
 }
@@ -195,19 +201,19 @@ fn refuses_a_config_file_that_cannot_be_read() {
     let repo = TestRepo::gitops();
     repo.assert_refuses(
         &failover_with(&["--config", "/nonexistent.yaml"]),
-        3,
+        REFUSED,
         "error: failed to read config `/nonexistent.yaml`\ncaused by: no such file\nhint: --config FILE\n",
     );
     repo.assert_refuses(
         &failover_with(&["--config", "clusters"]),
-        3,
+        REFUSED,
         "error: failed to read config `clusters`\ncaused by: it is a folder\nhint: --config FILE\n",
     );
     std::fs::write(repo.path().join("latin.yaml"), b"version: 1 # \xe9\n").unwrap();
 
     repo.assert_refuses(
         &failover_with(&["--config", "latin.yaml"]),
-        3,
+        REFUSED,
         "error: failed to read config `latin.yaml`\ncaused by: it is not UTF-8 text\nhint: --config FILE\n",
     );
 }
@@ -217,7 +223,7 @@ fn refuses_a_broken_incident() {
     let path = "clusters/prod-a/pxc/recovery/old/incident.yaml";
     repo_with_file(path, "apiVersion: leeward/v1\nkind: [\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
         caused by: did not find expected node content at line 3 column 1, while parsing a flow \
         node\n",
@@ -225,7 +231,7 @@ fn refuses_a_broken_incident() {
 
     repo_with_file(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\n").assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\ncaused by: missing field `stage`\n",
     );
     repo_with_file(
@@ -234,7 +240,7 @@ fn refuses_a_broken_incident() {
     )
     .assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
         caused by: unknown field `colour`, expected one of `apiVersion`, `kind`, `id`, `stage`, \
         `action`, `cause`, `opened_at`, `cluster`, `from`, `to`, `schedules`, `pitr`, \
@@ -264,6 +270,7 @@ fn deep_alias_bomb() -> String {
 
 #[test]
 fn refuses_alias_bombs_within_memory_and_time_limits() {
+    // leeward's own files: the whole error is compared.
     for (path, header, context) in [
         ("leeward.yaml", "version: 1\n", "failed to read config"),
         (
@@ -279,10 +286,11 @@ fn refuses_alias_bombs_within_memory_and_time_limits() {
                  hint: write out the alias in line {line}\n"
             );
             repo_with_file(path, &format!("{header}{bomb}"))
-                .assert_refuses_through(&LIMITS, &FAILOVER, 3, &stderr);
+                .assert_refuses_through(&LIMITS, &FAILOVER, REFUSED, &stderr);
         }
     }
 
+    // Manifests: the cause is part of a longer error.
     let manifests = [
         (KUSTOMIZATION, "resources: [../../../base/pxc]\n"),
         (
@@ -300,7 +308,10 @@ fn refuses_alias_bombs_within_memory_and_time_limits() {
             );
             let expected = format!("`{path}` cannot be read: line ");
 
-            assert!(run.code == 3 && run.stderr.contains(&expected), "{run:?}");
+            assert!(
+                run.code == REFUSED && run.stderr.contains(&expected),
+                "{run:?}"
+            );
             assert!(
                 run.stderr
                     .contains("aliases make it grow by more than 1 MiB"),
@@ -316,21 +327,21 @@ fn refuses_files_that_are_too_large_or_too_deep() {
     repo_with_file("leeward.yaml", &large).assert_refuses_through(
         &LIMITS,
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\ncaused by: 1025 KiB exceed the limit of 1024 KiB\n",
     );
     let deep = format!("version: 1\ntargets: {}\n", "[".repeat(100_000));
     repo_with_file("leeward.yaml", &deep).assert_refuses_through(
         &LIMITS,
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to read config `leeward.yaml`\ncaused by: line 2: recursion limit exceeded\n",
     );
 
     TestRepo::gitops().assert_refuses_through(
         &LIMITS,
         &failover_with(&["--config", "/dev/zero"]),
-        3,
+        REFUSED,
         "error: failed to read config `/dev/zero`\ncaused by: it has more than 1 MiB\nhint: --config FILE\n",
     );
 }
@@ -343,7 +354,7 @@ fn a_flow_style_components_list_falls_back_to_a_patch() {
     repo.commit("extra");
     repo.assert_refuses(
         &failover_with(&["--activation", "component"]),
-        3,
+        REFUSED,
         "error: cannot add a line to `components` without changing the rest of the file\nhint: --activation auto\n",
     );
     let run = repo.leeward_details(&FAILOVER);

@@ -12,11 +12,13 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
     let repo = TestRepo::gitops();
     let kustomization = repo.read("clusters/prod-b/pxc/kustomization.yaml");
     let flux = repo.read("flux/pxc-b.yaml");
+    // Copy the root (the deployed folder) of `pxc-b` once for each cluster.
     for number in 0..CLUSTER_COUNT {
         let name = format!("shop{number:02}");
         let root = kustomization
             .replace("pxc-b", &name)
             .replace("cluster2", &name);
+        // All copies archive to the same S3 location, which causes the findings.
         let root = root.replace(&format!("pxc-archive/{name}"), "pxc-archive");
         repo.write(&format!("clusters/{name}/pxc/kustomization.yaml"), &root);
         repo.write(
@@ -50,6 +52,7 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
     ]);
 
     assert_eq!(run.code, 0, "{}", run.stderr);
+    // `-v` logs one such line for each build.
     assert_eq!(run.stderr.matches("] build ").count(), 3 * CLUSTER_COUNT);
 
     let plan = run.json();
@@ -75,10 +78,9 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
     let summary =
         "13 more clusters write to the same place `s3.eu-central-1.amazonaws.com:443/pxc-archive`";
     assert_eq!((shared[0].len(), shared[0][10].as_str()), (11, summary));
-    assert_eq!(
-        shared.iter().map(Vec::len).sum::<usize>(),
-        13 * 11 + (0..=10).sum::<usize>()
-    );
+    // The first 13 clusters have ten findings and a summary. The other 11 have 10, 9, ..., 0.
+    let expected_total = 13 * 11 + (0..=10).sum::<usize>();
+    assert_eq!(shared.iter().map(Vec::len).sum::<usize>(), expected_total);
 }
 
 /// Fails over `cluster_count` clusters in one file. Returns the number of builds of the proposal and of a rerun.

@@ -1,5 +1,6 @@
 //! Different ways to write the same input: Flux variables, spellings of an S3 endpoint, file encodings and sizes.
 
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::{Run, TestRepo};
 
 /// The manifest that both clusters share.
@@ -119,6 +120,7 @@ fn reports_unset_variables_but_not_those_that_a_secret_may_set() {
 
 #[test]
 fn storages_on_one_endpoint_move_together_however_it_is_written() {
+    // These lines occur twice in the manifest: first for the backups, then for the binlogs.
     let original =
         "          region: us-east-1\n          endpointUrl: https://minio.a.example:9000\n";
     for (backups, binlogs) in [
@@ -202,14 +204,15 @@ fn reads_a_config_with_utf_16_crlf_and_the_yml_extension() {
     repo.write("leeward.yaml", &text);
     repo.commit("two of them");
     let stderr = "error: there are two configs: `leeward.yaml`, `leeward.yml`\nhint: --config leeward.yaml\n";
-    repo.assert_refuses(&plan[..6], 3, stderr);
+    let without_format = &plan[..6];
+    repo.assert_refuses(without_format, REFUSED, stderr);
 }
 
 #[test]
 fn a_size_without_a_unit_is_refused_with_a_hint() {
     TestRepo::gitops().assert_refuses(
         &["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--action", "buffer", "--size", "500"],
-        3,
+        REFUSED,
         "error: target `buffer`: size `500` means 500 bytes, too little for a backup\nhint: --size 500Gi\n",
     );
 }
@@ -243,7 +246,7 @@ fn refuses_an_argo_cd_directory_source() {
     for flags in [&[][..], &["--create-kustomization"]] {
         repo.assert_refuses(
             &[&plan[..], flags].concat(),
-            3,
+            REFUSED,
             "error: failed to read the clusters of main\n\
             caused by: Argo CD applies the files in `db` as they are, because of `spec.source.directory` in `argocd/db.yaml`: a kustomization there has no effect\n\
             hint: in one commit, remove `spec.source.directory` from argocd/db.yaml and write a kustomization.yaml in `db` \

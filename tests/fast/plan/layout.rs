@@ -1,13 +1,18 @@
 //! Repository layouts: plain folders, files outside a root, and the choice of how to activate an overlay.
+//!
+//! A root is a folder that Flux or Argo CD deploys. The overlay is the folder with leeward's patch,
+//! and it is activated by an entry in the root's `components` or `patches`.
 
+use crate::support::exit_code::REFUSED;
 use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::{TestRepo, files_below};
 
 /// The branch that [`FAILOVER`] creates.
 const BRANCH: &str = "leeward/minio-a-1122/protect";
 
-/// Returns the example repository with one root of plain manifests. A non-empty `owner` replaces its Flux Kustomization.
-fn repo_with_plain_folder(owner: &str) -> TestRepo {
+/// Returns the example repository with one root of plain manifests. `owner` is a manifest that
+/// replaces the root's Flux Kustomization.
+fn repo_with_plain_folder(owner: Option<&str>) -> TestRepo {
     let repo = TestRepo::gitops();
     std::fs::remove_dir_all(repo.path().join("clusters/prod-b")).unwrap();
     std::fs::remove_file(repo.path().join("flux/pxc-b.yaml")).unwrap();
@@ -22,7 +27,7 @@ fn repo_with_plain_folder(owner: &str) -> TestRepo {
         "clusters/prod-a/pxc/more/config.yaml",
         "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: more}\n",
     );
-    if !owner.is_empty() {
+    if let Some(owner) = owner {
         repo.write("flux/pxc-a.yaml", owner);
     }
 
@@ -41,14 +46,15 @@ const APPLICATION: &str = "apiVersion: argoproj.io/v1alpha1\n\
 
 #[test]
 fn creates_a_kustomization_of_the_deployed_files_only_with_the_flag() {
+    // Flux also deploys subfolders. Argo CD does not by default.
     for (owner, controller, listed) in [
         (
-            "",
+            None,
             "Flux `Kustomization flux-system/pxc-a`",
             &["cluster.yaml", "more/config.yaml"][..],
         ),
         (
-            APPLICATION,
+            Some(APPLICATION),
             "Argo CD `Application argocd/pxc-a`",
             &["cluster.yaml"],
         ),
@@ -56,7 +62,7 @@ fn creates_a_kustomization_of_the_deployed_files_only_with_the_flag() {
         let repo = repo_with_plain_folder(owner);
         repo.assert_refuses(
             &FAILOVER,
-            3,
+            REFUSED,
             &format!(
                 "error: failed to read the clusters of main\ncaused by: `clusters/prod-a/pxc` has no kustomization: \
                  {controller} applies its manifests as they are\nhint: --create-kustomization\n"
@@ -83,7 +89,7 @@ fn creates_a_kustomization_of_the_deployed_files_only_with_the_flag() {
 
 #[test]
 fn a_cluster_that_a_created_kustomization_includes_is_planned_once() {
-    let repo = repo_with_plain_folder("");
+    let repo = repo_with_plain_folder(None);
     let manifest = repo
         .read("clusters/prod-a/pxc/cluster.yaml")
         .replace("namespace: pxc-a", "namespace: pxc-own");
@@ -103,6 +109,7 @@ fn a_cluster_that_a_created_kustomization_includes_is_planned_once() {
         "minio-b",
     ];
 
+    // Without `--create-kustomization`, only the cluster in `own` is recovered.
     let run = repo.leeward_details(&[&all[..], &["--incident", "own"]].concat());
     run.assert_clean_exit();
     assert_eq!(run.stdout.matches("cluster-left-out").count(), 1, "{run:?}");
@@ -123,6 +130,7 @@ fn a_cluster_that_a_created_kustomization_includes_is_planned_once() {
     let run = repo.leeward(&resume);
     run.assert_clean_exit();
 
+    // With the flag, both clusters get their overlay in the parent folder.
     repo.git(&["checkout", "-q", "main"]);
     repo.git(&["branch", "-q", "-D", "leeward/own/protect"]);
     let run = repo.leeward(&[&all[..], &["--create-kustomization"]].concat());
@@ -142,11 +150,12 @@ fn reads_outside_of_the_root_only_where_the_controller_would() {
     );
     repo.commit("a file outside of the root");
 
+    // Flux allows files outside the root.
     let flux = repo.leeward(&FAILOVER);
     flux.assert_clean_exit();
 
     let strict = repo.leeward(&failover_with(&["--load-restrictor", "root-only"]));
-    assert_eq!(strict.code, 3, "{strict:?}");
+    assert_eq!(strict.code, REFUSED, "{strict:?}");
     assert!(
         strict
             .stderr
@@ -154,11 +163,12 @@ fn reads_outside_of_the_root_only_where_the_controller_would() {
         "{strict:?}"
     );
 
+    // Argo CD forbids them by default.
     repo.write("flux/pxc-a.yaml", APPLICATION);
     repo.commit("argo");
     assert_eq!(
         repo.leeward(&failover_with(&["--incident", "argo"])).code,
-        3
+        REFUSED
     );
 
     let loose = repo.leeward(&failover_with(&[
@@ -196,6 +206,7 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
         "{append:?}"
     );
 
+    // Kustomize applies `patches` after `components`, so this patch overrides a component.
     let file = "clusters/prod-a/pxc/kustomization.yaml";
     let later_step = "patches:\n\
         - target: {kind: PerconaXtraDBCluster}\n  \
@@ -220,7 +231,11 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
         "component",
     ]));
 
-    assert_eq!((forced.code, forced.stdout.as_str()), (3, ""), "{forced:?}");
+    assert_eq!(
+        (forced.code, forced.stdout.as_str()),
+        (REFUSED, ""),
+        "{forced:?}"
+    );
     assert!(
         forced
             .stderr
@@ -243,7 +258,7 @@ fn names_the_overriding_field_if_no_activation_works() {
 
     repo.assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: `PerconaXtraDBCluster pxc-a/cluster1` would have `\"minio-b-weekly\"` at \
         `/spec/backup/schedule/0/storageName`, but the plan wants `\"minio-b-daily\"` (every change is in \
         effect): `replacements` (clusters/prod-a/pxc/kustomization.yaml:6) overrides the patch, because kustomize applies it later\n\

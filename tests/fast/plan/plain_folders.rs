@@ -5,11 +5,13 @@ use std::os::unix::fs::symlink;
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::REFUSED;
 use crate::support::kube_api::{pxc_path, serve_json};
 use crate::support::repo::{Run, TestRepo};
 
 const PROTECT: &str = "propose --incident out --storage old --to new --create-kustomization";
 const CLEANUP: &str = "propose --incident out --stage cleanup";
+/// The file that `--create-kustomization` adds for the site `eu`.
 const CREATED: &str = "eu/kustomization.yaml";
 const JSON_MANIFEST: &str =
     r#"{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "from-json"}}"#;
@@ -131,7 +133,7 @@ fn assert_refused(repo: &TestRepo, reason: &str) {
     let before = repo.snapshot();
     let selected = run(repo, &format!("{PROTECT} --cluster eu:shop/db"));
     assert!(
-        selected.code == 3
+        selected.code == REFUSED
             && selected.stderr.contains(reason)
             && selected.stderr.contains("\nhint: "),
         "{reason}: {selected:?}"
@@ -156,6 +158,7 @@ fn refuses_folders_that_a_kustomization_might_change() {
             .replace("SITE", "eu")
     };
 
+    // Each case adds the file `path` with `text`, and expects `reason` in the refusal.
     for (controller, path, text, reason) in [
         (
             UNKNOWN,
@@ -268,11 +271,9 @@ fn kustomization_from_the_hint_settles_a_refusal_and_survives_cleanup() {
     let command = format!("{PROTECT} --cluster eu:shop/db");
 
     let refusal = run(&repo, &command).stderr;
-    commit_file(
-        &repo,
-        CREATED,
-        &format!("{}\n", refusal.rsplit('`').nth(1).unwrap()),
-    );
+    // The hint ends with the content of the kustomization, in backticks.
+    let suggested_content = refusal.rsplit('`').nth(1).unwrap();
+    commit_file(&repo, CREATED, &format!("{suggested_content}\n"));
     propose_and_merge(&repo, &command);
     propose_and_merge(&repo, CLEANUP);
 
@@ -305,6 +306,8 @@ fn cleanup_says_why_a_kustomization_stays() {
         .replace("path: SITE", "path: eu, kustomize: {version: v5}")
         .replace("SITE", "eu");
 
+    // During the incident, a user writes `text` to `path` and replaces the line `resources:` of the
+    // created kustomization with `resources`. Some cases need only one of the two edits.
     for (controller, path, text, resources, reason) in [
         (
             FLUX,
@@ -475,7 +478,7 @@ fn refuses_to_include_a_subfolder_with_an_open_incident() {
 
     let refusal = run(&repo, &format!("{PROTECT} --cluster eu:shop/db"));
     assert!(
-        refusal.code == 3
+        refusal.code == REFUSED
             && refusal
                 .stderr
                 .contains("the incident that is open in `eu/crm`"),
@@ -546,7 +549,8 @@ fn verify_reads_a_plain_folder_at_every_stage() {
         &repo,
         [(pxc_path("shop", "perconaxtradbclusters", "db"), cluster)],
     );
-    let check_merged = || {
+    // The first check of `verify` tells whether the proposal is merged.
+    let merged_check_outcome = || {
         let output = run(
             &repo,
             "verify --incident out --kubeconfig ../kubeconfig --timeout 0 --format json",
@@ -559,11 +563,11 @@ fn verify_reads_a_plain_folder_at_every_stage() {
     let protect = format!("{PROTECT} --cluster eu:shop/db");
 
     run_json(&repo, &protect);
-    assert_ne!(check_merged(), "passed");
+    assert_ne!(merged_check_outcome(), "passed");
 
     propose_and_merge(&repo, &protect);
-    assert_eq!(check_merged(), "passed");
+    assert_eq!(merged_check_outcome(), "passed");
 
     propose_and_merge(&repo, CLEANUP);
-    assert!(check_merged().is_string());
+    assert!(merged_check_outcome().is_string());
 }

@@ -1,6 +1,10 @@
 //! Finding the roots, the folders that a controller deploys. Sources in other repositories, broken folders and file
 //! encodings must not affect the plan for the selected cluster.
+//!
+//! `TestRepo::gitops` has the clusters `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the
+//! folders that Flux deploys, are `clusters/prod-a/pxc` and `clusters/prod-b/pxc`.
 
+use crate::support::exit_code::REFUSED;
 use crate::support::gitops::FAILOVER;
 use crate::support::repo::TestRepo;
 
@@ -30,6 +34,7 @@ fn a_kustomization_for_another_repository_does_not_change_the_plan() {
     let after = repo.leeward_details(&ALL);
     assert_eq!(after.code, 0, "{after:?}");
     assert!(!after.stdout.contains("root-shared"), "{}", after.stdout);
+    // Extracts the list of changed files from the output.
     let files = |text: &str| {
         text.lines()
             .filter(|line| line.contains(".yaml  "))
@@ -73,7 +78,7 @@ fn broken_roots_are_reported_and_block_only_themselves() {
     ];
 
     let run = repo.leeward(&select_broken_root);
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     assert!(
         run.stderr
             .contains("there is more than one kustomization file"),

@@ -1,5 +1,10 @@
 //! Selecting clusters and storages with `--cluster`, `--all`, `--exclude` and `--only-storage`.
+//!
+//! `TestRepo::gitops` has the clusters `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the
+//! folders that Flux deploys, are `clusters/prod-a/pxc` and `clusters/prod-b/pxc`. A selector has
+//! the form `[ROOT:][NAMESPACE/]NAME`.
 
+use crate::support::exit_code::REFUSED;
 use crate::support::gitops::failover_with;
 use crate::support::repo::{Run, TestRepo};
 use crate::support::two_sites::TwoSites;
@@ -72,7 +77,7 @@ fn all_refuses_a_storage_name_with_different_endpoints() {
     repo.commit("elsewhere");
 
     let run = repo.leeward(&plan_args(&["--all"]));
-    assert_eq!(run.code, 3);
+    assert_eq!(run.code, REFUSED);
     assert!(
         run.stderr
             .contains("storage `minio-a` has different endpoints"),
@@ -83,6 +88,7 @@ fn all_refuses_a_storage_name_with_different_endpoints() {
 #[test]
 fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
     let repo = TestRepo::gitops();
+    // A Flux patch of the backup settings makes leeward refuse `pxc-b/cluster1`.
     repo.replace(
         "flux/pxc-b.yaml",
         "  prune: true\n",
@@ -107,7 +113,7 @@ fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
         "disk's gone",
     ]);
 
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     assert!(
         run.stdout.starts_with("Refused, nothing was changed: ")
             && run.stdout.contains("/cluster1: refused\n"),
@@ -180,7 +186,7 @@ fn an_unknown_namespace_is_shown_as_a_dash_and_not_written() {
 fn only_storage_is_refused_while_binlogs_stay_on_the_endpoint() {
     let repo = TestRepo::gitops();
     let run = repo.leeward(&failover_with(&["--only-storage"]));
-    assert_eq!(run.code, 3);
+    assert_eq!(run.code, REFUSED);
     assert!(
         run.stderr.contains("pitr-left-behind")
             && run.stderr.ends_with("hint: leave out --only-storage\n"),
@@ -220,6 +226,7 @@ fn the_operator_version_comes_from_the_flag_then_the_config_then_the_manifest() 
     );
     repo.commit("version");
 
+    // Operator 1.18.0 ignores a CA bundle, so this target reveals which version is assumed.
     let target_with_ca = [
         "--endpoint",
         "https://c",
@@ -249,7 +256,7 @@ fn the_operator_version_comes_from_the_flag_then_the_config_then_the_manifest() 
     };
 
     let from_config = plan_with(&[]);
-    assert_eq!(from_config.code, 3);
+    assert_eq!(from_config.code, REFUSED);
     assert!(
         from_config.stderr.contains(
             "`caBundle` of storage `secondary-daily` has no effect: operator 1.18.0 ignores it"
@@ -295,6 +302,7 @@ fn checks_an_existing_target_storage_against_unselected_clusters() {
         "{run:?}"
     );
 
+    // A selector with a root skips the other roots, so the conflict is not seen.
     let run = repo.leeward_details(&to_archive("clusters/prod-a/pxc:cluster1"));
     assert!(!run.stdout.contains("place-shared"), "{run:?}");
     assert!(

@@ -5,6 +5,7 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED, USAGE};
 use crate::support::http::closed_port;
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::{Run, TestRepo};
@@ -80,10 +81,11 @@ fn lists_reverted_drift_together_with_the_proposed_changes() {
         ],
     );
 
-    assert_eq!((run.code, run.stderr.as_str()), (1, ""));
+    assert_eq!((run.code, run.stderr.as_str()), (FOUND, ""));
 
     let report = run.json();
     let root = &report["roots"][0];
+    // `effective` compares with the live object, so it includes the two drifted fields.
     let changes = root["objects"][0]["effective"].as_array().unwrap();
     let changed_fields: Vec<&str> = changes
         .iter()
@@ -103,7 +105,13 @@ fn lists_reverted_drift_together_with_the_proposed_changes() {
     assert_eq!(root["path"], "clusters/prod-a/pxc");
     assert_eq!(changed_fields, expected_fields);
     let expected = json!({
-        "create": 0, "change": 1, "delete": 0, "unchanged": 0, "cannot_tell": 0, "differs": true, "failed": false,
+        "create": 0,
+        "change": 1,
+        "delete": 0,
+        "unchanged": 0,
+        "cannot_tell": 0,
+        "differs": true,
+        "failed": false,
     });
     assert_eq!(report["summary"], expected);
 }
@@ -122,7 +130,7 @@ fn an_object_missing_from_the_files_is_reported_as_unknown() {
         .collect();
     let expected = "  trouble   the files do not have it, but the cluster may";
 
-    assert_eq!((run.code, lines), (1, vec![expected]));
+    assert_eq!((run.code, lines), (FOUND, vec![expected]));
     assert!(!run.stdout.contains("no difference"), "{}", run.stdout);
 }
 
@@ -132,6 +140,7 @@ fn a_comment_only_change_is_no_difference() {
 
     // Remove the drift, so that the live cluster matches Git.
     let live = LIVE_OBJECTS.replace("size: 5", "size: 3");
+    // Cut out the storage `temporary` and the lines that are indented below it.
     let (before, rest) = live.split_once("      temporary:\n").unwrap();
     let after: Vec<&str> = rest
         .lines()
@@ -178,12 +187,13 @@ fn warns_if_deployed_files_changed_on_the_base() {
 
     let report = run.json();
     let expected = json!({
-        "id": "base-moved", "level": "warn",
+        "id": "base-moved",
+        "level": "warn",
         "fact": "`main` has newer commits than `leeward/minio-a-1122/protect`, in files that are deployed: merging gives another result than shown",
         "hint": "leeward propose --incident minio-a-1122",
     });
 
-    assert_eq!(run.code, 1);
+    assert_eq!(run.code, FOUND);
     assert_eq!(&report["findings"][0], &expected);
 }
 
@@ -237,7 +247,7 @@ fn a_root_that_no_longer_builds_is_an_error_not_a_mass_deletion() {
 
     let run = preview(&repo, &["--base", "main", "--format", "json"]);
     let report = run.json();
-    assert_eq!(run.code, 3, "{}", run.stdout);
+    assert_eq!(run.code, REFUSED, "{}", run.stdout);
     assert_eq!(
         report["roots"].as_array().map(Vec::len),
         Some(0),
@@ -277,7 +287,7 @@ fn refuses_revisions_that_are_missing_or_the_same() {
         let run = preview(&repo, args);
         assert_eq!(
             (run.code, run.stdout.as_str(), run.stderr.as_str()),
-            (3, "", expected),
+            (REFUSED, "", expected),
             "{args:?}"
         );
     }
@@ -292,12 +302,13 @@ fn a_checked_out_branch_needs_an_explicit_base_without_a_remote() {
     let expected = "error: `mine` is both the base and the head: without a remote, the base is the checked-out branch\nhint: --base main\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
-    assert_eq!(preview(&repo, &["--base", "main"]).code, 1);
+    assert_eq!(preview(&repo, &["--base", "main"]).code, FOUND);
 
+    // A branch of leeward is never taken as the base, so it needs no flag.
     repo.git(&["checkout", "-q", BRANCH]);
-    assert_eq!(preview(&repo, &[]).code, 1);
+    assert_eq!(preview(&repo, &[]).code, FOUND);
 }
 
 #[test]
@@ -329,7 +340,7 @@ fn moving_a_root_and_updating_its_flux_path_deletes_nothing() {
         ("clusters/prod-a/db", "change"),
         ("clusters/prod-a/pxc", "unchanged"),
     ];
-    assert_eq!((run.code, actions), (1, expected), "{}", run.stdout);
+    assert_eq!((run.code, actions), (FOUND, expected), "{}", run.stdout);
     assert_eq!(report["findings"][0]["id"], "owner-moves", "{}", run.stdout);
     assert_eq!(report["summary"]["delete"], 0);
 }
@@ -338,6 +349,7 @@ fn moving_a_root_and_updating_its_flux_path_deletes_nothing() {
 fn the_cluster_filter_includes_a_root_that_an_object_moves_from() {
     let repo = repo_with_proposal();
     repo.git(&["checkout", "-q", "main"]);
+    // On `main`, a second root `apps` has two claims.
     let claim = "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data, namespace: pxc-a}\n\
                  spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}\n";
     let owner = repo
@@ -355,6 +367,7 @@ fn the_cluster_filter_includes_a_root_that_an_object_moves_from() {
     );
     repo.commit("apps");
 
+    // The branch moves one claim to the root of the cluster.
     repo.git(&["checkout", "-q", "-b", "moved"]);
     repo.git(&["mv", "apps/data.yaml", "clusters/prod-a/pxc/data.yaml"]);
     repo.write("apps/kustomization.yaml", "resources: [rest.yaml]\n");
@@ -413,7 +426,7 @@ fn a_root_is_previewed_for_each_object_that_applies_it() {
     assert_eq!(
         (run.code, owners),
         (
-            1,
+            FOUND,
             vec![
                 "Kustomization flux-system/aaa",
                 "Kustomization flux-system/pxc-a"
@@ -439,7 +452,7 @@ fn a_merge_changes_nothing_if_flux_follows_a_tag() {
     let warning =
         "`Kustomization flux-system/pxc-a` follows the tag `v1.4.0`: merging into `main` changes";
 
-    assert_eq!(run.code, 1, "{}", run.stdout);
+    assert_eq!(run.code, FOUND, "{}", run.stdout);
     assert!(
         collapse_whitespace(&run.stdout).contains(warning),
         "{}",
@@ -486,7 +499,7 @@ fn refuses_live_files_that_hold_no_objects() {
         );
         assert_eq!(
             (run.code, run.stdout.as_str(), run.stderr),
-            (3, "", expected)
+            (REFUSED, "", expected)
         );
     }
 
@@ -494,11 +507,11 @@ fn refuses_live_files_that_hold_no_objects() {
     let expected = format!(
         "error: failed to read live objects from `../empty`\ncaused by: no YAML or JSON file in the folder\n{hint}"
     );
-    assert_eq!((run.code, run.stderr), (3, expected));
+    assert_eq!((run.code, run.stderr), (REFUSED, expected));
 
     let run = repo.leeward(&["preview", "--head", BRANCH, "--live", "../nowhere"]);
     let expected = "error: failed to read live objects from `../nowhere`\ncaused by: no such file\nhint: --live PATH\n";
-    assert_eq!((run.code, run.stderr.as_str()), (3, expected));
+    assert_eq!((run.code, run.stderr.as_str()), (REFUSED, expected));
 }
 
 #[test]
@@ -515,7 +528,7 @@ fn refuses_a_missing_kubeconfig() {
     let expected = "error: failed to read kubeconfig `/nowhere/config`\ncaused by: no such file\nhint: --kubeconfig FILE\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
 }
 
@@ -546,7 +559,7 @@ fn an_unreachable_cluster_is_an_error_not_an_empty_preview() {
 
     assert_eq!(
         (run.code, reasons),
-        (4, vec!["unreachable", "unreachable"]),
+        (EXTERNAL, vec!["unreachable", "unreachable"]),
         "{}",
         run.stdout
     );
@@ -558,13 +571,13 @@ fn live_files_conflict_with_cluster_flags() {
     let repo = repo_with_proposal();
     let run = preview(&repo, &["--head", BRANCH, "--context", "a"]);
     let expected = "error: the argument '--live' cannot be used with '--context'\n";
-    assert_eq!(run.code, 2, "{}", run.stderr);
+    assert_eq!(run.code, USAGE, "{}", run.stderr);
     assert_eq!(run.stdout.as_str(), "", "{}", run.stderr);
     assert!(run.stderr.starts_with(expected), "{}", run.stderr);
 
     let run = preview(&repo, &["--head", BRANCH, "--dry-run", "server"]);
     let expected = "error: the argument '--live' cannot be used with '--dry-run'\n";
-    assert_eq!(run.code, 2, "{}", run.stderr);
+    assert_eq!(run.code, USAGE, "{}", run.stderr);
     assert_eq!(run.stdout.as_str(), "", "{}", run.stderr);
     assert!(run.stderr.starts_with(expected), "{}", run.stderr);
 
@@ -580,5 +593,5 @@ fn live_files_conflict_with_cluster_flags() {
     ];
 
     let run = repo.leeward_with_env(&args, &[("LEEWARD_CONTEXT", "a")]);
-    assert_eq!((run.code, run.stderr.as_str()), (1, ""));
+    assert_eq!((run.code, run.stderr.as_str()), (FOUND, ""));
 }

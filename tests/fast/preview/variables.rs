@@ -2,18 +2,29 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::FOUND;
 use crate::support::repo::{Run, TestRepo};
 
 fn config_map(data: &Value) -> Value {
-    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "app", "namespace": "shop"}, "data": data})
+    json!({
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": "app", "namespace": "shop"},
+        "data": data,
+    })
 }
 
 /// Creates a repository whose branch `change` replaces one manifest with another.
 fn create_change(post_build: &Value, before: &Value, after: &Value) -> TestRepo {
     let kustomization = json!({
-        "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+        "kind": "Kustomization",
         "metadata": {"name": "shop", "namespace": "flux-system"},
-        "spec": {"path": "./shop", "sourceRef": {"kind": "GitRepository", "name": "fleet"}, "postBuild": post_build},
+        "spec": {
+            "path": "./shop",
+            "sourceRef": {"kind": "GitRepository", "name": "fleet"},
+            "postBuild": post_build,
+        },
     });
     let repo = TestRepo::empty();
     repo.write("flux/shop.yaml", &kustomization.to_string());
@@ -27,7 +38,10 @@ fn create_change(post_build: &Value, before: &Value, after: &Value) -> TestRepo 
     repo.git(&["switch", "-q", "main"]);
 
     let mut live = before.clone();
-    live["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "shop", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
+    live["metadata"]["labels"] = json!({
+        "kustomize.toolkit.fluxcd.io/name": "shop",
+        "kustomize.toolkit.fluxcd.io/namespace": "flux-system",
+    });
     let list = json!({"apiVersion": "v1", "kind": "List", "items": [kustomization, live]});
     repo.write("../live.yaml", &list.to_string());
 
@@ -73,12 +87,14 @@ fn a_build_that_may_fail_is_reported_in_every_format() {
 
         for format in ["text", "markdown", "json"] {
             let run = preview(&repo, format);
-            assert_eq!(run.code, 1, "{data}: {run:?}");
+            assert_eq!(run.code, FOUND, "{data}: {run:?}");
             assert!(
                 run.stdout.contains(finding) && !run.stdout.contains("changes nothing"),
                 "{data}: {run:?}"
             );
 
+            // `variable-unknown` means that leeward cannot predict the result, so it claims no
+            // refusal.
             let expects_headline = format != "json" && finding != "variable-unknown";
             assert_eq!(
                 run.stdout.contains("Flux would refuse to build"),
@@ -111,7 +127,12 @@ fn a_variable_that_resolves_to_the_live_value_changes_nothing() {
 fn an_unset_variable_in_a_secret_is_reported_without_its_name() {
     let secret = |password: &str| {
         let metadata = json!({"name": "app", "namespace": "shop"});
-        json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"login": password}})
+        json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": metadata,
+            "stringData": {"login": password},
+        })
     };
     let repo = create_change(
         &json!({"substitute": {"N": "1"}}),

@@ -1,8 +1,12 @@
 //! Bad input: a repository that cannot be written.
+//!
+//! `FAILOVER` proposes to move the backups of `pxc-a/cluster1` from the storage `minio-a` to the
+//! target `minio-b`. In expected errors, `@` stands for the temporary directory.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::process::Command;
 
+use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::gitops::FAILOVER;
 use crate::support::repo::{Run, TestRepo};
 
@@ -22,7 +26,7 @@ fn reports_a_locked_branch() {
     repo.write(".git/refs/heads/leeward/minio-a-1122/protect.lock", "");
     repo.assert_refuses(
         &FAILOVER,
-        4,
+        EXTERNAL,
         "error: failed to move branch `leeward/minio-a-1122/protect`\n\
         caused by: branch `leeward/minio-a-1122/protect` is locked by \
         `@/repo/.git/refs/heads/leeward/minio-a-1122/protect.lock`\n\
@@ -36,7 +40,7 @@ fn reports_a_conflicting_branch_name() {
     repo.git(&["branch", "leeward"]);
     repo.assert_refuses(
         &FAILOVER,
-        3,
+        REFUSED,
         "error: failed to prepare `leeward/minio-a-1122/protect`\ncaused by: branch `leeward/minio-a-1122/protect` cannot exist beside branch `leeward`\nhint: git branch -m leeward kept-leeward\n",
     );
 }
@@ -60,7 +64,7 @@ fn reports_a_read_only_repository() {
     repo.assert_refuses_through(
         &wrapper,
         &FAILOVER,
-        4,
+        EXTERNAL,
         "error: failed to prepare `leeward/minio-a-1122/protect`\ncaused by: failed to write the object of `clusters/prod-a/pxc/kustomization.yaml`\ncaused by: permission denied: cannot write to `@/repo/.git/objects`\nhint: chmod -R u+w @/repo/.git/objects\n",
     );
     sh(&repo, "find .git -type d -exec chmod u+w {} +");
@@ -72,11 +76,12 @@ fn reports_a_read_only_repository() {
 #[test]
 fn reports_an_exceeded_file_size_limit() {
     let repo = TestRepo::gitops();
+    // With SIGXFSZ ignored, a write beyond the limit fails instead of killing the process.
     let limits = ["sh", "-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"];
     repo.assert_refuses_through(
         &limits,
         &FAILOVER,
-        4,
+        EXTERNAL,
         "error: failed to prepare `leeward/minio-a-1122/protect`\n\
             caused by: failed to write the object of `clusters/prod-a/pxc/kustomization.yaml`\n\
             caused by: failed to write out file: File too large\n",
@@ -105,7 +110,7 @@ fn reports_a_full_disk_and_leaves_the_repository_intact() {
     let line = "mount -t tmpfs -o size=2m tmpfs ../small && cp -a . ../small/repo && cd ../small/repo \
         && (cat /dev/zero > ../fill || true) 2>&- ; \"$@\"; code=$?; rm ../fill; cp -a . ../../after; exit $code";
     let run = repo.leeward_through(&["unshare", "-m", "sh", "-c", line, "sh"], &FAILOVER, &[]);
-    assert_eq!((run.code, run.stdout.as_str()), (4, ""), "{run:?}");
+    assert_eq!((run.code, run.stdout.as_str()), (EXTERNAL, ""), "{run:?}");
     assert_eq!(
         run.stderr,
         "error: failed to prepare `leeward/minio-a-1122/protect`\n\

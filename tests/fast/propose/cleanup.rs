@@ -1,10 +1,15 @@
 //! The stages that end an incident. Failback returns the backups to the original storage. Cleanup removes the overlay and
 //! writes its effect into the user's manifests, so the controller sees no difference except for removed storages.
+//!
+//! The earlier stages are protect, which adds the new storages, and resume, which sends the binlogs
+//! there. In the example repository, backups start on `minio-a`. The target `minio-b` is another S3
+//! server, and `nas` is a buffer on volumes. Default incident ids are `STORAGE-MMDD`.
 
 use serde_json::{Value, json};
 
 use crate::propose::planned_move::MOVE;
 use crate::propose::resume::resume_with_verdict;
+use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::gitops::{build_backup_spec, build_cluster};
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 use crate::support::repo::{Run, TestRepo};
@@ -87,9 +92,19 @@ fn backup(storage: &str) -> Value {
     let s3 = json!({"bucket": bucket, "endpointUrl": "https://minio.a.example:9000"});
 
     json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup", "metadata": {"name": "cron-1", "namespace": "pxc-a", "creationTimestamp": "2026-11-22T11:00:00Z"},
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterBackup",
+        "metadata": {
+            "name": "cron-1",
+            "namespace": "pxc-a",
+            "creationTimestamp": "2026-11-22T11:00:00Z",
+        },
         "spec": {"pxcCluster": "cluster1", "storageName": storage},
-        "status": {"state": "Succeeded", "destination": format!("s3://{bucket}/cluster1-x-full"), "s3": s3},
+        "status": {
+            "state": "Succeeded",
+            "destination": format!("s3://{bucket}/cluster1-x-full"),
+            "s3": s3,
+        },
     })
 }
 
@@ -163,7 +178,7 @@ fn a_later_cleanup_removes_old_storages_once_no_backup_needs_them() {
         (None, "backups-not-read"),
     ] {
         let run = clean_up(&repo, live_backups, &remove_storage);
-        assert!(run.code == 3 && run.stderr.contains(id), "{run:?}");
+        assert!(run.code == REFUSED && run.stderr.contains(id), "{run:?}");
     }
 
     let run = clean_up(&repo, Some(&[backup("minio-b-daily")]), &remove_storage);
@@ -217,9 +232,10 @@ fn failback_and_cleanup_restore_every_file() {
 
     repo.fast_forward("leeward/minio-a-1122/protect");
 
+    // Failback needs a successful backup on the original storage.
     let refused = merge_stage(&repo, "failback", Some(&[backup("minio-b-daily")]), &[]);
     assert!(
-        refused.code == 3 && refused.stderr.contains("--test-backup --storage minio-a"),
+        refused.code == REFUSED && refused.stderr.contains("--test-backup --storage minio-a"),
         "{refused:?}"
     );
 
@@ -237,9 +253,10 @@ fn failback_and_cleanup_restore_every_file() {
         "{status}"
     );
 
+    // Cleanup cannot remove a storage that a Backup still uses.
     let refused = clean_up(&repo, Some(&[backup("minio-b-daily")]), &[]);
     assert!(
-        refused.code == 3 && refused.stderr.contains("backups-held"),
+        refused.code == REFUSED && refused.stderr.contains("backups-held"),
         "{refused:?}"
     );
 
@@ -307,6 +324,7 @@ fn one_failback_undoes_two_consecutive_failovers() {
     let before = build_backup_spec(&repo);
     let original_tree = repo.rev_parse("HEAD^{tree}");
     let cluster = ["--cluster", "pxc-a/cluster1"];
+    // The hour sets the order of the two incidents.
     for (from, to, hour) in [("minio-a", "minio-b", 1), ("minio-b-daily", "minio-c", 2)] {
         let args = ["propose", "--storage", from, "--to", to, "--incident", to];
         let now = format!("2026-11-22T0{hour}:00:00Z");
@@ -416,7 +434,7 @@ fn one_failback_undoes_a_buffer_and_a_failover() {
     let refused = merge_stage(&repo, "failback", Some(&[]), &first_incident);
     let hint = "leeward verify --incident next --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup --storage minio-a";
     assert!(
-        refused.code == 3 && refused.stderr.contains(hint),
+        refused.code == REFUSED && refused.stderr.contains(hint),
         "{refused:?}"
     );
 
@@ -473,7 +491,7 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
         let before = build_backup_spec(&repo);
         let refused = clean_up(&repo, None, &["--incident", "minio-a-1122"]);
         assert!(
-            refused.code == 3
+            refused.code == REFUSED
                 && refused
                     .stderr
                     .ends_with("hint: --incident minio-b-daily-1122\n"),
@@ -485,6 +503,7 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
         assert!(run.stdout.contains("incident-ends-too"), "{run:?}");
 
         let mut after = build_backup_spec(&repo);
+        // Unused storages are removed only if leeward has read the live Backups.
         if live_backups.is_some() {
             let storages: Vec<&String> = after["storages"].as_object().unwrap().keys().collect();
             assert_eq!(
@@ -497,6 +516,7 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
                 ]
             );
 
+            // The storages are checked, so exclude them from the comparison below.
             after["storages"] = before["storages"].clone();
         }
 
@@ -622,18 +642,18 @@ fn refuses_to_end_an_unmerged_incident_or_to_clean_up_directly() {
     let repo = TestRepo::gitops();
     let error = "error: no incident is merged, so nothing has to come home or to be cleaned up\nhint: leeward status\n";
     for stage in ["failback", "cleanup"] {
-        repo.assert_refuses(&["propose", "--stage", stage], 2, error);
+        repo.assert_refuses(&["propose", "--stage", stage], USAGE, error);
     }
     repo.assert_refuses(
         &["propose", "--stage", "failback", "--storage", "minio-a"],
-        2,
+        USAGE,
         error,
     );
 
     let direct = "error: stage cleanup changes files, not the cluster\nhint: leave out --direct\n";
     repo_after_move(unshare_base).assert_refuses(
         &["plan", "--stage", "cleanup", "--direct"],
-        3,
+        REFUSED,
         direct,
     );
 }
@@ -652,6 +672,7 @@ fn failback_and_cleanup_of_a_rotation_restore_every_file() {
         "pxc-a/cluster1",
     ];
 
+    // A rotation either switches to another Secret or keeps the Secret's name.
     for is_renamed in [true, false] {
         let secret: &[&str] = if is_renamed {
             &["--credentials-secret", "new-keys"]
@@ -661,6 +682,7 @@ fn failback_and_cleanup_of_a_rotation_restore_every_file() {
         merge_stage(&repo, "protect", None, &[&rotate, secret].concat()).success();
 
         if is_renamed {
+            // The first failback only restores the old Secret. A second one turns the binlogs on.
             // No backup can use the old Secret before this is merged.
             let run = merge_stage(&repo, "failback", None, &[]);
             run.assert_clean_exit();
@@ -673,7 +695,7 @@ fn failback_and_cleanup_of_a_rotation_restore_every_file() {
 
         let refused = merge_stage(&repo, "failback", None, &[]);
         assert!(
-            refused.code == 3 && refused.stderr.contains("unconfirmed"),
+            refused.code == REFUSED && refused.stderr.contains("unconfirmed"),
             "{refused:?}"
         );
 

@@ -1,5 +1,10 @@
 //! Running `propose` again for an open incident, also after users changed its branch or the base; and signed commits.
+//!
+//! `FAILOVER` proposes to move the backups of `pxc-a/cluster1` from the storage `minio-a` to the
+//! target `minio-b`. The base is `main`. A branch is named `leeward/INCIDENT/STAGE`, and the
+//! incident id ends with the month and day.
 
+use crate::support::exit_code::REFUSED;
 use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::{Run, TestRepo};
 
@@ -223,7 +228,7 @@ fn a_second_cluster_can_resume_only_after_the_first_is_merged() {
     resume("pxc-a/cluster1").success();
     let refused = resume("pxc-b/cluster1");
     assert!(
-        refused.code == 3
+        refused.code == REFUSED
             && refused
                 .stderr
                 .ends_with("hint: leeward status --incident minio-a-1122\n"),
@@ -238,11 +243,15 @@ fn a_second_cluster_can_resume_only_after_the_first_is_merged() {
 fn an_overlay_that_no_longer_fits_the_manifests_is_rendered_again() {
     let repo = repo_with_proposal();
     repo.fast_forward(BRANCH);
+    // The overlay patches schedules by index, so a new first schedule breaks the build.
     let hourly =
         "    schedule:\n    - {name: hourly, schedule: \"0 * * * *\", storageName: archive}\n";
     repo.replace("base/pxc/cluster.yaml", "    schedule:\n", hourly);
     repo.commit("another schedule");
-    assert_eq!(repo.leeward(&["build", "clusters/prod-a/pxc"]).code, 3);
+    assert_eq!(
+        repo.leeward(&["build", "clusters/prod-a/pxc"]).code,
+        REFUSED
+    );
 
     let run = repo.leeward(&FAILOVER);
     run.assert_clean_exit();
@@ -276,7 +285,7 @@ fn refuses_an_id_of_another_action() {
 
     repo_with_proposal().assert_refuses(
         &[&args[..], &["--action", "buffer"]].concat(),
-        3,
+        REFUSED,
         "error: incident `minio-a-1122` is a failover, not a buffer\nhint: leave out --incident\n",
     );
 }
@@ -298,6 +307,7 @@ fn keeps_user_commits_on_the_branch_unless_they_edit_the_overlay() {
     assert_eq!(repo.rev_parse(&format!("{BRANCH}^")), tip);
     assert_eq!(repo.show(BRANCH, "docs/incident.md"), "who was called\n");
 
+    // A manual edit of a file that leeward generates blocks further updates.
     repo.git(&["switch", "-q", BRANCH]);
     let overlay_file = "clusters/prod-a/pxc/recovery/minio-a-1122/backup-patch.yaml";
     repo.append(overlay_file, "# by hand\n");
@@ -307,7 +317,7 @@ fn keeps_user_commits_on_the_branch_unless_they_edit_the_overlay() {
     let run = run_later(&repo, &FAILOVER);
     assert_eq!(
         (run.code, repo.rev_parse(BRANCH)),
-        (3, manual_commit.clone()),
+        (REFUSED, manual_commit.clone()),
         "{run:?}"
     );
     assert!(run.stderr.contains(&manual_commit[..7]), "{run:?}");
@@ -337,6 +347,7 @@ fn an_edited_branch_counts_as_proposed_only_if_it_still_matches_the_plan() {
         "{run:?}"
     );
 
+    // A change to the backup settings no longer matches the plan.
     repo.git(&["switch", "-q", BRANCH]);
     repo.replace(
         "base/pxc/cluster.yaml",
@@ -349,7 +360,7 @@ fn an_edited_branch_counts_as_proposed_only_if_it_still_matches_the_plan() {
     let run = repo.leeward(&FAILOVER);
     assert_eq!(
         (run.code, run.stdout.as_str(), repo.rev_parse(BRANCH)),
-        (3, "", tip.clone()),
+        (REFUSED, "", tip.clone()),
         "{run:?}"
     );
 
@@ -388,6 +399,7 @@ fn merges_the_base_only_if_it_changed_a_proposed_file() {
 
     let run = repo.leeward(&FAILOVER);
     run.assert_clean_exit();
+    // The tip is a merge commit, whose parents are the first proposal and the new base.
     assert_eq!(
         repo.git(&["log", "-1", "--format=%P", BRANCH]),
         format!("{first} {base}")

@@ -1,7 +1,12 @@
 //! Users keep editing the repository during and after an incident. Each result is built with the real kustomize.
+//!
+//! `TwoSites` has the folders `eu` and `us`. Both include the manifest of the cluster `shop/db`,
+//! whose schedule `daily` uses the storage `old`. `propose_and_merge` runs `leeward propose` for
+//! `eu`, `edit` commits a text replacement, and `build_spec` returns the built `spec.backup`.
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::REFUSED;
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 use crate::support::two_sites::{CLUSTER, MANIFEST, TwoSites, flux_kustomization};
 
@@ -112,6 +117,7 @@ fn an_incident_continues_after_a_formatter() {
 
             reformat(&sites, format);
             assert_eq!(sites.read_status()["incidents"][0]["standing"], "in-base");
+            // Repeating the proposal adds no commit.
             let head = sites.repo.rev_parse("HEAD");
             sites.propose_and_merge(&failover);
             assert_eq!(sites.repo.rev_parse("HEAD"), head);
@@ -171,7 +177,7 @@ fn a_changed_namespace_has_to_be_confirmed_in_the_incident() {
 
     let run = sites.repo.leeward(&["plan", "--stage", "failback"]);
     let file = "eu/recovery/outage/incident.yaml";
-    assert!(run.code == 3 && run.stderr.contains(file), "{run:?}");
+    assert!(run.code == REFUSED && run.stderr.contains(file), "{run:?}");
 
     sites.edit(file, "\"shop\"", "other");
     sites.propose_and_merge(FAILBACK);
@@ -218,7 +224,7 @@ fn cleanup_never_returns_a_renamed_schedule_to_the_failed_storage() {
     for stage in ["resume", "failback", "cleanup"] {
         let run = sites.repo.leeward(&["plan", "--stage", stage]);
         assert!(
-            run.code == 3 && run.stderr.contains("/spec/backup/schedule/0/name"),
+            run.code == REFUSED && run.stderr.contains("/spec/backup/schedule/0/name"),
             "{run:?}"
         );
     }
@@ -254,6 +260,7 @@ fn the_permanent_patch_survives_edits_of_the_base() {
         expected["storages"]["tape"]["s3"]["credentialsSecret"] = json!("rotated");
         assert_eq!(sites.build_spec("eu"), expected);
 
+        // Delete the old storages from the shared manifest.
         let text = sites.repo.read(MANIFEST);
         sites.edit(
             MANIFEST,
@@ -306,6 +313,7 @@ fn flux_variables_are_kept_or_reported_as_replaced() {
             );
 
             sites.propose_and_merge(FAILOVER);
+            // Change the value of `KEEP` during the incident.
             sites.edit("flux/eu.yaml", "'5'", "'30'");
             sites.propose_and_merge(RESUME);
             let output = clean_up(&sites);
@@ -374,6 +382,7 @@ fn repeated_outages_get_new_names_and_share_one_patch() {
         let schedule = &sites.build_spec("eu")["schedule"][0];
         let name = schedule["name"].as_str().unwrap().to_owned();
         assert_eq!(schedule["storageName"], target);
+        // The operator adds a prefix of 6 characters, and the result must fit a label value of 63.
         assert!(
             name.len() <= 57 && !names.contains(&name),
             "{name} after {names:?}"
@@ -411,6 +420,7 @@ fn a_rotation_resumes_binlogs_in_their_own_bucket() {
     );
 }
 
+/// The collector is the pod that uploads binlogs.
 #[test]
 fn only_a_running_collector_gets_a_timeout_warning() {
     for is_enabled in [true, false] {

@@ -1,6 +1,11 @@
 //! Content that other people or earlier runs left in the repository: forged incidents, unsafe names, and stale or broken
 //! branches. It must not make leeward write outside its overlay, undo a recovery, or block one.
+//!
+//! The overlay is the folder `ROOT/recovery/INCIDENT`. `TestRepo::gitops` has the clusters
+//! `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the folders that Flux deploys, are
+//! `clusters/prod-a/pxc` and `clusters/prod-b/pxc`.
 
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::TestRepo;
 
 /// A failover of every cluster.
@@ -47,7 +52,7 @@ fn a_proposal_for_one_cluster_does_not_drop_another_from_the_branch() {
     let before = repo.rev_parse("leeward/minio-a-1122/protect");
 
     let second = propose_for("pxc-b/cluster1");
-    assert_eq!(second.code, 3);
+    assert_eq!(second.code, REFUSED);
     assert_eq!(
         second.stderr,
         "error: branch `leeward/minio-a-1122/protect` also recovers `clusters/prod-a/pxc:pxc-a/cluster1`, which this run would remove\nhint: --cluster clusters/prod-b/pxc:pxc-b/cluster1 --cluster clusters/prod-a/pxc:pxc-a/cluster1\n"
@@ -100,7 +105,7 @@ fn user_files_in_the_overlay_folder_are_not_overwritten() {
     repo.commit("occupied");
 
     let run = repo.leeward(&ALL);
-    assert_eq!((run.code, run.stdout.as_str()), (3, ""));
+    assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""));
     assert!(
         run.stderr.contains(
             "`clusters/prod-a/pxc/recovery/minio-a-1122/kustomization.yaml` already exists"
@@ -108,7 +113,10 @@ fn user_files_in_the_overlay_folder_are_not_overwritten() {
         "{}",
         run.stderr
     );
+}
 
+#[test]
+fn user_files_added_to_a_merged_overlay_are_kept() {
     let repo = TestRepo::gitops();
     repo.leeward(&ALL).success();
     repo.git(&["merge", "-q", "leeward/minio-a-1122/protect"]);
@@ -150,7 +158,7 @@ fn a_cluster_with_a_path_for_a_name_is_refused() {
 
     let before = repo.snapshot();
     let run = repo.leeward(&ALL);
-    assert_eq!((run.code, run.stdout.as_str()), (3, ""));
+    assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""));
     assert!(
         run.stderr
             .contains("`../../sub` is not a name Kubernetes accepts"),
@@ -256,6 +264,7 @@ fn a_root_without_a_controller_is_reported_and_left_out() {
     );
     assert!(!changed_paths(&repo, "leeward/minio-a-1122/protect").contains("prod-b"));
 
+    // The cluster can still be selected by naming its root.
     let selected = repo.leeward(&[
         "plan",
         "--cluster",

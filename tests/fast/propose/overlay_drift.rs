@@ -1,8 +1,14 @@
 //! Edits that disable a merged overlay, or add clusters and schedules beside it. Each result is built with the real kustomize.
+//!
+//! `TwoSites` has the folders `eu` and `us`. Both include the manifest of the cluster `shop/db`,
+//! whose schedule `daily` uses the storage `old`. The overlay `eu/recovery/outage` patches that
+//! cluster. Its target namespace is the pattern `(shop|default)`, which also matches a manifest
+//! that has no namespace yet.
 
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
+use crate::support::exit_code::REFUSED;
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 use crate::support::repo::kustomize_build;
 use crate::support::two_sites::{CLUSTER, MANIFEST, TwoSites};
@@ -73,9 +79,11 @@ fn a_patch_survives_a_moved_namespace_and_ignores_a_new_cluster_with_the_same_na
         sites.repo.commit("move the namespace");
         assert_eq!(build_spec_in(&sites, "shop"), before);
         let status = sites.read_status();
+        // Cleanup closes the incident, so `status` no longer lists it.
+        let expected_state = if cleans_up { None } else { Some("in-base") };
         assert_eq!(
             status["incidents"][0]["standing"].as_str(),
-            (!cleans_up).then_some("in-base"),
+            expected_state,
             "{status}"
         );
     }
@@ -130,6 +138,7 @@ fn entries_with_a_plain_namespace_are_kept_and_extended() {
 #[test]
 fn the_next_command_repairs_an_overlay_without_effect() {
     let edits: [fn(&TwoSites); 3] = [
+        // The patch no longer selects the cluster.
         |sites| {
             sites.repo.replace(
                 "eu/recovery/outage/kustomization.yaml",
@@ -138,7 +147,9 @@ fn the_next_command_repairs_an_overlay_without_effect() {
             );
             sites.move_namespace_to_sites();
         },
+        // The kustomization no longer includes the overlay.
         |sites| sites.repo.write(KUSTOMIZATION, "resources:\n- ../base\n"),
+        // A later patch restores the original settings.
         |sites| {
             sites.repo.write("eu/override.yaml", CLUSTER);
             sites.repo.replace(
@@ -159,7 +170,7 @@ fn the_next_command_repairs_an_overlay_without_effect() {
         let next = status["incidents"][0]["next"].as_str().unwrap();
         let cleanup = sites.repo.leeward(&["plan", "--stage", "cleanup"]);
         assert!(
-            cleanup.code == 3 && cleanup.stderr.contains(next),
+            cleanup.code == REFUSED && cleanup.stderr.contains(next),
             "{cleanup:?}"
         );
 
@@ -202,7 +213,7 @@ fn the_repair_of_one_site_does_not_replace_that_of_another() {
     repair("eu:shop/db").success();
     let refusal = repair("us:shop/db");
     assert!(
-        refusal.code == 3 && refusal.stderr.contains("merge it first"),
+        refusal.code == REFUSED && refusal.stderr.contains("merge it first"),
         "{refusal:?}"
     );
 
@@ -222,7 +233,8 @@ fn an_incident_with_an_emptied_patch_starts_again_at_protect() {
     sites.repo.commit("empty the patch");
 
     let refusal = sites.repo.leeward(&["plan", "--stage", "resume"]);
-    sites.run_and_merge(refusal.stderr.split_once("hint: ").unwrap().1.trim());
+    let (_, suggested_command) = refusal.stderr.split_once("hint: ").unwrap();
+    sites.run_and_merge(suggested_command.trim());
     sites.propose_and_merge(RESUME);
     assert_eq!(build_spec_in(&sites, "shop"), before);
 }

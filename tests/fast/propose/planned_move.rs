@@ -4,6 +4,7 @@
 use serde_json::json;
 
 use crate::propose::resume::resume_with_verdict;
+use crate::support::exit_code::REFUSED;
 use crate::support::gitops::build_backup_spec;
 use crate::support::repo::TestRepo;
 
@@ -56,14 +57,15 @@ fn schedules_and_binlogs_move_together_after_a_backup_and_keep_their_names() {
     );
     assert!(!status.contains("failed"), "{status}");
 
+    // The second stage needs proof of a recent backup, such as a verdict saved by `verify`.
     let unproven = repo.leeward(&["propose", "--incident", "minio-a-1122", "--stage", "resume"]);
-    assert_eq!(unproven.code, 3, "{unproven:?}");
+    assert_eq!(unproven.code, REFUSED, "{unproven:?}");
 
     let old_backup = json!({"action": "move", "backup": {"completed": "2026-11-06T10:00:00Z"}});
     let refused = resume_with_verdict(&repo, &old_backup);
     let message = "is 16 d old, and the nodes purge binlogs after 30 d";
     assert!(
-        refused.code == 3 && refused.stderr.replace('\n', " ").contains(message),
+        refused.code == REFUSED && refused.stderr.replace('\n', " ").contains(message),
         "{refused:?}"
     );
 

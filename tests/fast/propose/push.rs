@@ -1,6 +1,7 @@
 //! `--push`, `--push-to` and `--pr` with a remote that is a local bare repository and has no forge.
 
 use crate::support::action::{action_command, action_output};
+use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::repo::{Run, TestRepo, search_path_with_leeward};
 
 const FAILOVER: [&str; 7] = [
@@ -80,7 +81,7 @@ fn a_shallow_clone_must_be_deepened_to_continue_a_branch() {
 
     let flags = ["--push", "--repo", clone];
     let refused = propose(&repo, &flags);
-    assert_eq!(refused.code, 3, "{refused:?}");
+    assert_eq!(refused.code, REFUSED, "{refused:?}");
     assert!(
         refused.stderr.ends_with("git fetch --unshallow\n"),
         "{refused:?}"
@@ -123,7 +124,7 @@ fn push_to_commits_directly_to_the_base_branch() {
 fn the_branch_stays_pushed_if_the_remote_has_no_forge() {
     let repo = repo_with_remote();
     let run = propose(&repo, &["--pr"]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(run.stdout.contains(&format!("pushed    origin {BRANCH}\n")));
     assert_eq!(
         run.stderr,
@@ -139,7 +140,7 @@ fn the_local_commit_stays_if_the_remote_is_unreachable() {
     let repo = repo_with_remote();
     std::fs::remove_dir_all(repo.temp_dir().join("remote.git")).unwrap();
     let run = propose(&repo, &["--push"]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
 
     let commit = repo.rev_parse(BRANCH);
     assert!(
@@ -171,6 +172,7 @@ fn writes_github_outputs_and_a_step_summary() {
     let run = repo.leeward_with_env(&FAILOVER, &variables);
     assert_eq!(run.code, 0, "{run:?}");
 
+    // Each output is written as `NAME<<DELIMITER`, the value, and the delimiter again.
     let outputs = std::fs::read_to_string(&output_file).unwrap();
     let delimiter = outputs
         .lines()
@@ -198,7 +200,7 @@ fn writes_github_outputs_and_a_step_summary() {
         &["propose", "--all", "--storage", "none", "--to", "minio-b"],
         &variables,
     );
-    assert_eq!(refused.code, 3, "{refused:?}");
+    assert_eq!(refused.code, REFUSED, "{refused:?}");
     assert!(
         std::fs::read_to_string(&output_file)
             .unwrap()
@@ -220,10 +222,11 @@ fn refuses_to_publish_unpushed_commits_of_the_base() {
             refused.stdout.as_str(),
             refused.stderr.as_str()
         ),
-        (3, "", stderr)
+        (REFUSED, "", stderr)
     );
     assert_eq!(remote_tip(&repo, BRANCH), "");
 
+    // Unlike `HEAD`, a branch name resolves to the remote's branch, without the private commit.
     let run = propose(&repo, &["--push", "--base", "main"]);
     run.assert_clean_exit();
     assert_eq!(
@@ -321,14 +324,14 @@ fn refuses_flags_that_do_not_go_together() {
         ),
     ] {
         let run = propose(&repo, flags);
-        assert_eq!(run.code, 2, "{run:?}");
+        assert_eq!(run.code, USAGE, "{run:?}");
         assert!(run.stderr.contains(message), "{run:?}");
     }
 
     let unknown = propose(&repo, &["--push", "--remote", "fork"]);
     assert_eq!(
         (unknown.code, unknown.stdout.as_str()),
-        (3, ""),
+        (REFUSED, ""),
         "{unknown:?}"
     );
     assert!(unknown.stderr.contains("there is no remote `fork`"));
@@ -357,6 +360,7 @@ fn plan_suggests_a_pull_request_only_for_a_remote_on_a_forge() {
     repo.git(&["update-ref", "refs/remotes/origin/main", "HEAD"]);
     assert_eq!(next(&repo), format!("{command} --pr"));
 
+    // An unknown host is not taken for a forge.
     repo.git(&[
         "remote",
         "set-url",
@@ -365,6 +369,7 @@ fn plan_suggests_a_pull_request_only_for_a_remote_on_a_forge() {
     ]);
     assert_eq!(next(&repo), command);
 
+    // The push URL takes precedence over the fetch URL.
     repo.git(&[
         "remote",
         "set-url",
@@ -391,7 +396,7 @@ fn the_github_action_proposes_and_sets_its_outputs() {
     // The remote has no forge, so the push succeeds and the pull request fails.
     assert_eq!(
         (run.code, remote_tip(&repo, BRANCH).is_empty()),
-        (4, false),
+        (EXTERNAL, false),
         "{run:?}"
     );
     assert!(!format!("{run:?}").contains("canary"), "{run:?}");

@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::gitops::FAILOVER;
 use crate::support::json::merge_json;
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
@@ -55,14 +56,27 @@ fn with_outcome(name: &str, outcome: &str) -> Value {
 /// Returns a passed verdict with `patch` merged into it. Like the verdicts of earlier releases, it has no `change` field.
 fn verdict(repo: &TestRepo, patch: &Value) -> String {
     let mut verdict = json!({
-        "version": 1, "kind": "Verdict", "incident": "minio-a-1122", "action": "failover", "stage": "protect",
+        "version": 1,
+        "kind": "Verdict",
+        "incident": "minio-a-1122",
+        "action": "failover",
+        "stage": "protect",
         "cluster": {"root": "clusters/prod-a/pxc", "namespace": "pxc-a", "name": "cluster1"},
-        "verdict": "passed", "checks": passed_checks(),
-        "backup": {"name": "leeward-minio-a-1122-1", "storage": "minio-b-daily", "state": "Succeeded",
+        "verdict": "passed",
+        "checks": passed_checks(),
+        "backup": {
+            "name": "leeward-minio-a-1122-1",
+            "storage": "minio-b-daily",
+            "state": "Succeeded",
             "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-2026-11-22-10:14:31-full",
-            "completed": "2026-11-22T10:18:43Z"},
-        "base": "main", "commit": repo.rev_parse("main"), "live": "context `prod-a`",
-        "at": "2026-11-22T10:20:00Z", "opened_at": "2026-11-22T10:00:00Z", "next": null,
+            "completed": "2026-11-22T10:18:43Z",
+        },
+        "base": "main",
+        "commit": repo.rev_parse("main"),
+        "live": "context `prod-a`",
+        "at": "2026-11-22T10:20:00Z",
+        "opened_at": "2026-11-22T10:00:00Z",
+        "next": null,
     });
 
     merge_json(&mut verdict, patch);
@@ -103,7 +117,7 @@ fn the_backup_of_a_verdict_is_recorded_in_the_incident() {
 /// Asserts that a run was refused for lack of proof and returns the reason.
 #[track_caller]
 fn rejection_reason(run: &Run) -> String {
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     let prefix = "error: the recovery of `pxc-a/cluster1` is refused: unconfirmed: ";
     let reason = run
         .stderr
@@ -218,6 +232,7 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
 fn rejects_a_verdict_unless_the_required_checks_passed() {
     let repo = repo_after_failover();
     let prefix = "verdict `../verdict.json` ";
+    // The newline and the escape character from `with_outcome` must not reach the terminal.
     for name in CHECK_NAMES {
         let failed = format!("{prefix}says that check `{name}` failed: why [2J");
         assert_eq!(
@@ -247,6 +262,7 @@ fn rejects_a_verdict_unless_the_required_checks_passed() {
             format!("{prefix}does not have check `{name}`")
         );
 
+        // `applied` must be present, but may be inconclusive. The remaining checks must pass.
         if name == "applied" {
             assert_eq!(
                 resume_with_verdict(&repo, &with_outcome(name, "cannot-tell")).code,
@@ -292,6 +308,7 @@ fn a_verdict_must_match_the_merged_overlay() {
         "the overlay is as it was"
     );
 
+    // Merge the new Secret into the overlay. That makes the earlier verdict outdated.
     repo.git(&["branch", "-q", "-D", RESUME_BRANCH]);
     let run = repo.leeward(&[&FAILOVER[..], &["--incident", "minio-a-1122"]].concat());
     assert_eq!(run.code, 0, "{run:?}");
@@ -344,14 +361,14 @@ fn refuses_invalid_verdict_files() {
     let context = "error: failed to read verdict";
     repo.assert_refuses(
         &args_with_verdict("nope"),
-        3,
+        REFUSED,
         &format!("{context} `nope`\ncaused by: no such file\n{create_hint}"),
     );
 
     std::fs::write(repo.path().join("latin"), b"caf\xe9").unwrap();
     repo.assert_refuses(
         &args_with_verdict("latin"),
-        3,
+        REFUSED,
         &format!("{context} `latin`\ncaused by: it is not UTF-8 text\n{create_hint}"),
     );
 
@@ -364,7 +381,7 @@ fn refuses_invalid_verdict_files() {
     let message = "it is `Plan` of version `1`, not `Verdict` of version `1`";
     repo.assert_refuses(
         &args_with_verdict("other"),
-        3,
+        REFUSED,
         &format!("{context} `other`\ncaused by: {message}\n{hint}"),
     );
 
@@ -376,14 +393,14 @@ fn refuses_invalid_verdict_files() {
     let message = "`backup/name` `Not A Name` is not a name Kubernetes accepts";
     repo.assert_refuses(
         &args_with_verdict("name"),
-        3,
+        REFUSED,
         &format!("{context} `name`\ncaused by: {message}\n{hint}"),
     );
 
     std::fs::write(repo.path().join("large"), vec![b' '; (4 << 20) + 1]).unwrap();
     repo.assert_refuses(
         &args_with_verdict("large"),
-        3,
+        REFUSED,
         &format!("{context} `large`\ncaused by: it has more than 4 MiB\n{create_hint}"),
     );
 }
@@ -395,7 +412,7 @@ fn resume_without_proof_suggests_verify() {
     let error = format!(
         "error: the recovery of `pxc-a/cluster1` is refused: unconfirmed: {message}\n{VERIFY_HINT}"
     );
-    assert_eq!((run.code, run.stderr), (3, error));
+    assert_eq!((run.code, run.stderr), (REFUSED, error));
 }
 
 #[test]
@@ -421,7 +438,7 @@ fn one_confirmed_backup_cannot_resume_several_clusters() {
     for flags in [&[][..], &["--all"]] {
         let run =
             repo.leeward(&[&PROPOSE_RESUME[..], &["--confirmed-backup", "full1"], flags].concat());
-        assert_eq!((run.code, &run.stderr), (3, &error), "{run:?}");
+        assert_eq!((run.code, &run.stderr), (REFUSED, &error), "{run:?}");
     }
 
     let run = repo.leeward(
@@ -444,12 +461,23 @@ fn one_confirmed_backup_cannot_resume_several_clusters() {
 /// Returns a Backup of the cluster, changed by a patch.
 fn backup(name: &str, patch: &Value) -> Value {
     let mut backup = json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
-        "metadata": {"name": name, "namespace": "pxc-a", "creationTimestamp": "2026-11-22T10:14:31Z"},
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterBackup",
+        "metadata": {
+            "name": name,
+            "namespace": "pxc-a",
+            "creationTimestamp": "2026-11-22T10:14:31Z",
+        },
         "spec": {"pxcCluster": "cluster1", "storageName": "minio-b-daily"},
-        "status": {"state": "Succeeded", "completed": "2026-11-22T10:18:43Z",
+        "status": {
+            "state": "Succeeded",
+            "completed": "2026-11-22T10:18:43Z",
             "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-x-full",
-            "s3": {"bucket": "pxc-dr/clusters/prod-a/pxc/cluster1/daily", "endpointUrl": "https://minio.b.example:9000"}},
+            "s3": {
+                "bucket": "pxc-dr/clusters/prod-a/pxc/cluster1/daily",
+                "endpointUrl": "https://minio.b.example:9000",
+            },
+        },
     });
     merge_json(&mut backup, patch);
     backup
@@ -488,7 +516,10 @@ fn the_newest_successful_live_backup_is_the_proof() {
         ),
         backup(
             "running",
-            &json!({"metadata": {"creationTimestamp": "2026-11-22T12:00:00Z"}, "status": {"state": "Running"}}),
+            &json!({
+                "metadata": {"creationTimestamp": "2026-11-22T12:00:00Z"},
+                "status": {"state": "Running"},
+            }),
         ),
     ];
 
@@ -527,27 +558,36 @@ fn rejects_live_backups_that_failed_or_do_not_match() {
     let all: Vec<Value> = invalid.iter().map(|patch| backup("x", patch)).collect();
     assert_eq!(rejection(&all, &[]), no_proof);
 
+    let [
+        failed,
+        too_early,
+        being_deleted,
+        _,
+        other_cluster,
+        _,
+        wrong_bucket,
+    ] = &invalid;
     let rejection_by_name =
         |patch: &Value| rejection(&[backup("mine", patch)], &["--confirmed-backup", "mine"]);
     assert_eq!(
-        rejection_by_name(&invalid[0]),
+        rejection_by_name(failed),
         "Backup `mine` does not count: it is Failed"
     );
     assert_eq!(
-        rejection_by_name(&invalid[1]),
+        rejection_by_name(too_early),
         "Backup `mine` does not count: it was made at 2026-11-22T09:59:59Z by the API server's clock, before the change \
          at 2026-11-22T10:00:00Z by the clock of its commit"
     );
     assert_eq!(
-        rejection_by_name(&invalid[2]),
+        rejection_by_name(being_deleted),
         "Backup `mine` does not count: it is being deleted since 2026-11-22T11:00:00Z"
     );
     assert_eq!(
-        rejection_by_name(&invalid[4]),
+        rejection_by_name(other_cluster),
         "the cluster has no Backup `mine` for `cluster1`"
     );
     assert!(
-        rejection_by_name(&invalid[6])
+        rejection_by_name(wrong_bucket)
             .starts_with("Backup `mine` does not count: it gives `s3://pxc-a/cluster1-x-full`")
     );
 }
@@ -555,7 +595,14 @@ fn rejects_live_backups_that_failed_or_do_not_match() {
 #[test]
 fn a_forbidden_backup_list_is_an_error_and_not_an_empty_list() {
     let repo = repo_after_failover();
-    let denied = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "no"});
+    let denied = json!({
+        "kind": "Status",
+        "apiVersion": "v1",
+        "status": "Failure",
+        "code": 403,
+        "reason": "Forbidden",
+        "message": "no",
+    });
     let kubeconfig = serve_json(
         &repo,
         [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), denied)],
@@ -574,7 +621,10 @@ fn a_forbidden_backup_list_is_an_error_and_not_an_empty_list() {
     let error = format!(
         "error: failed to look for a backup of `pxc-a/cluster1`\ncaused by: {permission} is forbidden: no\nhint: {grant}\n"
     );
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr), (4, "", error));
+    assert_eq!(
+        (run.code, run.stdout.as_str(), run.stderr),
+        (EXTERNAL, "", error)
+    );
 }
 
 #[test]
@@ -595,5 +645,8 @@ fn a_buffer_on_volumes_cannot_resume() {
 
     let run = repo.leeward(&[&PROPOSE_RESUME[..], &["--confirmed-backup", "x"]].concat());
     let message = "buffer-resume: volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again";
-    assert!(run.code == 3 && run.stderr.contains(message), "{run:?}");
+    assert!(
+        run.code == REFUSED && run.stderr.contains(message),
+        "{run:?}"
+    );
 }

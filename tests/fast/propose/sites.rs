@@ -1,12 +1,20 @@
 //! Two sites run clusters with the same name. State that leeward reads from one API server must never count for the other.
+//!
+//! `TwoSites` has the folders `eu` and `us`. Both include the manifest of the cluster `shop/db`,
+//! whose schedule `daily` uses the storage `old`. `CONTEXTS` is the part of `leeward.yaml` that
+//! assigns a kubeconfig context to each site.
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED};
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::repo::{Run, TestRepo};
 use crate::support::two_sites::{
     CONTEXTS, MANIFEST, SITES, TwoSites, flux_kustomization, merge_kubeconfigs, succeeded_backup,
 };
+
+/// A configuration that assigns no contexts, so leeward has to work out which site it reads.
+const NO_CONTEXTS: &str = "";
 
 /// The two-site repository with a fake API server for each site.
 struct DeployedSites {
@@ -104,7 +112,7 @@ impl DeployedSites {
 
 #[test]
 fn cleanup_keeps_the_storage_of_a_site_that_was_not_read() {
-    let sites = DeployedSites::after_resume("");
+    let sites = DeployedSites::after_resume(NO_CONTEXTS);
 
     let plan = sites.json(0, "plan --stage cleanup --context eu");
     assert!(
@@ -119,7 +127,7 @@ fn cleanup_keeps_the_storage_of_a_site_that_was_not_read() {
 
 #[test]
 fn naming_one_root_does_not_hide_the_other_site() {
-    let sites = DeployedSites::after_resume("");
+    let sites = DeployedSites::after_resume(NO_CONTEXTS);
 
     sites.merge("cleanup", "--cluster us:shop/db --context eu");
 
@@ -139,6 +147,7 @@ fn cleanup_does_not_trust_an_empty_list_from_a_server_without_the_cluster() {
 #[test]
 fn cleanup_keeps_the_storage_while_the_live_cluster_still_writes_there() {
     let sites = DeployedSites::after_resume(CONTEXTS);
+    // The folder `base` builds the cluster as it was before the failover.
     sites.us.put(sites.cluster("base"));
 
     sites.merge("cleanup", "");
@@ -167,12 +176,15 @@ fn a_site_that_cannot_be_read_does_not_block_the_other() {
 
 #[test]
 fn a_backup_on_an_identical_storage_proves_only_its_own_site() {
-    for contexts in ["", CONTEXTS] {
+    for contexts in [NO_CONTEXTS, CONTEXTS] {
         let sites = DeployedSites::after_resume(contexts);
         sites.eu.put(sites.backup("eu", "old"));
 
         sites.run(0, "plan --stage failback --cluster eu:shop/db --context eu");
-        let refused = sites.run(3, "plan --stage failback --cluster us:shop/db --context eu");
+        let refused = sites.run(
+            REFUSED,
+            "plan --stage failback --cluster us:shop/db --context eu",
+        );
 
         assert!(refused.stderr.contains("unconfirmed"), "{refused:?}");
     }
@@ -180,7 +192,7 @@ fn a_backup_on_an_identical_storage_proves_only_its_own_site() {
 
 #[test]
 fn status_shows_backups_only_for_their_own_site() {
-    for contexts in ["", CONTEXTS] {
+    for contexts in [NO_CONTEXTS, CONTEXTS] {
         let sites = DeployedSites::after_failover(contexts);
         sites.eu.put(sites.backup("eu", "old"));
 
@@ -189,6 +201,7 @@ fn status_shows_backups_only_for_their_own_site() {
         let [eu, us] = [0, 1].map(|index| &status["incidents"][index]);
         assert_eq!(eu["live"]["backups"][0]["name"], "old");
         assert_eq!(us["live"]["backups"], json!([]));
+        // Without configured contexts, `us` is not read at all.
         assert_eq!(us["live"]["state"].is_null(), contexts.is_empty());
         assert!(
             !us["next"].as_str().unwrap().contains("--context eu"),
@@ -199,7 +212,7 @@ fn status_shows_backups_only_for_their_own_site() {
 
 #[test]
 fn commands_for_one_cluster_refuse_the_context_of_another() {
-    for contexts in ["", CONTEXTS] {
+    for contexts in [NO_CONTEXTS, CONTEXTS] {
         let sites = DeployedSites::after_failover(contexts);
 
         for command in [
@@ -207,7 +220,10 @@ fn commands_for_one_cluster_refuse_the_context_of_another() {
             "backups",
             "diagnose --no-probe",
         ] {
-            let run = sites.run(3, &format!("{command} --cluster us:shop/db --context eu"));
+            let run = sites.run(
+                REFUSED,
+                &format!("{command} --cluster us:shop/db --context eu"),
+            );
             assert!(run.stderr.contains("`us:shop/db`"), "{run:?}");
         }
 
@@ -221,8 +237,8 @@ fn a_configured_context_replaces_the_current_one() {
 
     for (code, command) in [
         (0, "backups --cluster us:shop/db"),
-        (1, "verify --timeout 0 --cluster us:shop/db"),
-        (1, "verify --timeout 0 --context us"),
+        (FOUND, "verify --timeout 0 --cluster us:shop/db"),
+        (FOUND, "verify --timeout 0 --context us"),
     ] {
         let report = sites.json(code, command);
         assert!(
@@ -237,7 +253,7 @@ fn a_configured_context_replaces_the_current_one() {
             .stdout
             .contains("--context=us")
     );
-    sites.run(3, "backups --cluster usa:shop/db");
+    sites.run(REFUSED, "backups --cluster usa:shop/db");
     assert_eq!(sites.eu.request_lines(), Vec::<String>::new());
 }
 
@@ -246,24 +262,24 @@ fn preview_compares_each_root_with_its_own_site() {
     let sites = DeployedSites::new(CONTEXTS);
     sites.run(0, "propose --incident outage --storage old");
 
-    let one = sites.json(1, "preview --head leeward/outage/protect --context eu");
+    let one = sites.json(FOUND, "preview --head leeward/outage/protect --context eu");
     assert_eq!(one["roots"].as_array().unwrap().len(), 1);
     assert!(
         one["findings"].to_string().contains("root-elsewhere"),
         "{one}"
     );
 
-    let both = sites.json(1, "preview --head leeward/outage/protect");
+    let both = sites.json(FOUND, "preview --head leeward/outage/protect");
     assert_eq!(both["roots"].as_array().unwrap().len(), 2);
     assert!(sites.us.received("perconaxtradbclusters/db"));
 }
 
 #[test]
 fn read_only_commands_warn_if_the_site_is_ambiguous() {
-    let sites = DeployedSites::new("");
+    let sites = DeployedSites::new(NO_CONTEXTS);
     sites.run(0, "propose --incident outage --storage old");
 
-    let preview = sites.json(1, "preview --head leeward/outage/protect --context eu");
+    let preview = sites.json(FOUND, "preview --head leeward/outage/protect --context eu");
 
     assert!(
         preview["findings"].to_string().contains("site-ambiguous"),
@@ -279,7 +295,7 @@ fn read_only_commands_warn_if_the_site_is_ambiguous() {
 
 #[test]
 fn the_flux_kustomization_identifies_clusters_with_identical_storages() {
-    let sites = DeployedSites::new("");
+    let sites = DeployedSites::new(NO_CONTEXTS);
     for site in SITES {
         sites.repo.write(
             &format!("flux/{site}.yaml"),
@@ -290,17 +306,17 @@ fn the_flux_kustomization_identifies_clusters_with_identical_storages() {
     sites.eu.put(flux_kustomization("apps", "eu"));
 
     sites.run(0, "backups --cluster eu:shop/db --context eu");
-    sites.run(3, "backups --cluster us:shop/db --context eu");
+    sites.run(REFUSED, "backups --cluster us:shop/db --context eu");
 
     // A site still counts if its controller is configured in another repository.
     sites.repo.git(&["rm", "-q", "flux/eu.yaml"]);
     sites.repo.commit("Move one Kustomization elsewhere");
-    sites.run(3, "backups --cluster us:shop/db --context eu");
+    sites.run(REFUSED, "backups --cluster us:shop/db --context eu");
 }
 
 #[test]
 fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
-    let sites = DeployedSites::new("");
+    let sites = DeployedSites::new(NO_CONTEXTS);
     sites.repo.git(&["rm", "-rq", "us"]);
     sites.repo.replace(MANIFEST, "  namespace: shop\n", "");
     sites.repo.commit("Leave the namespace to the controller");
@@ -308,13 +324,13 @@ fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
     assert!(sites.run(0, "").stdout.contains("--cluster -/db"));
     sites.run(0, "plan --storage old --cluster -/db");
     // The lookup is by name in all namespaces, which the fake API server answers with an empty list.
-    sites.run(3, "backups --cluster -/db");
+    sites.run(REFUSED, "backups --cluster -/db");
     assert!(sites.eu.received("/v1/perconaxtradbclusters"));
 }
 
 #[test]
 fn a_context_in_the_environment_does_not_make_plan_read_a_cluster() {
-    let sites = DeployedSites::after_failover("");
+    let sites = DeployedSites::after_failover(NO_CONTEXTS);
     let plan = [
         "plan",
         "--stage",
@@ -334,7 +350,7 @@ fn a_context_in_the_environment_does_not_make_plan_read_a_cluster() {
 
 #[test]
 fn status_works_with_an_invalid_config() {
-    let sites = DeployedSites::after_failover("");
+    let sites = DeployedSites::after_failover(NO_CONTEXTS);
     sites.repo.replace("leeward.yaml", "targets:", "tragets:");
     sites.repo.commit("Mistype a field");
 
@@ -353,7 +369,7 @@ fn an_unreachable_site_fails_a_cleanup_only_if_the_context_flag_names_it() {
 
     assert!(
         sites
-            .run(4, "plan --stage cleanup --context us")
+            .run(EXTERNAL, "plan --stage cleanup --context us")
             .stderr
             .contains("`us:shop/db`")
     );

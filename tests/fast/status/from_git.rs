@@ -1,10 +1,16 @@
 //! Tests the state and the suggested command that `leeward status` derives from Git alone.
+//!
+//! The fixtures propose the incident `minio-a-1122`, a failover of `pxc-a/cluster1`, on 2026-11-22.
+//! Its stages are protect, resume, failback and cleanup. `assert_status` takes the state, the
+//! message (with `ID` for each commit id) and the suggested command. The state `in-base` means
+//! merged into `main`.
 
 use crate::status::fixture::{
     OVERLAY, PROTECT_BRANCH, StatusRow, assert_quiet_success, assert_status, first_row, incidents,
     mask_commit_ids, propose_and_squash, repo_with_merged_proposal, repo_with_proposal,
     squash_merge, status_rows,
 };
+use crate::support::exit_code::REFUSED;
 use crate::support::gitops::FAILOVER;
 use crate::support::repo::TestRepo;
 
@@ -115,7 +121,7 @@ fn a_squashed_merge_does_not_count_as_a_manual_edit() {
 
 #[test]
 fn leftover_branches_of_squashed_merges_are_not_proposals() {
-    for last in ["failback", "cleanup"] {
+    for last_stage in ["failback", "cleanup"] {
         let repo = repo_with_proposal();
         squash_merge(&repo, PROTECT_BRANCH);
         propose_and_squash(&repo, "resume");
@@ -126,17 +132,18 @@ fn leftover_branches_of_squashed_merges_are_not_proposals() {
             "leeward verify --incident minio-a-1122",
         );
 
-        propose_and_squash(&repo, last);
+        propose_and_squash(&repo, last_stage);
         let output = repo.leeward(&["status"]).stdout;
+        // Only cleanup closes the incident.
         assert_eq!(
             output.contains("No open incident"),
-            last == "cleanup",
+            last_stage == "cleanup",
             "{output}"
         );
         assert!(!output.contains("proposed"), "{output}");
 
         // The next outage gets a new incident id.
-        let cluster = if last == "cleanup" {
+        let cluster = if last_stage == "cleanup" {
             "pxc-b/cluster1"
         } else {
             "pxc-a/cluster1"
@@ -315,9 +322,10 @@ fn a_proposal_is_abandoned_after_a_week_without_changes() {
     );
     let incident = &incidents(&run)[0];
 
+    let eight_days_in_seconds: u64 = 8 * 24 * 60 * 60;
     assert_eq!(
         (&incident["standing"], &incident["age_seconds"]),
-        (&"abandoned".into(), &691_200.into())
+        (&"abandoned".into(), &eight_days_in_seconds.into())
     );
     assert_eq!(
         incident["fact"],
@@ -431,14 +439,14 @@ fn incidents_can_be_filtered_by_cluster_or_id() {
 
     repo.assert_refuses(
         &["status", "--incident", "nope"],
-        3,
+        REFUSED,
         "error: no incident `nope` in the base or on a branch of leeward (known: `minio-a-1122`, `minio-a-1122-2`)\n\
          hint: --incident minio-a-1122\n",
     );
 
     TestRepo::gitops().assert_refuses(
         &["status", "--incident", "nope"],
-        3,
+        REFUSED,
         "error: no incident `nope` in the base or on a branch of leeward\nhint: leave out --incident\n",
     );
 }
@@ -491,7 +499,7 @@ fn distinguishes_an_unknown_cluster_from_one_without_incidents() {
     let repo = repo_with_merged_proposal();
     repo.assert_refuses(
         &["status", "--cluster", "TYPO"],
-        3,
+        REFUSED,
         "error: no cluster `TYPO` in the base or in an incident (known: `clusters/prod-a/pxc:pxc-a/cluster1`, \
          `clusters/prod-b/pxc:pxc-b/cluster1`)\nhint: --cluster clusters/prod-a/pxc:pxc-a/cluster1\n",
     );
@@ -506,6 +514,7 @@ fn distinguishes_an_unknown_cluster_from_one_without_incidents() {
         format!("{none} {head} or on a branch of leeward. Others: 1\n")
     );
 
+    // The error mentions a folder that does not build, because the cluster might be in it.
     repo.write(
         "clusters/prod-b/pxc/kustomization.yaml",
         "kind: Kustomization\nresources: [gone.yaml, ../../../base/pxc]\n",
@@ -516,7 +525,7 @@ fn distinguishes_an_unknown_cluster_from_one_without_incidents() {
 
     assert!(run.stderr.starts_with(message), "{run:?}");
     assert!(
-        run.code == 3
+        run.code == REFUSED
             && run
                 .stderr
                 .ends_with("hint: leeward build clusters/prod-b/pxc\n"),

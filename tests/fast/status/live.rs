@@ -1,8 +1,12 @@
 //! Tests `leeward status` with information from outside Git: the live cluster, and flags that give retention times.
+//!
+//! The fixture has a merged failover from `minio-a` to `minio-b`. `serve_json` starts a fake API
+//! server and writes `../kubeconfig` for it.
 
 use serde_json::{Value, json};
 
 use crate::status::fixture::{assert_quiet_success, repo_with_merged_proposal};
+use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 
 #[test]
@@ -26,7 +30,7 @@ fn retention_flags_replace_the_assumed_times() {
     assert!(!run.stdout.contains("whether lifecycle rules"), "{run:?}");
 
     let run = repo.leeward(&["status", "--lifecycle-days", "0"]);
-    assert_eq!(run.code, 2, "{run:?}");
+    assert_eq!(run.code, USAGE, "{run:?}");
 }
 
 fn good_and_failed_backups() -> Value {
@@ -75,7 +79,9 @@ fn verbose_mode_logs_kubernetes_requests() {
 fn details_show_the_cluster_state_its_backups_and_missed_runs() {
     let repo = repo_with_merged_proposal();
     let backup_spec = json!({
-        "schedule": [{"name": "daily-minio-a-1122", "schedule": "0 0 * * *", "storageName": "minio-b-daily"}],
+        "schedule": [
+            {"name": "daily-minio-a-1122", "schedule": "0 0 * * *", "storageName": "minio-b-daily"},
+        ],
         "storages": {"minio-b-daily": {"type": "s3", "s3": {"bucket": "pxc-dr"}}},
         "pitr": {"enabled": false, "storageName": "minio-b-binlogs"},
     });
@@ -156,9 +162,12 @@ fn backups_on_a_storage_that_is_no_longer_used_are_summarized_in_one_line() {
     };
     let backups = backup_list(&[backup("old-1", "minio-a"), backup("new-1", "minio-b-daily")]);
 
+    // While point-in-time recovery is on, the binlogs keep `minio-a` in use.
     for (pitr, expects_line) in [(false, true), (true, false)] {
         let cluster = json!({
-            "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "cluster1", "namespace": "pxc-a"},
+            "apiVersion": "pxc.percona.com/v1",
+            "kind": "PerconaXtraDBCluster",
+            "metadata": {"name": "cluster1", "namespace": "pxc-a"},
             "spec": {"backup": {"pitr": {"enabled": pitr, "storageName": "minio-a"}}},
         });
         let bodies = [
@@ -210,14 +219,21 @@ fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
         "{summary:?}"
     );
 
-    let denied = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "no"});
+    let denied = json!({
+        "kind": "Status",
+        "apiVersion": "v1",
+        "status": "Failure",
+        "code": 403,
+        "reason": "Forbidden",
+        "message": "no",
+    });
     serve_json(
         &repo,
         [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), denied)],
     );
     let run = repo.leeward_details(&["status", "--kubeconfig", "../kubeconfig"]);
 
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(
         run.stdout
             .contains("            not read: `list` of `perconaxtradbclusterbackups.pxc.percona.com` in namespace"),
@@ -230,5 +246,5 @@ fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
     );
 
     let run = repo.leeward(&["status", "--kubeconfig", "nope"]);
-    assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
+    assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""), "{run:?}");
 }

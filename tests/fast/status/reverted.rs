@@ -1,4 +1,7 @@
 //! Tests reverts of merged stages. Both `status` and `preview` must explain what the revert breaks.
+//!
+//! `assert_status` takes the state, the message (with `ID` for each commit id) and the suggested
+//! command. The fixtures are dated 2026-11-22.
 
 use serde_json::Value;
 
@@ -6,6 +9,7 @@ use crate::status::fixture::{
     PROTECT_BRANCH, assert_quiet_success, assert_status, incidents, propose_and_squash,
     repo_with_merged_proposal, repo_with_proposal, squash_merge,
 };
+use crate::support::exit_code::FOUND;
 use crate::support::repo::{Run, TestRepo};
 
 /// The suggested command when a revert sends backups to the failed storage again.
@@ -40,7 +44,7 @@ fn preview_and_merge_revert(repo: &TestRepo, commit: &str) -> Vec<[String; 2]> {
     let run = repo.leeward(&[
         "preview", "--base", "main", "--live", &live, "--format", "json",
     ]);
-    assert_eq!((run.code, run.stderr.as_str()), (1, ""), "{run:?}");
+    assert_eq!((run.code, run.stderr.as_str()), (FOUND, ""), "{run:?}");
 
     repo.git(&["switch", "-q", "main"]);
     repo.git(&["merge", "-q", "--ff-only", "undo"]);
@@ -81,7 +85,9 @@ fn a_reverted_squash_is_reported() {
     repo.git(&["revert", "--no-edit", "HEAD"]);
     let message = "leeward/minio-a-1122/protect was merged, but is no longer in main; ID `Revert \"squashed\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
-    assert!(status_findings(&repo)[0][0].contains("no backup starts on any storage"));
+    let findings = status_findings(&repo);
+    let [consequence, _hint] = &findings[0];
+    assert!(consequence.contains("no backup starts on any storage"));
 }
 
 #[test]

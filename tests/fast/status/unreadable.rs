@@ -1,10 +1,14 @@
 //! Tests `leeward status` with broken incident files, branches and builds. It must report each problem and still list
 //! the other incidents.
+//!
+//! The fixture has a merged failover of `pxc-a/cluster1`. `OVERLAY` is the folder that it added,
+//! with a patch and an `incident.yaml`.
 
 use crate::status::fixture::{
     OVERLAY, PROTECT_BRANCH, StatusRow, assert_quiet_success, assert_status, first_row,
     repo_with_merged_proposal, status_rows,
 };
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::TestRepo;
 
 #[test]
@@ -23,7 +27,7 @@ fn an_invalid_incident_file_is_reported_as_unreadable() {
         &["--cluster", "pxc-a/cluster1"],
         &["--cluster", "clusters/prod-a/pxc:pxc-a/cluster1"],
     ] {
-        let rows = status_rows(&repo, flags, 3);
+        let rows = status_rows(&repo, flags, REFUSED);
         assert_eq!(rows.len(), 1, "{flags:?} {rows:?}");
         assert_eq!(rows[0].state.as_str(), "unreadable", "{flags:?} {rows:?}");
         assert!(rows[0].message.starts_with(&message), "{rows:?}");
@@ -31,14 +35,15 @@ fn an_invalid_incident_file_is_reported_as_unreadable() {
 
     assert_eq!(status_rows(&repo, &["--cluster", "pxc-b/cluster1"], 0), []);
 
-    let resume = [
+    // A readable copy on a proposal branch neither hides the problem nor adds a row.
+    let create_resume_branch = [
         "switch",
         "-q",
         "-c",
         "leeward/minio-a-1122/resume",
         PROTECT_BRANCH,
     ];
-    repo.git(&resume);
+    repo.git(&create_resume_branch);
     repo.replace(
         &format!("{OVERLAY}/incident.yaml"),
         "stage: \"protect\"",
@@ -47,12 +52,13 @@ fn an_invalid_incident_file_is_reported_as_unreadable() {
     repo.commit("proposed");
     repo.git(&["switch", "-q", "main"]);
 
-    assert_eq!(status_rows(&repo, &[], 3).len(), 1);
+    assert_eq!(status_rows(&repo, &[], REFUSED).len(), 1);
 }
 
 #[test]
 fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
     let missing = "it is missing or empty, but its overlay is still there";
+    // `None` deletes the file. An empty `reason` accepts any explanation.
     for (text, reason) in [
         (None, missing),
         (Some(""), missing),
@@ -76,7 +82,7 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
                 repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
             }
 
-            let rows = status_rows(&repo, &[], 3);
+            let rows = status_rows(&repo, &[], REFUSED);
             assert_eq!(rows.len(), 1, "{text:?} {rows:?}");
             assert_eq!(rows[0].state.as_str(), "unreadable", "{text:?} {rows:?}");
 
@@ -99,7 +105,7 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
         ];
 
         let run = repo.leeward(&again);
-        assert_eq!(run.code, 3, "{run:?}");
+        assert_eq!(run.code, REFUSED, "{run:?}");
         assert!(
             run.stderr.contains(&format!("failed to read `{file}`")),
             "{run:?}"
@@ -133,7 +139,7 @@ fn an_unreadable_file_fails_the_run_but_other_incidents_are_listed() {
     repo.commit("odd");
 
     let run = repo.leeward(&["status"]);
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     let message = "`clusters/prod-b/pxc/recovery/odd/incident.yaml` cannot be read: ";
     assert!(
         run.stderr.starts_with(&format!("error: {message}")),
@@ -159,7 +165,7 @@ fn an_unreadable_file_fails_the_run_but_other_incidents_are_listed() {
     );
 
     let next = "git log -p -- clusters/prod-b/pxc/recovery/odd/incident.yaml";
-    let rows = status_rows(&repo, &[], 3);
+    let rows = status_rows(&repo, &[], REFUSED);
     let states: Vec<&str> = rows.iter().map(|row| row.state.as_str()).collect();
     assert_eq!(states, ["unreadable", "in-base"]);
     assert_eq!(rows[0].next, next);
@@ -203,7 +209,7 @@ fn a_failed_build_is_reported_and_its_incident_is_listed() {
     repo.commit("broken");
 
     let run = repo.leeward(&["status"]);
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     assert!(
         run.stderr.starts_with(
             "error: `clusters/prod-a/pxc` does not build, so leeward cannot tell what is in effect there: "
@@ -222,7 +228,7 @@ fn a_failed_build_is_reported_and_its_incident_is_listed() {
         "leeward build clusters/prod-a/pxc",
     );
 
-    assert_eq!(status_rows(&repo, &[], 3), [expected]);
+    assert_eq!(status_rows(&repo, &[], REFUSED), [expected]);
 }
 
 #[test]
@@ -232,10 +238,10 @@ fn refuses_a_missing_repository_or_revision() {
     std::fs::create_dir(&elsewhere).unwrap();
 
     let run = repo.leeward(&["status", "--repo", elsewhere.to_str().unwrap()]);
-    assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
+    assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""), "{run:?}");
 
     let run = repo.leeward(&["status", "--base", "nope"]);
-    assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
+    assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""), "{run:?}");
     assert!(
         run.stderr
             .starts_with("error: failed to resolve revision `nope`\n"),

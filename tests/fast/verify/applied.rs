@@ -73,6 +73,8 @@ fn a_flux_error_is_quoted_and_its_reason_decides_the_outcome() {
     let fixture = IncidentFixture::applied();
     let old = commit_before_merge(&fixture);
     let new = fixture.repo.rev_parse("main");
+    // Flux tried the merge and reported `reason` and `message`. `outcome` and `detail` are
+    // expected.
     for (reason, message, outcome, detail) in [
         (
             "BuildFailed",
@@ -255,7 +257,7 @@ fn argo_fixture() -> IncidentFixture {
 
 /// Stores the live Application. `overrides` has fields of its `spec`, or the top-level field `operation`.
 ///
-/// In `status`, `OURS` stands for the merge commit, `BASE` for its parent and `HYDRATED` for its hydrated commit.
+/// In `status`, `MERGE` stands for the merge commit, `BASE` for its parent and `HYDRATED` for its hydrated commit.
 fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value) {
     let merge = fixture.repo.rev_parse("main");
     let mut object: Value = serde_json::from_str(&fixture.repo.read("argo/pxc-a.yaml")).unwrap();
@@ -265,7 +267,7 @@ fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value)
     }
 
     let text = text
-        .replace("OURS", &merge)
+        .replace("MERGE", &merge)
         .replace("BASE", &commit_before_merge(fixture));
     object["status"] = serde_json::from_str(&text).unwrap();
     for (name, value) in overrides.as_object().into_iter().flatten() {
@@ -290,6 +292,7 @@ fn create_hydrated_commit(repo: &TestRepo, source_commit: &str) -> String {
     );
     let blob = repo.git(&["hash-object", "-w", "hydrator.metadata"]);
     std::fs::remove_file(repo.path().join("hydrator.metadata")).unwrap();
+    // Borrow the index to write a tree with only that file, and then restore the index.
     repo.git(&["read-tree", "--empty"]);
     repo.git(&[
         "update-index",
@@ -335,7 +338,7 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
         "phase": "Succeeded",
         "operation": {"sync": {"resources": [{"kind": "ConfigMap", "name": "x"}]}},
         "syncResult": {
-            "revision": "OURS",
+            "revision": "MERGE",
             "resources": [{"kind": "ConfigMap", "name": "x", "status": "Synced"}],
         },
     });
@@ -344,7 +347,7 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
         "phase": "Failed",
         "message": "one or more objects failed",
         "syncResult": {
-            "revision": "OURS",
+            "revision": "MERGE",
             "resources": [{
                 "kind": "PerconaXtraDBCluster",
                 "name": "cluster1",
@@ -358,28 +361,31 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
         "phase": "Succeeded",
         "finishedAt": "2026-11-22T10:14:07Z",
         "operation": {"sync": {"dryRun": true}},
-        "syncResult": {"revision": "OURS"},
+        "syncResult": {"revision": "MERGE"},
     });
     let name = "Argo CD `Application argocd/pxc-a`";
 
     for (status, overrides, expected) in [
         (
-            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": dry_run}),
+            json!({
+                "sync": {"status": "OutOfSync", "revision": "MERGE"},
+                "operationState": dry_run,
+            }),
             json!({}),
             format!("waiting: {name} is OutOfSync at MERGE; the last sync was a dry run"),
         ),
         (
             json!({
-                "sync": {"status": "Synced", "revision": "OURS"},
-                "operationState": succeeded("OURS"),
+                "sync": {"status": "Synced", "revision": "MERGE"},
+                "operationState": succeeded("MERGE"),
             }),
             json!({}),
             format!("passed: {name} synced MERGE at 10:14:07"),
         ),
         (
             json!({
-                "sync": {"status": "OutOfSync", "revision": "OURS"},
-                "operationState": succeeded("OURS"),
+                "sync": {"status": "OutOfSync", "revision": "MERGE"},
+                "operationState": succeeded("MERGE"),
             }),
             json!({}),
             format!("passed: {name} synced MERGE at 10:14:07, but is OutOfSync again"),
@@ -394,7 +400,7 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
         ),
         (
             json!({
-                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "sync": {"status": "OutOfSync", "revision": "MERGE"},
                 "operationState": succeeded("BASE"),
             }),
             json!({}),
@@ -402,15 +408,16 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
         ),
         (
             json!({
-                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "sync": {"status": "OutOfSync", "revision": "MERGE"},
                 "operationState": succeeded("BASE"),
             }),
             json!({"syncPolicy": {}}),
             format!("failed: {name} is OutOfSync at MERGE, and it does not sync by itself"),
         ),
+        // A top-level `operation` means that a sync is in progress.
         (
             json!({
-                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "sync": {"status": "OutOfSync", "revision": "MERGE"},
                 "operationState": succeeded("BASE"),
             }),
             json!({"operation": {"sync": {}}}),
@@ -418,7 +425,7 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
         ),
         (
             json!({
-                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "sync": {"status": "OutOfSync", "revision": "MERGE"},
                 "operationState": selective,
             }),
             json!({}),
@@ -428,24 +435,25 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
         ),
         (
             json!({
-                "sync": {"status": "Synced", "revision": "OURS"},
+                "sync": {"status": "Synced", "revision": "MERGE"},
                 "operationState": succeeded("BASE"),
             }),
             json!({}),
             format!("passed: {name} is Synced at MERGE without a sync of it"),
         ),
         (
-            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": failed}),
+            json!({"sync": {"status": "OutOfSync", "revision": "MERGE"}, "operationState": failed}),
             json!({}),
             format!("failed: {name} does not apply MERGE; the last sync Failed: denied"),
         ),
+        // The history shows a successful sync, even though the latest one failed.
         (
             json!({
-                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "sync": {"status": "OutOfSync", "revision": "MERGE"},
                 "operationState": failed,
                 "history": [
                     {"id": 0, "revision": "BASE", "deployedAt": "2026-11-22T09:00:00Z"},
-                    {"id": 1, "revision": "OURS", "deployedAt": "2026-11-22T10:14:07Z"},
+                    {"id": 1, "revision": "MERGE", "deployedAt": "2026-11-22T10:14:07Z"},
                 ],
             }),
             json!({}),
@@ -463,15 +471,16 @@ fn argo_cd_passes_only_if_the_change_was_synced() {
                 "waiting: {name} was not compared with Git yet; ComparisonError: rpc error: build failed"
             ),
         ),
+        // With several sources, only the revision of this repository counts.
         (
             json!({
                 "sync": {
                     "status": "Synced",
-                    "revisions": ["ffffffffffffffffffffffffffffffffffffffff", "OURS"],
+                    "revisions": ["ffffffffffffffffffffffffffffffffffffffff", "MERGE"],
                 },
                 "operationState": {
                     "phase": "Succeeded",
-                    "syncResult": {"revisions": ["x", "OURS"]},
+                    "syncResult": {"revisions": ["x", "MERGE"]},
                 },
             }),
             json!({

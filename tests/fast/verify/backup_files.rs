@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use super::helpers::{ReportedCheck, find_check};
+use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::http::Response;
 use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
 use crate::support::s3::{FakeS3, KEY_FILE};
@@ -40,6 +41,7 @@ fn fixture_with_backup_on(storage: &FakeS3) -> IncidentFixture {
 
 fn objects_check(fixture: &IncidentFixture, flags: &[&str]) -> ReportedCheck {
     let run = fixture.verify_once(flags);
+    // Both the access key and the secret key contain `sesame`.
     assert!(!format!("{run:?}").contains("sesame"), "{run:?}");
     find_check(&run, "objects")
 }
@@ -89,6 +91,7 @@ fn keys_are_read_from_the_secret_only_with_secrets_values() {
 
     objects_check(&fixture, &["--secrets", "values"]).assert_exit_code(0);
     assert_eq!(
+        // Without the Secret's values, leeward has no key to list the files with.
         objects_check(&fixture, &["--secrets", "metadata"]).outcome,
         "cannot-tell"
     );
@@ -104,28 +107,28 @@ fn missing_files_or_an_unreadable_listing_do_not_pass() {
         (
             200,
             bucket_listing(&[]),
-            1,
+            FOUND,
             "failed",
             "there are no files at its location",
         ),
         (
             200,
             bucket_listing(&[("/ibdata1.0", 70_000)]),
-            1,
+            FOUND,
             "failed",
             "1 object, 68.3 KiB, but no `.md5`, which a backup writes last",
         ),
         (
             403,
             "<Error><Code>AccessDenied</Code><Message>sesame</Message></Error>".to_owned(),
-            4,
+            EXTERNAL,
             "cannot-tell",
             "the list of the backup's files was not read: the storage refuses to list the objects (403 AccessDenied)",
         ),
         (
             200,
             "<html>".to_owned(),
-            4,
+            EXTERNAL,
             "cannot-tell",
             "the list of the backup's files was not read: the answer is not the list of a bucket",
         ),

@@ -1,12 +1,16 @@
 //! Which Backups count as proof when clocks disagree, the change is revised, or a Backup is being deleted.
 //! A rerun must never start a second test backup while the first one runs.
+//!
+//! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
+//! `minio-b`, in Git and on a fake API server.
 
 use serde_json::{Value, json};
 
 use super::helpers::{BACKUP_RESOURCE, ReportedCheck, find_check, succeeded_status};
 use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
 
-const NAME_TEST_BACKUP: [&str; 2] = ["--backup", "leeward-minio-a-1122-1"];
+/// Selects the first Backup that `--test-backup` creates.
+const SELECT_TEST_BACKUP: [&str; 2] = ["--backup", "leeward-minio-a-1122-1"];
 
 /// Returns an applied failover whose merge commit has this date. The API server's clock is at 10:00:00.
 fn merged_at(date: &str) -> IncidentFixture {
@@ -41,7 +45,7 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
             let start = "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig ";
             assert_eq!(
                 check.next_command,
-                start.to_owned() + &NAME_TEST_BACKUP.join(" ")
+                start.to_owned() + &SELECT_TEST_BACKUP.join(" ")
             );
         }
 
@@ -51,7 +55,7 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
             "{merge_date}"
         );
         assert_eq!(
-            backup_check(&fixture, "2026-11-22T10:00:50Z", &NAME_TEST_BACKUP).outcome,
+            backup_check(&fixture, "2026-11-22T10:00:50Z", &SELECT_TEST_BACKUP).outcome,
             "waiting",
             "the suggested command works"
         );
@@ -59,7 +63,7 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
         fixture.api.change(TEST_BACKUP_PATH, |backup| {
             backup["status"] = succeeded_status();
         });
-        for flags in [&[][..], &["--test-backup"], &NAME_TEST_BACKUP] {
+        for flags in [&[][..], &["--test-backup"], &SELECT_TEST_BACKUP] {
             assert_eq!(
                 backup_check(&fixture, "2026-11-22T10:05:00Z", flags).outcome,
                 "passed",
@@ -106,6 +110,7 @@ fn a_test_backup_of_an_earlier_revision_is_waited_for_but_proves_nothing() {
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = json!({"state": "Running"});
     });
+    // This merges a new revision of the change while the Backup is still running.
     fixture.change_target_secret();
 
     let check = backup_check(&fixture, now, &["--test-backup"]);
@@ -126,12 +131,13 @@ fn a_test_backup_of_an_earlier_revision_is_waited_for_but_proves_nothing() {
         backup["metadata"]["creationTimestamp"] = "2026-11-22T10:29:00Z".into();
     });
     let expected = "`leeward-minio-a-1122-1` belongs to an earlier state of the change, so it does not prove the current one";
-    backup_check(&fixture, now, &NAME_TEST_BACKUP).assert_outcome("failed", expected);
+    backup_check(&fixture, now, &SELECT_TEST_BACKUP).assert_outcome("failed", expected);
     assert_eq!(
         backup_check(&fixture, now, &["--test-backup"]).outcome,
         "waiting"
     );
 
+    // The label records which revision each test backup belongs to.
     let changes: Vec<Value> = fixture
         .api
         .objects(BACKUP_RESOURCE)
@@ -156,7 +162,7 @@ fn a_succeeded_backup_that_is_being_deleted_fails() {
     let message =
         "`leeward-minio-a-1122-1` Succeeded, and is being deleted since 2026-11-22T10:06:00Z";
 
-    for flags in [&[][..], &NAME_TEST_BACKUP] {
+    for flags in [&[][..], &SELECT_TEST_BACKUP] {
         let check = backup_check(&fixture, "2026-11-22T10:07:00Z", flags);
         check.assert_outcome("failed", message);
         assert_eq!(check.next_command, "", "{flags:?}");

@@ -1,10 +1,12 @@
 //! The checks after stage `resume`, which turns point-in-time recovery on again and so starts the binlog collector.
 //!
 //! The operator may report an error while the collector starts. `verify` tolerates that for five minutes.
+//! `collector_pod` takes a name, a restart count and the state of the container.
 
 use serde_json::{Value, json};
 
 use super::helpers::{ReportedCheck, find_check};
+use crate::support::exit_code::EXTERNAL;
 use crate::support::merged_incident::{
     CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, collector_deployment, collector_pod,
     running_since,
@@ -104,6 +106,7 @@ fn the_collector_must_run_with_the_settings_from_git() {
     resume_check(&fixture, "collector").assert_outcome("waiting", expected);
 
     let mut other = deployment("minio-b-credentials", 1);
+    // The third variable of the container is `S3_BUCKET_URL`.
     other["spec"]["template"]["spec"]["containers"][0]["env"][2]["value"] =
         "pxc-a/other/binlogs".into();
     fixture.api.put(other);
@@ -115,6 +118,7 @@ fn the_collector_must_run_with_the_settings_from_git() {
     let expected = "`cluster1-pitr` is available, but none of its pods is listed";
     resume_check(&fixture, "collector").assert_outcome("waiting", expected);
 
+    // The pod has never restarted, but its log does not show a connection yet.
     fixture.api.put(collector_pod(
         "cluster1-pitr-x",
         0,
@@ -207,6 +211,7 @@ fn only_the_current_container_of_the_collector_counts() {
         "{message}"
     );
 
+    // A run that keeps polling sees the container stay up for long enough.
     let run = fixture.verify(&["--format", "json"]);
     assert!(run.stdout.contains(healthy), "{run:?}");
 }
@@ -217,7 +222,7 @@ fn the_collector_does_not_pass_if_its_pods_cannot_be_listed() {
     fixture.api.put(deployment("minio-b-credentials", 1));
     fixture.api.deny("list", "pods");
     let run = fixture.verify_once(&[]);
-    assert_eq!(run.code, 4);
+    assert_eq!(run.code, EXTERNAL);
 
     let expected = "`cluster1-pitr` is available; its pod was not read: user `ci` may not `list` `pods` in namespace `pxc-a`";
     assert!(run.stdout.contains(expected), "{}", run.stdout);

@@ -1,10 +1,16 @@
 //! `verify` polls until its checks finish. These tests disturb it with outages, timeouts and concurrent changes.
+//!
+//! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
+//! `minio-b`, in Git and on a fake API server. A cluster in the state `initializing` keeps `verify`
+//! polling. `before_request` lets a test change the server's objects. Tests count polls by a
+//! request that each poll sends once.
 
 use std::time::{Duration, Instant};
 
 use serde_json::json;
 
 use super::helpers::find_check;
+use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::git;
 use crate::support::http::{Response, Server};
 use crate::support::kube_api::kubeconfig_for;
@@ -18,7 +24,7 @@ fn a_server_that_is_down_from_the_start_ends_the_run() {
     let fixture = IncidentFixture::applied();
     fixture.api.set_down(true);
     let run = fixture.verify(&["--format", "json"]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert_eq!(
         find_check(&run, "applied").outcome,
         "cannot-tell",
@@ -46,7 +52,7 @@ fn a_hanging_server_delays_the_run_by_one_poll_at_most() {
     ];
 
     let run = fixture.repo.leeward(&args);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert_eq!(
         find_check(&run, "applied").outcome,
         "cannot-tell",
@@ -69,7 +75,9 @@ fn polling_continues_after_a_transient_error() {
     });
     let mut list_count = 0;
     fixture.api.before_request(move |line, objects| {
-        list_count += usize::from(line.ends_with("/perconaxtradbclusterbackups"));
+        if line.ends_with("/perconaxtradbclusterbackups") {
+            list_count += 1;
+        }
 
         // In the second poll, the response for the collector's Deployment is not a Kubernetes object.
         let path = "/apis/apps/v1/namespaces/pxc-a/deployments/cluster1-pitr";
@@ -107,7 +115,7 @@ fn a_timeout_reports_the_check_that_is_still_waiting() {
         "{}",
         run.stdout
     );
-    assert_eq!(run.code, 1);
+    assert_eq!(run.code, FOUND);
 }
 
 #[test]
@@ -117,6 +125,7 @@ fn changes_between_polls_are_picked_up() {
     let source = flux_source(&merge);
     let kustomization = flux_kustomization(&merge);
     let cluster = applied_cluster(&fixture.repo, "main");
+    // Flux fetches the merge in the second poll, and applies it in the third.
     let mut poll_count = 0;
     fixture.api.before_request(move |line, objects| {
         if line == format!("GET {KUSTOMIZATION_PATH}") {
@@ -131,14 +140,15 @@ fn changes_between_polls_are_picked_up() {
     });
 
     let run = fixture.verify(&["--format", "json"]);
-    let lines: Vec<&str> = run
+    // Each progress line starts with the name of the check that is waiting.
+    let waiting_checks: Vec<&str> = run
         .stderr
         .lines()
         .map(|line| line.split(':').next().unwrap())
         .collect();
 
     assert_eq!(find_check(&run, "observed").outcome, "passed", "{run:?}");
-    assert_eq!(lines, vec!["applied", "applied"], "{run:?}");
+    assert_eq!(waiting_checks, vec!["applied", "applied"], "{run:?}");
 }
 
 #[test]
@@ -157,11 +167,11 @@ fn a_revert_during_the_run_fails_it() {
     });
 
     let run = fixture.verify(&["--format", "json"]);
-    assert_eq!(run.code, 1, "{run:?}");
+    assert_eq!(run.code, FOUND, "{run:?}");
     assert_eq!(find_check(&run, "merged").outcome, "failed", "{run:?}");
 
     let again = fixture.verify(&["--format", "json", "--incident", "minio-a-1122"]);
-    assert_eq!(again.code, 1, "{again:?}");
+    assert_eq!(again.code, FOUND, "{again:?}");
     assert_eq!(find_check(&again, "merged").outcome, "failed", "{again:?}");
 }
 
@@ -169,7 +179,7 @@ fn a_revert_during_the_run_fails_it() {
 fn the_next_run_follows_the_backup_of_a_run_that_timed_out() {
     let fixture = IncidentFixture::applied();
     let interrupted = fixture.verify(&["--test-backup", "--timeout", "0"]);
-    assert_eq!(interrupted.code, 1);
+    assert_eq!(interrupted.code, FOUND);
 
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = json!({"state": "Starting"});
@@ -206,7 +216,9 @@ fn a_lost_create_response_does_not_lead_to_a_second_backup() {
     );
 
     let next = "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-backup";
-    check.assert_hint("--test-backup").assert_exit_code(4);
+    check
+        .assert_hint("--test-backup")
+        .assert_exit_code(EXTERNAL);
     assert_eq!(check.next_command, next);
 
     // A run with time left finds the Backup in its next poll.
@@ -217,7 +229,7 @@ fn a_lost_create_response_does_not_lead_to_a_second_backup() {
         }
     });
     let run = patient.verify(&["--test-backup", "--timeout", "8", "--format", "json"]);
-    assert_eq!(run.code, 1, "{run:?}");
+    assert_eq!(run.code, FOUND, "{run:?}");
     assert_eq!(find_check(&run, "backup").outcome, "waiting", "{run:?}");
     assert_eq!(patient.api.writes(), [post]);
 }
@@ -234,7 +246,9 @@ fn polling_works_without_permission_to_watch() {
     });
     let mut poll_count = 0;
     fixture.api.before_request(move |line, objects| {
-        poll_count += usize::from(line == format!("GET {KUSTOMIZATION_PATH}"));
+        if line == format!("GET {KUSTOMIZATION_PATH}") {
+            poll_count += 1;
+        }
         if poll_count == 2 {
             objects.get_mut(CLUSTER_PATH).unwrap()["status"]["state"] = "ready".into();
         }

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::http::{Response, Server};
 use crate::support::merged_incident::{IncidentFixture, KUSTOMIZATION_PATH, PROTECT_BRANCH};
 
@@ -20,7 +21,7 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
     fixture.repo.git(&["fetch", "-q", "origin"]);
     let before_merge = fixture.verify(&["--fetch", "--timeout", "0"]);
 
-    assert_eq!(before_merge.code, 1, "{before_merge:?}");
+    assert_eq!(before_merge.code, FOUND, "{before_merge:?}");
     assert!(
         before_merge
             .stdout
@@ -50,10 +51,11 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
         .git(&["-C", other, "push", "-q", "origin", "HEAD:main"]);
 
     let without_fetch = fixture.verify(&["--timeout", "0"]);
-    assert_eq!(without_fetch.code, 1, "{without_fetch:?}");
+    assert_eq!(without_fetch.code, FOUND, "{without_fetch:?}");
 
     let run = fixture.verify_once(&["--fetch"]);
     let report = run.json();
+    // The first check, `merged`, passes now. `verify` therefore goes on to read the Flux objects.
     assert_eq!(
         (
             report["checks"][0]["outcome"].as_str(),
@@ -86,7 +88,13 @@ fn an_unreachable_remote_adds_a_note() {
     let run = fixture.verify(&["--fetch", "--base", "main", "--timeout", "0"]);
     let note = "note: remote `origin` did not answer: using `origin/main` as of the last fetch\n";
 
-    assert_eq!((run.code, run.stderr.as_str()), (4, note), "{}", run.stdout);
+    // The exit code is unrelated to the remote: without a backup, some checks are inconclusive.
+    assert_eq!(
+        (run.code, run.stderr.as_str()),
+        (EXTERNAL, note),
+        "{}",
+        run.stdout
+    );
 }
 
 #[test]
@@ -102,7 +110,12 @@ fn a_hanging_fetch_is_cut_short() {
     let run = fixture.verify(&["--fetch", "--base", "main", "--timeout", "1"]);
     let note = "note: remote `origin` did not answer: using `origin/main` as of the last fetch\n";
 
-    assert_eq!((run.code, run.stderr.as_str()), (4, note), "{}", run.stdout);
+    assert_eq!(
+        (run.code, run.stderr.as_str()),
+        (EXTERNAL, note),
+        "{}",
+        run.stdout
+    );
 
     // With this timeout a fetch gets at most ten seconds. Without the limit, each fetch would take a minute.
     assert!(

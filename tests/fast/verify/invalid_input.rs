@@ -1,5 +1,9 @@
 //! `verify` refuses invalid input with an error message, a hint and an exit code.
+//!
+//! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
+//! `minio-b`, in Git and on a fake API server.
 
+use crate::support::exit_code::{FOUND, REFUSED, USAGE};
 use crate::support::merged_incident::{IncidentFixture, PROTECT_BRANCH};
 use crate::support::repo::Run;
 
@@ -18,20 +22,25 @@ fn assert_refused(fixture: &IncidentFixture, flags: &[&str], code: i32, stderr: 
 fn an_unknown_incident_or_stage_is_refused() {
     let fixture = IncidentFixture::applied();
     let unknown_id = "error: no incident `other` is in the base or on a branch of leeward, only `minio-a-1122`\nhint: --incident minio-a-1122\n";
-    assert_refused(&fixture, &["--incident", "other"], 3, unknown_id);
+    assert_refused(&fixture, &["--incident", "other"], REFUSED, unknown_id);
 
     let invalid_id = "error: incident id `Not An Id` is not a DNS label of at most 24 characters\nhint: --incident minio-a-1122\n";
-    assert_refused(&fixture, &["--incident", "Not An Id"], 3, invalid_id);
+    assert_refused(&fixture, &["--incident", "Not An Id"], REFUSED, invalid_id);
 
     let stage_not_proposed = "error: incident `minio-a-1122` is at stage protect, and resume is not proposed\nhint: leeward propose --incident minio-a-1122 --stage resume\n";
-    assert_refused(&fixture, &["--stage", "resume"], 3, stage_not_proposed);
+    assert_refused(
+        &fixture,
+        &["--stage", "resume"],
+        REFUSED,
+        stage_not_proposed,
+    );
 
     fixture.repo.git(&["checkout", "-q", "--orphan", "empty"]);
     fixture.repo.git(&["rm", "-rfq", "."]);
     fixture.repo.commit("nothing");
     fixture.repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
     let no_incident = "error: no incident is in the base or on a branch of leeward, as of the last fetch\nhint: leeward status --base empty\n";
-    assert_refused(&fixture, &["--base", "empty"], 3, no_incident);
+    assert_refused(&fixture, &["--base", "empty"], REFUSED, no_incident);
 }
 
 #[test]
@@ -55,22 +64,28 @@ fn an_unknown_or_ambiguous_selection_is_refused() {
     let several_clusters = format!(
         "error: the incident has several clusters, but only one can be verified at a time: {cluster_ids}\n{hint}"
     );
-    assert_refused(&fixture, &["--incident", "both-1122"], 3, &several_clusters);
+    assert_refused(
+        &fixture,
+        &["--incident", "both-1122"],
+        REFUSED,
+        &several_clusters,
+    );
 
     let unknown_cluster =
         format!("error: no cluster `cluster9` in the incident, only {cluster_ids}\n{hint}");
     assert_refused(
         &fixture,
         &["--incident", "both-1122", "--cluster", "cluster9"],
-        3,
+        REFUSED,
         &unknown_cluster,
     );
 
     let several_incidents = "error: several incidents are open: `both-1122`, `minio-a-1122`\nhint: --incident both-1122\n";
-    assert_refused(&fixture, &[], 3, several_incidents);
+    assert_refused(&fixture, &[], REFUSED, several_incidents);
 
+    // An unambiguous selection is accepted. The run then finds that the proposal is not merged.
     let run = fixture.verify(&["--incident", "both-1122", "--cluster", "pxc-b/cluster1"]);
-    assert_eq!(run.code, 1, "{run:?}");
+    assert_eq!(run.code, FOUND, "{run:?}");
 }
 
 #[test]
@@ -87,7 +102,7 @@ fn conflicting_or_incomplete_flags_are_usage_errors() {
     assert_eq!(
         code_and_first_line(conflicting),
         (
-            2,
+            USAGE,
             "error: the argument '--test-backup' cannot be used with '--backup'".to_owned()
         )
     );
@@ -96,7 +111,7 @@ fn conflicting_or_incomplete_flags_are_usage_errors() {
     assert_eq!(
         code_and_first_line(storage_alone),
         (
-            2,
+            USAGE,
             "error: the argument '--storage' needs '--test-backup'".to_owned()
         )
     );
@@ -105,13 +120,13 @@ fn conflicting_or_incomplete_flags_are_usage_errors() {
     assert_eq!(
         code_and_first_line(without_comment),
         (
-            2,
+            USAGE,
             "error: the argument '--pull-request' needs '--comment'".to_owned()
         )
     );
 
     let huge_timeout = fixture.verify(&["--timeout", "9999999"]);
-    assert_eq!(huge_timeout.code, 2);
+    assert_eq!(huge_timeout.code, USAGE);
 }
 
 #[test]
@@ -121,19 +136,19 @@ fn an_unrelated_storage_or_missing_input_is_refused_before_any_request() {
     assert_refused(
         &fixture,
         &["--test-backup", "--storage", "archive"],
-        3,
+        REFUSED,
         expected,
     );
 
     let expected = "error: failed to read credentials `../none`\ncaused by: no such file\nhint: --credentials FILE\n";
-    assert_refused(&fixture, &["--credentials", "../none"], 3, expected);
+    assert_refused(&fixture, &["--credentials", "../none"], REFUSED, expected);
 
     let expected =
         "error: failed to read CA `../none`\ncaused by: no such file\nhint: --ca-file FILE\n";
-    assert_refused(&fixture, &["--ca-file", "../none"], 3, expected);
+    assert_refused(&fixture, &["--ca-file", "../none"], REFUSED, expected);
 
     let expected = "error: failed to choose the remote\ncaused by: the repository has no remote\nhint: git remote add origin URL\n";
-    assert_refused(&fixture, &["--fetch"], 3, expected);
+    assert_refused(&fixture, &["--fetch"], REFUSED, expected);
     assert!(!fixture.api.received("GET"));
 }
 
@@ -142,10 +157,10 @@ fn a_missing_kubeconfig_or_context_is_refused() {
     let fixture = IncidentFixture::applied();
     let run = fixture.repo.leeward(&["verify", "--kubeconfig", "../none"]);
     let expected = "error: failed to read kubeconfig `../none`\ncaused by: no such file\nhint: --kubeconfig FILE\n";
-    assert_eq!((run.code, run.stderr.as_str()), (3, expected));
+    assert_eq!((run.code, run.stderr.as_str()), (REFUSED, expected));
 
     let context = fixture.verify(&["--context", "there"]);
-    assert_eq!(context.code, 3, "{context:?}");
+    assert_eq!(context.code, REFUSED, "{context:?}");
     assert!(
         context
             .stderr

@@ -5,6 +5,7 @@
 use serde_json::{Value, json};
 
 use super::helpers::fixture_with_backup_lock;
+use crate::support::exit_code::{EXTERNAL, FOUND};
 
 const LEASE_PATH: &str =
     "/apis/coordination.k8s.io/v1/namespaces/pxc-a/leases/pxc-cluster1-backup-lock";
@@ -48,7 +49,7 @@ fn a_backup_that_holds_the_lock_is_named() {
         .check("lock", &["--test-backup"])
         .assert_summary(expected)
         .assert_hint(hint)
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 
     assert_eq!(
         fixture.api.writes(),
@@ -67,7 +68,7 @@ fn a_backup_that_holds_the_lock_is_named() {
         .check("lock", &flags)
         .assert_summary(expected)
         .assert_hint("")
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 
     // If it started after the change, it is the backup that `verify` follows, even in the first poll.
     fixture.api.change(path, |backup| {
@@ -108,7 +109,7 @@ fn an_unreadable_backup_list_does_not_mean_that_the_holder_is_gone() {
         .check("lock", &["--test-backup"])
         .assert_summary(expected)
         .assert_hint(hint)
-        .assert_exit_code(4);
+        .assert_exit_code(EXTERNAL);
 }
 
 #[test]
@@ -118,12 +119,18 @@ fn a_transient_list_error_is_retried() {
     fixture.api.put(lease("cron-old-u-1"));
     let mut list_count = 0;
     fixture.api.before_request(move |line, objects| {
-        list_count += usize::from(line == format!("GET {BACKUPS_PATH}"));
-        match list_count {
-            // Only the first list is malformed. The lock is released with the third.
-            1 => drop(objects.insert(BACKUPS_PATH.to_owned(), json!("not an object"))),
-            0 | 2 => drop(objects.remove(BACKUPS_PATH)),
-            _ => drop(objects.remove(LEASE_PATH)),
+        if line == format!("GET {BACKUPS_PATH}") {
+            list_count += 1;
+        }
+
+        if list_count == 1 {
+            // An entry at the collection's own path replaces the list, so the response is malformed.
+            objects.insert(BACKUPS_PATH.to_owned(), json!("not an object"));
+        } else if list_count <= 2 {
+            objects.remove(BACKUPS_PATH);
+        } else {
+            // Release the lock, so that the run can end.
+            objects.remove(LEASE_PATH);
         }
     });
 
@@ -159,7 +166,7 @@ fn a_backup_that_takes_the_lock_during_the_check_is_found() {
         .check("lock", &["--test-backup"])
         .assert_summary(expected)
         .assert_hint("")
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 }
 
 #[test]
@@ -172,7 +179,7 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
         .check("lock", &[])
         .assert_summary(expected)
         .assert_hint(hint)
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 
     // The holder releases the lock and is deleted after leeward reads the Lease, but before it lists Backups.
     fixture.api.before_request(|line, objects| {
@@ -186,7 +193,7 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
         .check("lock", &[])
         .assert_summary(expected)
         .assert_hint("")
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 }
 
 #[test]
@@ -211,7 +218,7 @@ fn the_job_of_a_failed_backup_must_end_before_the_lease_is_deleted() {
         .check("lock", &[])
         .assert_summary(expected)
         .assert_hint(hint)
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 
     fixture.api.put(job(
         json!({"conditions": [{"type": "Failed", "status": "True", "reason": "DeadlineExceeded"}]}),
@@ -222,7 +229,7 @@ fn the_job_of_a_failed_backup_must_end_before_the_lease_is_deleted() {
         .check("lock", &[])
         .assert_summary(expected)
         .assert_hint(hint)
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 
     fixture.api.deny("get", "jobs");
     let expected = "cannot-tell: backup `cron-old` is Failed and still holds the backup lock; its Job was not read: user `ci` may not `get` `jobs.batch` in namespace `pxc-a`";
@@ -231,5 +238,5 @@ fn the_job_of_a_failed_backup_must_end_before_the_lease_is_deleted() {
         .check("lock", &[])
         .assert_summary(expected)
         .assert_hint(hint)
-        .assert_exit_code(4);
+        .assert_exit_code(EXTERNAL);
 }

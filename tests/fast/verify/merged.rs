@@ -1,6 +1,11 @@
 //! The `merged` check asks whether the base branch contains the change. It must handle merges, squashes, rebases,
 //! reverts and manual edits.
+//!
+//! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
+//! `minio-b`, in Git and on a fake API server. In expected output, `OURS` is the proposal's commit
+//! and `MERGE` is the merge commit.
 
+use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED};
 use crate::support::merged_incident::{IncidentFixture, PROTECT_BRANCH};
 
 /// The `merged` check as the text report shows it.
@@ -16,6 +21,8 @@ fn merged_check(fixture: &IncidentFixture) -> PrintedCheck {
     let run = fixture.verify(&["--timeout", "0", "--incident", "minio-a-1122"]);
     assert_eq!(run.stderr, "");
 
+    // `merged` comes right after the summary line. Its continuation lines and its hint are
+    // indented.
     let mut lines = run.stdout.lines().skip(1);
     let mut message = lines.next().unwrap_or_default().to_owned();
     let mut hint = String::new();
@@ -60,7 +67,7 @@ Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-b
             fixture.mask_commit_ids(&run.stdout).as_str(),
             run.stderr.as_str()
         ),
-        (4, expected, "")
+        (EXTERNAL, expected, "")
     );
     assert_eq!(fixture.api.writes(), [""; 0]);
 }
@@ -84,7 +91,7 @@ Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --fetch
 
     assert_eq!(
         (run.code, run.stdout, run.stderr.as_str()),
-        (1, expected, "")
+        (FOUND, expected, "")
     );
     assert!(!fixture.api.received("GET"));
 }
@@ -131,7 +138,7 @@ fn a_reverted_change_fails_and_names_the_revert() {
         "failed       merged     it was in main, but {id} `Revert \"Merge the failover\"` removed it"
     );
     let expected = PrintedCheck {
-        exit_code: 1,
+        exit_code: FOUND,
         line,
         hint: format!("git show {id}"),
     };
@@ -156,7 +163,7 @@ fn a_reverted_incident_is_suggested_if_none_is_open() {
     let expected = "error: no incident is in the base or on a branch of leeward; these were merged and removed again: `minio-a-1122`\nhint: --incident minio-a-1122\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
 }
 
@@ -177,7 +184,7 @@ fn an_empty_incident_file_is_an_error_and_not_a_revert() {
         let run = fixture.verify(flags);
         assert_eq!(
             (run.code, run.stdout.as_str(), run.stderr.as_str()),
-            (3, "", expected.as_str()),
+            (REFUSED, "", expected.as_str()),
             "{flags:?}"
         );
     }
@@ -218,7 +225,7 @@ fn the_incident_that_supersedes_another_is_verified() {
     let expected = "error: incident `minio-a-1122` is superseded: `minio-b-daily-1123` moved the backups again\nhint: --incident minio-b-daily-1123\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
 }
 
@@ -247,6 +254,7 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
     let expected = "passed       merged     it is in origin/main; this clone does not have the commit that merged it";
     assert_eq!(first_check, expected, "{run:?}");
 
+    // Revert the merge. A fetch of depth 1 then has neither the merge nor the revert.
     fixture
         .repo
         .git(&["revert", "--no-edit", "-m", "1", "HEAD~3"]);
@@ -271,7 +279,7 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
     ]);
 
     assert_eq!(
-        run.code, 3,
+        run.code, REFUSED,
         "the clone has no trace of the incident: {run:?}"
     );
 }
@@ -294,7 +302,7 @@ fn an_overlay_that_the_kustomization_no_longer_includes_fails() {
     assert_eq!(
         merged_check(&fixture),
         PrintedCheck {
-            exit_code: 1,
+            exit_code: FOUND,
             line: expected.to_owned(),
             hint: hint.to_owned()
         }
@@ -318,15 +326,15 @@ fn unrelated_later_commits_do_not_affect_the_checks() {
         .lines()
         .skip(1)
         .take(3)
-        .map(|line| &line[..20])
+        .map(|line| &line[.."passed       intended".len()])
         .collect();
 
     assert_eq!(
         lines,
         [
-            "passed       merged ",
-            "passed       applied",
-            "passed       intende"
+            "passed       merged  ",
+            "passed       applied ",
+            "passed       intended"
         ]
     );
 }
@@ -343,13 +351,15 @@ fn a_patch_that_was_partly_removed_by_hand_fails() {
     fixture.apply(&edit);
     let run = fixture.verify_once(&[]);
     let report = run.json();
-    let expected = serde_json::json!([{
-        "name": "merged",
-        "outcome": "failed",
-        "fact": "its files are in main, but the build has no schedule `daily-minio-a-1122`, to which `daily` was moved",
-        "hint": "git log -p -- clusters/prod-a/pxc/recovery/minio-a-1122",
-    }]);
+    let expected = serde_json::json!([
+        {
+            "name": "merged",
+            "outcome": "failed",
+            "fact": "its files are in main, but the build has no schedule `daily-minio-a-1122`, to which `daily` was moved",
+            "hint": "git log -p -- clusters/prod-a/pxc/recovery/minio-a-1122",
+        },
+    ]);
 
-    assert_eq!(run.code, 1, "{run:?}");
+    assert_eq!(run.code, FOUND, "{run:?}");
     assert_eq!(report["checks"], expected, "{run:?}");
 }

@@ -1,7 +1,11 @@
 //! The checks of the live cluster after a failover: `observed` (the operator's status), `secret` and `collector`.
+//!
+//! The fixture's cluster is at generation 2, which Flux applied at 10:14:07 on 2026-11-22. The
+//! collector is the Deployment that uploads binlogs.
 
 use serde_json::json;
 
+use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::kube_api::object_path;
 use crate::support::merged_incident::{CLUSTER_PATH, IncidentFixture};
 
@@ -21,6 +25,7 @@ fn observed_needs_a_ready_cluster_at_the_current_generation() {
             json!({}),
             "waiting: the cluster is without a state, observedGeneration 0, generation 2",
         ),
+        // An error without a time may be older than the change.
         (
             json!({
                 "state": "error",
@@ -29,6 +34,7 @@ fn observed_needs_a_ready_cluster_at_the_current_generation() {
             }),
             "waiting: the cluster is in error, observedGeneration 1, generation 2: Error: validate cr: storage x doesn't exist",
         ),
+        // This error began after the change was applied.
         (
             json!({
                 "state": "error",
@@ -42,6 +48,7 @@ fn observed_needs_a_ready_cluster_at_the_current_generation() {
             }),
             "failed: the cluster is in error, observedGeneration 1, generation 2: Error: validate cr: x",
         ),
+        // This error began the day before.
         (
             json!({
                 "state": "error",
@@ -69,7 +76,7 @@ fn observed_needs_a_ready_cluster_at_the_current_generation() {
             .check("observed", &[])
             .assert_summary(expected)
             .assert_hint(hint)
-            .assert_exit_code(1);
+            .assert_exit_code(FOUND);
     }
 }
 
@@ -102,7 +109,7 @@ fn a_paused_cluster_or_a_running_restore_blocks_backups() {
         .check("observed", &[])
         .assert_summary(expected)
         .assert_hint("`spec.pause` in Git")
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 
     let denied = IncidentFixture::applied();
     denied.api.deny("list", "perconaxtradbclusterrestores");
@@ -139,7 +146,7 @@ fn the_secrets_flag_limits_the_check_and_no_value_is_printed() {
         .check("secret", &["--secrets", "values"])
         .assert_summary(expected)
         .assert_hint(hint)
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 
     secret["data"]["AWS_SECRET_ACCESS_KEY"] = "c2VzYW1lLXR3bw==".into();
     fixture.api.put(secret);
@@ -150,6 +157,7 @@ fn the_secrets_flag_limits_the_check_and_no_value_is_printed() {
         "{}",
         run.stdout
     );
+    // Both values start with `sesame`, and their base64 form starts with `c2Vz`.
     assert!(
         !format!("{run:?}").contains("sesame") && !format!("{run:?}").contains("c2Vz"),
         "{run:?}"
@@ -162,7 +170,7 @@ fn the_secrets_flag_limits_the_check_and_no_value_is_printed() {
         .check("secret", &["--secrets", "metadata"])
         .assert_summary(expected)
         .assert_hint(hint)
-        .assert_exit_code(4);
+        .assert_exit_code(EXTERNAL);
 }
 
 #[test]
@@ -180,5 +188,5 @@ fn a_collector_that_git_turns_off_must_disappear() {
         .check("collector", &[])
         .assert_summary(expected)
         .assert_hint("")
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 }

@@ -1,7 +1,11 @@
 //! The files that `verify` writes on request: `--verdict-out` and `--restore-manifest`.
+//!
+//! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
+//! `minio-b`, in Git and on a fake API server.
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::REFUSED;
 use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
 
 #[test]
@@ -46,7 +50,7 @@ fn an_unusable_output_file_is_refused_before_any_request() {
         let expected = format!(
             "error: failed to write {content} `{file}`\ncaused by: {cause}\nhint: {flag} FILE\n"
         );
-        assert_eq!((run.code, run.stderr), (3, expected));
+        assert_eq!((run.code, run.stderr), (REFUSED, expected));
     };
 
     std::fs::write(folder.join("keep.yaml"), "mine: true\n").unwrap();
@@ -70,7 +74,7 @@ fn an_unusable_output_file_is_refused_before_any_request() {
 
     let both = fixture.verify(&["--verdict-out", "../one", "--restore-manifest", "../one"]);
     let expected = "error: failed to write restores `../one`\ncaused by: the verdict is written there too\nhint: --restore-manifest FILE\n";
-    assert_eq!((both.code, both.stderr.as_str()), (3, expected));
+    assert_eq!((both.code, both.stderr.as_str()), (REFUSED, expected));
     assert!(!fixture.api.received("GET"));
     assert_eq!(
         std::fs::read_to_string(folder.join("keep.yaml")).unwrap(),
@@ -78,6 +82,7 @@ fn an_unusable_output_file_is_refused_before_any_request() {
     );
     assert!(!folder.join("one").exists());
 
+    // No temporary file is left behind.
     let file_names = std::fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().file_name());
@@ -114,7 +119,7 @@ fn a_rerun_replaces_the_files_of_an_earlier_run() {
     for now in ["2026-11-22T10:10:00Z", "2026-11-22T10:20:00Z"] {
         let run = fixture.verify_at(now, &[&["--timeout", "0"], &files[..]].concat());
         assert!(
-            run.code != 3
+            run.code != REFUSED
                 && run
                     .stderr
                     .ends_with("is in `../restores.yaml`; it is not applied\n"),

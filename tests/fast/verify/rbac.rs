@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::helpers::fixture_with_backup_lock;
+use crate::support::exit_code::FOUND;
 use crate::support::kube_api::responses::api_group;
 use crate::support::merged_incident::{TEST_BACKUP_PATH, flux_kustomization};
 
@@ -49,20 +50,19 @@ fn required_permission(request_line: &str) -> Option<Permission> {
     let (_namespace, resource_path) = namespaced_path.split_once('/')?;
     let group = api_group(path);
 
-    // The segments are the resource, the object's name and the subresource.
     let segments: Vec<&str> = resource_path.split('/').collect();
-    let verb = match (method, segments.len()) {
-        ("POST", _) => "create",
-        ("PATCH", _) => "patch",
-        ("WATCH", _) => "watch",
-        (_, 1) => "list",
+    let is_collection = segments.len() == 1;
+    let verb = match method {
+        "POST" => "create",
+        "PATCH" => "patch",
+        "WATCH" => "watch",
+        _ if is_collection => "list",
         _ => "get",
     };
 
-    let resource = if segments.len() == 3 {
-        format!("{}/{}", segments[0], segments[2])
-    } else {
-        segments[0].to_owned()
+    let resource = match segments.as_slice() {
+        [resource, _name, subresource] => format!("{resource}/{subresource}"),
+        _ => segments[0].to_owned(),
     };
     Some((verb.to_owned(), format!("{resource}.{group}")))
 }
@@ -71,11 +71,14 @@ fn required_permission(request_line: &str) -> Option<Permission> {
 fn used_permissions() -> BTreeSet<Permission> {
     let fixture = fixture_with_backup_lock();
     let merge = fixture.repo.rev_parse("main");
+    // While Flux is one commit behind, `--reconcile` patches its objects.
     fixture
         .api
         .put(flux_kustomization(&fixture.repo.rev_parse("main~1")));
     fixture.verify(&["--timeout", "0", "--reconcile"]);
     fixture.api.put(flux_kustomization(&merge));
+
+    // Add the objects that the remaining checks read.
     fixture.api.put(json!({
         "apiVersion": "v1",
         "kind": "Secret",
@@ -122,8 +125,9 @@ fn used_permissions() -> BTreeSet<Permission> {
     // Over several polls, the collector disappears, the backup runs with a failed pod, and then the backup fails.
     let mut list_count = 0;
     fixture.api.before_request(move |line, objects| {
-        list_count +=
-            usize::from(line.starts_with("GET ") && line.ends_with("/perconaxtradbclusterbackups"));
+        if line.starts_with("GET ") && line.ends_with("/perconaxtradbclusterbackups") {
+            list_count += 1;
+        }
         if list_count == 2 {
             objects.remove("/apis/apps/v1/namespaces/pxc-a/deployments/cluster1-pitr");
         }
@@ -133,7 +137,7 @@ fn used_permissions() -> BTreeSet<Permission> {
     });
 
     let run = fixture.verify(&["--test-backup", "--secrets", "values"]);
-    assert_eq!(run.code, 1, "{run:?}");
+    assert_eq!(run.code, FOUND, "{run:?}");
 
     fixture
         .api

@@ -1,5 +1,6 @@
 //! `verify --reconcile` asks Flux to sync at once, by annotating its objects.
 
+use crate::support::exit_code::FOUND;
 use crate::support::merged_incident::{
     IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, flux_kustomization,
 };
@@ -7,6 +8,7 @@ use crate::support::merged_incident::{
 #[test]
 fn reconcile_annotates_the_source_and_then_the_kustomization_once() {
     let fixture = IncidentFixture::applied();
+    // Flux is still at the commit before the merge, so `verify` keeps waiting.
     let old = fixture.repo.rev_parse("main~1");
     fixture.api.put(flux_kustomization(&old));
     let run = fixture.verify(&["--timeout", "3", "--reconcile"]);
@@ -41,7 +43,7 @@ fn a_forbidden_annotation_only_adds_a_note() {
 
     assert_eq!(
         (run.code, run.stderr.ends_with(expected)),
-        (1, true),
+        (FOUND, true),
         "{}",
         run.stderr
     );

@@ -67,7 +67,8 @@ fn refusal_reason(run: &Run) -> &str {
         .stderr
         .strip_prefix(prefix)
         .and_then(|rest| rest.split_once('\n'));
-    message.unwrap_or_else(|| panic!("{run:?}")).0
+    let (reason, _hint) = message.unwrap_or_else(|| panic!("{run:?}"));
+    reason
 }
 
 #[test]
@@ -107,6 +108,8 @@ fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"]["destination"] = "s3://pxc-a/cluster1-x-full".into();
     });
+    // A binlog collector that still runs keeps `verify` from reaching `place`, the check of the
+    // backup's location. The backup must not count as proof even then.
     fixture.api.put(json!({
         "apiVersion": "apps/v1",
         "kind": "Deployment",
@@ -196,6 +199,7 @@ fn a_confirmed_backup_still_passes_after_stage_resume() {
     fixture
         .repo
         .git(&["merge", "-q", "--no-ff", "-m", "resume", RESUME_BRANCH]);
+    // The backup is older than the merge of `resume`, but it is the one that this stage confirmed.
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["metadata"]["creationTimestamp"] = "2026-11-22T09:00:00Z".into();
     });

@@ -1,8 +1,12 @@
 //! The `backup` check. `--test-backup` creates one Backup, follows it to its end and finds it again in later runs.
+//!
+//! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
+//! `minio-b`, in Git and on a fake API server. The clock is at 10:00 on 2026-11-22.
 
 use serde_json::{Value, json};
 
 use super::helpers::{BACKUP_RESOURCE, find_check, succeeded_status};
+use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::merged_incident::{
     CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, TEST_BACKUP_PATH,
 };
@@ -17,6 +21,7 @@ fn simulate_operator(fixture: &IncidentFixture, statuses: &[Value]) {
             && let Some(status) = remaining.pop()
         {
             backup["status"] = status;
+            // The version grows with each update, because `remaining` shrinks.
             backup["metadata"]["resourceVersion"] = (100 - remaining.len()).to_string().into();
         }
     });
@@ -56,7 +61,7 @@ backup `leeward-minio-a-1122-1` is Running
     let objects = "the list of the backup's files was not read: no key of the storage was given";
     find_check(&run, "objects")
         .assert_outcome("cannot-tell", objects)
-        .assert_exit_code(4);
+        .assert_exit_code(EXTERNAL);
 
     let report = run.json();
     let expected = json!({
@@ -71,7 +76,7 @@ backup `leeward-minio-a-1122-1` is Running
     let next = "leeward propose --incident minio-a-1122 --stage resume --confirmed-backup leeward-minio-a-1122-1 --kubeconfig ../kubeconfig";
     assert_eq!(report["next"], next);
 
-    let path = TEST_BACKUP_PATH.rsplit_once('/').unwrap().0;
+    let (path, _name) = TEST_BACKUP_PATH.rsplit_once('/').unwrap();
     assert_eq!(fixture.api.writes(), [format!("POST {path}")]);
 }
 
@@ -79,9 +84,10 @@ backup `leeward-minio-a-1122-1` is Running
 fn a_test_backup_has_deadlines_and_labels_but_no_delete_finalizer() {
     let fixture = IncidentFixture::applied();
     let run = fixture.verify(&["--test-backup", "--timeout", "0"]);
-    assert_eq!(run.code, 1, "{run:?}");
+    assert_eq!(run.code, FOUND, "{run:?}");
 
     let mut created = fixture.api.objects(BACKUP_RESOURCE);
+    // This label is a hash of the change, so only its length is checked.
     let change = created[0]["metadata"]["labels"]
         .as_object_mut()
         .unwrap()
@@ -206,7 +212,7 @@ fn a_backup_of_another_cluster_or_storage_proves_nothing() {
 
         find_check(&run, "backup")
             .assert_outcome("failed", message)
-            .assert_exit_code(1);
+            .assert_exit_code(FOUND);
     }
 }
 
@@ -250,7 +256,7 @@ fn a_permanent_pod_error_ends_the_run_while_the_job_still_retries() {
     let expected = "`leeward-minio-a-1122-1` is Running, 1 try of 11 failed; pod xb-1-a: AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)";
     find_check(&run, "backup")
         .assert_outcome("failed", expected)
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 
     let report = run.json();
     assert_eq!(report["backup"]["state"], "Running");
@@ -285,7 +291,7 @@ fn a_forbidden_create_names_the_missing_verb() {
     let message = "the test backup was not created: user `ci` may not `create` `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
     find_check(&run, "backup")
         .assert_outcome("cannot-tell", message)
-        .assert_exit_code(4);
+        .assert_exit_code(EXTERNAL);
 }
 
 #[test]
@@ -331,7 +337,7 @@ fn a_succeeded_backup_in_another_location_fails() {
 
     find_check(&run, "place")
         .assert_outcome("failed", message)
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 }
 
 fn succeeded_backup(name: &str, storage: &str, created: &str, labels: &Value) -> Value {
@@ -363,7 +369,7 @@ fn a_named_backup_from_before_the_incident_fails() {
 
     find_check(&run, "backup")
         .assert_outcome("failed", message)
-        .assert_exit_code(1);
+        .assert_exit_code(FOUND);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 use serde_json::json;
 
 use crate::support::colleague::commit_and_push;
+use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::repo::{Run, TestRepo};
 use crate::support::script::write_script;
 
@@ -44,6 +45,7 @@ fn has_local_branch(repo: &TestRepo) -> bool {
     !repo.git(&["branch", "--list", BRANCH]).is_empty()
 }
 
+/// Asserts the exit code and the exact content of both output streams.
 #[track_caller]
 fn assert_run(run: &Run, code: i32, stdout: &str, stderr: &str) {
     assert_eq!(
@@ -55,6 +57,7 @@ fn assert_run(run: &Run, code: i32, stdout: &str, stderr: &str) {
 #[test]
 fn deletes_the_local_and_remote_branch_and_a_rerun_changes_nothing() {
     let (repo, commit) = repo_with_pushed_proposal();
+    // Uncommitted work must survive. Only the refs of the proposal may change.
     repo.write("unsaved.md", "a draft\n");
     repo.write(
         "leeward.yaml",
@@ -105,7 +108,7 @@ fn keeps_a_remote_branch_with_a_manual_commit() {
         &manual_commit[..7]
     );
 
-    assert_run(&run, 3, "", &message);
+    assert_run(&run, REFUSED, "", &message);
     assert_eq!(remote_tip(&repo, BRANCH), manual_commit);
     assert_eq!(repo.snapshot(), before);
 
@@ -132,7 +135,7 @@ fn keeps_a_local_branch_with_an_amended_or_unpushed_commit() {
         repo.git(&["switch", "-q", "main"]);
 
         let run = repo.leeward(&WITHDRAW);
-        assert_eq!(run.code, 3, "{run:?}");
+        assert_eq!(run.code, REFUSED, "{run:?}");
         assert!(
             run.stderr.contains(&format!(
                 "somebody else made commit {} ",
@@ -157,7 +160,7 @@ fn keeps_a_branch_that_is_checked_out() {
         "error: branch `{BRANCH}` is checked out in `{0}`\nhint: git -C {0} switch --detach\n",
         work_tree.display()
     );
-    assert_run(&repo.leeward(&WITHDRAW), 3, "", &message);
+    assert_run(&repo.leeward(&WITHDRAW), REFUSED, "", &message);
     assert_eq!(remote_tip(&repo, BRANCH), commit);
     assert_eq!(repo.git(&["rev-parse", BRANCH]), commit);
 }
@@ -179,7 +182,7 @@ fn a_checked_out_proposal_does_not_count_as_merged_without_a_remote() {
 
     let run = repo.leeward(&WITHDRAW);
     assert!(
-        run.code == 3
+        run.code == REFUSED
             && run
                 .stderr
                 .starts_with(&format!("error: branch `{BRANCH}` is checked out in ")),
@@ -239,7 +242,7 @@ fn a_merged_stage_cannot_be_withdrawn() {
     repo.git(&["push", "-q", "origin", "main"]);
     let merged = "error: stage protect of `minio-a-1122` is merged into origin/main: only another proposal takes it back\n\
                   hint: leeward propose --incident minio-a-1122 --stage failback\n";
-    assert_run(&repo.leeward(&WITHDRAW), 3, "", merged);
+    assert_run(&repo.leeward(&WITHDRAW), REFUSED, "", merged);
 
     let resume = [
         "propose",
@@ -255,7 +258,7 @@ fn a_merged_stage_cannot_be_withdrawn() {
     );
     assert_run(
         &repo.leeward(&[&WITHDRAW[..], &["--stage", "protect"]].concat()),
-        3,
+        REFUSED,
         "",
         merged,
     );
@@ -264,13 +267,26 @@ fn a_merged_stage_cannot_be_withdrawn() {
     let run = repo.leeward(&[&WITHDRAW[..], &["--format", "json"]].concat());
     let mut report = run.json();
     assert_eq!(run.code, 0, "{run:?}");
+    // The commit id varies. `take` leaves `null` in its place for the comparison below.
     assert!(report["commit"].take().is_string(), "{run:?}");
 
     let expected = json!({
-        "version": 1, "kind": "Withdrawal", "incident": "minio-a-1122", "stage": "resume",
-        "branch": "leeward/minio-a-1122/resume", "commit": null, "local": "removed",
-        "remote": {"name": "origin", "branch": "absent"}, "pull_request": null, "next": "leeward status",
-        "next_step": {"args": ["leeward", "status"], "input": null, "writes": [], "placeholders": []},
+        "version": 1,
+        "kind": "Withdrawal",
+        "incident": "minio-a-1122",
+        "stage": "resume",
+        "branch": "leeward/minio-a-1122/resume",
+        "commit": null,
+        "local": "removed",
+        "remote": {"name": "origin", "branch": "absent"},
+        "pull_request": null,
+        "next": "leeward status",
+        "next_step": {
+            "args": ["leeward", "status"],
+            "input": null,
+            "writes": [],
+            "placeholders": [],
+        },
     });
 
     assert_eq!(report, expected);
@@ -290,7 +306,7 @@ fn a_squashed_branch_counts_as_merged_until_it_gets_a_new_proposal() {
     repo.git(&["push", "-q", "origin", "main"]);
 
     let run = repo.leeward(&WITHDRAW);
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     assert_eq!(remote_tip(&repo, BRANCH), commit, "{run:?}");
     assert!(
         run.stderr
@@ -339,7 +355,7 @@ fn a_cleanup_proposal_can_be_withdrawn_although_it_has_no_incident_file() {
 
     let run = repo.leeward(&WITHDRAW);
     assert!(
-        run.code == 3
+        run.code == REFUSED
             && run
                 .stderr
                 .contains("stage resume of `minio-a-1122` is merged into main"),
@@ -360,7 +376,7 @@ fn names_the_commit_that_broke_a_file_of_the_branch() {
     repo.git(&["switch", "-q", "main"]);
 
     let run = repo.leeward(&WITHDRAW);
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     assert_eq!(remote_tip(&repo, BRANCH), manual_commit, "{run:?}");
     assert!(
         run.stderr.contains(&format!(
@@ -409,7 +425,7 @@ fn a_concurrent_push_is_not_deleted() {
     let path = format!("{}:/usr/bin:/bin", shims.display());
     let run = repo.leeward_with_env(&WITHDRAW, &[("PATH", &path)]);
 
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     assert!(
         run.stderr.contains(&format!(
             "somebody else made commit {} `just now`",
@@ -422,7 +438,7 @@ fn a_concurrent_push_is_not_deleted() {
 }
 
 #[test]
-fn deletes_the_local_branch_if_the_remote_is_missing_or_unreachable() {
+fn deletes_the_local_branch_if_there_is_no_remote() {
     let repo = TestRepo::gitops();
     assert_eq!(propose(&repo, &[]).code, 0);
 
@@ -431,13 +447,16 @@ fn deletes_the_local_branch_if_the_remote_is_missing_or_unreachable() {
         format!("removed   {BRANCH} here, was {commit}\nNext: leeward plan --storage minio-a\n");
     assert_run(&repo.leeward(&WITHDRAW), 0, &removed, "");
     assert!(!has_local_branch(&repo));
+}
 
+#[test]
+fn deletes_the_local_branch_at_once_and_the_remote_one_when_it_is_reachable() {
     let (repo, commit) = repo_with_pushed_proposal();
     let bare = repo.temp_dir().join("origin.git");
     let moved = repo.temp_dir().join("away.git");
     std::fs::rename(&bare, &moved).unwrap();
     let run = repo.leeward(&WITHDRAW);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(!has_local_branch(&repo), "{run:?}");
     assert!(
         run.stderr
@@ -465,8 +484,8 @@ fn refuses_an_invalid_or_missing_incident_id() {
     let repo = TestRepo::gitops();
     repo.assert_refuses(
         &["withdraw", "Minio A"],
-        3,
+        REFUSED,
         "error: incident id `Minio A` is not a DNS label of at most 24 characters\nhint: leeward status\n",
     );
-    assert_eq!(repo.leeward(&["withdraw"]).code, 2);
+    assert_eq!(repo.leeward(&["withdraw"]).code, USAGE);
 }

@@ -2,10 +2,14 @@
 //!
 //! In the JSON report, `over` lists resolved errors, `elsewhere` the failures of other storages, `site.not` the causes
 //! that were ruled out, and `site.since` the backups since the outage began.
+//!
+//! `LiveCluster::during_outage` has an unreachable storage `minio-a`, a failed nightly backup, and
+//! a crashing binlog collector (the container `pitr`). The clock is at 10:00 on 2026-11-22.
 
 use serde_json::{Value, json};
 
 use super::helpers::{cause_and_confidence, cause_name, diagnosed_cause, field, finding_ids};
+use crate::support::exit_code::EXTERNAL;
 use crate::support::http::Response;
 use crate::support::live_cluster::{
     BACKUP_LOG, COLLECTOR_POD, ContainerLog, FAILED_BACKUP, LiveCluster, backup_job, backup_lease,
@@ -22,6 +26,7 @@ fn ready_cluster_with_failed_backup() -> LiveCluster {
         "pitr",
         "successfully wrote binlog file binlog.000007\n",
     ));
+    // Drop the old Backup that is stuck in deletion.
     live.backups.remove(0);
     live
 }
@@ -171,7 +176,12 @@ fn cluster_with_backup(pod_state: Option<Value>, error: &str, state: &str) -> Li
 
 #[test]
 fn object_statuses_and_events_count_as_evidence() {
-    let waiting = |reason: &str, message: &str| json!({"restartCount": 0, "state": {"waiting": {"reason": reason, "message": message}}});
+    let waiting = |reason: &str, message: &str| {
+        json!({
+            "restartCount": 0,
+            "state": {"waiting": {"reason": reason, "message": message}},
+        })
+    };
 
     let secret = waiting("CreateContainerConfigError", "secret \"keys\" not found");
     assert_eq!(
@@ -281,12 +291,14 @@ fn a_held_or_leaked_lease_is_reported_with_a_fix() {
     );
 
     live.lease = None;
-    assert_eq!(finding(&live).0, Value::Null);
+    let (id, _hint) = finding(&live);
+    assert_eq!(id, Value::Null);
 }
 
 #[test]
 fn a_due_run_without_a_backup_is_evidence() {
     let mut live = ready_cluster_with_failed_backup();
+    // Keep only yesterday's successful Backup, so that nothing exists for last night's run.
     live.backups.truncate(1);
     live.jobs.clear();
     live.backup_pods.clear();
@@ -305,7 +317,7 @@ fn a_due_run_without_a_backup_is_evidence() {
     live.cluster["status"]["state"] = "ready".into();
     let run = live.diagnose(&[]);
     assert!(
-        run.code == 4
+        run.code == EXTERNAL
             && run
                 .stdout
                 .contains("no Backup object for the run due 2026-11-22T03:00:00Z"),
@@ -441,7 +453,7 @@ fn a_backup_without_a_pod_counts_as_stuck() {
     live.jobs.push(backup_job("b", None));
     let run = live.diagnose_json();
 
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert_eq!(field(&run, "/site/since/unfinished"), 1, "{run:?}");
 
     live.events = vec![json!({
@@ -516,6 +528,7 @@ fn thousands_of_old_backups_do_not_change_the_diagnosis() {
         } else {
             "Succeeded"
         };
+        // Spread the backups over twelve months of 28 days.
         let day = format!(
             "2025-{:02}-{:02}T03:00:00Z",
             1 + number / 28 % 12,

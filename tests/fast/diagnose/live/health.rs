@@ -1,8 +1,11 @@
 //! When no backup has failed, `diagnose` reports `Healthy` only if the next backup is likely to succeed.
+//!
+//! The clock is at 10:00 on 2026-11-22. The collector is the pod that uploads binlogs.
 
 use serde_json::{Value, json};
 
 use super::helpers::{cause_and_confidence, diagnosed_cause, field, finding_ids};
+use crate::support::exit_code::EXTERNAL;
 use crate::support::live_cluster::{
     COLLECTOR_POD, ContainerLog, LiveCluster, backup_job, backup_lease, backup_pod,
     scheduled_backup,
@@ -67,7 +70,7 @@ fn a_paused_cluster_is_not_reported_as_healthy() {
     let mut live = healthy_cluster();
     live.cluster["spec"]["pause"] = true.into();
     let run = live.diagnose_json();
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert_eq!(
         cause_and_confidence(&run),
         "CannotTell (possible)",
@@ -100,7 +103,7 @@ fn an_unusually_long_backup_is_reported_as_possibly_hanging() {
     for state in ["Running", "Starting"] {
         let live = cluster_with_running_backup("2026-11-22T07:30:00Z", state);
         let run = live.diagnose_json();
-        assert_eq!(run.code, 4, "{run:?}");
+        assert_eq!(run.code, EXTERNAL, "{run:?}");
         assert_eq!(
             cause_and_confidence(&run),
             "CannotTell (possible)",
@@ -150,7 +153,7 @@ fn a_cluster_error_is_not_blamed_on_the_database_if_the_collector_is_missing() {
     live.collector_pods.clear();
     live.logs.clear();
     let run = live.diagnose_json();
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert_eq!(
         cause_and_confidence(&run),
         "CannotTell (possible)",
@@ -158,6 +161,8 @@ fn a_cluster_error_is_not_blamed_on_the_database_if_the_collector_is_missing() {
     );
     assert_eq!(finding_ids(&live), ["collector-gone", "not-ready"]);
 
+    // Without point-in-time recovery, no collector is expected, so the error points to the
+    // database.
     live.cluster["spec"]["backup"]["pitr"]["enabled"] = false.into();
     assert_eq!(diagnosed_cause(&live), "DatabaseSide (likely)");
 }

@@ -1,11 +1,15 @@
 //! If a part of the cluster cannot be read, `diagnose` lists it as unchecked and never treats it as absent.
 //! The JSON report has that list in `site.unseen`.
+//!
+//! `LiveCluster::during_outage` has an unreachable storage `minio-a`, a failed nightly backup, and
+//! a crashing binlog collector (the container `pitr`).
 
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use super::helpers::{cause_name, diagnose_with_api, field, finding_ids};
+use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::http::{Response, closed_port};
 use crate::support::kube_api::responses::failure;
 use crate::support::kube_api::{FakeKubeApi, kubeconfig_for};
@@ -20,6 +24,8 @@ fn each_missing_permission_is_named_and_the_remaining_evidence_decides() {
     let grant_hint = |verb: &str, resource: &str| {
         format!("grant verb `{verb}` on `{resource}` in namespace `pxc`")
     };
+    // Each case has the forbidden verb and resource, the URLs that return 403, and the expected
+    // cause.
     let cases = [
         (
             "get",
@@ -51,7 +57,7 @@ fn each_missing_permission_is_named_and_the_remaining_evidence_decides() {
         assert_eq!(
             run.code,
             if *expected_cause == "CannotTell" {
-                4
+                EXTERNAL
             } else {
                 0
             },
@@ -85,7 +91,7 @@ fn each_missing_permission_is_named_and_the_remaining_evidence_decides() {
 
     let run = all_forbidden.diagnose(&[]);
     assert!(
-        run.code == 4 && run.stdout.starts_with("CannotTell: "),
+        run.code == EXTERNAL && run.stdout.starts_with("CannotTell: "),
         "{run:?}"
     );
 
@@ -118,6 +124,7 @@ fn forbidden_backups_are_not_treated_as_absent() {
         "{text}"
     );
 
+    // The Backup that holds the lock may exist, so the Lease must not be reported as leaked.
     let mut leased = no_backups;
     leased.cluster["spec"]["backup"]["allowParallel"] = false.into();
     leased.lease = Some(backup_lease("one-uid-one"));
@@ -131,7 +138,7 @@ fn an_unreachable_api_server_is_reported_once_and_gives_no_cause() {
     std::fs::write(api.kubeconfig_path(), kubeconfig_for(port, "{}")).unwrap();
 
     let run = diagnose_with_api(&api, &["--cluster", "pxc/cluster1"]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(
         run.stdout
             .starts_with("CannotTell: the evidence names no cause\n"),
@@ -149,7 +156,7 @@ fn an_unreachable_api_server_is_reported_once_and_gives_no_cause() {
             without_namespace.stdout.as_str(),
             without_namespace.stderr
         ),
-        (4, "", expected)
+        (EXTERNAL, "", expected)
     );
 }
 
@@ -177,7 +184,7 @@ fn a_hanging_api_server_does_not_delay_the_report_beyond_the_timeout() {
         .chain([CLUSTER_URL, BACKUPS_URL, EVENTS_URL].map(str::to_owned))
         .collect();
     let run = stalled(&all).diagnose(&["--timeout", "3"]);
-    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
 
     // The limit is generous. It only has to detect a request without any timeout.
     assert!(
@@ -238,7 +245,7 @@ fn an_unknown_cluster_or_storage_is_refused_with_the_known_ones() {
         "error: there is no PerconaXtraDBCluster `pxc/cluster1`\nhint: --cluster NAMESPACE/NAME\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
 
     let api = LiveCluster::during_outage().start_api();
@@ -246,7 +253,7 @@ fn an_unknown_cluster_or_storage_is_refused_with_the_known_ones() {
     let expected = "error: there is no cluster `other`; there are `pxc/cluster1`\nhint: --cluster NAMESPACE/NAME\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
 
     for flags in [
@@ -262,7 +269,7 @@ fn an_unknown_cluster_or_storage_is_refused_with_the_known_ones() {
     assert_eq!(
         (run.code, run.stderr.as_str()),
         (
-            3,
+            REFUSED,
             "error: only one cluster can be diagnosed at a time\nhint: --cluster NAMESPACE/NAME\n"
         )
     );
@@ -271,13 +278,14 @@ fn an_unknown_cluster_or_storage_is_refused_with_the_known_ones() {
     let expected = "error: `pxc/cluster1` has no storage `nas`; it has `minio-a`, `minio-a-binlogs`, `minio-b`\nhint: --storage NAME\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.stderr.as_str()),
-        (3, "", expected)
+        (REFUSED, "", expected)
     );
 }
 
 #[test]
 fn a_log_at_the_line_limit_is_reported_as_incomplete() {
     let mut live = LiveCluster::during_outage();
+    // With two lines of the real log, this is exactly the limit of 20,000 lines.
     live.logs[0].text = "successfully uploaded chunk: x\n".repeat(19_998)
         + BACKUP_LOG.lines().next().unwrap()
         + "\n"

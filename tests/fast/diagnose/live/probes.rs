@@ -1,5 +1,8 @@
 //! `diagnose` also probes the storages of a live cluster from the user's machine, and compares the result with the
 //! errors that the pods logged. It uses the keys from the cluster's Secrets only with `--read-secrets`.
+//!
+//! In the JSON report, `places` has the result for each storage, `calls_for` the recommended
+//! action, and `site.unseen` what could not be read.
 
 use serde_json::{Value, json};
 
@@ -138,7 +141,10 @@ fn keys_are_read_from_secrets_only_with_read_secrets() {
     let storage = FakeS3::always(page_not_found());
 
     // `sesame-id` and `sesame-street` in base64.
-    let data = json!({"AWS_ACCESS_KEY_ID": "c2VzYW1lLWlk", "AWS_SECRET_ACCESS_KEY": "c2VzYW1lLXN0cmVldA=="});
+    let data = json!({
+        "AWS_ACCESS_KEY_ID": "c2VzYW1lLWlk",
+        "AWS_SECRET_ACCESS_KEY": "c2VzYW1lLXN0cmVldA==",
+    });
     let secret = json!({
         "apiVersion": "v1",
         "kind": "Secret",

@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use super::helpers::{diagnose_with_api, field, run_leeward, run_leeward_with_env};
+use crate::support::exit_code::REFUSED;
 use crate::support::http::Response;
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::kube_api::responses::discovery_routes;
@@ -16,6 +17,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
     live.logs[0].text += "\nlast line without end, password=sesame-street";
     let api = live.start_api();
     for format in ["text", "markdown", "json"] {
+        let folder = format;
         let first = diagnose_with_api(
             &api,
             &[
@@ -24,7 +26,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
                 "--format",
                 format,
                 "--save",
-                format,
+                folder,
             ],
         );
 
@@ -37,7 +39,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
 
         let again = run_leeward(
             &api,
-            &["diagnose", "--format", format, "--evidence", format],
+            &["diagnose", "--format", format, "--evidence", folder],
         );
         assert_eq!((again.code, again.stdout), (0, first.stdout.clone()));
 
@@ -49,7 +51,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
                 "--format",
                 format,
                 "--evidence",
-                format,
+                folder,
                 "--save",
                 &copy,
             ],
@@ -63,9 +65,8 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
             "logs/01.log",
             "logs/04.log",
         ] {
-            let [saved, saved_again] = [format, &copy].map(|folder| {
-                std::fs::read_to_string(api.folder().join(folder).join(file)).unwrap()
-            });
+            let [saved, saved_again] = [folder, &copy]
+                .map(|name| std::fs::read_to_string(api.folder().join(name).join(file)).unwrap());
             assert_eq!(saved, saved_again, "{file}");
             assert!(!saved.contains("sesame"), "{file}: {saved}");
         }
@@ -87,7 +88,7 @@ fn an_invalid_objects_file_is_refused() {
     let assert_refused = |text: &str| {
         std::fs::write(&file, text).unwrap();
         let run = run_leeward(&api, &["diagnose", "--evidence", "bundle"]);
-        assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
+        assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""), "{run:?}");
         assert!(
             run.stderr
                 .starts_with("error: failed to read evidence `bundle`\ncaused by: ")
@@ -107,14 +108,15 @@ fn an_invalid_objects_file_is_refused() {
     std::fs::remove_file(&file).unwrap();
     let run = run_leeward(&api, &["diagnose", "--evidence", "bundle"]);
     assert!(
-        run.code == 3 && run.stderr.contains("it has no file `objects.json`"),
+        run.code == REFUSED && run.stderr.contains("it has no file `objects.json`"),
         "{run:?}"
     );
 
     std::fs::write(&file, valid).unwrap();
+    // Valid saved objects cannot be combined with a live cluster.
     let run = diagnose_with_api(&api, &["--evidence", "bundle"]);
     let expected = "error: two parts of the evidence have the objects of a cluster\nhint: leave out --evidence\n";
-    assert_eq!((run.code, run.stderr.as_str()), (3, expected));
+    assert_eq!((run.code, run.stderr.as_str()), (REFUSED, expected));
 }
 
 #[test]
@@ -135,6 +137,7 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
     );
     assert_eq!(api.sorted_requests(), [""; 0]);
 
+    // With `--kubeconfig`, both the cluster and the log file count.
     let api = LiveCluster::during_outage().start_api();
     std::fs::write(
         api.folder().join("pod.log"),
@@ -154,7 +157,10 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
     );
 
     assert_eq!(field(&run, "/others/0/cause"), "StorageFull", "{run:?}");
+}
 
+#[test]
+fn an_api_server_without_clusters_is_refused() {
     let empty_list = Response::json(
         200,
         &json!({
@@ -175,7 +181,7 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
     assert_eq!(
         (run.code, run.stderr.as_str()),
         (
-            3,
+            REFUSED,
             "error: there is no cluster\nhint: --cluster NAMESPACE/NAME\n"
         )
     );

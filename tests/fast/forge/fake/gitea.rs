@@ -9,6 +9,9 @@ use crate::forge::fake::responses::{
 use crate::forge::fake::state::{Comment, ForgeState, StoredPull};
 use crate::support::http::{Request, Response};
 
+const REPO_ID: u64 = 3;
+const FORK_ID: u64 = 4;
+
 pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
     let Some(path) = request.path.strip_prefix("/api/v1/") else {
         return state.reject_invalid(request, "path");
@@ -18,10 +21,13 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
     match (request.method.as_str(), segments.as_slice()) {
         ("GET", ["user"]) if state.forbids_user_lookup => json_response(
             403,
-            &json!({"message": "token does not have at least one of required scope(s), required=[read:user]"}),
+            &json!({
+                "message": "token does not have at least one of required scope(s), required=[read:user]",
+            }),
         ),
         ("GET", ["user"]) => json_response(200, &user_json("bot")),
         ("GET", ["orgs", "o", "labels"]) => {
+            // The owner `o` is not an organization, so it has no labels of its own.
             error_response(404, "user redirect does not exist [name: o]")
         }
         ("GET", ["repos", "o", "r", "pulls"]) => list_pulls(state, request),
@@ -93,7 +99,10 @@ fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
         }
         None => json_response(
             409,
-            &json!({"message": "pull request already exists for these targets [id: 1, issue_id: 1]", "url": "https://forge/api/swagger"}),
+            &json!({
+                "message": "pull request already exists for these targets [id: 1, issue_id: 1]",
+                "url": "https://forge/api/swagger",
+            }),
         ),
     }
 }
@@ -211,6 +220,7 @@ fn pull_json(pull: &StoredPull) -> Value {
         pull.head.clone()
     };
 
+    let head_repo_id = if pull.is_fork { FORK_ID } else { REPO_ID };
     json!({
         "number": pull.number,
         "html_url": format!("https://forge/{}", pull.number),
@@ -220,8 +230,13 @@ fn pull_json(pull: &StoredPull) -> Value {
         "draft": pull.title.starts_with("WIP:"),
         "merged": pull.merge_commit.is_some(),
         "merge_commit_sha": pull.merge_commit.clone(),
-        "head": {"ref": head_ref, "label": pull.head, "repo_id": if pull.is_fork { 4 } else { 3 }},
-        "base": {"ref": pull.base, "label": pull.base, "repo_id": 3, "repo": {"owner": {"login": "o"}}},
+        "head": {"ref": head_ref, "label": pull.head, "repo_id": head_repo_id},
+        "base": {
+            "ref": pull.base,
+            "label": pull.base,
+            "repo_id": REPO_ID,
+            "repo": {"owner": {"login": "o"}},
+        },
         "labels": labels,
         "requested_reviewers": reviewers,
         "requested_reviewers_teams": Value::Null,

@@ -93,7 +93,12 @@ fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
         let docs = "https://docs.github.com/rest/pulls/pulls#create-a-pull-request";
         json_response(
             422,
-            &json!({"message": "Validation Failed", "errors": [error], "documentation_url": docs, "status": "422"}),
+            &json!({
+                "message": "Validation Failed",
+                "errors": [error],
+                "documentation_url": docs,
+                "status": "422",
+            }),
         )
     };
 
@@ -225,6 +230,8 @@ fn pull_json(pull: &StoredPull) -> Value {
         .collect();
     let reviewers: Vec<Value> = pull.reviewers.iter().map(|name| user_json(name)).collect();
     let repo = |name: &str| json!({"full_name": name, "owner": {"login": "o"}});
+    // GitHub's names are case-insensitive, so the client must accept `O/R` for `o/r`.
+    let head_repo = repo(if pull.is_fork { "o/fork" } else { "O/R" });
 
     json!({
         "number": pull.number,
@@ -235,7 +242,7 @@ fn pull_json(pull: &StoredPull) -> Value {
         "draft": pull.is_draft,
         "merged_at": pull.merge_commit.as_ref().map(|_| "2026-11-22T10:00:00Z"),
         "merge_commit_sha": pull.merge_commit.clone(),
-        "head": {"ref": pull.head, "label": format!("o:{}", pull.head), "repo": repo(if pull.is_fork { "o/fork" } else { "O/R" })},
+        "head": {"ref": pull.head, "label": format!("o:{}", pull.head), "repo": head_repo},
         "base": {"ref": pull.base, "repo": repo("O/R")},
         "labels": labels,
         "requested_reviewers": reviewers,

@@ -7,6 +7,9 @@ use crate::forge::fake::responses::{error_response, json_response, page_with_lin
 use crate::forge::fake::state::{Comment, ForgeState, StoredPull};
 use crate::support::http::{Request, Response};
 
+const PROJECT_ID: u64 = 3;
+const FORK_ID: u64 = 4;
+
 pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
     let Some(path) = request.path.strip_prefix("/api/v4/") else {
         return state.reject_invalid(request, "path");
@@ -207,6 +210,8 @@ fn pull_json(pull: &StoredPull) -> Value {
     };
     let reviewers: Vec<Value> = pull.reviewers.iter().map(|name| user_json(name)).collect();
 
+    // The global `id` differs from `iid`, the number that the client must use. A merge is reported
+    // as a fast-forward, for which only `sha` names the commit.
     json!({
         "id": 9000 + pull.number,
         "iid": pull.number,
@@ -222,12 +227,17 @@ fn pull_json(pull: &StoredPull) -> Value {
         "target_branch": pull.base,
         "labels": pull.labels,
         "reviewers": reviewers,
-        "source_project_id": if pull.is_fork { 4 } else { 3 },
-        "target_project_id": 3,
+        "source_project_id": if pull.is_fork { FORK_ID } else { PROJECT_ID },
+        "target_project_id": PROJECT_ID,
         "author": user_json(&pull.author),
     })
 }
 
 fn comment_json(comment: &Comment) -> Value {
-    json!({"id": comment.id, "body": comment.body, "author": user_json(&comment.author), "system": comment.author == "system"})
+    json!({
+        "id": comment.id,
+        "body": comment.body,
+        "author": user_json(&comment.author),
+        "system": comment.author == "system",
+    })
 }

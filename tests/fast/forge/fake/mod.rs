@@ -66,10 +66,10 @@ impl FakeForge {
     /// Opens or updates the pull request with a new client and default options, as one run of leeward does.
     pub(crate) fn open_or_update(
         &self,
-        draft: &PullRequestSpec,
+        spec: &PullRequestSpec,
     ) -> anyhow::Result<PullRequestOutcome> {
         self.client()
-            .open_or_update(draft, &marker(), ReopenPolicy::default())
+            .open_or_update(spec, &marker(), ReopenPolicy::default())
     }
 
     /// Returns a copy of the stored data. Panics if any request was invalid.
@@ -176,6 +176,7 @@ fn execute(kind: ForgeKind, state: &mut ForgeState, request: &Request) -> Respon
     }
 }
 
+/// Checks the headers that each forge requires. `CANARY` is the only valid token.
 fn has_valid_headers(kind: ForgeKind, request: &Request) -> bool {
     let header = |name| request.header(name).unwrap_or_default();
     let has_forge_headers = match kind {

@@ -39,6 +39,7 @@ pub(crate) fn page_link(page: usize, relation: &str) -> String {
 /// Returns the requested page of `items`. The `Link` header shows whether more pages follow.
 pub(super) fn page_with_links(request: &Request, items: &[Value]) -> Response {
     let has_more = page_number(request) * PAGE_SIZE < items.len();
+    // The page numbers are arbitrary. Only the presence of a `next` link matters.
     let links = if has_more {
         format!("{}, {}", page_link(2, "next"), page_link(9, "last"))
     } else {

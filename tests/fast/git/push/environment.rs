@@ -1,5 +1,7 @@
 //! Tests how a push uses the user's credentials, SSH settings and `PATH`. It must not prompt, leak a token, or run
 //! programs from the repository.
+//!
+//! Each push runs in a child process with its own environment. `value()` returns its outcome.
 
 use base64::Engine as _;
 
@@ -124,7 +126,7 @@ fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
     let setup = setup_requiring_token();
     let temp_dir = setup.local.temp_dir();
     let header = authorization();
-    let encoded = header.split_once(' ').unwrap().1;
+    let encoded = header.strip_prefix("Basic ").unwrap();
 
     // The server echoes the credentials back to the client.
     install_hook(
@@ -223,7 +225,7 @@ fn no_argument_of_any_child_holds_a_token() {
         "{log}"
     );
     assert!(
-        !log.contains(CANARY) && !log.contains(header.split_once(' ').unwrap().1),
+        !log.contains(CANARY) && !log.contains(header.strip_prefix("Basic ").unwrap()),
         "{log}"
     );
 }
@@ -262,26 +264,14 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
         "[submodule \"a\"]\n\tpath = a\n\turl = ../bare.git\n\tupdate = !touch ran\n",
     );
 
-    setup
-        .local
-        .git(&["-c", "core.hooksPath=/dev/null", "add", "-A"]);
-    setup.local.git(&[
-        "-c",
-        "core.hooksPath=/dev/null",
-        "commit",
-        "-q",
-        "-m",
-        "content",
-    ]);
-
-    setup.local.git(&[
-        "-c",
-        "core.hooksPath=/dev/null",
-        "push",
-        "-q",
-        "origin",
-        "main",
-    ]);
+    let git_without_hooks = |args: &[&str]| {
+        setup
+            .local
+            .git(&[&["-c", "core.hooksPath=/dev/null"], args].concat());
+    };
+    git_without_hooks(&["add", "-A"]);
+    git_without_hooks(&["commit", "-q", "-m", "content"]);
+    git_without_hooks(&["push", "-q", "origin", "main"]);
 
     for (key, value) in [
         ("core.hooksPath", "hooks"),
@@ -297,15 +287,7 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
         setup.local.git(&["config", key, value]);
     }
 
-    setup.local.git(&[
-        "-c",
-        "core.hooksPath=/dev/null",
-        "tag",
-        "-a",
-        "-m",
-        "v1",
-        "v1",
-    ]);
+    git_without_hooks(&["tag", "-a", "-m", "v1", "v1"]);
 
     // Any hook that ran so far was started by the setup, not by leeward.
     if marker.exists() {
@@ -376,6 +358,7 @@ fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
     );
 
     let lines = std::fs::read_to_string(&log).unwrap();
+    // `SSH_ASKPASS_REQUIRE=force` keeps ssh from asking on the terminal.
     let cannot_prompt =
         |line: &str| line.contains("/ssh -oBatchMode=yes ") && line.ends_with(" force");
     assert!(

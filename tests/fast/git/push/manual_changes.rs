@@ -1,4 +1,7 @@
 //! Tests pushes after a person has committed to the proposal branch, deleted it or merged it.
+//!
+//! `publish(text)` fetches, commits a proposal whose overlay file contains `text`, and pushes it to
+//! `BRANCH`. `assert_fails` takes the kind of error, its hint, and parts of its message.
 
 use leeward::failure::FailureKind;
 use leeward::git::PushOutcome;
@@ -17,13 +20,13 @@ fn keeps_a_manual_commit_on_the_remote_branch() {
     let manual_commit = setup.push_as_colleague(BRANCH, "docs/README.md", "by a person\n");
 
     let second = setup.publish("two\n").unwrap();
-    assert_push(&second, &PushOutcome::Pushed, 1);
+    assert_push(&second, &PushOutcome::Pushed);
     assert_eq!(setup.origin.parents(BRANCH), [manual_commit.as_str()]);
     assert!(remote_branch_contains(&setup, &first.commit.id));
     assert_eq!(setup.origin.show(BRANCH, "docs/README.md"), "by a person\n");
 
     let again = setup.publish("two\n").unwrap();
-    assert_push(&again, &PushOutcome::AlreadyThere, 1);
+    assert_push(&again, &PushOutcome::AlreadyThere);
 }
 
 #[test]
@@ -33,7 +36,7 @@ fn pushes_nothing_if_the_proposal_is_below_a_manual_commit() {
     let manual_commit = setup.push_as_colleague(BRANCH, "docs/README.md", "by a person\n");
 
     let again = setup.publish("one\n").unwrap();
-    assert_push(&again, &PushOutcome::AlreadyThere, 1);
+    assert_push(&again, &PushOutcome::AlreadyThere);
     assert_eq!(again.commit.id.as_str(), manual_commit.as_str());
     assert_eq!(setup.remote_tip(), manual_commit);
     assert_eq!(
@@ -67,7 +70,7 @@ fn recreates_a_deleted_remote_branch() {
         .git(&["push", "-q", "origin", "--delete", BRANCH]);
 
     let second = setup.publish("two\n").unwrap();
-    assert_push(&second, &PushOutcome::Pushed, 1);
+    assert_push(&second, &PushOutcome::Pushed);
     assert!(remote_branch_contains(&setup, &first.commit.id));
 }
 
@@ -82,10 +85,11 @@ fn discards_an_unpushed_leeward_commit_but_not_a_manual_one() {
     assert_ne!(unpushed.id, published.commit.id);
 
     let publication = setup.publish("one\n").unwrap();
-    assert_push(&publication, &PushOutcome::AlreadyThere, 1);
+    assert_push(&publication, &PushOutcome::AlreadyThere);
     assert_eq!(publication.commit, published.commit);
     assert_eq!(setup.local.rev_parse(BRANCH), published.commit.id);
 
+    // Now the local and the remote branch each get a different manual commit.
     setup.local.git(&["checkout", "-q", "--detach", BRANCH]);
     setup.local.write("docs/here.md", "only here\n");
     let local_commit = setup.local.commit("mine");
@@ -137,7 +141,7 @@ fn starts_from_the_base_if_the_remote_branch_is_fully_merged() {
     let merged = setup.origin.rev_parse("main");
 
     let second = setup.publish("two\n").unwrap();
-    assert_push(&second, &PushOutcome::Pushed, 1);
+    assert_push(&second, &PushOutcome::Pushed);
     assert!(remote_branch_contains(&setup, &first.commit.id));
     assert_eq!(setup.origin.parents(BRANCH), [merged.as_str()]);
 }

@@ -1,4 +1,7 @@
 //! Tests pushes over connections that fail. leeward reads the remote branch again to learn whether the push arrived.
+//!
+//! `publish(text)` fetches, commits a proposal whose overlay file contains `text`, and pushes it to
+//! `BRANCH`.
 
 use std::time::{Duration, Instant};
 
@@ -31,7 +34,7 @@ fn a_push_with_a_truncated_response_is_confirmed_by_reading_the_remote() {
             .set_rule(on_first_push(ServerAction::CutAfter(bytes)));
 
         let publication = setup.publish(&format!("text {n}\n")).unwrap();
-        assert_push(&publication, &PushOutcome::Pushed, 1);
+        assert_push(&publication, &PushOutcome::Pushed);
         assert_eq!(
             setup.remote_tip(),
             publication.commit.id,
@@ -59,12 +62,13 @@ fn a_push_that_did_not_arrive_is_reported_as_failed() {
         assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id);
     }
 
-    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::Pushed, 1);
+    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::Pushed);
 }
 
 #[test]
 fn the_result_is_unclear_if_the_remote_cannot_be_read_after_the_push() {
     let setup = PushSetup::with_http_remote();
+    // The server accepts the push, sends no response, and then stays down.
     let mut is_down = false;
     setup.server().set_rule(move |request| {
         if is_down {
@@ -99,11 +103,7 @@ fn the_result_is_unclear_if_the_remote_cannot_be_read_after_the_push() {
     );
 
     setup.server().set_rule(|_| ServerAction::Serve);
-    assert_push(
-        &setup.publish("one\n").unwrap(),
-        &PushOutcome::AlreadyThere,
-        1,
-    );
+    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere);
 }
 
 #[test]
@@ -126,6 +126,7 @@ fn stops_git_at_the_timeout() {
     assert!(start.elapsed() < Duration::from_secs(30));
     assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id);
 
+    // This time, reading the remote works and only the push hangs.
     setup.server().set_rule(on_first_push(ServerAction::Stall));
     let publication = publish_at(&repo, "one\n", now(), Duration::from_secs(5)).unwrap();
     assert!(

@@ -6,11 +6,15 @@ use leeward::git::{CommitRequest, Publication, PushDestination, PushOutcome, Rep
 use crate::git::fixture::{
     BRANCH, INCIDENT, MESSAGE, OVERLAY, TestRepoExt as _, assert_fails, changes_with_overlay, now,
 };
-use crate::git::push::setup::{GIT_TIMEOUT, PushSetup, assert_push, offer_without_inputs};
+use crate::git::push::setup::{
+    GIT_TIMEOUT, PushSetup, assert_push, assert_push_with_attempts, candidate_without_inputs,
+};
 use crate::support::colleague::commit_and_push;
 use crate::support::git_http::is_push_handshake;
 
 /// Commits the sample change on top of `base` and pushes it to the remote's `branch`.
+///
+/// The result would be `None` only if the callback offered no commit.
 fn publish_to(repo: &Repository, branch: &str, base: &str) -> anyhow::Result<Option<Publication>> {
     let remote = repo.open_remote(None, GIT_TIMEOUT)?;
     remote.publish(
@@ -21,15 +25,15 @@ fn publish_to(repo: &Repository, branch: &str, base: &str) -> anyhow::Result<Opt
         },
         |_| {
             let base = repo.base(Some(base))?.commit;
-            let draft = CommitRequest {
+            let request = CommitRequest {
                 base: &base,
                 branch: BRANCH,
                 changes: &changes_with_overlay("one\n"),
                 incident: INCIDENT,
             };
-            let prepared = repo.prepare_on_base(&draft)?;
+            let prepared = repo.prepare_on_base(&request)?;
 
-            Ok(Some(offer_without_inputs(repo.commit(
+            Ok(Some(candidate_without_inputs(repo.commit(
                 prepared,
                 MESSAGE,
                 now(),
@@ -48,7 +52,7 @@ fn pushes_to_the_base_and_a_rerun_changes_nothing() {
     let publication = publish_to(&setup.local.open(), "main", "origin/main")
         .unwrap()
         .unwrap();
-    assert_push(&publication, &PushOutcome::Pushed, 1);
+    assert_push(&publication, &PushOutcome::Pushed);
     assert_eq!(setup.origin.rev_parse("main"), publication.commit.id);
     assert_eq!(setup.origin.parents("main"), [before.as_str()]);
     assert!(!setup.is_published(), "the proposal branch is not pushed");
@@ -61,7 +65,7 @@ fn pushes_to_the_base_and_a_rerun_changes_nothing() {
     let again = publish_to(&setup.local.open(), "main", "origin/main")
         .unwrap()
         .unwrap();
-    assert_push(&again, &PushOutcome::AlreadyThere, 1);
+    assert_push(&again, &PushOutcome::AlreadyThere);
     assert_eq!(again.commit.id, publication.commit.id);
 }
 
@@ -76,9 +80,10 @@ fn retries_on_top_of_a_concurrent_push() {
     let publication = publish_to(&setup.local.open(), "main", "origin/main")
         .unwrap()
         .unwrap();
-    assert_push(&publication, &PushOutcome::Pushed, 2);
+    assert_push_with_attempts(&publication, &PushOutcome::Pushed, 2);
     assert_eq!(setup.origin.show("main", "docs/README.md"), "meanwhile\n");
     assert_eq!(setup.origin.show("main", OVERLAY), "one\n");
+    // The first commit, the colleague's, and leeward's.
     assert_eq!(setup.origin.git(&["rev-list", "--count", "main"]), "3");
 }
 
@@ -130,13 +135,13 @@ fn pushes_to_the_base_through_a_separate_push_url() {
     let publication = publish_to(&setup.local.open(), "main", "origin/main")
         .unwrap()
         .unwrap();
-    assert_push(&publication, &PushOutcome::Pushed, 1);
+    assert_push(&publication, &PushOutcome::Pushed);
 
     let moved = setup.push_as_colleague("main", "docs/README.md", "meanwhile\n");
     let again = publish_to(&setup.local.open(), "main", "origin/main")
         .unwrap()
         .unwrap();
-    assert_push(&again, &PushOutcome::AlreadyThere, 1);
+    assert_push(&again, &PushOutcome::AlreadyThere);
     assert_eq!(setup.origin.rev_parse("main"), moved);
     assert_eq!(again.commit.id, moved);
 }

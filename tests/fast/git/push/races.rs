@@ -1,4 +1,7 @@
 //! Tests pushes while another clone moves the remote branch. No commit may be lost or overwritten.
+//!
+//! `publish(text)` fetches, commits a proposal whose overlay file contains `text`, and pushes it to
+//! `BRANCH`.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::{self, Receiver};
@@ -12,8 +15,9 @@ use crate::git::fixture::{
 };
 use crate::git::push::server::ServerAction;
 use crate::git::push::setup::{
-    GIT_TIMEOUT, PushError, PushSetup, assert_push, commit_at, install_hook, offer_without_inputs,
-    proposal_destination, publish_at, push_error,
+    GIT_TIMEOUT, PushError, PushSetup, assert_push, assert_push_with_attempts,
+    candidate_without_inputs, commit_at, install_hook, proposal_destination, publish_at,
+    push_error,
 };
 use crate::support::colleague::commit_and_push;
 use crate::support::git_http::{is_push, is_push_handshake};
@@ -95,6 +99,7 @@ fn publish_concurrently<'a>(clones: impl IntoIterator<Item = &'a TestRepo>) -> V
 #[test]
 fn no_race_loses_or_overwrites_a_commit() {
     let setup = PushSetup::with_http_remote();
+    // The hook logs `OLD_ID NEW_ID REF` for each update. An id of zeros means a missing ref.
     let log = setup.local.temp_dir().join("pushes");
     install_hook(
         &setup.origin,
@@ -105,7 +110,6 @@ fn no_race_loses_or_overwrites_a_commit() {
     assert_push(
         &setup.publish("round none\n").unwrap(),
         &PushOutcome::Pushed,
-        1,
     );
 
     let mut commits = Vec::new();
@@ -115,8 +119,9 @@ fn no_race_loses_or_overwrites_a_commit() {
         let text = format!("round {round}\n");
 
         let publication = setup.publish(&text).unwrap();
+        // A commit to the base does not move the proposal branch, so it causes no retry.
         let expected_attempts = if race == Race::CommitToBase { 1 } else { 2 };
-        assert_push(&publication, &PushOutcome::Pushed, expected_attempts);
+        assert_push_with_attempts(&publication, &PushOutcome::Pushed, expected_attempts);
         assert_eq!(setup.remote_tip(), publication.commit.id);
         assert_eq!(setup.origin.show(BRANCH, OVERLAY), text);
 
@@ -174,7 +179,7 @@ fn gives_up_after_the_last_attempt_and_names_the_new_tip() {
     };
 
     let result = remote.publish(&destination, |_| {
-        Ok(Some(offer_without_inputs(commit_at(
+        Ok(Some(candidate_without_inputs(commit_at(
             &repo,
             &changes_with_overlay("two\n"),
             now(),
@@ -183,7 +188,7 @@ fn gives_up_after_the_last_attempt_and_names_the_new_tip() {
     let publication = result.unwrap().unwrap();
     let tip = setup.remote_tip();
 
-    assert_push(
+    assert_push_with_attempts(
         &publication,
         &PushOutcome::Moved {
             to: Some(tip.clone()),
@@ -222,6 +227,8 @@ fn does_not_retry_if_an_input_file_changed_on_the_base() {
     let result = remote.publish(&proposal_destination(), |_| {
         let base = repo.base(None)?.commit;
         let file = "clusters/prod/cr.yaml";
+        // The callback runs for each attempt. `inputs` identifies the versions of the files it
+        // used.
         let inputs = BTreeMap::from([(
             file.to_owned(),
             setup.local.git(&["ls-tree", &base.id, file]),

@@ -4,8 +4,8 @@ use leeward::git::{PushDestination, PushOutcome, PushRejection};
 
 use crate::git::fixture::{BRANCH, TestRepoExt as _, changes_with_overlay, now};
 use crate::git::push::setup::{
-    GIT_TIMEOUT, PushError, PushSetup, assert_push, commit_at, install_hook, offer_without_inputs,
-    proposal_destination, publish, push_error,
+    GIT_TIMEOUT, PushError, PushSetup, assert_push, candidate_without_inputs, commit_at,
+    install_hook, proposal_destination, publish, push_error,
 };
 
 struct Rejection {
@@ -81,6 +81,7 @@ fn quotes_the_server_and_gives_a_hint_for_each_reason() {
 #[test]
 fn removes_credentials_and_control_characters_from_server_messages() {
     let setup = PushSetup::with_file_remote();
+    // The octal escapes clear the screen and reverse the text direction (U+202E).
     let hook_script = r"printf 'denied for https://pat:canary-secret@h.example/a.git \033[2J\342\200\256 Authorization: Bearer canary-secret\n' >&2";
 
     let message = publish_rejected(&setup, hook_script).message;
@@ -102,6 +103,7 @@ fn a_rejected_shallow_update_suggests_unshallowing() {
         .origin
         .clone_to("shallow", &["--depth=1"])
         .with_local_settings();
+    // The push target has only the first commit, and the shallow clone has only the second.
     let push_target = setup.local.temp_dir().join("other.git");
     let first = setup.colleague.rev_parse("main");
     setup
@@ -152,11 +154,11 @@ fn a_shallow_clone_publishes() {
     ]);
 
     let publication = publish(&shallow, "one\n").unwrap();
-    assert_push(&publication, &PushOutcome::Pushed, 1);
+    assert_push(&publication, &PushOutcome::Pushed);
     setup.origin.assert_fsck_passes();
 
     let publication = publish(&shallow, "two\n").unwrap();
-    assert_push(&publication, &PushOutcome::Pushed, 1);
+    assert_push(&publication, &PushOutcome::Pushed);
 }
 
 #[test]
@@ -204,7 +206,7 @@ fn a_stale_lock_on_the_server_is_retried_and_then_reported() {
     };
 
     let result = remote.publish(&destination, |_| {
-        Ok(Some(offer_without_inputs(commit_at(
+        Ok(Some(candidate_without_inputs(commit_at(
             &repository,
             &changes_with_overlay("two\n"),
             now(),

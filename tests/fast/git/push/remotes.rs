@@ -1,4 +1,7 @@
 //! Tests which remote and URL a push uses, and remotes that are empty or missing.
+//!
+//! `publish(text)` fetches, commits a proposal whose overlay file contains `text`, and pushes it to
+//! `BRANCH`. `assert_fails` takes the kind of error, its hint, and parts of its message.
 
 use leeward::failure::FailureKind;
 use leeward::git::{PushDestination, PushOutcome};
@@ -7,7 +10,7 @@ use crate::git::fixture::{
     BRANCH, MESSAGE, TestRepoExt as _, assert_fails, changes_with_overlay, now, sample_repo,
 };
 use crate::git::push::setup::{
-    GIT_TIMEOUT, PushError, PushSetup, assert_push, commit_at, offer_without_inputs,
+    GIT_TIMEOUT, PushError, PushSetup, assert_push, candidate_without_inputs, commit_at,
     proposal_destination, publish, push_error,
 };
 use crate::support::repo::{Run, TestRepo};
@@ -75,7 +78,7 @@ fn applies_url_rewrites_and_hides_credentials() {
         .local
         .git(&["config", &format!("url.{folder}/.insteadOf"), "host:"]);
 
-    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::Pushed, 1);
+    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::Pushed);
     assert_eq!(
         setup
             .local
@@ -130,15 +133,11 @@ fn reads_and_writes_the_branch_at_the_push_url() {
     ]);
 
     let first = setup.publish("one\n").unwrap();
-    assert_push(&first, &PushOutcome::Pushed, 1);
+    assert_push(&first, &PushOutcome::Pushed);
     assert_eq!(fork.rev_parse(BRANCH), first.commit.id);
     assert!(!setup.is_published());
-    assert_push(
-        &setup.publish("one\n").unwrap(),
-        &PushOutcome::AlreadyThere,
-        1,
-    );
-    assert_push(&setup.publish("two\n").unwrap(), &PushOutcome::Pushed, 1);
+    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere);
+    assert_push(&setup.publish("two\n").unwrap(), &PushOutcome::Pushed);
 
     setup.local.git(&[
         "remote",
@@ -178,14 +177,14 @@ fn pushes_to_the_requested_remote() {
     let remote = repo.open_remote(Some("second"), GIT_TIMEOUT).unwrap();
 
     let result = remote.publish(&proposal_destination(), |_| {
-        Ok(Some(offer_without_inputs(commit_at(
+        Ok(Some(candidate_without_inputs(commit_at(
             &repo,
             &changes_with_overlay("one\n"),
             now(),
         )?)))
     });
 
-    assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed, 1);
+    assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed);
     assert_eq!(
         second.rev_parse(BRANCH),
         setup
@@ -215,6 +214,7 @@ fn refuses_to_give_an_empty_remote_its_first_branch() {
     );
     assert_eq!(empty.git(&["for-each-ref"]), "");
 
+    // An explicit push to `main` is allowed.
     let repo = setup.local.open();
     let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
     let destination = PushDestination {
@@ -224,10 +224,10 @@ fn refuses_to_give_an_empty_remote_its_first_branch() {
     };
     let main = repo.base(Some("main")).unwrap().commit;
     let result = remote.publish(&destination, |_| {
-        Ok(Some(offer_without_inputs(main.clone())))
+        Ok(Some(candidate_without_inputs(main.clone())))
     });
 
-    assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed, 1);
+    assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed);
     assert_eq!(
         empty.git(&["for-each-ref", "--format=%(refname)"]),
         "refs/heads/main"
@@ -254,13 +254,10 @@ fn keeps_the_commit_if_the_remote_is_gone_and_suggests_a_working_push() {
     assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id);
 
     std::fs::rename(&moved, setup.origin.path()).unwrap();
+    // The hint also works from outside the repository.
     Run::from_command(&mut setup.local.shell_command(&format!("cd .. && {hint} -q"))).success();
     assert_eq!(setup.remote_tip(), publication.commit.id);
-    assert_push(
-        &setup.publish("one\n").unwrap(),
-        &PushOutcome::AlreadyThere,
-        1,
-    );
+    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere);
 }
 
 #[test]
@@ -271,14 +268,14 @@ fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
         .git(&["worktree", "add", "-q", "--detach", "../linked", "main"]);
 
     let first = publish(&setup.local.sibling("linked"), "one\n").unwrap();
-    assert_push(&first, &PushOutcome::Pushed, 1);
+    assert_push(&first, &PushOutcome::Pushed);
 
     let single_branch = setup
         .origin
         .clone_to("narrow", &["--single-branch", "--branch=main"])
         .with_local_settings();
     let second = publish(&single_branch, "two\n").unwrap();
-    assert_push(&second, &PushOutcome::Pushed, 1);
+    assert_push(&second, &PushOutcome::Pushed);
     assert_eq!(
         setup.origin.parents(BRANCH),
         [first.commit.id.as_str()],
@@ -301,7 +298,7 @@ fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
     let result = remote.publish(&proposal_destination(), |_| {
         let base = repo.base(Some("main"))?.commit;
         let changes = changes_with_overlay("three\n");
-        let draft = leeward::git::CommitRequest {
+        let request = leeward::git::CommitRequest {
             base: &base,
             branch: BRANCH,
             changes: &changes,
@@ -309,15 +306,15 @@ fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
         };
 
         let commit = repo.commit(
-            repo.prepare(&draft)?,
+            repo.prepare(&request)?,
             MESSAGE,
             now(),
             leeward::git::Signing::Never,
         )?;
 
-        Ok(Some(offer_without_inputs(commit)))
+        Ok(Some(candidate_without_inputs(commit)))
     });
 
-    assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed, 1);
+    assert_push(&result.unwrap().unwrap(), &PushOutcome::Pushed);
     assert_eq!(setup.origin.parents(BRANCH), [second.commit.id.as_str()]);
 }

@@ -15,6 +15,7 @@ use crate::git::fixture::{
 };
 use crate::git::push::server::GitServer;
 use crate::support::colleague::commit_and_push;
+use crate::support::exit_code::EXTERNAL;
 use crate::support::git;
 use crate::support::repo::TestRepo;
 use crate::support::script::write_script;
@@ -108,7 +109,7 @@ pub(crate) fn commit_at(
 }
 
 /// Wraps a commit for publishing. It lists no input files, so no change of the base prevents a retry.
-pub(crate) fn offer_without_inputs(commit: Commit) -> PushCandidate {
+pub(crate) fn candidate_without_inputs(commit: Commit) -> PushCandidate {
     PushCandidate {
         commit,
         inputs: BTreeMap::new(),
@@ -136,14 +137,24 @@ pub(crate) fn publish_at(
     let remote = repository.open_remote(None, timeout)?;
     let publication = remote.publish(&proposal_destination(), |_| {
         let commit = commit_at(repository, &changes_with_overlay(overlay_text), commit_time)?;
-        Ok(Some(offer_without_inputs(commit)))
+        Ok(Some(candidate_without_inputs(commit)))
     })?;
     Ok(publication.unwrap())
 }
 
+/// Asserts the outcome of a push that needed no retry.
+#[track_caller]
+pub(crate) fn assert_push(publication: &Publication, expected: &PushOutcome) {
+    assert_push_with_attempts(publication, expected, 1);
+}
+
 /// Asserts the outcome of a push and the number of attempts that it took.
 #[track_caller]
-pub(crate) fn assert_push(publication: &Publication, expected: &PushOutcome, attempts: u32) {
+pub(crate) fn assert_push_with_attempts(
+    publication: &Publication,
+    expected: &PushOutcome,
+    attempts: u32,
+) {
     assert_eq!(
         (&publication.push, publication.attempts),
         (expected, attempts),
@@ -158,11 +169,11 @@ pub(crate) struct PushError {
     pub(crate) hint: String,
 }
 
-/// Asserts that a push failed with exit code 4 and a hint, and returns the text for the user.
+/// Asserts that a push failed with an external error and a hint, and returns the text for the user.
 #[track_caller]
 pub(crate) fn push_error(publication: &Publication) -> PushError {
     let failure = publication.failure.clone().unwrap();
-    assert_eq!(failure.kind.exit_code(), 4);
+    assert_eq!(i32::from(failure.kind.exit_code()), EXTERNAL);
     PushError {
         hint: failure.hint_text().unwrap(),
         message: failure.message,

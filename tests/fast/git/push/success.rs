@@ -1,4 +1,7 @@
 //! Tests pushes that nothing interferes with: the first one, a rerun and an update.
+//!
+//! `publish(text)` fetches, commits a proposal whose overlay file contains `text`, and pushes it to
+//! `BRANCH`.
 
 use std::fmt::Write as _;
 
@@ -13,7 +16,7 @@ fn assert_push_rerun_and_update(setup: &PushSetup) {
     let main = setup.origin.rev_parse("main");
 
     let first = setup.publish("one\n").unwrap();
-    assert_push(&first, &PushOutcome::Pushed, 1);
+    assert_push(&first, &PushOutcome::Pushed);
     assert_eq!(setup.remote_tip(), first.commit.id);
     assert_eq!(setup.origin.parents(BRANCH), [main.as_str()]);
     assert_eq!(
@@ -26,11 +29,7 @@ fn assert_push_rerun_and_update(setup: &PushSetup) {
         "the tracking branch is updated"
     );
 
-    assert_push(
-        &setup.publish("one\n").unwrap(),
-        &PushOutcome::AlreadyThere,
-        1,
-    );
+    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere);
     assert_eq!(
         setup.remote_tip(),
         first.commit.id,
@@ -38,7 +37,7 @@ fn assert_push_rerun_and_update(setup: &PushSetup) {
     );
 
     let second = setup.publish("two\n").unwrap();
-    assert_push(&second, &PushOutcome::Pushed, 1);
+    assert_push(&second, &PushOutcome::Pushed);
     assert_eq!(
         setup.origin.parents(BRANCH),
         [first.commit.id.as_str()],
@@ -75,7 +74,7 @@ fn fetches_the_base_before_it_makes_the_commit() {
     let moved = setup.push_as_colleague("main", "docs/README.md", "elsewhere\n");
 
     let publication = setup.publish("one\n").unwrap();
-    assert_push(&publication, &PushOutcome::Pushed, 1);
+    assert_push(&publication, &PushOutcome::Pushed);
     assert_eq!(setup.origin.parents(BRANCH), [moved.as_str()]);
     assert_eq!(setup.local.rev_parse("origin/main"), moved);
 }
@@ -104,6 +103,6 @@ fn pushes_a_large_commit_over_http() {
         write!(text, "{byte:02x}").unwrap();
     }
     text.push('\n');
-    assert_push(&setup.publish(&text).unwrap(), &PushOutcome::Pushed, 1);
+    assert_push(&setup.publish(&text).unwrap(), &PushOutcome::Pushed);
     assert_eq!(setup.origin.show(BRANCH, OVERLAY), text);
 }

@@ -23,13 +23,8 @@ fn extract_patch(script: &str, object: &str) -> Value {
         .lines()
         .find(|line| line.starts_with(&format!("kubectl patch {object} ")))
         .unwrap();
-    let text = line
-        .split_once(" -p '")
-        .unwrap()
-        .1
-        .rsplit_once('\'')
-        .unwrap()
-        .0;
+    let (_, after_flag) = line.split_once(" -p '").unwrap();
+    let (text, _) = after_flag.rsplit_once('\'').unwrap();
 
     serde_json::from_str(text).unwrap()
 }
@@ -73,6 +68,7 @@ fn the_commands_change_the_cluster_as_the_proposal_does() {
         ),
     );
 
+    // A comment in the script has the command that proposes the same change in Git.
     let propose = run
         .stdout
         .lines()
@@ -80,6 +76,7 @@ fn the_commands_change_the_cluster_as_the_proposal_does() {
         .unwrap();
     repo.leeward(&propose.split(' ').collect::<Vec<_>>())
         .success();
+    // Until that proposal is merged, the patched cluster is ahead of Git.
     let cluster = json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "spec": live["spec"],
         "metadata": {"name": "cluster1", "namespace": "pxc-a"}, "status": {"state": "ready"},

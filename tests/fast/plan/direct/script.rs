@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::REFUSED;
 use crate::support::kube_api::serve_json;
 use crate::support::repo::{Run, TestRepo};
 use crate::support::two_sites::{SITES, TwoSites, flux_kustomization};
@@ -11,10 +12,13 @@ const ONLY_EU: [&str; 2] = ["--cluster", "eu:shop/db"];
 
 fn application(name: &str, path: &str) -> Value {
     json!({
-        "apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": name, "namespace": "argocd"},
+        "apiVersion": "argoproj.io/v1alpha1",
+        "kind": "Application",
+        "metadata": {"name": name, "namespace": "argocd"},
         "spec": {
             "source": {"repoURL": "https://git.example/fleet", "path": path},
-            "destination": {"name": "in-cluster"}, "syncPolicy": {"automated": {"selfHeal": true}},
+            "destination": {"name": "in-cluster"},
+            "syncPolicy": {"automated": {"selfHeal": true}},
         },
     })
 }
@@ -68,7 +72,8 @@ impl Execution {
                 } else {
                     "current"
                 };
-                format!("{context} {}/{}", args[4], args[2])
+                let (name, namespace) = (args[2], args[4]);
+                format!("{context} {namespace}/{name}")
             })
             .collect()
     }
@@ -77,6 +82,7 @@ impl Execution {
 /// Runs the script after `setup`. Calls that match the pattern in the variable `failing` fail.
 fn execute(repo: &TestRepo, plan: &Run, setup: &str) -> Execution {
     assert_eq!(plan.code, 0, "{plan:?}");
+    // The fake `kubectl` prints its arguments. The script must not call `leeward` at all.
     let stubs = r#"kubectl() { case "$*" in $failing) return 1;; esac; printf '%s\n' "$*"; }; leeward() { exit 9; }"#;
     let script = format!("{stubs}\n{setup}\n{}", plan.stdout);
     let output = repo
@@ -100,6 +106,7 @@ fn execute(repo: &TestRepo, plan: &Run, setup: &str) -> Execution {
 
 #[test]
 fn each_site_is_suspended_and_patched_in_its_own_context() {
+    // `--context` applies only to a site that has no configured context.
     for (configured, context) in [(&["eu", "us"][..], "other"), (&["eu"][..], "us")] {
         let repo = create_sites(configured);
         let execution = execute(&repo, &plan(&repo, &["--context", context]), "");
@@ -140,7 +147,7 @@ fn refuses_one_context_for_clusters_with_the_same_name() {
     ] {
         let run = plan(&create_sites(configured), flags);
         assert!(
-            run.code == 3 && run.stdout.is_empty() && run.stderr.contains("--cluster"),
+            run.code == REFUSED && run.stdout.is_empty() && run.stderr.contains("--cluster"),
             "{run:?}"
         );
     }
@@ -175,7 +182,7 @@ fn a_controller_on_another_api_server_needs_its_own_context() {
 
         let run = plan(&repo, &[]);
         assert!(
-            run.code == 3 && run.stderr.contains("--controller-context"),
+            run.code == REFUSED && run.stderr.contains("--controller-context"),
             "{run:?}"
         );
 
@@ -191,7 +198,11 @@ fn a_controller_on_another_api_server_needs_its_own_context() {
 fn an_application_is_suspended_even_if_a_merge_needs_another_step() {
     let mut hydrated = application("apps", "eu");
     let source = hydrated["spec"]["source"].take();
-    hydrated["spec"]["sourceHydrator"] = json!({"drySource": source, "syncSource": {"targetBranch": "live"}, "hydrateTo": {"targetBranch": "next"}});
+    hydrated["spec"]["sourceHydrator"] = json!({
+        "drySource": source,
+        "syncSource": {"targetBranch": "live"},
+        "hydrateTo": {"targetBranch": "next"},
+    });
     let mut manual = application("apps", "eu");
     manual["spec"]["syncPolicy"] = json!({});
 
@@ -275,6 +286,8 @@ fn comments_run_nothing_in_a_shell_that_takes_them_for_commands() {
     let repo = create_sites(&[]);
     let context = "it's; kubectl a `kubectl b` $(kubectl c)";
     let mut script = plan(&repo, &[&ONLY_EU[..], &["--context", context]].concat());
+    // Simulate such a shell by replacing each leading `#` with a command that ignores its
+    // arguments.
     script.stdout = format!("\n{}", script.stdout).replace("\n#", "\nfalse");
 
     let execution = execute(&repo, &script, "");
@@ -298,8 +311,9 @@ fn nothing_is_suspended_for_a_change_that_is_already_merged() {
     repo.fast_forward("leeward/old-1122/protect");
 
     let run = plan(&repo, &[]);
-    assert!(run.code == 3 && run.stdout.is_empty(), "{run:?}");
+    assert!(run.code == REFUSED && run.stdout.is_empty(), "{run:?}");
 
+    // `plan` added an empty commit after the merge, so `HEAD~2` is the state before the merge.
     let earlier = repo.leeward(&[&PLAN[..], &["--base", "HEAD~2"]].concat());
     assert_eq!(execute(&repo, &earlier, "").patched().len(), 4);
 }
@@ -326,7 +340,7 @@ fn a_folder_that_two_sites_deploy_is_refused() {
 
     let run = repo.leeward(&[&rotate[..], &ONLY_EU].concat());
     assert!(
-        run.code == 3 && run.stderr.contains("the script would change only one"),
+        run.code == REFUSED && run.stderr.contains("the script would change only one"),
         "{run:?}"
     );
 }

@@ -1,49 +1,64 @@
 //! Settings of Flux and Argo CD objects that decide what is deployed.
+//!
+//! Each test writes a small repository and plans a failover away from the endpoint `OLD`. A root is
+//! a folder that gets deployed, and its owner is the Flux Kustomization or Argo CD Application that
+//! deploys it. The sites `eu` and `us` are separate Kubernetes clusters. Strings such as
+//! `variable-unset` are the ids of findings in the output.
 
 use super::*;
+use crate::support::exit_code::REFUSED;
 
 #[test]
 fn names_the_field_that_adds_a_cluster_as_a_component() {
     let repo = TestRepo::empty();
-    write(
+    // The Kustomize component `mysql` defines the cluster. The root `app` has only a Service.
+    write_yaml(
         &repo,
         "mysql/cluster.yaml",
-        &cluster("orders-${site}", &backup(OLD, "orders")),
+        &cluster("orders-${site}", &backup_settings(OLD, "orders")),
     );
-    let component = json!({"apiVersion": "kustomize.config.k8s.io/v1alpha1", "kind": "Component", "resources": ["cluster.yaml"]});
-    write(&repo, "mysql/kustomization.yaml", &component);
+    let component = json!({
+        "apiVersion": "kustomize.config.k8s.io/v1alpha1",
+        "kind": "Component",
+        "resources": ["cluster.yaml"],
+    });
+    write_yaml(&repo, "mysql/kustomization.yaml", &component);
     write_root(&repo, "app", &object("v1", "Service", "web", &json!({})));
+
+    // Flux adds the component, so the cluster is not in the build of `app` that leeward can patch.
     let mut spec = site_variable("eu");
     spec["components"] = json!(["../mysql"]);
-    write(&repo, "sync.yaml", &flux_kustomization("app", "app", spec));
+    write_yaml(&repo, "sync.yaml", &flux_kustomization("app", "app", spec));
 
     assert_output(
-        &plan(&repo),
-        3,
+        &plan_failover(&repo),
+        REFUSED,
         &[
             "`db/orders-eu`",
             "move `spec.components[0]` from `sync.yaml`",
         ],
     );
 
-    write(
+    // Follow the hint: list the component in the root's own kustomization.
+    write_yaml(
         &repo,
         "sync.yaml",
         &flux_kustomization("app", "app", site_variable("eu")),
     );
-    write(
+    write_yaml(
         &repo,
         "app/kustomization.yaml",
         &json!({"resources": ["object.yaml"], "components": ["../mysql"]}),
     );
 
-    assert_output(&plan(&repo), 0, &["db/orders-eu"]);
+    assert_output(&plan_failover(&repo), 0, &["db/orders-eu"]);
 }
 
 #[test]
 fn warns_about_the_revision_of_the_deploying_site_only() {
-    let repo = repository("orders");
-    let follow = |site: &str, reference: Value| {
+    let repo = repo_with_cluster_in_bucket("orders");
+    // Each site has a GitRepository with the same name.
+    let set_source_ref = |site: &str, reference: Value| {
         let spec = json!({"url": "https://git.example/infra", "ref": reference});
         let source = object(
             "source.toolkit.fluxcd.io/v1",
@@ -51,23 +66,26 @@ fn warns_about_the_revision_of_the_deploying_site_only() {
             "flux-system",
             &spec,
         );
-        write(&repo, &format!("{site}/source.yaml"), &source);
+        write_yaml(&repo, &format!("{site}/source.yaml"), &source);
     };
 
-    write(
+    // Only `eu` deploys the cluster. It follows `main`, the branch that the plan is based on.
+    write_yaml(
         &repo,
         "eu/orders.yaml",
         &flux_kustomization("orders", "orders", json!({})),
     );
-    follow("eu", json!({"branch": "main"}));
-    follow("us", json!({"branch": "stable"}));
+    set_source_ref("eu", json!({"branch": "main"}));
+    set_source_ref("us", json!({"branch": "stable"}));
 
-    assert_succeeds_without(&plan(&repo), "owner-follows-other");
+    assert_succeeds_without(&plan_failover(&repo), "owner-follows-other");
 
-    follow("eu", json!({"branch": "main", "tag": "v3"}));
-    assert_output(&plan(&repo), 0, &["follows the tag `v3`"]);
+    // In Flux, a tag takes precedence over a branch.
+    set_source_ref("eu", json!({"branch": "main", "tag": "v3"}));
+    assert_output(&plan_failover(&repo), 0, &["follows the tag `v3`"]);
 
-    write(
+    // Replace the owner with an Argo CD Application that follows `stable`.
+    write_yaml(
         &repo,
         "eu/orders.yaml",
         &application(
@@ -77,7 +95,8 @@ fn warns_about_the_revision_of_the_deploying_site_only() {
         ),
     );
 
-    assert_output(&plan(&repo), 0, &["follows `stable`"]);
+    assert_output(&plan_failover(&repo), 0, &["follows `stable`"]);
+    // The warning disappears if the plan is based on that branch too.
     repo.git(&["branch", "stable"]);
     assert_succeeds_without(
         &run(&repo, &format!("plan {FAILOVER} --base stable")),
@@ -87,7 +106,9 @@ fn warns_about_the_revision_of_the_deploying_site_only() {
 
 #[test]
 fn reads_variables_from_the_patches_that_select_the_owner() {
-    let repo = repository("orders-${site}");
+    // The bucket name needs `${site}`, but the owner `orders` defines only `${tier}`. The owner is
+    // itself deployed from the folder `apps`, so a patch can add the missing variable.
+    let repo = repo_with_cluster_in_bucket("orders-${site}");
     write_root(
         &repo,
         "apps",
@@ -98,58 +119,61 @@ fn reads_variables_from_the_patches_that_select_the_owner() {
         ),
     );
 
-    let patches =
+    let define_site_in =
         |name: &str| json!([patch(name, "/spec/postBuild/substitute/site", &json!("eu"))]);
 
-    write(
+    // The parent Flux Kustomization patches the owner.
+    write_yaml(
         &repo,
         "sync.yaml",
-        &flux_kustomization("apps", "apps", json!({"patches": patches("orders")})),
+        &flux_kustomization("apps", "apps", json!({"patches": define_site_in("orders")})),
     );
-    assert_succeeds_without(&plan(&repo), "variable-unset");
+    assert_succeeds_without(&plan_failover(&repo), "variable-unset");
 
-    write(
+    // The parent patches another object, so the variable stays unset.
+    write_yaml(
         &repo,
         "sync.yaml",
-        &flux_kustomization("apps", "apps", json!({"patches": patches("other")})),
+        &flux_kustomization("apps", "apps", json!({"patches": define_site_in("other")})),
     );
-    assert!(output(&plan(&repo)).contains("variable-unset"));
+    assert!(output(&plan_failover(&repo)).contains("variable-unset"));
 
-    write(
+    // The kustomization.yaml beside the owner patches it.
+    write_yaml(
         &repo,
         "apps/kustomization.yaml",
-        &json!({"resources": ["object.yaml"], "patches": patches("orders")}),
+        &json!({"resources": ["object.yaml"], "patches": define_site_in("orders")}),
     );
-    assert_succeeds_without(&plan(&repo), "variable-unset");
+    assert_succeeds_without(&plan_failover(&repo), "variable-unset");
 }
 
+/// Flux `patches` and Argo CD `ignoreDifferences` act after the build that leeward checks. They are
+/// reported if their `kind` pattern matches `PerconaXtraDBCluster`.
 #[test]
 fn reports_only_settings_that_can_select_a_cluster() {
-    let repo = repository("orders");
-    for (kind, is_reported) in [
+    let repo = repo_with_cluster_in_bucket("orders");
+    for (kind_pattern, is_reported) in [
         ("Deployment", false),
         ("(Job|CronJob)", false),
         ("Percona.*", true),
     ] {
-        let mut entry = patch("orders", "/spec/replicas", &json!(1));
-        entry["target"]["kind"] = json!(kind);
+        let mut replicas_patch = patch("orders", "/spec/replicas", &json!(1));
+        replicas_patch["target"]["kind"] = json!(kind_pattern);
         let kustomization = flux_kustomization(
             "orders",
             "orders",
-            json!({"patches": [entry], "images": [{"name": "web", "newTag": "2"}]}),
+            json!({"patches": [replicas_patch], "images": [{"name": "web", "newTag": "2"}]}),
         );
         let mut application = application("orders", &json!({"path": "orders"}), "eu");
         application["spec"]["ignoreDifferences"] =
-            json!([{"group": "*", "kind": kind, "jsonPointers": ["/spec/replicas"]}]);
+            json!([{"group": "*", "kind": kind_pattern, "jsonPointers": ["/spec/replicas"]}]);
 
         for owner in [kustomization, application] {
-            write(&repo, "sync.yaml", &owner);
-            let run = plan(&repo);
-            assert_eq!(
-                (run.code, output(&run).contains("controller-transform")),
-                (0, is_reported),
-                "{owner}"
-            );
+            write_yaml(&repo, "sync.yaml", &owner);
+            let run = plan_failover(&repo);
+            let has_finding = output(&run).contains("controller-transform");
+            assert_eq!(run.code, 0, "{owner}");
+            assert_eq!(has_finding, is_reported, "{owner}");
         }
     }
 }

@@ -1,7 +1,11 @@
 //! leeward cannot change clusters that come from Helm charts or templates. It reports them, names the file to edit, and
 //! explains how to edit it safely.
+//!
+//! `OLD` is the failed endpoint. The cluster `wiki` comes from a chart, and `orders` is a plain
+//! manifest.
 
 use super::*;
+use crate::support::exit_code::REFUSED;
 
 const ADVICE: [&str; 3] = [
     "keep the old storages",
@@ -20,27 +24,37 @@ fn helm_release(mut spec: Value) -> Value {
 fn assert_names_values_file(file: &str, install: impl Fn(&TestRepo, &Value)) {
     let repo = TestRepo::empty();
     let hint = format!("hint: in `{file}`");
-    install(&repo, &json!({"backup": backup(OLD, "wiki")}));
-    let refusal = plan(&repo);
-    assert_output(&refusal, 3, &[&hint]);
-    assert_output(&refusal, 3, &ADVICE);
+    // The chart is the only cluster, so there is nothing to plan.
+    install(&repo, &json!({"backup": backup_settings(OLD, "wiki")}));
+    let refusal = plan_failover(&repo);
+    assert_output(&refusal, REFUSED, &[&hint]);
+    assert_output(&refusal, REFUSED, &ADVICE);
 
+    // Without arguments, leeward prints an overview of the repository.
     let overview = run(&repo, "");
     assert_output(&overview, 0, &[file]);
     assert_succeeds_without(&overview, "No cluster");
 
-    write_root(&repo, "orders", &cluster("orders", &backup(OLD, "orders")));
-    assert_output(&plan(&repo), 0, &["warning cluster-left-behind", &hint]);
+    write_root(
+        &repo,
+        "orders",
+        &cluster("orders", &backup_settings(OLD, "orders")),
+    );
+    assert_output(
+        &plan_failover(&repo),
+        0,
+        &["warning cluster-left-behind", &hint],
+    );
 
-    install(&repo, &json!({"backup": backup(HEALTHY, "wiki")}));
-    assert_succeeds_without(&plan(&repo), "cluster-left-behind");
+    install(&repo, &json!({"backup": backup_settings(HEALTHY, "wiki")}));
+    assert_succeeds_without(&plan_failover(&repo), "cluster-left-behind");
 }
 
 #[test]
 fn helm_release_with_a_chart_reference_and_a_variable() {
     assert_names_values_file("wiki/object.yaml", |repo, values| {
         let source = json!({"url": "oci://charts.example/pxc-db"});
-        write(
+        write_yaml(
             repo,
             "chart.yaml",
             &object(
@@ -52,13 +66,17 @@ fn helm_release_with_a_chart_reference_and_a_variable() {
         );
 
         let mut release = helm_release(json!({}));
-        release["spec"] = json!({"chartRef": {"kind": "OCIRepository", "name": "mysql"}, "values": {"backup": backup("${site}", "wiki")}});
+        release["spec"] = json!({
+            "chartRef": {"kind": "OCIRepository", "name": "mysql"},
+            "values": {"backup": backup_settings("${site}", "wiki")},
+        });
         write_root(repo, "wiki", &release);
+        // Here `${site}` holds the whole endpoint, and Flux substitutes it into the values.
         let endpoint = values["backup"]["storages"]["old"]["s3"]["endpointUrl"]
             .as_str()
             .unwrap();
 
-        write(
+        write_yaml(
             repo,
             "sync.yaml",
             &flux_kustomization("wiki", "wiki", site_variable(endpoint)),
@@ -76,8 +94,13 @@ fn helm_release_with_a_config_map() {
                 json!({"valuesFrom": [{"kind": "ConfigMap", "name": "v", "valuesKey": "k"}]}),
             ),
         );
-        let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "v"}, "data": {"k": values.to_string()}});
-        write(repo, "settings/wiki.yaml", &config);
+        let config = json!({
+            "apiVersion": "v1",
+            "kind": "ConfigMap",
+            "metadata": {"name": "v"},
+            "data": {"k": values.to_string()},
+        });
+        write_yaml(repo, "settings/wiki.yaml", &config);
     });
 }
 
@@ -89,10 +112,18 @@ fn helm_release_with_a_generated_config_map() {
             "wiki",
             &helm_release(json!({"valuesFrom": [{"kind": "ConfigMap", "name": "v"}]})),
         );
-        write(repo, "wiki/mine.yaml", values);
-        let generator = json!({"name": "v", "files": ["values.yaml=mine.yaml"], "options": {"disableNameSuffixHash": true}});
-        let kustomization = json!({"namespace": "db", "resources": ["object.yaml"], "configMapGenerator": [generator]});
-        write(repo, "wiki/kustomization.yaml", &kustomization);
+        write_yaml(repo, "wiki/mine.yaml", values);
+        let generator = json!({
+            "name": "v",
+            "files": ["values.yaml=mine.yaml"],
+            "options": {"disableNameSuffixHash": true},
+        });
+        let kustomization = json!({
+            "namespace": "db",
+            "resources": ["object.yaml"],
+            "configMapGenerator": [generator],
+        });
+        write_yaml(repo, "wiki/kustomization.yaml", &kustomization);
     });
 }
 
@@ -102,15 +133,15 @@ fn helm_release_with_an_overlay() {
         write_root(
             repo,
             "wiki",
-            &helm_release(json!({"values": {"backup": backup(OLD, "base")}})),
+            &helm_release(json!({"values": {"backup": backup_settings(OLD, "base")}})),
         );
-        write(
+        write_yaml(
             repo,
             "eu/patch.yaml",
             &helm_release(json!({"values": values})),
         );
 
-        write(
+        write_yaml(
             repo,
             "eu/kustomization.yaml",
             &json!({"resources": ["../wiki"], "patches": [{"path": "patch.yaml"}]}),
@@ -121,7 +152,7 @@ fn helm_release_with_an_overlay() {
 #[test]
 fn application_with_inline_values_for_a_fork() {
     assert_names_values_file("wiki.yaml", |repo, values| {
-        write(
+        write_yaml(
             repo,
             "wiki.yaml",
             &application(
@@ -139,31 +170,31 @@ fn application_set_with_a_values_file() {
         let source =
             json!({"chart": "pxc-db", "helm": {"valueFiles": ["$git/values/{{site}}.yaml"]}});
         let generator = json!({"list": {"elements": [{"site": "eu"}]}});
-        write(
+        write_yaml(
             repo,
             "set.yaml",
             &application_set(&generator, &application("wiki", &source, "{{site}}")),
         );
-        write(repo, "values/eu.yaml", values);
+        write_yaml(repo, "values/eu.yaml", values);
     });
 }
 
 #[test]
 fn umbrella_chart_with_an_alias() {
     assert_names_values_file("wiki/eu.yaml", |repo, values| {
-        write(
+        write_yaml(
             repo,
             "wiki/Chart.yaml",
             &json!({"name": "wiki", "dependencies": [{"name": "pxc-db", "alias": "mysql"}]}),
         );
-        write(
+        write_yaml(
             repo,
             "wiki/values.yaml",
-            &json!({"mysql": {"backup": backup(OLD, "default")}}),
+            &json!({"mysql": {"backup": backup_settings(OLD, "default")}}),
         );
-        write(repo, "wiki/eu.yaml", &json!({"mysql": values}));
+        write_yaml(repo, "wiki/eu.yaml", &json!({"mysql": values}));
 
-        write(
+        write_yaml(
             repo,
             "app.yaml",
             &application(
@@ -180,7 +211,9 @@ fn helmfile_and_kustomize_charts() {
     for (file, content) in [
         (
             "helmfile.yaml",
-            json!({"releases": [{"name": "wiki", "chart": "percona/pxc-db", "values": ["v.yaml"]}]}),
+            json!({
+                "releases": [{"name": "wiki", "chart": "percona/pxc-db", "values": ["v.yaml"]}],
+            }),
         ),
         (
             "kustomization.yaml",
@@ -188,8 +221,8 @@ fn helmfile_and_kustomize_charts() {
         ),
     ] {
         assert_names_values_file("wiki/v.yaml", |repo, values| {
-            write(repo, &format!("wiki/{file}"), &content);
-            write(repo, "wiki/v.yaml", values);
+            write_yaml(repo, &format!("wiki/{file}"), &content);
+            write_yaml(repo, "wiki/v.yaml", values);
         });
     }
 }
@@ -200,13 +233,15 @@ fn chart_with_a_cluster_template() {
         let template = "{{ if true }}\nkind: PerconaXtraDBCluster\nspec:\n  backup: {{ toYaml .Values.backup | nindent 4 }}\n{{ end }}\n";
         repo.write("wiki/Chart.yaml", "name: wiki\n");
         repo.write("wiki/templates/db.yaml", template);
-        write(repo, "wiki/values.yaml", values);
+        write_yaml(repo, "wiki/values.yaml", values);
     });
 }
 
 #[test]
 fn values_without_a_release() {
-    assert_names_values_file("wiki.yaml", |repo, values| write(repo, "wiki.yaml", values));
+    assert_names_values_file("wiki.yaml", |repo, values| {
+        write_yaml(repo, "wiki.yaml", values)
+    });
 }
 
 #[test]
@@ -236,31 +271,43 @@ fn unreadable_settings_count_as_possibly_affected() {
         let repo = TestRepo::empty();
         repo.write("chart/Chart.yaml", "name: chart\n");
         repo.write(file, text);
-        assert_output(&plan(&repo), 3, &["leeward cannot change", file]);
+        assert_output(
+            &plan_failover(&repo),
+            REFUSED,
+            &["leeward cannot change", file],
+        );
 
-        write_root(&repo, "orders", &cluster("orders", &backup(OLD, "orders")));
-        assert_output(&plan(&repo), 0, &["possibly still backing up", file]);
+        write_root(
+            &repo,
+            "orders",
+            &cluster("orders", &backup_settings(OLD, "orders")),
+        );
+        assert_output(
+            &plan_failover(&repo),
+            0,
+            &["possibly still backing up", file],
+        );
     }
 }
 
 #[test]
 fn a_leftover_manifest_does_not_hide_a_release() {
     let repo = TestRepo::empty();
-    write(
+    write_yaml(
         &repo,
         "attic/cluster.yaml",
-        &cluster("orders", &backup(OLD, "orders")),
+        &cluster("orders", &backup_settings(OLD, "orders")),
     );
     write_root(
         &repo,
         "wiki",
-        &helm_release(json!({"values": {"backup": backup(OLD, "wiki")}})),
+        &helm_release(json!({"values": {"backup": backup_settings(OLD, "wiki")}})),
     );
 
     for (flags, code) in [
-        ("", 3),
+        ("", REFUSED),
         ("--create-kustomization", 0),
-        ("--cluster db/wiki-pxc-db", 3),
+        ("--cluster db/wiki-pxc-db", REFUSED),
     ] {
         assert_output(
             &run(&repo, &format!("plan {FAILOVER} {flags}")),

@@ -1,10 +1,14 @@
 //! A plan warns about clusters that it does not move and that keep backing up to the failed endpoint.
+//!
+//! `OLD` is that endpoint. A cluster is named `ROOT:NAMESPACE/NAME`, where the root is the folder
+//! that gets deployed.
 
 use super::*;
 
 #[test]
 fn names_every_unselected_cluster_on_the_endpoint() {
-    let repo = repository("orders");
+    let repo = repo_with_cluster_in_bucket("orders");
+    // Eight more clusters use the failed endpoint, in another spelling.
     let names: Vec<String> = (0..8)
         .map(|number| format!("site{number}:db/orders"))
         .collect();
@@ -12,7 +16,7 @@ fn names_every_unselected_cluster_on_the_endpoint() {
         write_root(
             &repo,
             site,
-            &cluster("orders", &backup("https://OLD.example:443/", site)),
+            &cluster("orders", &backup_settings("https://OLD.example:443/", site)),
         );
     }
 
@@ -24,11 +28,15 @@ fn names_every_unselected_cluster_on_the_endpoint() {
         &["not selected, and still backing up to `old.example:443`: `site0:db/orders`"],
     );
 
-    write_root(&repo, "first", &cluster("first", &backup(OLD, "first")));
+    write_root(
+        &repo,
+        "first",
+        &cluster("first", &backup_settings(OLD, "first")),
+    );
     write_root(
         &repo,
         "unaffected",
-        &cluster("orders", &backup(HEALTHY, "orders")),
+        &cluster("orders", &backup_settings(HEALTHY, "orders")),
     );
 
     for flags in [
@@ -45,12 +53,13 @@ fn names_every_unselected_cluster_on_the_endpoint() {
 
 #[test]
 fn names_a_cluster_whose_binlogs_stay_on_its_second_site() {
-    let repo = repository("orders");
-    let mut settings = backup("https://${site}.example", "wiki");
+    let repo = repo_with_cluster_in_bucket("orders");
+    // Without schedules, only the binlogs use the endpoint. It is the failed one on the site `old`.
+    let mut settings = backup_settings("https://${site}.example", "wiki");
     settings["schedule"] = json!([]);
     write_root(&repo, "wiki", &cluster("wiki", &settings));
     for site in ["healthy", "old"] {
-        write(
+        write_yaml(
             &repo,
             &format!("sites/{site}.yaml"),
             &flux_kustomization("wiki", "wiki", site_variable(site)),
@@ -66,8 +75,12 @@ fn names_a_cluster_whose_binlogs_stay_on_its_second_site() {
 
 #[test]
 fn a_named_root_does_not_hide_a_broken_one() {
-    let repo = repository("orders");
-    write_root(&repo, "wiki", &cluster("wiki", &backup(OLD, "wiki")));
+    let repo = repo_with_cluster_in_bucket("orders");
+    write_root(
+        &repo,
+        "wiki",
+        &cluster("wiki", &backup_settings(OLD, "wiki")),
+    );
     repo.write(
         "wiki/kustomization.yaml",
         "resources: [object.yaml, missing.yaml]\n",
@@ -82,26 +95,27 @@ fn a_named_root_does_not_hide_a_broken_one() {
 
 #[test]
 fn names_an_unreferenced_manifest_but_not_a_patch() {
-    let repo = repository("orders");
-    write(
+    let repo = repo_with_cluster_in_bucket("orders");
+    write_yaml(
         &repo,
         "orders/patch.yaml",
-        &cluster("orders", &backup(OLD, "patched")),
+        &cluster("orders", &backup_settings(OLD, "patched")),
     );
     repo.write(
         "orders/kustomization.yaml",
         "resources: [object.yaml]\npatches:\n- path: patch.yaml\n",
     );
 
-    assert_succeeds_without(&plan(&repo), "cluster-left-behind");
+    assert_succeeds_without(&plan_failover(&repo), "cluster-left-behind");
 
-    write(
+    // No kustomization lists this file.
+    write_yaml(
         &repo,
         "manual/wiki.yaml",
-        &cluster("wiki", &backup(OLD, "wiki")),
+        &cluster("wiki", &backup_settings(OLD, "wiki")),
     );
     assert_output(
-        &plan(&repo),
+        &plan_failover(&repo),
         0,
         &["possibly still", "--cluster manual:db/wiki"],
     );

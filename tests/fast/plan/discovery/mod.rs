@@ -9,33 +9,51 @@ use serde_json::{Value, json};
 
 use crate::support::repo::{Run, TestRepo, kustomize_build};
 
+/// The endpoint that has failed.
 const OLD: &str = "https://old.example";
 const HEALTHY: &str = "https://healthy.example";
+/// The flags that move backups from the storage `old` to a new endpoint.
 const FAILOVER: &str = "--storage old --to new --endpoint https://new.example --bucket rescue --region us-east-1 --credentials-secret new";
 
 /// Returns backup settings with a schedule and point-in-time recovery on one endpoint.
-fn backup(endpoint: &str, bucket: &str) -> Value {
+fn backup_settings(endpoint: &str, bucket: &str) -> Value {
     json!({
-        "storages": {"old": storage(endpoint, bucket), "logs": storage(endpoint, &format!("{bucket}/logs"))},
+        "storages": {
+            "old": storage(endpoint, bucket),
+            "logs": storage(endpoint, &format!("{bucket}/logs")),
+        },
         "schedule": [{"name": "nightly", "schedule": "0 1 * * *", "keep": 3, "storageName": "old"}],
         "pitr": {"enabled": true, "storageName": "logs"},
     })
 }
 
 fn storage(endpoint: &str, bucket: &str) -> Value {
-    json!({"type": "s3", "s3": {"endpointUrl": endpoint, "bucket": bucket, "region": "us-east-1", "credentialsSecret": "keys"}})
+    json!({
+        "type": "s3",
+        "s3": {
+            "endpointUrl": endpoint,
+            "bucket": bucket,
+            "region": "us-east-1",
+            "credentialsSecret": "keys",
+        },
+    })
 }
 
 fn object(api_version: &str, kind: &str, name: &str, spec: &Value) -> Value {
-    json!({"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": "db"}, "spec": spec})
+    json!({
+        "apiVersion": api_version,
+        "kind": kind,
+        "metadata": {"name": name, "namespace": "db"},
+        "spec": spec,
+    })
 }
 
-fn cluster(name: &str, backup: &Value) -> Value {
+fn cluster(name: &str, backup_settings: &Value) -> Value {
     object(
         "pxc.percona.com/v1",
         "PerconaXtraDBCluster",
         name,
-        &json!({"crVersion": "1.19.0", "backup": backup}),
+        &json!({"crVersion": "1.19.0", "backup": backup_settings}),
     )
 }
 
@@ -56,7 +74,11 @@ fn site_variable(site: &str) -> Value {
 }
 
 fn application(name: &str, source: &Value, server: &str) -> Value {
-    let spec = json!({"source": source, "destination": {"server": server, "namespace": "db"}, "syncPolicy": {"automated": {}}});
+    let spec = json!({
+        "source": source,
+        "destination": {"server": server, "namespace": "db"},
+        "syncPolicy": {"automated": {}},
+    });
     object("argoproj.io/v1alpha1", "Application", name, &spec)
 }
 
@@ -71,16 +93,19 @@ fn application_set(generator: &Value, template: &Value) -> Value {
 
 /// Returns an entry of `patches` that sets one field of the objects with a name.
 fn patch(name: &str, path: &str, value: &Value) -> Value {
-    json!({"target": {"name": name}, "patch": json!([{"op": "add", "path": path, "value": value}]).to_string()})
+    json!({
+        "target": {"name": name},
+        "patch": json!([{"op": "add", "path": path, "value": value}]).to_string(),
+    })
 }
 
-fn write(repo: &TestRepo, path: &str, value: &Value) {
+fn write_yaml(repo: &TestRepo, path: &str, value: &Value) {
     repo.write(path, &serde_yaml::to_string(value).unwrap());
 }
 
 /// Writes a kustomization that has one object, in `object.yaml`.
 fn write_root(repo: &TestRepo, folder: &str, object: &Value) {
-    write(repo, &format!("{folder}/object.yaml"), object);
+    write_yaml(repo, &format!("{folder}/object.yaml"), object);
     repo.write(
         &format!("{folder}/kustomization.yaml"),
         "resources:\n- object.yaml\n",
@@ -88,9 +113,13 @@ fn write_root(repo: &TestRepo, folder: &str, object: &Value) {
 }
 
 /// Returns a repository with the cluster `db/orders` in the root `orders`.
-fn repository(bucket: &str) -> TestRepo {
+fn repo_with_cluster_in_bucket(bucket: &str) -> TestRepo {
     let repo = TestRepo::empty();
-    write_root(&repo, "orders", &cluster("orders", &backup(OLD, bucket)));
+    write_root(
+        &repo,
+        "orders",
+        &cluster("orders", &backup_settings(OLD, bucket)),
+    );
     repo
 }
 
@@ -100,7 +129,7 @@ fn run(repo: &TestRepo, arguments: &str) -> Run {
     repo.leeward(&arguments.split_whitespace().collect::<Vec<_>>())
 }
 
-fn plan(repo: &TestRepo) -> Run {
+fn plan_failover(repo: &TestRepo) -> Run {
     run(repo, &format!("plan {FAILOVER}"))
 }
 
@@ -116,7 +145,9 @@ fn merge_stage(repo: &TestRepo, stage: &str, flags: &str) {
 
 /// Returns the backup settings that the `kustomize` program builds for a folder with one cluster.
 fn built_backup(repo: &TestRepo, folder: &str) -> Value {
-    serde_yaml::from_str::<Value>(&kustomize_build(&repo.path().join(folder))).unwrap()["spec"]["backup"].take()
+    let manifest = kustomize_build(&repo.path().join(folder));
+    let mut cluster: Value = serde_yaml::from_str(&manifest).unwrap();
+    cluster["spec"]["backup"].take()
 }
 
 /// Returns both streams without line wrapping.

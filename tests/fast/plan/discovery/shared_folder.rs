@@ -2,12 +2,13 @@
 //! The owner of a folder is the Flux Kustomization or Argo CD Application that deploys it.
 
 use super::*;
+use crate::support::exit_code::REFUSED;
 
-const REFUSED: &str = "refused sites-share-location";
+const SHARED_LOCATION: &str = "refused sites-share-location";
 
 fn deploy_on_two_sites(repo: &TestRepo) {
     for site in ["eu", "us"] {
-        write(
+        write_yaml(
             repo,
             &format!("sites/{site}/orders.yaml"),
             &flux_kustomization("orders", "orders", site_variable(site)),
@@ -15,17 +16,23 @@ fn deploy_on_two_sites(repo: &TestRepo) {
     }
 }
 
+/// A buffer keeps backups on volumes, which sites do not share.
 #[test]
 fn refuses_owners_with_identical_names_but_allows_a_buffer() {
-    let repo = repository("orders-${site}");
+    let repo = repo_with_cluster_in_bucket("orders-${site}");
     deploy_on_two_sites(&repo);
 
     for selection in ["", "--cluster orders:db/orders", "--action move"] {
         let run = run(&repo, &format!("propose {FAILOVER} {selection}"));
         assert_output(
             &run,
-            3,
-            &[REFUSED, "sites/eu", "sites/us", "a folder of its own"],
+            REFUSED,
+            &[
+                SHARED_LOCATION,
+                "sites/eu",
+                "sites/us",
+                "a folder of its own",
+            ],
         );
     }
 
@@ -40,7 +47,7 @@ fn refuses_owners_with_identical_names_but_allows_a_buffer() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn refuses_one_owner_that_two_sites_include_until_each_has_a_folder() {
-    let repo = repository("orders");
+    let repo = repo_with_cluster_in_bucket("orders");
     write_root(
         &repo,
         "common",
@@ -48,24 +55,32 @@ fn refuses_one_owner_that_two_sites_include_until_each_has_a_folder() {
     );
 
     for site in ["eu", "us"] {
-        write(
+        write_yaml(
             &repo,
             &format!("sites/{site}/kustomization.yaml"),
             &json!({"resources": ["../../common"]}),
         );
     }
 
-    assert_output(&plan(&repo), 3, &[REFUSED, "sites/eu", "sites/us"]);
+    assert_output(
+        &plan_failover(&repo),
+        REFUSED,
+        &[SHARED_LOCATION, "sites/eu", "sites/us"],
+    );
 
+    // Give each site its own folder, and point the site's copy of the owner there.
     for site in ["eu", "us"] {
-        let kustomization = json!({"resources": ["../../common"], "patches": [patch("orders", "/spec/path", &json!(site))]});
-        write(
+        let kustomization = json!({
+            "resources": ["../../common"],
+            "patches": [patch("orders", "/spec/path", &json!(site))],
+        });
+        write_yaml(
             &repo,
             &format!("sites/{site}/kustomization.yaml"),
             &kustomization,
         );
 
-        write(
+        write_yaml(
             &repo,
             &format!("{site}/kustomization.yaml"),
             &json!({"resources": ["../orders"]}),
@@ -85,8 +100,8 @@ fn refuses_one_owner_that_two_sites_include_until_each_has_a_folder() {
 
 #[test]
 fn counts_each_bootstrapped_site_once() {
-    let repo = repository("orders");
-    write(
+    let repo = repo_with_cluster_in_bucket("orders");
+    write_yaml(
         &repo,
         "common/orders.yaml",
         &flux_kustomization("orders", "orders", json!({})),
@@ -97,7 +112,7 @@ fn counts_each_bootstrapped_site_once() {
             &format!("{site}/flux-system"),
             &flux_kustomization("flux-system", site, json!({})),
         );
-        write(
+        write_yaml(
             &repo,
             &format!("{site}/apps.yaml"),
             &flux_kustomization("apps", "common", json!({})),
@@ -105,66 +120,73 @@ fn counts_each_bootstrapped_site_once() {
     };
 
     bootstrap("eu");
-    assert_succeeds_without(&plan(&repo), "share");
+    // Neither `root-shared` nor `sites-share-location` is reported.
+    assert_succeeds_without(&plan_failover(&repo), "share");
     bootstrap("us");
-    assert_output(&plan(&repo), 3, &[REFUSED]);
+    assert_output(&plan_failover(&repo), REFUSED, &[SHARED_LOCATION]);
 }
 
 #[test]
 fn two_owners_on_one_site_share_only_if_they_create_two_clusters() {
-    let repo = repository("orders");
+    let repo = repo_with_cluster_in_bucket("orders");
     write_root(
         &repo,
         "site/flux-system",
         &flux_kustomization("flux-system", "site", json!({})),
     );
-    write(
+    write_yaml(
         &repo,
         "site/a.yaml",
         &flux_kustomization("a", "orders", json!({})),
     );
-    write(
+    write_yaml(
         &repo,
         "site/b.yaml",
         &flux_kustomization("b", "orders", json!({})),
     );
 
-    assert_succeeds_without(&plan(&repo), REFUSED);
+    assert_succeeds_without(&plan_failover(&repo), SHARED_LOCATION);
 
     for spec in [
         json!({"targetNamespace": "other"}),
         json!({"kubeConfig": {"secretRef": {"name": "us"}}}),
     ] {
-        write(
+        write_yaml(
             &repo,
             "site/b.yaml",
             &flux_kustomization("b", "orders", spec),
         );
-        assert_output(&plan(&repo), 3, &[REFUSED]);
+        assert_output(&plan_failover(&repo), REFUSED, &[SHARED_LOCATION]);
     }
 }
 
 #[test]
 fn refuses_two_argo_destinations() {
-    let repo = repository("orders");
+    let repo = repo_with_cluster_in_bucket("orders");
     let source = json!({"path": "orders"});
     let applications =
         ["eu", "us"].map(|site| application(site, &source, &format!("https://{site}.example")));
-    write(
+    write_yaml(
         &repo,
         "apps.yaml",
         &json!({"apiVersion": "v1", "kind": "List", "items": applications}),
     );
 
-    assert_output(&plan(&repo), 3, &[REFUSED, "eu.example", "us.example"]);
+    assert_output(
+        &plan_failover(&repo),
+        REFUSED,
+        &[SHARED_LOCATION, "eu.example", "us.example"],
+    );
 }
 
 #[test]
 fn counts_the_destinations_of_an_application_set() {
-    let repo = repository("orders");
+    let repo = repo_with_cluster_in_bucket("orders");
     repo.write("sites/eu/config.json", r#"{"server": "eu"}"#);
     repo.write("sites/us/config.json", r#"{"server": "us"}"#);
-    let list = json!({"list": {"elements": [{"server": "eu", "app": "orders"}, {"server": "us", "app": "web"}]}});
+    let list = json!({
+        "list": {"elements": [{"server": "eu", "app": "orders"}, {"server": "us", "app": "web"}]},
+    });
     let directories = json!({"git": {"directories": [{"path": "*"}]}});
 
     for (generator, path, is_shared) in [
@@ -189,10 +211,10 @@ fn counts_the_destinations_of_an_application_set() {
         ),
     ] {
         let template = application("app", &json!({"path": path}), "{{server}}");
-        write(&repo, "set.yaml", &application_set(&generator, &template));
-        let run = plan(&repo);
+        write_yaml(&repo, "set.yaml", &application_set(&generator, &template));
+        let run = plan_failover(&repo);
         assert_eq!(
-            (output(&run).contains(REFUSED), run.code != 0),
+            (output(&run).contains(SHARED_LOCATION), run.code != 0),
             (is_shared, is_shared),
             "{generator}: {run:?}"
         );
@@ -201,28 +223,31 @@ fn counts_the_destinations_of_an_application_set() {
 
 #[test]
 fn a_templated_destination_alone_does_not_mean_several_sites() {
-    let repo = repository("orders");
+    let repo = repo_with_cluster_in_bucket("orders");
     let template = application("app", &json!({"path": "orders"}), "{{ .server | lower }}");
-    write(&repo, "app.yaml", &template);
-    assert_succeeds_without(&plan(&repo), REFUSED);
+    write_yaml(&repo, "app.yaml", &template);
+    assert_succeeds_without(&plan_failover(&repo), SHARED_LOCATION);
 
     for (elements, code) in [
         (json!([{"server": "EU"}]), 0),
-        (json!([{"server": "EU"}, {"server": "US"}]), 3),
+        (json!([{"server": "EU"}, {"server": "US"}]), REFUSED),
     ] {
-        write(
+        write_yaml(
             &repo,
             "app.yaml",
             &application_set(&json!({"list": {"elements": elements}}), &template),
         );
-        assert_output(&plan(&repo), code, &[]);
+        assert_output(&plan_failover(&repo), code, &[]);
     }
 }
 
 #[test]
 fn accepts_a_listed_storage_only_if_a_variable_separates_the_sites() {
-    for (bucket, code, finding) in [("spare-${site}", 0, "root-shared"), ("spare", 3, REFUSED)] {
-        let mut settings = backup(OLD, "orders-${site}");
+    for (bucket, code, finding) in [
+        ("spare-${site}", 0, "root-shared"),
+        ("spare", REFUSED, SHARED_LOCATION),
+    ] {
+        let mut settings = backup_settings(OLD, "orders-${site}");
         settings["pitr"]["enabled"] = json!(false);
         settings["storages"]["spare"] = storage(HEALTHY, bucket);
         let repo = TestRepo::empty();
@@ -240,8 +265,8 @@ fn accepts_a_listed_storage_only_if_a_variable_separates_the_sites() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_merged_incident_cannot_resume_but_can_fail_back() {
-    let repo = repository("orders-${site}");
-    write(
+    let repo = repo_with_cluster_in_bucket("orders-${site}");
+    write_yaml(
         &repo,
         "sites/eu/orders.yaml",
         &flux_kustomization("orders", "orders", site_variable("eu")),
@@ -266,8 +291,8 @@ fn a_merged_incident_cannot_resume_but_can_fail_back() {
     );
     assert_output(
         &run_unchecked("propose --stage resume --confirmed-backup one"),
-        3,
-        &[REFUSED, "--stage failback"],
+        REFUSED,
+        &[SHARED_LOCATION, "--stage failback"],
     );
 
     merge_stage(&repo, "failback", "--confirmed-backup two");
@@ -275,13 +300,13 @@ fn a_merged_incident_cannot_resume_but_can_fail_back() {
     for pointer in ["/schedule", "/pitr", "/storages/old", "/storages/logs"] {
         assert_eq!(
             built.pointer(pointer),
-            backup(OLD, "orders-${site}").pointer(pointer)
+            backup_settings(OLD, "orders-${site}").pointer(pointer)
         );
     }
 
     assert_output(
         &run(&repo, "plan --stage cleanup"),
-        3,
+        REFUSED,
         &["backups-not-read", "deployed several times"],
     );
 }
