@@ -7,7 +7,7 @@ use reqwest::Method;
 use serde_json::{Map, Value, json};
 
 use super::error::{ApiError, ApiErrorKind};
-use super::http::HttpClient;
+use super::http::{HttpClient, Idempotence};
 use super::types::{Author, Comment, PullRequest, PullRequestSpec, PullRequestState};
 
 /// Sends requests for one project. Paths are relative to the project, or to the API root if they start with `/`.
@@ -21,8 +21,12 @@ pub(super) struct ProjectClient {
 
 impl ProjectClient {
     pub(super) fn get(&self, path: &str) -> Result<Value, ApiError> {
-        self.http
-            .send(Method::GET, &self.resolve_path(path), &Value::Null, true)
+        self.http.send(
+            Method::GET,
+            &self.resolve_path(path),
+            &Value::Null,
+            Idempotence::Idempotent,
+        )
     }
 
     pub(super) fn list(&self, path: &str, query: &[(&str, &str)]) -> Result<Vec<Value>, ApiError> {
@@ -31,14 +35,23 @@ impl ProjectClient {
 
     /// Sends a `POST` that is not idempotent, so it is not retried if it may have arrived.
     pub(super) fn create(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
-        self.http
-            .send(Method::POST, &self.resolve_path(path), body, false)
+        self.http.send(
+            Method::POST,
+            &self.resolve_path(path),
+            body,
+            Idempotence::NotIdempotent,
+        )
     }
 
     /// Sends an idempotent request.
     pub(super) fn send(&self, method: Method, path: &str, body: &Value) -> Result<(), ApiError> {
         self.http
-            .send(method, &self.resolve_path(path), body, true)
+            .send(
+                method,
+                &self.resolve_path(path),
+                body,
+                Idempotence::Idempotent,
+            )
             .map(drop)
     }
 
@@ -125,7 +138,8 @@ pub(super) trait Api: Sync {
             .partition(|reviewer| reviewer.contains('/'));
         let teams: Vec<&str> = teams
             .iter()
-            .filter_map(|team| Some(team.split_once('/')?.1))
+            .filter_map(|team| team.split_once('/'))
+            .map(|(_org, name)| name)
             .collect();
         let body = json!({"reviewers": users, "team_reviewers": teams});
 
@@ -205,6 +219,7 @@ pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRe
     };
 
     let org = string_field(&item["base"]["repo"]["owner"], "login");
+    // GitHub uses the first field, and Gitea the second.
     let teams = [
         string_fields(&item["requested_teams"], "slug"),
         string_fields(&item["requested_reviewers_teams"], "name"),
@@ -226,6 +241,7 @@ pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRe
             .chain(teams)
             .collect(),
         author: parse_author(&item["user"]),
+        // `Forge::list_pulls` sets this, because it knows the user of the token.
         is_ours: false,
     })
 }
@@ -238,7 +254,8 @@ pub(super) fn parse_comment(item: &Value) -> Result<Option<Comment>, ApiError> {
         body: string_field(item, "body"),
         author: parse_author(user),
     };
-    Ok((item["system"] != true).then_some(comment))
+    let is_system_note = item["system"] == true;
+    Ok(if is_system_note { None } else { Some(comment) })
 }
 
 pub(super) fn parse_author(user: &Value) -> Author {

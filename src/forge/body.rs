@@ -2,6 +2,13 @@
 //!
 //! The section is delimited by two HTML comments. The closing one stores digests of the last generated content, so
 //! a later run can tell whether that content changed, even if a user or the forge has edited the description.
+//!
+//! ```text
+//! <!-- leeward:INCIDENT/STAGE -->
+//! The generated text.
+//!
+//! <!-- /leeward:INCIDENT/STAGE title=DIGEST text=DIGEST asked=DIGEST_OF_REVIEWERS -->
+//! ```
 
 use sha2::{Digest as _, Sha256};
 
@@ -73,6 +80,7 @@ pub(super) fn plan_edit(
     let title_differs = old_title != spec.title;
     let user_changed_title = title_differs && digest(old_title) != previous.title;
     if user_changed_title {
+        // The new title is not written, so keep the digest of the last one that was.
         digests.title.clone_from(&previous.title);
     }
 
@@ -109,6 +117,7 @@ fn closing_prefix(marker: &Marker) -> String {
     format!("<!-- /leeward:{}", marker.0)
 }
 
+/// Finds the section from the first opening marker to the last closing one.
 fn find_section(text: &str, marker: &Marker) -> Option<Section> {
     let opening = format!("<!-- leeward:{} -->", marker.0);
     let start = text

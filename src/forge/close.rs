@@ -29,20 +29,20 @@ impl Forge {
         base: &str,
         marker: &Marker,
     ) -> Result<Option<PullRequestOutcome>, ApiError> {
-        let mut first = None;
+        let mut first_closed = None;
         for pull in self
             .list_pulls(head, base, marker)?
             .into_iter()
             .filter(|pull| pull.state.is_open())
         {
             self.api().set_open(&self.client, pull.number, false)?;
-            first = first.or(Some(PullRequest {
+            first_closed = first_closed.or(Some(PullRequest {
                 state: PullRequestState::Closed,
                 ..pull
             }));
         }
 
-        let (pull, action) = match first {
+        let (pull, action) = match first_closed {
             Some(pull) => (Some(pull), PullRequestAction::Closed),
             None => (
                 self.find_current(head, base, marker)?,

@@ -49,7 +49,7 @@ impl Forge {
         parts: &[String],
     ) -> Result<CommentCounts, ApiError> {
         let mut counts = CommentCounts::default();
-        let mut uncertain = None;
+        let mut unconfirmed_creation = None;
         for _ in 0..MAX_PASSES {
             let items = self.client.list(&self.api().comments_path(number), &[])?;
             let comments: Vec<Comment> = items
@@ -57,9 +57,12 @@ impl Forge {
                 .filter_map(|item| parse_comment(item).transpose())
                 .collect::<Result<_, _>>()?;
             let steps = plan_steps(&comments, self.token_user()?, kind, parts);
-            uncertain = None;
+
+            // The new listing settles what the previous pass left in doubt.
+            unconfirmed_creation = None;
             for step in &steps {
-                uncertain = uncertain.or(self.apply_step(number, step, &mut counts)?);
+                let lost_response = self.apply_step(number, step, &mut counts)?;
+                unconfirmed_creation = unconfirmed_creation.or(lost_response);
             }
 
             // A new comment needs another pass, because a concurrent run may have created a duplicate.
@@ -71,7 +74,10 @@ impl Forge {
             }
         }
 
-        uncertain.map_or(Ok(counts), Err)
+        match unconfirmed_creation {
+            Some(error) => Err(error),
+            None => Ok(counts),
+        }
     }
 
     /// Applies one step. Returns `Ok(Some(error))` if it is unknown whether a comment was created.
@@ -91,11 +97,10 @@ impl Forge {
                 let (method, path) = api.comment_endpoint(number, *id);
                 client.send(method, &path, &json!({"body": text}))
             }
-            CommentStep::Delete(id) => client.send(
-                Method::DELETE,
-                &api.comment_endpoint(number, *id).1,
-                &Value::Null,
-            ),
+            CommentStep::Delete(id) => {
+                let (_edit_method, path) = api.comment_endpoint(number, *id);
+                client.send(Method::DELETE, &path, &Value::Null)
+            }
         };
 
         match (result, step) {
@@ -142,6 +147,7 @@ fn plan_steps(
     kind: &str,
     parts: &[String],
 ) -> Vec<CommentStep> {
+    // leeward's comments with their part numbers, oldest first.
     let mut own_comments: Vec<(usize, &Comment)> = comments
         .iter()
         .filter(|comment| token_user.is_author(&comment.author))
@@ -155,8 +161,8 @@ fn plan_steps(
             .iter()
             .position(|(number, _)| *number == index + 1)
         {
-            Some(first) => {
-                let (_, comment) = own_comments.remove(first);
+            Some(position) => {
+                let (_, comment) = own_comments.remove(position);
                 if !is_same_text(&comment.body, part) {
                     steps.push(CommentStep::Update(comment.id, part.clone()));
                 }

@@ -56,13 +56,19 @@ impl Project {
 
         // A forge can be served under a path prefix, which is not part of the project path.
         let prefix = format!("{}/", web.path().trim_matches('/'));
-        let path = path
-            .strip_prefix(&prefix)
-            .filter(|_| prefix.len() > 1)
-            .unwrap_or(&path);
-        let depth = path.split('/').count();
+        let path = match path.strip_prefix(&prefix) {
+            Some(rest) if prefix != "/" => rest,
+            _ => path.as_str(),
+        };
 
-        if depth < 2 || depth > 2 && kind != ForgeKind::GitLab {
+        // Only GitLab has subgroups between the owner and the name.
+        let depth = path.split('/').count();
+        let is_project_path = if kind == ForgeKind::GitLab {
+            depth >= 2
+        } else {
+            depth == 2
+        };
+        if !is_project_path {
             let name = kind.profile().name;
             return Err(external(format!(
                 "`{path}` on `{host}` is not a project of {name}: it has to be OWNER/NAME"
@@ -207,6 +213,7 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
     let host = remote_origin.host_str().unwrap_or_default();
     let [mut web_variable, mut api_variable] = kind.profile().url_variables;
     if kind == ForgeKind::Gitea && environment.url(web_variable).is_none() {
+        // Gitea's runners set GitHub's variables.
         [web_variable, api_variable] = ForgeKind::GitHub.profile().url_variables;
     }
 
@@ -222,7 +229,9 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
         .url(api_variable)
         .filter(|url| [Some(host), Some(&*api_host)].contains(&url.host_str()));
 
-    // An SSH remote does not reveal the web port, so without a port the CI variables decide.
+    // A remote without a web port, such as an SSH remote, takes both URLs from the CI variables.
+    // A remote with a port keeps it, and takes only the path prefix from the web variable. The API
+    // variable then counts only if the web variable names this host too.
     let use_configured_api = remote_origin.port().is_none() || configured_web.is_some();
     let web = match configured_web {
         Some(configured_web) if remote_origin.port().is_none() => configured_web,
@@ -242,10 +251,11 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
         ),
     };
 
-    let api = configured_api
-        .filter(|_| use_configured_api)
-        .or_else(|| Url::parse(&default_api()).ok());
-    (web.clone(), api.unwrap_or(web))
+    let api = match configured_api {
+        Some(api) if use_configured_api => api,
+        _ => Url::parse(&default_api()).unwrap_or_else(|_| web.clone()),
+    };
+    (web, api)
 }
 
 pub(super) fn is_loopback(host: &str) -> bool {

@@ -90,9 +90,11 @@ pub(super) fn parse_response(
     redactor: &Redactor,
 ) -> Result<Value, ApiError> {
     let is_json = response.media_type.ends_with("json");
-    let value: Option<Value> = is_json
-        .then(|| serde_json::from_slice(&response.body).ok())
-        .flatten();
+    let value: Option<Value> = if is_json {
+        serde_json::from_slice(&response.body).ok()
+    } else {
+        None
+    };
     let code = response.code;
     match (code, value) {
         (204 | 205, _) => Ok(Value::Null),
@@ -200,9 +202,11 @@ fn collect_messages(value: &Value, parts: &mut Vec<String>) {
             fields.get("code"),
         ) {
             (Some(message), ..) => collect_messages(message, parts),
+            // GitHub's validation errors: `{"field": "head", "code": "invalid"}`.
             (None, Some(Value::String(field)), Some(Value::String(code))) => {
                 parts.push(format!("`{field}` is {code}"));
             }
+            // GitLab's errors by field: `{"title": ["can't be blank"]}`. Links are left out.
             _ => {
                 for (name, item) in fields.iter().filter(|(name, _)| !name.contains("url")) {
                     let mut nested = Vec::new();

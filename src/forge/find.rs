@@ -1,6 +1,8 @@
 //! Finds the pull request of a proposal branch, and waits for a concurrent run that is about to open it.
 //!
 //! A pull request belongs to leeward if it has the hidden marker and its author is the user of the token.
+//! When several runs propose the same change, the one whose push moved the branch opens and labels
+//! the pull request.
 
 use std::time::Duration;
 
@@ -55,9 +57,11 @@ impl Forge {
 
     /// Returns the open pull request of a branch, whoever opened it.
     pub fn find_open_pull(&self, head: &str) -> anyhow::Result<Option<PullRequest>> {
+        // The base matters only in the search for closed pull requests.
+        let any_base = "";
         let pulls = self
             .api()
-            .list_pulls(&self.client, head, "")
+            .list_pulls(&self.client, head, any_base)
             .map_err(|error| self.to_failure(error));
         let pulls =
             pulls.with_context(|| format!("failed to look for the pull request of `{head}`"))?;
@@ -72,13 +76,17 @@ impl Forge {
 
         let token_user = match self.client.get("/user") {
             Ok(user) => TokenUser::Named(parse_author(&user).name),
+            // CI tokens and narrowly scoped ones may not look up their own user.
             Err(error)
-                if !matches!(error.kind, ApiErrorKind::Forbidden | ApiErrorKind::NotFound) =>
+                if matches!(error.kind, ApiErrorKind::Forbidden | ApiErrorKind::NotFound) =>
             {
-                return Err(error);
+                if self.project.kind == ForgeKind::GitHub {
+                    TokenUser::Bot
+                } else {
+                    TokenUser::Unknown
+                }
             }
-            Err(_) if self.project.kind == ForgeKind::GitHub => TokenUser::Bot,
-            Err(_) => TokenUser::Unknown,
+            Err(error) => return Err(error),
         };
 
         Ok(self.token_user.get_or_init(|| token_user))
@@ -151,10 +159,9 @@ impl Forge {
         marker: &Marker,
     ) -> Result<PullRequest, ApiError> {
         for attempt in 0..MAX_LABEL_POLLS {
-            if spec.moved_branch
-                || !pull.is_ours
-                || missing_names(&spec.labels, &pull.labels).is_empty()
-            {
+            let is_from_other_run = pull.is_ours && !spec.moved_branch;
+            let has_all_labels = missing_names(&spec.labels, &pull.labels).is_empty();
+            if has_all_labels || !is_from_other_run {
                 break;
             }
 

@@ -31,6 +31,7 @@ impl Api for Gitea {
         let open = list_in_state(client, head, "open")?;
 
         // There can be thousands of closed pull requests, so list them only if the branch has had one.
+        // An empty `base` means that the caller wants only open ones.
         if open.is_empty() && !base.is_empty() && has_any_pull(client, head, base)? {
             return list_in_state(client, head, "closed");
         }
@@ -89,7 +90,8 @@ fn list_in_state(
     // When a branch is deleted, `ref` changes, but `label` keeps the branch name.
     let is_from_branch = |item: &&Value| {
         let is_head = item["head"]["label"] == head || item["head"]["ref"] == head;
-        is_head && item["head"]["repo_id"] == item["base"]["repo_id"]
+        let is_from_fork = item["head"]["repo_id"] != item["base"]["repo_id"];
+        is_head && !is_from_fork
     };
     let parse = |item| {
         Ok(PullRequest {
@@ -169,7 +171,8 @@ fn label_ids(client: &ProjectClient, wanted: &[String]) -> Result<Vec<u64>, ApiE
 
 /// Creates a label. Gitea allows duplicate names, so the label is deleted again if a concurrent run came first.
 fn create_label(client: &ProjectClient, label: &str) -> Result<u64, ApiError> {
-    let body = json!({"name": label, "color": format!("#{LABEL_COLOR}"), "description": LABEL_DESCRIPTION});
+    let color = format!("#{LABEL_COLOR}");
+    let body = json!({"name": label, "color": color, "description": LABEL_DESCRIPTION});
     let created_id = number_field(&client.create("labels", &body)?, "id")?;
     let oldest_id = list_labels(client)?
         .iter()

@@ -7,6 +7,9 @@ use super::error::{ApiError, ApiErrorKind};
 use super::types::{PullRequest, PullRequestSpec};
 use crate::model::percent;
 
+/// GitHub marks a draft with a field instead of a title prefix.
+const NO_DRAFT_PREFIXES: &[&str] = &[];
+
 pub(super) struct GitHub;
 
 impl Api for GitHub {
@@ -34,7 +37,7 @@ impl Api for GitHub {
         items
             .iter()
             .filter(is_from_branch)
-            .map(|item| parse_pull(item, &[]))
+            .map(|item| parse_pull(item, NO_DRAFT_PREFIXES))
             .collect()
     }
 
@@ -47,6 +50,7 @@ impl Api for GitHub {
             "title": spec.title, "head": spec.head, "base": spec.base, "body": spec.body, "draft": spec.is_draft,
         });
         match client.create("pulls", &body) {
+            // GitHub reports a duplicate as a validation error, but callers expect a conflict.
             Err(error)
                 if error.kind == ApiErrorKind::Rejected
                     && error.failure.message.contains("already exists") =>
@@ -56,7 +60,7 @@ impl Api for GitHub {
                     ..error
                 })
             }
-            response => parse_pull(&response?, &[]),
+            response => parse_pull(&response?, NO_DRAFT_PREFIXES),
         }
     }
 

@@ -99,12 +99,10 @@ impl Api for GitLab {
         reviewers: &[String],
     ) -> Result<(), ApiError> {
         let user_id = |name: &String| {
-            let found = client.http.send(
-                Method::GET,
-                &format!("users?username={}", percent::encode_segment(name)),
-                &Value::Null,
-                true,
-            )?;
+            let found = client.get(&format!(
+                "/users?username={}",
+                percent::encode_segment(name)
+            ))?;
             let unknown = || {
                 ApiError::new(
                     ApiErrorKind::Rejected,
@@ -115,6 +113,7 @@ impl Api for GitLab {
             number_field(found.get(0).ok_or_else(unknown)?, "id")
         };
 
+        // `reviewer_ids` replaces the list, so it has to include the current reviewers.
         let ids: Vec<u64> = pull
             .reviewers
             .iter()
@@ -172,6 +171,7 @@ fn escape_quick_actions(text: &str) -> String {
 }
 
 fn parse_merge_request(item: &Value) -> Result<PullRequest, ApiError> {
+    // A fast-forward merge has no merge commit. The result is then the squashed or the head commit.
     let commit = ["merge_commit_sha", "squash_commit_sha", "sha"]
         .into_iter()
         .find_map(|field| item[field].as_str());

@@ -40,7 +40,15 @@ pub(super) struct HttpClient {
     request_timeout: Duration,
     /// Whether any request has succeeded.
     has_succeeded: Cell<bool>,
+    /// The name and the value of the query parameter that sets the page size.
     page_size: (&'static str, &'static str),
+}
+
+/// Whether a request may be sent again if it is unknown whether it arrived.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Idempotence {
+    Idempotent,
+    NotIdempotent,
 }
 
 /// One request. The client adds the token.
@@ -108,13 +116,13 @@ impl HttpClient {
         method: Method,
         path: &str,
         body: &Value,
-        is_idempotent: bool,
+        idempotence: Idempotence,
     ) -> Result<Value, ApiError> {
         let request = Request {
             method,
             url: self.url(path),
             body,
-            is_idempotent,
+            is_idempotent: idempotence == Idempotence::Idempotent,
         };
 
         error::parse_response(
@@ -156,7 +164,9 @@ impl HttpClient {
             all_items.extend(items);
 
             // Gitea's label lists have no `Link` header, only a total count.
-            if !response.has_next_page && (is_empty || response.total <= all_items.len()) {
+            let is_below_total = !is_empty && all_items.len() < response.total;
+            let has_more = response.has_next_page || is_below_total;
+            if !has_more {
                 return Ok(all_items);
             }
         }
@@ -183,8 +193,11 @@ impl HttpClient {
                     } else {
                         retry::MAX_INITIAL_RETRIES
                     };
-                    let delay = retry::retry_delay(&outcome, request.is_idempotent, retries)
-                        .filter(|_| retries < max_retries);
+                    if retries >= max_retries {
+                        break outcome;
+                    }
+
+                    let delay = retry::retry_delay(&outcome, request.is_idempotent, retries);
                     let is_in_time = |delay: &Duration| {
                         Instant::now()
                             .checked_add(*delay)
@@ -202,7 +215,8 @@ impl HttpClient {
     }
 
     async fn send_once(&self, request: &Request<'_>) -> Result<ApiResponse, ApiError> {
-        let _call = tracing::info_span!("forge", call = %self.describe_request(&request.method, &request.url));
+        let description = self.describe_request(&request.method, &request.url);
+        let _call = tracing::info_span!("forge", call = %description);
         let deadline = Instant::now()
             .checked_add(self.request_timeout)
             .map_or(self.deadline, |deadline| deadline.min(self.deadline));
@@ -258,7 +272,7 @@ impl HttpClient {
             .await
             .map_err(|_| transport::interrupted_response_error(&self.host))?
         {
-            if body.len() + chunk.len() > MAX_RESPONSE_MIB << 20 {
+            if body.len() + chunk.len() > MAX_RESPONSE_MIB * 1024 * 1024 {
                 let message = format!(
                     "an answer of `{}` is larger than {MAX_RESPONSE_MIB} MiB",
                     self.host
@@ -269,9 +283,11 @@ impl HttpClient {
         }
 
         let (is_rate_limited, wait) = retry::detect_rate_limit(code, wait, &body);
-        let token_worked_before = self
-            .has_succeeded
-            .replace(self.has_succeeded.get() || (200..300).contains(&code));
+        let token_worked_before = self.has_succeeded.get();
+        if (200..300).contains(&code) {
+            self.has_succeeded.set(true);
+        }
+
         Ok(ApiResponse {
             code,
             media_type,

@@ -26,7 +26,7 @@ pub(super) struct ForgeProfile {
     pub(super) hosts: &'static [&'static str],
     /// Keywords that identify a self-hosted instance by its host name.
     pub(super) host_keywords: &'static [&'static str],
-    /// The CI variables that hold the web URL and the API URL.
+    /// The CI variables that hold the web URL and the API URL. A name is empty if there is none.
     pub(super) url_variables: [&'static str; 2],
     /// The path of the API, relative to the web URL.
     pub(super) api_path: &'static str,

@@ -1,6 +1,7 @@
 //! Opens or updates the pull request for one stage of an incident.
 //!
 //! Repeated and concurrent runs end up with a single pull request. One that another user opened is never edited.
+//! leeward recognizes its own (`is_ours`) by the author and a hidden [`Marker`] in the description.
 
 use anyhow::Context as _;
 
@@ -59,6 +60,7 @@ impl Forge {
                 let pull = self.wait_for_labels(pull, spec, marker)?;
                 self.update(pull, spec, marker, PullRequestAction::Nothing)
             }
+            // From here on, `pull` is closed or merged.
             Some(pull) if !policy.allows_proposal(&pull.state) => Ok(PullRequestOutcome {
                 pull,
                 action: PullRequestAction::Nothing,
@@ -132,9 +134,11 @@ impl Forge {
                 .find_current(&spec.head, &spec.base, marker)
                 .map(|found| found.filter(|pull| pull.state.is_open()))
             {
+                // A concurrent run opened it.
                 Ok(Some(pull)) if already_exists => {
                     return self.update(pull, spec, marker, PullRequestAction::Nothing);
                 }
+                // Only the response was lost.
                 Ok(Some(pull)) => break pull,
                 // The request had no effect, so a retry cannot create a duplicate.
                 Ok(None) if !already_exists && attempts < MAX_CREATE_ATTEMPTS => {}
@@ -177,7 +181,7 @@ impl Forge {
         }
     }
 
-    /// Brings an open pull request up to date.
+    /// Brings an open pull request up to date. `action` is what this run has done to it so far.
     fn update(
         &self,
         mut pull: PullRequest,
@@ -207,8 +211,10 @@ impl Forge {
         }
 
         if !missing_names(&spec.labels, &pull.labels).is_empty() {
-            warnings.extend(self.add_labels(&mut pull, spec));
-            is_changed |= warnings.is_empty();
+            match self.add_labels(&mut pull, spec) {
+                Some(warning) => warnings.push(warning),
+                None => is_changed = true,
+            }
         }
 
         if edit.reviewers_changed {

@@ -14,6 +14,8 @@ use super::http::ApiResponse;
 pub(super) const MAX_RETRIES: u32 = 6;
 /// The limit until the first request succeeds, about three seconds in total.
 pub(super) const MAX_INITIAL_RETRIES: u32 = 4;
+/// The limit for status 500, which is less likely to pass than a gateway error.
+const MAX_INTERNAL_ERROR_RETRIES: u32 = 3;
 /// The delay doubles with each retry.
 const INITIAL_DELAY: Duration = Duration::from_millis(200);
 /// GitHub's recommended wait after a secondary rate limit that specifies no time.
@@ -32,7 +34,7 @@ pub(super) fn retry_delay(
                 _ if response.is_rate_limited => true,
                 // A forge that is shutting down can reject a token that it has just accepted.
                 401 => response.token_worked_before,
-                500 => is_idempotent && retries < 3,
+                500 => is_idempotent && retries < MAX_INTERNAL_ERROR_RETRIES,
                 502..=504 => is_idempotent,
                 _ => false,
             };
@@ -41,10 +43,11 @@ pub(super) fn retry_delay(
         Err(error) => {
             let should_retry = match error.retry {
                 Retry::Always => true,
-                // A timeout is retried only if it was the first attempt.
-                Retry::IfIdempotent => {
-                    is_idempotent && (error.kind != ApiErrorKind::TimedOut || retries == 0)
+                // A timeout takes long, so it is retried only if it was the first attempt.
+                Retry::IfIdempotent if error.kind == ApiErrorKind::TimedOut => {
+                    is_idempotent && retries == 0
                 }
+                Retry::IfIdempotent => is_idempotent,
                 Retry::Never => false,
             };
             (should_retry, Duration::ZERO)
@@ -67,15 +70,21 @@ pub(super) fn requested_wait<'a>(header: impl Fn(&str) -> Option<&'a str>) -> Op
             Err(_) => until(parse_http_date(text)?),
         });
 
+    if retry_after.is_some() {
+        return retry_after;
+    }
+
+    // The reset time matters only if no requests remain.
     let first_header = |names: [&str; 2]| names.into_iter().find_map(&header);
     let is_exhausted = first_header(["x-ratelimit-remaining", "ratelimit-remaining"]) == Some("0");
-    let reset = first_header(["x-ratelimit-reset", "ratelimit-reset"]).filter(|_| is_exhausted);
-    let reset = reset
-        .and_then(|text| Timestamp::from_second(text.trim().parse().ok()?).ok())
-        .and_then(until);
+    if !is_exhausted {
+        return None;
+    }
+    let reset = first_header(["x-ratelimit-reset", "ratelimit-reset"])?;
+    let reset_at = Timestamp::from_second(reset.trim().parse().ok()?).ok()?;
 
     // Add a second, because the timestamps are only precise to the second.
-    retry_after.or(reset.map(|wait| wait.saturating_add(Duration::from_secs(1))))
+    Some(until(reset_at)?.saturating_add(Duration::from_secs(1)))
 }
 
 /// Returns whether a response reports a rate limit, and how long to wait. GitHub also uses 403 for rate limits.

@@ -49,7 +49,9 @@ fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'s
             .url(name)
             .is_some_and(|url| url.host_str() == Some(&*host))
     };
-    let name_only_other_hosts = |names: &[&str]| {
+    // Whether some of these URL variables are set, but none to this host. The token in the
+    // environment is then meant for that other host.
+    let point_to_other_host = |names: &[&str]| {
         names.iter().any(|name| environment.url(name).is_some())
             && !names.iter().any(names_this_host)
     };
@@ -67,17 +69,18 @@ fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'s
         }
         ForgeKind::GitHub => vec!["GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN"],
         ForgeKind::GitLab
-            if name_only_other_hosts(&["GITLAB_HOST", "CI_SERVER_URL", "CI_API_V4_URL"]) =>
+            if point_to_other_host(&["GITLAB_HOST", "CI_SERVER_URL", "CI_API_V4_URL"]) =>
         {
             vec![]
         }
         ForgeKind::GitLab => vec!["GITLAB_TOKEN"],
-        ForgeKind::Gitea if name_only_other_hosts(&["GITEA_SERVER_URL"]) => vec![],
+        ForgeKind::Gitea if point_to_other_host(&["GITEA_SERVER_URL"]) => vec![],
         ForgeKind::Gitea if is_ci_host => vec!["GITEA_TOKEN", "FORGEJO_TOKEN", "GITHUB_TOKEN"],
         ForgeKind::Gitea => vec!["GITEA_TOKEN", "FORGEJO_TOKEN"],
     }
 }
 
+/// `names` are the variables that were tried. It is empty if the environment is for another host.
 fn missing_token_error(
     project: &Project,
     names: &[&str],

@@ -4,6 +4,7 @@ use super::error::{ApiError, ApiErrorKind, Retry};
 use crate::http_client::{self, ConnectionError};
 
 pub(super) fn connection_error(error: &reqwest::Error, host: &str) -> ApiError {
+    // The last argument completes the message about an untrusted certificate authority.
     let (cause, message) =
         http_client::classify_connection_error(error, host, "this machine does not know");
     let error = ApiError::new(ApiErrorKind::Unreachable, message);

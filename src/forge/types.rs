@@ -90,6 +90,7 @@ pub struct ReopenPolicy {
 }
 
 impl ReopenPolicy {
+    /// Returns whether to propose again after a pull request that is closed or merged.
     pub(super) fn allows_proposal(self, state: &PullRequestState) -> bool {
         if *state == PullRequestState::Closed {
             self.reopen
@@ -109,7 +110,9 @@ pub enum PullRequestAction {
     Nothing,
 }
 
-leeward_core::impl_as_str!(PullRequestAction: Created "created", Updated "updated", Reopened "reopened", Closed "closed", Nothing "none");
+leeward_core::impl_as_str!(PullRequestAction:
+    Created "created", Updated "updated", Reopened "reopened", Closed "closed", Nothing "none"
+);
 
 /// The result of opening, updating or closing a pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 const INITIAL_DELAY: Duration = Duration::from_millis(200);
+const MAX_DOUBLINGS: u32 = 6;
 
 /// Returns the delay before an attempt. Attempt 0 starts at once.
 ///
@@ -11,7 +12,8 @@ pub(super) fn retry_delay(attempt: u32) -> Duration {
     let Some(doublings) = attempt.checked_sub(1) else {
         return Duration::ZERO;
     };
-    let delay = INITIAL_DELAY * 2_u32.pow(doublings.min(6));
+    let delay = INITIAL_DELAY * 2_u32.pow(doublings.min(MAX_DOUBLINGS));
+    // A random fraction of the delay, from 0/128 to 63/128.
     let jitter = delay * (getrandom::u32().unwrap_or(0) % 64) / 128;
 
     delay + jitter

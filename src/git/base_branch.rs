@@ -21,6 +21,7 @@ pub struct BaseBranch {
 }
 
 impl Repository {
+    /// Describes the branch behind `base`, the revision that a proposal starts from.
     pub fn base_branch(&self, base: &Base) -> anyhow::Result<BaseBranch> {
         let remotes = self.remotes()?;
         let branch = self
@@ -31,14 +32,14 @@ impl Repository {
         } else {
             remotes.iter().find(|name| *name == "origin")
         };
-        let default = main_remote
-            .map(|remote| self.default_branch(remote))
-            .transpose()?
-            .flatten();
-        let is_default = branch
-            .as_ref()
-            .zip(default)
-            .map(|(branch, default)| *branch == default);
+        let default = match main_remote {
+            Some(remote) => self.default_branch(remote)?,
+            None => None,
+        };
+        let is_default = match (&branch, &default) {
+            (Some(branch), Some(default)) => Some(branch == default),
+            _ => None,
+        };
 
         Ok(BaseBranch {
             branch,
@@ -49,11 +50,11 @@ impl Repository {
 
     /// Returns the plain branch name if `name` refers to a local or remote-tracking branch.
     fn branch_name(&self, name: &str, remotes: &[String]) -> anyhow::Result<Option<String>> {
+        // A revision such as `main~1` is an invalid reference name, so an error means "no branch".
+        let exists = |reference: &str| self.reference(reference).is_ok_and(|found| found.is_some());
+
         let short = name.strip_prefix("refs/heads/").unwrap_or(name);
-        if self
-            .reference(&format!("refs/heads/{short}"))
-            .is_ok_and(|found| found.is_some())
-        {
+        if exists(&format!("refs/heads/{short}")) {
             return Ok(Some(short.to_owned()));
         }
 
@@ -63,16 +64,11 @@ impl Repository {
                 continue;
             };
 
-            if branch != "HEAD"
-                && self
-                    .reference(&format!("refs/remotes/{short}"))
-                    .is_ok_and(|found| found.is_some())
-            {
-                return Ok(Some(branch.to_owned()));
-            }
-
             if branch == "HEAD" {
                 return self.default_branch(remote);
+            }
+            if exists(&format!("refs/remotes/{short}")) {
+                return Ok(Some(branch.to_owned()));
             }
         }
 

@@ -55,12 +55,14 @@ impl Repository {
         for prefix in prefixes {
             for name in self.reference_names(&format!("{prefix}leeward/*"))? {
                 let branch = name.trim_start_matches(prefix.as_str());
-                if branch.split('/').count() != 3 {
+                let has_incident_and_stage = branch.split('/').count() == 3;
+                if !has_incident_and_stage {
                     continue;
                 }
                 let tip = self.reference_commit(&name)?;
 
-                // A published tip replaces the local one, unless the local branch contains it.
+                // Local branches are listed first. A published copy replaces the tip found so far,
+                // unless that tip already contains it.
                 let is_newer = match tips.get(branch) {
                     None => true,
                     Some(known) => !self.is_ancestor(&tip, known)?,
@@ -93,22 +95,7 @@ impl Repository {
     /// Refuses copies that have diverged, unless leeward can recreate the local commits.
     pub(super) fn branch_heads(&self, branch: &str, base: Oid) -> anyhow::Result<BranchHeads> {
         let local = self.tip(&format!("refs/heads/{branch}"))?;
-        let mut published: Option<NamedTip> = None;
-        for remote in self.remotes()? {
-            let name = format!("{remote}/{branch}");
-            let Some(tip) = self.unmerged_tip(&format!("refs/remotes/{name}"), base)? else {
-                continue;
-            };
-
-            let found = NamedTip { name, id: tip };
-            published = Some(match published {
-                None => found,
-                Some(other) => self
-                    .descendant_tip(&other, &found)?
-                    .ok_or_else(|| diverged_error(&other, &found))?,
-            });
-        }
-
+        let published = self.newest_published_tip(branch, base)?;
         let local_tip = self
             .unmerged_tip(&format!("refs/heads/{branch}"), base)?
             .map(|id| NamedTip {
@@ -124,7 +111,8 @@ impl Repository {
             }
             (Some(local), Some(published)) => match self.descendant_tip(&local, &published)? {
                 Some(descendant) => Some(descendant),
-                // Unpublished commits of leeward are recreated on top of the published tip.
+                // The copies have diverged. If leeward made all the unpublished commits, it can
+                // drop them and recreate their changes on top of the published tip.
                 None if self.has_only_leeward_commits(
                     local.id,
                     &[published.id, base],
@@ -146,6 +134,26 @@ impl Repository {
             local,
             unmerged: unmerged.map(|tip| tip.id),
         })
+    }
+
+    /// Returns the newest unmerged tip of `branch` on any remote. Refuses tips that have diverged.
+    fn newest_published_tip(&self, branch: &str, base: Oid) -> anyhow::Result<Option<NamedTip>> {
+        let mut newest: Option<NamedTip> = None;
+        for remote in self.remotes()? {
+            let name = format!("{remote}/{branch}");
+            let Some(id) = self.unmerged_tip(&format!("refs/remotes/{name}"), base)? else {
+                continue;
+            };
+
+            let tip = NamedTip { name, id };
+            newest = Some(match newest {
+                None => tip,
+                Some(other) => self
+                    .descendant_tip(&other, &tip)?
+                    .ok_or_else(|| diverged_error(&other, &tip))?,
+            });
+        }
+        Ok(newest)
     }
 
     /// Returns the commit of a reference, unless `base` already contains it.
@@ -332,6 +340,7 @@ impl Repository {
         if let Some(path) = self.raw.workdir() {
             found.push(WorkTree {
                 git_folder: common.to_owned(),
+                // Collecting the components removes the trailing slash.
                 path: path.components().collect(),
             });
         }
@@ -345,6 +354,7 @@ impl Repository {
 
         for entry in entries {
             let git_folder = entry.with_context(context)?.path();
+            // The file `gitdir` contains the path `<work tree>/.git`.
             let link = read_if_exists(&git_folder.join("gitdir"))?.unwrap_or_default();
             let work_tree = git_folder
                 .join(link.trim_end())

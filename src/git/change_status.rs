@@ -54,8 +54,16 @@ pub(super) struct FirstParentHistory {
     commits: Vec<Oid>,
     /// For each file, the indexes in `commits` of the commits that changed it.
     changes: HashMap<diff::TreePath, Vec<usize>>,
-    /// Earlier results, keyed by the commit, whether the change is present, and the incident.
-    results: HashMap<(Oid, bool, String), ChangeStatus>,
+    /// Earlier results of `describe_transition`.
+    results: HashMap<Transition, ChangeStatus>,
+}
+
+/// A commit that added or removed the change of an incident.
+#[derive(PartialEq, Eq, Hash)]
+struct Transition {
+    commit: Oid,
+    adds_change: bool,
+    incident: String,
 }
 
 impl Repository {
@@ -71,6 +79,9 @@ impl Repository {
     ) -> anyhow::Result<ChangeStatus> {
         let history = &mut *self.cached_history(base)?;
         let is_present = self.commit_has_change(history.commits[0], file, contains_change)?;
+
+        // Visit the commits that touched `file`, newest first, until one of them added or removed
+        // the change. Older history is loaded only when the cached commits run out.
         let mut change_index = 0;
         loop {
             let next_change = history
@@ -78,7 +89,8 @@ impl Repository {
                 .get(file.as_bytes())
                 .and_then(|positions| positions.get(change_index));
             let Some(&position) = next_change else {
-                if self.extend_history(history)? {
+                let found_older_commit = self.extend_history(history)?;
+                if found_older_commit {
                     continue;
                 }
                 return self.describe_unchanged(is_present, &history.commits);
@@ -86,13 +98,19 @@ impl Repository {
 
             let commit = history.commits[position];
             let parent = history.commits[position + 1];
-            if self.commit_has_change(parent, file, contains_change)? == is_present {
+            let was_present_before = self.commit_has_change(parent, file, contains_change)?;
+            let is_unrelated_edit = was_present_before == is_present;
+            if is_unrelated_edit {
                 change_index += 1;
                 continue;
             }
 
             // One commit can cover a thousand clusters, so its long message is parsed only once.
-            let key = (commit, is_present, incident.to_owned());
+            let key = Transition {
+                commit,
+                adds_change: is_present,
+                incident: incident.to_owned(),
+            };
             if let Some(status) = history.results.get(&key) {
                 return Ok(status.clone());
             }
@@ -147,13 +165,16 @@ impl Repository {
 
     /// Returns whether a file differs between a commit and its first parent.
     pub fn is_changed_by(&self, commit: &Commit, file: &str) -> anyhow::Result<bool> {
-        let item = |id: Oid| {
+        let entry_at = |id: Oid| {
             Ok::<_, anyhow::Error>(
                 Tree::new(&self.raw, self.read_commit(id)?.tree_id()).find_item(file)?,
             )
         };
-        let parent = self.first_parent(commit.oid()?)?;
-        Ok(parent.map(item).transpose()?.flatten() != item(commit.oid()?)?)
+        let before = match self.first_parent(commit.oid()?)? {
+            Some(parent) => entry_at(parent)?,
+            None => None,
+        };
+        Ok(before != entry_at(commit.oid()?)?)
     }
 
     /// Returns the result for a change that is in all of the searched commits, or in none.
@@ -166,6 +187,7 @@ impl Repository {
             return Ok(ChangeStatus::NeverMerged);
         }
 
+        // The oldest commit made the change only if it really is the start of the history.
         let is_complete = !self.is_shallow() && history.len() <= MAX_SEARCH_DEPTH;
         let commit = match history.last() {
             Some(root) if is_complete => Some(Commit::from_raw(&self.read_commit(*root)?)),

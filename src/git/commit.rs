@@ -31,7 +31,9 @@ impl Repository {
         signing: Signing,
     ) -> anyhow::Result<Commit> {
         let PreparedCommit {
-            branch, expected, ..
+            branch,
+            expected_local_tip,
+            ..
         } = &prepared;
         if let BranchUpdate::AlreadyProposed(commit) = prepared.outcome {
             return Ok(commit);
@@ -50,7 +52,7 @@ impl Repository {
         let commit = Commit::from_raw(&self.read_commit(id)?);
         self.move_branch(
             branch,
-            *expected,
+            *expected_local_tip,
             id,
             &format!("leeward: {}", commit.summary),
         )?;

@@ -47,7 +47,7 @@ pub(super) fn diff_trees(
     Ok(diff)
 }
 
-/// Adds the differences between two versions of the folder `prefix` to `delta`.
+/// Adds the differences between two versions of the folder `prefix` to `diff`.
 ///
 /// Unlike the diff of libgit2, this does not open unchanged subfolders.
 fn compare_folders(
@@ -71,11 +71,18 @@ fn compare_folders(
             (Some(_), None) => Ordering::Less,
             (None, Some(_)) => Ordering::Greater,
         };
-        let old_entry = old.next_if(|_| order.is_le());
-        let new_entry = new.next_if(|_| order.is_ge());
+        // Take the entry that sorts first, or both if they have the same name.
+        let (old_entry, new_entry) = match order {
+            Ordering::Less => (old.next(), None),
+            Ordering::Equal => (old.next(), new.next()),
+            Ordering::Greater => (None, new.next()),
+        };
         let before = old_entry.as_ref().map(TreeItem::from_entry);
         let after = new_entry.as_ref().map(TreeItem::from_entry);
-        let Some(entry) = old_entry.or(new_entry).filter(|_| before != after) else {
+        if before == after {
+            continue;
+        }
+        let Some(entry) = old_entry.or(new_entry) else {
             continue;
         };
 

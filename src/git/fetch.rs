@@ -23,6 +23,7 @@ pub(super) struct FetchedBranch {
     /// The fetched tip, or `None` if the remote does not have the branch.
     pub(super) tip: Option<Oid>,
     /// Whether the remote has no branch at all.
+    // RENAME: is_remote_empty
     pub(super) is_empty: bool,
 }
 
@@ -36,16 +37,17 @@ impl Remote<'_> {
     /// Refuses a revision that the remote does not have, because pushing the proposal would publish it too.
     /// Also fails if the default branch is unknown or `git` cannot be run.
     pub fn fetch_proposal_base(&self, requested: Option<&str>) -> anyhow::Result<String> {
-        // `REMOTE/HEAD` means the default branch. A plain `HEAD` means the local checkout.
-        let requested = requested.filter(|requested| {
-            self.short_branch_name(requested) != "HEAD" || *requested == "HEAD"
-        });
-        let branch = requested
+        // `REMOTE/HEAD` means the default branch, as `None` does. Plain `HEAD` is the checkout.
+        let requested = match requested {
+            Some(name) if name != "HEAD" && self.short_branch_name(name) == "HEAD" => None,
+            other => other,
+        };
+        let requested_branch = requested
             .map(|requested| self.short_branch_name(requested))
-            .filter(|branch| is_branch_name(branch));
-        let base_branch = self.fetch_base_and_proposals(branch)?;
+            .filter(|name| is_branch_name(name));
+        let base_branch = self.fetch_base_and_proposals(requested_branch)?;
         let candidate = if requested.is_some() {
-            branch
+            requested_branch
         } else {
             base_branch.as_deref()
         };
@@ -59,6 +61,8 @@ impl Remote<'_> {
             return Ok(format!("{}/{name}", self.name));
         }
 
+        // There is no such remote branch. Fall back to `main` or `master` of the remote if nothing
+        // was requested. Otherwise the request is a tag, a commit or a local branch.
         let Some(requested) = requested else {
             let default = self
                 .repository
@@ -144,10 +148,10 @@ impl Remote<'_> {
             "--prune",
             "--",
         ];
-
         args.extend([self.push_destination.as_str(), refspec.as_str()]);
 
-        // This can collide with another process. The branch to push is fetched again before the push.
+        // The exit status is ignored, because this fetch can collide with another process. The
+        // branch to push is fetched again before the push.
         drop(self.program.run_remote(&args)?);
         Ok(base.or(head))
     }
@@ -176,6 +180,7 @@ impl Remote<'_> {
             else {
                 break;
             };
+            // Wait only a quarter as long as between two pushes.
             sleep(retry_delay(attempt) / 4);
             result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
         }
@@ -189,21 +194,14 @@ impl Remote<'_> {
             .map(str::to_owned)
             .or(self.repository.default_branch(&self.name)?);
         let has_single_url = self.push_destination == self.name;
-        if !has_single_url {
+        let refs = if has_single_url {
+            self.fetch_changed(&self.name, &[Some(branch), base.as_deref()])?
+                .refs
+        } else {
             self.fetch_changed(&self.name, &[base.as_deref()])?;
-        }
-
-        let branches = [Some(branch), base.as_deref()];
-        let refs = self
-            .fetch_changed(
-                &self.push_destination,
-                if has_single_url {
-                    &branches
-                } else {
-                    &branches[..1]
-                },
-            )?
-            .refs;
+            self.fetch_changed(&self.push_destination, &[Some(branch)])?
+                .refs
+        };
 
         let branch_exists = refs
             .iter()
@@ -219,6 +217,9 @@ impl Remote<'_> {
         } else {
             None
         };
+
+        // `refs` has only `HEAD` and the requested branches. If none of them exists, a full listing
+        // shows whether the remote has any branch.
         let may_be_empty = tip.is_none() && refs.is_empty();
         let heads = ["ls-remote", "--heads", "--", self.push_destination.as_str()];
 
@@ -246,6 +247,7 @@ impl Remote<'_> {
             .iter()
             .filter_map(|branch| branch.or(head.as_deref()))
         {
+            // A default branch that was requested as `None` is listed only under the name `HEAD`.
             let is_this_branch = |name: &str| {
                 name == format!("refs/heads/{branch}")
                     || (name == "HEAD" && head.as_deref() == Some(branch))

@@ -194,7 +194,8 @@ impl Repository {
         let walk = || -> Result<git2::Revwalk<'_>, git2::Error> {
             let mut walk = self.raw.revwalk()?;
 
-            // A topological sort would read the whole history before it yields the first commit.
+            // With nothing excluded, a topological sort would read the whole history before it
+            // yields the first commit.
             walk.set_sorting(if excluded.is_empty() {
                 Sort::NONE
             } else {
@@ -223,14 +224,17 @@ impl Repository {
             parents.push(self.read_commit(id)?);
         }
 
+        // Keep the paths that differ from every parent. The others were taken from one side.
         let first_tree = parents.first().map(git2::Commit::tree_id);
         let mut diff = diff_trees(&self.raw, first_tree, Some(commit.tree_id()))?;
         for parent in parents.iter().skip(1) {
-            let parent_delta =
+            let parent_diff =
                 diff_trees(&self.raw, Some(parent.tree_id()), Some(commit.tree_id()))?;
-            diff.retain(|path, _| parent_delta.contains_key(path));
+            diff.retain(|path, _| parent_diff.contains_key(path));
         }
 
+        // A file that both sides edited also differs from both parents. Repeat the merge to see
+        // whether the author changed anything beyond that.
         if let [first, second] = parents.as_slice()
             && let Some(ancestor) = self.merge_base_id(first.id(), second.id())?
         {

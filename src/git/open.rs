@@ -16,6 +16,9 @@ use super::hints;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
+/// Lets the search for a repository go all the way up to the root folder.
+const NO_CEILING_DIRS: [&str; 0] = [];
+
 /// A repository, read and written through its object database alone.
 pub struct Repository {
     /// The repository that holds the objects and the branches.
@@ -39,14 +42,14 @@ impl Repository {
 
     /// Returns whether `dir` is inside a repository, even an unsupported one.
     pub fn is_inside_repository(dir: &Path) -> bool {
-        git2::Repository::discover_path(dir, [""; 0]).is_ok()
+        git2::Repository::discover_path(dir, NO_CEILING_DIRS).is_ok()
     }
 
     /// Returns the work tree in which `git add` would pick up `file`, or `None` if it is ignored or outside any.
     pub fn work_tree_that_would_add(file: &Path) -> Option<PathBuf> {
         let file = std::path::absolute(file).ok()?;
         let folder = file.parent()?.canonicalize().ok()?;
-        let git_folder = git2::Repository::discover_path(&folder, [""; 0]).ok()?;
+        let git_folder = git2::Repository::discover_path(&folder, NO_CEILING_DIRS).ok()?;
 
         // Git may support a repository that libgit2 cannot open, so assume that the file could be committed.
         let Ok(repository) = git2::Repository::open(&git_folder) else {
@@ -56,11 +59,15 @@ impl Repository {
         let is_ignored = repository
             .is_path_ignored(folder.join(file.file_name()?))
             .unwrap_or(false);
-        (!is_ignored && !folder.starts_with(repository.path())).then(|| top.to_owned())
+        let is_in_git_folder = folder.starts_with(repository.path());
+        if is_ignored || is_in_git_folder {
+            return None;
+        }
+        Some(top.to_owned())
     }
 
     fn discover(dir: &Path) -> anyhow::Result<Self> {
-        let git_folder = git2::Repository::discover_path(dir, [""; 0])
+        let git_folder = git2::Repository::discover_path(dir, NO_CEILING_DIRS)
             .map_err(|error| discovery_error(dir, error))?;
         let common = common_folder(&git_folder)?;
         refuse_unsupported(&common.join("config"))?;
@@ -85,11 +92,10 @@ impl Repository {
 
     /// Opens a handle for reading trees on another thread. It shares the blob cache, but not a linked `HEAD`.
     pub fn reopen_for_thread(&self) -> anyhow::Result<Self> {
-        let line = RefCell::default();
         Ok(Self {
             raw: open_git_folder(self.raw.path())?,
             blobs: self.blobs.clone(),
-            history_cache: line,
+            history_cache: RefCell::default(),
             linked: None,
         })
     }
@@ -126,7 +132,7 @@ fn open_git_folder(dir: &Path) -> Result<git2::Repository, Failure> {
     let flags = RepositoryOpenFlags::FROM_ENV
         | RepositoryOpenFlags::NO_SEARCH
         | RepositoryOpenFlags::CROSS_FS;
-    git2::Repository::open_ext(dir, flags, [""; 0]).map_err(|error| match error.code() {
+    git2::Repository::open_ext(dir, flags, NO_CEILING_DIRS).map_err(|error| match error.code() {
         ErrorCode::Owner => {
             refused("the repository belongs to another user, so git does not read it either").hint(
                 hints::global_config()
@@ -144,10 +150,10 @@ fn open_git_folder(dir: &Path) -> Result<git2::Repository, Failure> {
 /// Returns the folder that git's `safe.directory` names for a git folder.
 fn safe_directory(git_folder: &Path) -> &Path {
     let is_in_work_tree = git_folder.file_name().is_some_and(|name| name == ".git");
-    git_folder
-        .parent()
-        .filter(|_| is_in_work_tree)
-        .unwrap_or(git_folder)
+    match git_folder.parent() {
+        Some(work_tree) if is_in_work_tree => work_tree,
+        _ => git_folder,
+    }
 }
 
 fn discovery_error(dir: &Path, error: git2::Error) -> Failure {

@@ -19,6 +19,7 @@ pub(super) fn parse_ref_status(output: &str, reference: &str) -> RefStatus {
         .filter_map(|line| parse_line(line, reference));
     match (statuses.next(), statuses.next()) {
         (Some(status), None) => status,
+        // The reference has no line, or more than one.
         _ => RefStatus::Unknown,
     }
 }
@@ -29,11 +30,13 @@ fn parse_line(line: &str, reference: &str) -> Option<RefStatus> {
     let flag = parts.next()?;
     let names = parts.next()?;
     let summary = parts.next()?;
-    if names.rsplit_once(':')?.1 != reference {
+    let (_source, destination) = names.rsplit_once(':')?;
+    if destination != reference {
         return None;
     }
 
     Some(match flag {
+        // Fast-forwarded, created and deleted, in this order.
         " " | "*" | "-" => RefStatus::Updated,
         "=" => RefStatus::UpToDate,
         "!" if summary.starts_with("[remote failure]") => RefStatus::Unknown,

@@ -1,7 +1,17 @@
-//! Computes the tree and the parents of a proposal commit, so that callers can validate it before it is created.
+//! Computes the tree and the parents of a commit, so that callers can validate it before it exists.
 //!
-//! A published branch only moves forward, and the commits of users on it are kept. This step writes only
-//! unreachable objects.
+//! leeward proposes changes on a *proposal branch*, which a pull request merges into the *base*,
+//! for example `main`. The branch may be left from an earlier run, and users may have committed to
+//! it. Its history is never rewritten, so the next commit depends on its state:
+//!
+//! | The proposal branch                | The next commit                    |
+//! | ---------------------------------- | ---------------------------------- |
+//! | is missing or fully merged         | goes on top of the base            |
+//! | already has the changes            | is not needed                      |
+//! | is outdated and contains the base  | goes on top of the branch          |
+//! | is outdated and the base has moved | is a merge of the branch and base  |
+//!
+//! This module writes blobs and trees, but moves no branch.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,7 +66,7 @@ pub struct PreparedCommit<'repo> {
     pub(super) branch: String,
     pub(super) incident: String,
     /// The tip that the local branch must still have when it is moved.
-    pub(super) expected: Option<Oid>,
+    pub(super) expected_local_tip: Option<Oid>,
     pub(super) base_tree: Oid,
     /// Whether the tree includes changes that users made on the branch.
     pub(super) has_user_changes: bool,
@@ -80,10 +90,12 @@ impl PreparedCommit<'_> {
     }
 }
 
+/// The part of a [`PreparedCommit`] that depends on the state of the branch.
 struct CommitPlan {
     outcome: BranchUpdate,
     parents: Vec<Oid>,
     tree: Oid,
+    /// The changes that users made on the branch, rebased onto the base.
     user_changes: TreeChanges,
 }
 
@@ -93,61 +105,77 @@ impl Repository {
     /// # Errors
     /// Refuses a branch that leeward did not create, is checked out or has diverged. Also refuses to overwrite the
     /// edits of users, and to write through symbolic links or into submodules.
-    pub fn prepare(&self, draft: &CommitRequest<'_>) -> anyhow::Result<PreparedCommit<'_>> {
-        self.prepare_with(draft, |base, changes| {
-            let BranchHeads { local, unmerged } = self.branch_heads(draft.branch, base.id())?;
-            let plan = match unmerged {
-                None => self.plan_on_base(base, changes)?,
-                Some(tip) => self.plan_on_branch(draft, base, &self.read_commit(tip)?, changes)?,
-            };
-            Ok((plan, local))
-        })
+    pub fn prepare(&self, request: &CommitRequest<'_>) -> anyhow::Result<PreparedCommit<'_>> {
+        let (base, changes) = self.read_base_and_write_blobs(request)?;
+        let BranchHeads {
+            local: local_tip,
+            unmerged: unmerged_tip,
+        } = self.branch_heads(request.branch, base.id())?;
+        let plan = match unmerged_tip {
+            None => self.plan_on_base(&base, &changes)?,
+            Some(tip) => self.plan_on_branch(request, &base, &self.read_commit(tip)?, &changes)?,
+        };
+        self.finish_preparing(request, &base, changes, plan, local_tip)
     }
 
     /// Prepares a commit directly on the base, for a push without a pull request. The proposal branch stays local.
     ///
     /// # Errors
     /// Refuses a local branch with commits of users, because resetting it would lose them.
-    pub fn prepare_on_base(&self, draft: &CommitRequest<'_>) -> anyhow::Result<PreparedCommit<'_>> {
-        self.prepare_with(draft, |base, changes| {
-            let local = self.tip(&format!("refs/heads/{}", draft.branch))?;
-            if let Some(tip) = local
-                && !self.has_only_leeward_commits(tip, &[base.id()], draft.incident)?
-            {
-                let message = format!(
-                    "branch `{}` has commits that are not from leeward",
-                    draft.branch
-                );
-                return Err(refused(message)
-                    .hint(hints::rename_branch(draft.branch))
-                    .into());
-            }
+    pub fn prepare_on_base(
+        &self,
+        request: &CommitRequest<'_>,
+    ) -> anyhow::Result<PreparedCommit<'_>> {
+        let (base, changes) = self.read_base_and_write_blobs(request)?;
+        let local_tip = self.tip(&format!("refs/heads/{}", request.branch))?;
+        if let Some(tip) = local_tip
+            && !self.has_only_leeward_commits(tip, &[base.id()], request.incident)?
+        {
+            let message = format!(
+                "branch `{}` has commits that are not from leeward",
+                request.branch
+            );
+            return Err(refused(message)
+                .hint(hints::rename_branch(request.branch))
+                .into());
+        }
 
-            Ok((self.plan_on_base(base, changes)?, local))
-        })
+        let plan = self.plan_on_base(&base, &changes)?;
+        self.finish_preparing(request, &base, changes, plan, local_tip)
     }
 
-    /// Runs the steps that both kinds of commit share. `plan` also returns the current tip of the local branch.
-    fn prepare_with(
+    /// Checks the branch name, and returns the base and the changes of a request as Git objects.
+    fn read_base_and_write_blobs(
         &self,
-        draft: &CommitRequest<'_>,
-        plan: impl FnOnce(&git2::Commit<'_>, &TreeChanges) -> anyhow::Result<(CommitPlan, Option<Oid>)>,
+        request: &CommitRequest<'_>,
+    ) -> anyhow::Result<(git2::Commit<'_>, TreeChanges)> {
+        self.refuse_invalid_branch(request.branch)?;
+        let base = self.read_commit(request.base.oid()?)?;
+        let changes = self.write_blobs(&Tree::new(&self.raw, base.tree_id()), request.changes)?;
+        Ok((base, changes))
+    }
+
+    /// Turns a plan into a prepared commit, unless that would move a checked-out branch.
+    fn finish_preparing(
+        &self,
+        request: &CommitRequest<'_>,
+        base: &git2::Commit<'_>,
+        changes: TreeChanges,
+        plan: CommitPlan,
+        expected_local_tip: Option<Oid>,
     ) -> anyhow::Result<PreparedCommit<'_>> {
-        self.refuse_invalid_branch(draft.branch)?;
-        let base = self.read_commit(draft.base.oid()?)?;
-        let changes = self.write_blobs(&Tree::new(&self.raw, base.tree_id()), draft.changes)?;
-        let (plan, expected) = plan(&base, &changes)?;
-        if !matches!(plan.outcome, BranchUpdate::AlreadyProposed(_)) {
-            self.refuse_checked_out(draft.branch)?;
+        let moves_branch = !matches!(plan.outcome, BranchUpdate::AlreadyProposed(_));
+        if moves_branch {
+            self.refuse_checked_out(request.branch)?;
         }
 
         Ok(PreparedCommit {
             tree: Tree::new(&self.raw, plan.tree),
             outcome: plan.outcome,
             parents: plan.parents,
-            branch: draft.branch.to_owned(),
-            incident: draft.incident.to_owned(),
-            expected,
+            branch: request.branch.to_owned(),
+            incident: request.incident.to_owned(),
+            expected_local_tip,
             base_tree: base.tree_id(),
             has_user_changes: !plan.user_changes.is_empty(),
             allowed_paths: changes
@@ -157,6 +185,7 @@ impl Repository {
         })
     }
 
+    /// Plans a commit whose only parent is the base, or none if the base has the changes.
     fn plan_on_base(
         &self,
         base: &git2::Commit<'_>,
@@ -177,34 +206,35 @@ impl Repository {
     /// Plans a commit on top of `tip`, the tip of an existing proposal branch.
     fn plan_on_branch(
         &self,
-        draft: &CommitRequest<'_>,
+        request: &CommitRequest<'_>,
         base: &git2::Commit<'_>,
         tip: &git2::Commit<'_>,
         changes: &TreeChanges,
     ) -> anyhow::Result<CommitPlan> {
-        let history = self.branch_history(base.id(), tip.id(), draft.incident)?;
-        if history.last_with_trailer.is_none() {
-            return Err(foreign_branch_error(draft).into());
+        let history = self.branch_history(base.id(), tip.id(), request.incident)?;
+        let has_leeward_commit = history.last_with_trailer.is_some();
+        if !has_leeward_commit {
+            return Err(foreign_branch_error(request).into());
         }
 
+        // Each commit of leeward records the base commit that it was made for. The current base has
+        // to contain that commit, or the branch was meant for another base.
         if !self.was_planned_on(base.id(), &history)? {
-            // In a shallow clone, the planned commit may be an ancestor beyond the boundary.
+            // A shallow clone may just lack the history that connects the two.
             return Err(if self.raw.is_shallow() {
-                self.unrelated_history_error(draft)
+                self.unrelated_history_error(request)
             } else {
-                other_base_error(draft).into()
+                other_base_error(request).into()
             });
         }
 
         let is_up_to_date = self.has_changes(tip, changes)?;
-        let ancestor = self
-            .merge_base_id(base.id(), tip.id())?
-            .filter(|_| !history.has_parentless_commit || !self.raw.is_shallow());
-        let Some(ancestor) = ancestor else {
+        let Some(ancestor) = self.reliable_merge_base(base.id(), tip.id(), &history)? else {
+            // Without a common ancestor nothing can be merged, so the branch cannot be updated.
             return if is_up_to_date {
                 Ok(already_proposed(tip))
             } else {
-                Err(self.unrelated_history_error(draft))
+                Err(self.unrelated_history_error(request))
             };
         };
 
@@ -214,15 +244,33 @@ impl Repository {
             tip: tip.tree_id(),
         };
         if is_up_to_date && !self.has_stale_files(trees, &history, changes)? {
-            return self.plan_unchanged(tip, trees, &history, changes);
+            return self.plan_without_commit(tip, trees, &history, changes);
         }
 
         self.refuse_edited(trees, &history, changes)?;
         self.plan_update(base, tip, trees, &history, changes)
     }
 
-    /// Plans no commit. If users changed other files, the tree is the result of merging the branch into the base.
-    fn plan_unchanged(
+    /// Returns the commit where the branch left the base, or `None` if this clone cannot tell.
+    fn reliable_merge_base(
+        &self,
+        base: Oid,
+        tip: Oid,
+        history: &BranchHistory,
+    ) -> anyhow::Result<Option<Oid>> {
+        let merge_base = self.merge_base_id(base, tip)?;
+
+        // If the branch reaches the boundary of a shallow clone, the true merge base may be among
+        // the commits that were not fetched.
+        let is_history_cut_off = history.has_parentless_commit && self.raw.is_shallow();
+        Ok(if is_history_cut_off { None } else { merge_base })
+    }
+
+    /// Returns the plan for a branch that is up to date.
+    ///
+    /// No commit is needed, but callers still validate the tree. So if users changed other files on
+    /// the branch, the tree is what merging the branch into the base would give.
+    fn plan_without_commit(
         &self,
         tip: &git2::Commit<'_>,
         trees: MergeTrees,
@@ -234,11 +282,7 @@ impl Repository {
             return Ok(already_proposed(tip));
         }
 
-        let all_changes = changes
-            .iter()
-            .chain(&user_changes)
-            .map(|(path, item)| (path.clone(), *item))
-            .collect();
+        let all_changes = combine(changes, &user_changes);
         Ok(CommitPlan {
             tree: self.write_tree(trees.base, &all_changes)?,
             user_changes,
@@ -256,14 +300,11 @@ impl Repository {
         changes: &TreeChanges,
     ) -> anyhow::Result<CommitPlan> {
         let user_changes = self.rebase_user_changes(trees, history, changes)?;
-        let all_changes = changes
-            .iter()
-            .chain(&user_changes)
-            .map(|(path, item)| (path.clone(), *item))
-            .collect();
+        let all_changes = combine(changes, &user_changes);
         let tree = self.write_tree(trees.base, &all_changes)?;
 
-        if !self.history_contains(tip.id(), base.id())? {
+        let base_has_moved = !self.history_contains(tip.id(), base.id())?;
+        if base_has_moved {
             let outcome = BranchUpdate::Merge {
                 tip: Commit::from_raw(tip),
                 base: Commit::from_raw(base),
@@ -341,41 +382,49 @@ impl Repository {
         Ok(false)
     }
 
-    fn unrelated_history_error(&self, draft: &CommitRequest<'_>) -> anyhow::Error {
+    fn unrelated_history_error(&self, request: &CommitRequest<'_>) -> anyhow::Error {
         if self.raw.is_shallow() {
             let message = format!(
                 "this shallow clone does not have the commit where branch `{}` left the base",
-                draft.branch
+                request.branch
             );
             return refused(message).hint(hints::fetch_full_history()).into();
         }
 
         refused(format!(
             "branch `{}` and the base have no commit in common",
-            draft.branch
+            request.branch
         ))
         .hint(hints::choose_base())
         .into()
     }
 }
 
-fn foreign_branch_error(draft: &CommitRequest<'_>) -> Failure {
+/// Returns the changes of leeward together with those of users. The two share no path.
+fn combine(changes: &TreeChanges, user_changes: &TreeChanges) -> TreeChanges {
+    let mut combined = changes.clone();
+    combined.extend(user_changes.clone());
+    combined
+}
+
+fn foreign_branch_error(request: &CommitRequest<'_>) -> Failure {
     let message = format!(
         "branch `{}` exists, but has no commit from leeward",
-        draft.branch
+        request.branch
     );
-    refused(message).hint(hints::rename_branch(draft.branch))
+    refused(message).hint(hints::rename_branch(request.branch))
 }
 
 /// Returns the error for a branch that was proposed for another base. Updating it would mix the two bases.
-fn other_base_error(draft: &CommitRequest<'_>) -> Failure {
+fn other_base_error(request: &CommitRequest<'_>) -> Failure {
     refused(format!(
         "branch `{}` starts from a commit that the base does not have",
-        draft.branch
+        request.branch
     ))
     .hint(Hint::flag("--incident", placeholder("ID")))
 }
 
+/// Returns a plan that creates no commit, because `commit` already has the changes.
 fn already_proposed(commit: &git2::Commit<'_>) -> CommitPlan {
     let outcome = BranchUpdate::AlreadyProposed(Commit::from_raw(commit));
     CommitPlan {

@@ -21,7 +21,8 @@ use crate::process::{ExitReason, ProcessOutput, run};
 const MIN_VERSION: (u32, u32) = (2, 31);
 /// The time limit for commands that do not use the network.
 pub(super) const LOCAL_TIMEOUT: Duration = Duration::from_secs(20);
-const MAX_OUTPUT_BYTES: u64 = 16 << 20;
+const MAX_OUTPUT_BYTES: u64 = 16 * 1024 * 1024;
+/// Settings that turn off hooks, submodules, maintenance and other side effects of a command.
 const CONFIG_OVERRIDES: [&str; 16] = [
     "core.hooksPath=/dev/null",
     "core.fsmonitor=false",
@@ -57,6 +58,7 @@ pub(super) struct GitProgram {
     /// The `PATH` of the subprocess.
     search_path: OsString,
     git_folder: PathBuf,
+    /// The working directory of the subprocess.
     folder: PathBuf,
     /// Additional environment variables.
     variables: Vec<(String, String)>,
@@ -99,6 +101,8 @@ impl GitProgram {
 
     /// Adds a configuration value. It may contain a credential, so it is passed in the environment, not as an argument.
     pub(super) fn set_config(&mut self, key: &str, value: &str) {
+        // Git reads `GIT_CONFIG_COUNT` numbered pairs. Append this one after the pairs of earlier
+        // calls, or else after those that the user's environment defines.
         let own_count = self
             .variables
             .iter()
@@ -113,7 +117,6 @@ impl GitProgram {
             .push((format!("GIT_CONFIG_KEY_{count}"), key.to_owned()));
         self.variables
             .push((format!("GIT_CONFIG_VALUE_{count}"), value.to_owned()));
-
         self.variables
             .push(("GIT_CONFIG_COUNT".to_owned(), (count + 1).to_string()));
     }
@@ -168,8 +171,8 @@ impl GitProgram {
         command
             .args(CONFIG_OVERRIDES.iter().flat_map(|setting| ["-c", setting]))
             .args(args);
-        let is_traced = |name: &OsString| name.to_string_lossy().starts_with("GIT_TRACE");
-        for (name, _) in env::vars_os().filter(|(name, _)| is_traced(name)) {
+        let is_trace_variable = |name: &OsString| name.to_string_lossy().starts_with("GIT_TRACE");
+        for (name, _) in env::vars_os().filter(|(name, _)| is_trace_variable(name)) {
             command.env_remove(name);
         }
         for name in REMOVED_VARIABLES {
@@ -210,6 +213,7 @@ fn no_prompt_variables(config: &GitConfig) -> anyhow::Result<Vec<(String, String
         variables.push(("GIT_ASKPASS", ""));
     }
     if env_variable("SSH_ASKPASS_REQUIRE").is_none() {
+        // Make SSH send its prompts to the program `false`, which fails at once.
         variables.extend([("SSH_ASKPASS_REQUIRE", "force"), ("SSH_ASKPASS", "false")]);
     }
 

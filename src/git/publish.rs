@@ -69,11 +69,16 @@ impl Remote<'_> {
         }
 
         let mut first_inputs: Option<BTreeMap<String, String>> = None;
-        let mut last = None;
+        let mut last_attempt = None;
         let max_attempts = destination.max_attempts.max(1);
         for attempt in 0..max_attempts {
-            let _wait = (attempt > 0).then(|| tracing::info_span!("wait before the next push"));
+            // The span lasts until the end of this attempt.
+            let _retry_span =
+                (attempt > 0).then(|| tracing::info_span!("wait before the next push"));
             sleep(retry_delay(attempt));
+
+            // `fetched` is an `Err` if the remote is unreachable. That is handled further down,
+            // after the commit has been created locally.
             let fetched = self.fetch_branch(destination.branch, destination.base)?;
             let candidate = match create_commit(attempt) {
                 // Another process in this repository updated the same branch.
@@ -97,7 +102,8 @@ impl Remote<'_> {
                 return Err(refused(message).hint("run the command again").into());
             }
 
-            first_inputs = first_inputs.or(Some(candidate.inputs));
+            first_inputs.get_or_insert(candidate.inputs);
+
             let push = match fetched {
                 Err(error) => PushOutcome::from_error(error),
                 Ok(fetched) if fetched.is_empty && destination.branch.starts_with("leeward/") => {
@@ -113,13 +119,13 @@ impl Remote<'_> {
             };
 
             let is_race = matches!(push, PushOutcome::Moved { .. });
-            last = Some((candidate.commit, push, attempt + 1));
+            last_attempt = Some((candidate.commit, push, attempt + 1));
             if !is_race {
                 break;
             }
         }
 
-        let Some((commit, push, attempts)) = last else {
+        let Some((commit, push, attempts)) = last_attempt else {
             return Ok(None);
         };
 
@@ -127,6 +133,7 @@ impl Remote<'_> {
             .map(Some)
     }
 
+    /// Pushes `commit` if it contains `tip`, the fetched tip of the remote branch, or there is none.
     fn push_if_fast_forward(
         &self,
         commit: &Commit,
@@ -145,7 +152,8 @@ impl Remote<'_> {
         match tip {
             Some(tip) if !self.repository.history_contains(id, tip)? => {
                 if attempt == 0 {
-                    // The branch may have moved between reading it and making the commit.
+                    // The branch may have moved between reading it and making the commit. Report a
+                    // lost race once, so that the caller tries again.
                     return Ok(PushOutcome::Moved { to: None });
                 }
 
@@ -179,6 +187,7 @@ impl Remote<'_> {
             }
         }
 
+        // After a lost race, look up where the branch is now, for the error message.
         if let PushOutcome::Moved { to } = &mut push {
             *to = RemoteError::catch(self.tip(branch))?
                 .ok()

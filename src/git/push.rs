@@ -75,6 +75,7 @@ impl Remote<'_> {
         }
 
         let name = format!("refs/heads/{branch}");
+        // An empty id means "must not exist" in the lease, and "delete" in the refspec.
         let id_or_empty = |id: Option<Oid>| id.map(|id| id.to_string()).unwrap_or_default();
         let lease = format!("--force-with-lease={name}:{}", id_or_empty(expected));
         let refspec = format!("{}:{name}", id_or_empty(commit));
@@ -94,11 +95,15 @@ impl Remote<'_> {
             RefStatus::Rejected(reason) => {
                 let mut messages = self.redacted_lines(&server_lines(&result.stderr));
                 messages.extend(self.redacted_lines(&reason));
-                let is_race = is_race(&reason, &messages);
-                if is_race
-                    && (attempt_kind == Attempt::WillRetry
-                        || RemoteError::catch(self.tip(branch))? != Ok(expected))
-                {
+
+                // A permanent error, such as a stale lock file, can read like a race. So the last
+                // attempt counts as a race only if the branch is not seen at `expected` any more.
+                let lost_race = is_race(&reason, &messages)
+                    && match attempt_kind {
+                        Attempt::WillRetry => true,
+                        Attempt::Last => RemoteError::catch(self.tip(branch))? != Ok(expected),
+                    };
+                if lost_race {
                     return Ok(PushOutcome::Moved { to: None });
                 }
 
@@ -121,6 +126,7 @@ impl Remote<'_> {
         expected: Option<Oid>,
         error: RemoteError,
     ) -> anyhow::Result<PushOutcome> {
+        // These errors occur before anything is sent.
         if matches!(
             error.kind,
             RemoteErrorKind::Denied | RemoteErrorKind::Missing | RemoteErrorKind::Down
@@ -128,6 +134,7 @@ impl Remote<'_> {
             return Ok(PushOutcome::from_error(error));
         }
 
+        // Give the server a moment to finish a push that it may have received.
         sleep(retry_delay(1));
         Ok(match RemoteError::catch(self.tip(branch))? {
             Ok(tip) if tip == commit => PushOutcome::Pushed,

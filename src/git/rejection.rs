@@ -79,10 +79,9 @@ const NAME_CONFLICT: &str = "exists; cannot create";
 /// Returns whether a push was rejected only because of a concurrent update.
 pub(super) fn is_race(reason: &str, messages: &[String]) -> bool {
     let reason = reason.to_lowercase();
-    let has_name_conflict = messages.iter().any(|line| line.contains(NAME_CONFLICT));
-    !has_name_conflict
-        && !reason.contains(NAME_CONFLICT)
-        && RACE_PHRASES.iter().any(|phrase| reason.contains(phrase))
+    let has_name_conflict =
+        reason.contains(NAME_CONFLICT) || messages.iter().any(|line| line.contains(NAME_CONFLICT));
+    !has_name_conflict && RACE_PHRASES.iter().any(|phrase| reason.contains(phrase))
 }
 
 /// Returns the category of the first row with a phrase that occurs in `text`. Phrases are separated by `|`.
@@ -102,6 +101,7 @@ impl PushRejection {
     /// Returns a flag or a command that avoids the rejection, or `None` if it has to be fixed on the server.
     pub(super) fn hint(self, branch: &str) -> Option<Hint> {
         match self {
+            // A direct push to a branch such as `main` failed, so suggest a pull request.
             Self::Protected if !branch.starts_with("leeward/") => {
                 Some(Arguments::new().switch("--push").switch("--pr").into())
             }

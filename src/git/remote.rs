@@ -134,20 +134,22 @@ impl Repository {
 
         // Git refuses to push a single branch to a remote that is configured as a mirror.
         program.set_config(&format!("remote.{name}.mirror"), "false");
-        let remote_name = if fetch_urls.first() == Some(url) {
+
+        // `git fetch` and `git ls-remote` use only the fetch URL. To read a different push URL,
+        // define a temporary remote for it.
+        let push_destination = if fetch_urls.first() == Some(url) {
             name.clone()
         } else {
-            format!("leeward-{name}")
+            let temporary = format!("leeward-{name}");
+            program.set_config(&format!("remote.{temporary}.url"), url);
+            temporary
         };
-        if remote_name != name {
-            program.set_config(&format!("remote.{remote_name}.url"), url);
-        }
 
         Ok(Remote {
             repository: self,
             program,
             name,
-            push_destination: remote_name,
+            push_destination,
             url: without_user(url).into_owned(),
             redactor,
         })
@@ -175,6 +177,7 @@ impl Repository {
         Ok(url.map(|url| without_user(url).into_owned()))
     }
 
+    /// Returns `name` if that remote exists, or the default remote if `name` is `None`.
     fn remote_name(&self, name: Option<&str>) -> anyhow::Result<String> {
         let names = self.remotes()?;
         if let Some(name) = name {
@@ -183,9 +186,9 @@ impl Repository {
             }
 
             let message = format!("there is no remote `{}`", name.escape_debug());
-            return Err(match closest_name(name, names.iter().map(String::as_str))
-                .or(names.first().map(String::as_str))
-            {
+            let suggestion = closest_name(name, names.iter().map(String::as_str))
+                .or(names.first().map(String::as_str));
+            return Err(match suggestion {
                 Some(nearest) => refused(message).hint(Hint::flag("--remote", nearest)),
                 None => refused(message).hint(
                     SuggestedCommand::git("remote")
@@ -206,6 +209,7 @@ impl Repository {
                 .into(),
         };
 
+        // If the default is ambiguous, replace the hint of the refusal with one for `--remote`.
         let chosen = self
             .default_remote()
             .map_err(|error| match error.downcast::<Failure>() {
@@ -237,10 +241,10 @@ impl Remote<'_> {
 
     /// Returns the local reference that tracks `branch` of the remote `remote_name`.
     ///
-    /// Ordinary branches of a separate push URL go under `refs/leeward`, apart from those of the fetch URL.
+    /// A separate push URL can have its own `main`, which must not overwrite the `main` of the
+    /// fetch URL. So its branches go under `refs/leeward`, except for leeward's proposal branches.
     pub(super) fn tracking_ref(&self, remote_name: &str, branch: &str) -> String {
-        let is_fetched = remote_name == self.name || branch.starts_with("leeward/");
-        let folder = if is_fetched {
+        let folder = if remote_name == self.name || branch.starts_with("leeward/") {
             "refs/remotes"
         } else {
             "refs/leeward"
@@ -265,13 +269,18 @@ impl Remote<'_> {
         let output = self.query(&args)?;
         let mut refs = Vec::new();
         let mut head = None;
+        // A line is `ID<tab>NAME`, or `ref: refs/heads/main<tab>HEAD` for the default branch.
         for (id, name) in output.lines().filter_map(|line| line.split_once('\t')) {
-            if let Some(target) = id.strip_prefix("ref: ").filter(|_| name == "HEAD") {
+            if name == "HEAD"
+                && let Some(target) = id.strip_prefix("ref: ")
+            {
                 // The name comes from the server and becomes part of a refspec, so validate it.
-                let target = target
-                    .strip_prefix("refs/heads/")
-                    .filter(|_| git2::Reference::is_valid_name(target));
-                head = target.map(str::to_owned);
+                head = match target.strip_prefix("refs/heads/") {
+                    Some(branch) if git2::Reference::is_valid_name(target) => {
+                        Some(branch.to_owned())
+                    }
+                    _ => None,
+                };
             } else if name == "HEAD" || names.iter().any(|requested| requested == name) {
                 refs.push((
                     name.to_owned(),
@@ -293,7 +302,7 @@ impl Remote<'_> {
             .refs;
         Ok(refs
             .into_iter()
-            .find(|(refs, _)| *refs == name)
+            .find(|(listed_name, _)| *listed_name == name)
             .map(|(_, id)| id))
     }
 
@@ -351,7 +360,10 @@ fn credentials<'a>(
         secrets.extend([secret.to_owned(), percent_decode(secret)]);
     }
 
+    // `git` is the usual SSH user name, not a token.
     secrets.retain(|secret| secret != "git");
+
+    // In a header such as `Authorization: Bearer TOKEN`, every word after the name is masked.
     let headers = config.headers()?;
     secrets.extend(
         headers

@@ -98,19 +98,23 @@ impl Repository {
             .with_context(|| format!("failed to read commit `{id}`"))
     }
 
+    /// Resolves `rev` locally. If that fails, tries `REMOTE/rev` before it reports the local error.
     fn resolve_local_or_remote(&self, rev: &str) -> anyhow::Result<Base> {
         let local = self.resolve_local(rev);
-        let is_missing = local.as_ref().is_err_and(anyhow::Error::is::<Failure>);
-        let name = format!("refs/heads/{rev}");
-        if !is_missing || !git2::Reference::is_valid_name(&name) {
+        let is_unresolved = local.as_ref().is_err_and(anyhow::Error::is::<Failure>);
+        let may_be_remote_branch =
+            is_unresolved && git2::Reference::is_valid_name(&format!("refs/heads/{rev}"));
+        if !may_be_remote_branch {
             return local;
         }
         let Ok(Some(remote)) = self.default_remote() else {
             return local;
         };
 
-        self.base_from_reference(&format!("refs/remotes/{remote}/{rev}"))?
-            .map_or(local, Ok)
+        match self.base_from_reference(&format!("refs/remotes/{remote}/{rev}"))? {
+            Some(base) => Ok(base),
+            None => local,
+        }
     }
 
     /// Resolves a revision as `git rev-parse` does.
@@ -140,7 +144,9 @@ impl Repository {
     }
 
     fn revision_error(&self, error: git2::Error) -> Failure {
-        let is_absent = matches!(
+        // libgit2 also reports `NotFound` for an object that a damaged repository has lost. These
+        // classes mean that the name itself is unknown.
+        let is_unknown_name = matches!(
             error.class(),
             ErrorClass::Reference | ErrorClass::Invalid | ErrorClass::Config
         );
@@ -149,10 +155,12 @@ impl Repository {
                 refused("several objects start with these characters").hint(hints::choose_base())
             }
             ErrorCode::InvalidSpec => refused("it is not a revision").hint(self.base_hint()),
-            ErrorCode::NotFound if is_absent && self.raw.is_shallow() => {
+            ErrorCode::NotFound if is_unknown_name && self.raw.is_shallow() => {
                 refused("no such revision in this shallow clone").hint(hints::fetch_full_history())
             }
-            ErrorCode::NotFound if is_absent => refused("no such revision").hint(self.base_hint()),
+            ErrorCode::NotFound if is_unknown_name => {
+                refused("no such revision").hint(self.base_hint())
+            }
             _ => git_error(error),
         }
     }
@@ -299,9 +307,10 @@ impl Repository {
             let [main, master] = ["main", "master"]
                 .map(|name| self.base_from_reference(&format!("refs/heads/{name}")));
             let message = "there is no remote, and no branch of yours is checked out";
-            return main?
-                .xor(master?)
-                .ok_or_else(|| refused(message).hint(hints::choose_base()).into());
+            return match (main?, master?) {
+                (Some(base), None) | (None, Some(base)) => Ok(base),
+                _ => Err(refused(message).hint(hints::choose_base()).into()),
+            };
         };
 
         let base = self.base_from_reference(&format!("refs/heads/{branch}"))?;

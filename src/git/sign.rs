@@ -74,7 +74,7 @@ impl Repository {
                 format!("GIT_{role}_EMAIL"),
                 &*String::from_utf8_lossy(signature.email_bytes()),
             );
-
+            // Git's raw date format: Unix time and the offset from UTC.
             command.env(
                 format!("GIT_{role}_DATE"),
                 format!("@{} +0000", signature.when().seconds()),

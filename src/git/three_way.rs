@@ -41,6 +41,7 @@ impl Repository {
             return Ok(FileMerge::Conflict);
         }
 
+        // Take the permissions from the side that changed them.
         let mode = if ours.mode == ancestor.mode {
             theirs.mode
         } else {

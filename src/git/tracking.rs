@@ -81,8 +81,8 @@ impl Repository {
         Ok(())
     }
 
-    /// Returns whether the local branch has commits that a force push removed from the remote, and otherwise only
-    /// commits of leeward. This relies on the reflog of the remote-tracking branches.
+    /// Returns whether the local branch is ahead of `published` because a force push removed commits
+    /// from the remote. Returns `false` if it also has a user's commit that was never published.
     pub(super) fn has_dropped_commits(
         &self,
         branch: &str,
@@ -90,6 +90,8 @@ impl Repository {
         published: Oid,
     ) -> anyhow::Result<bool> {
         for former_tip in self.former_remote_tips(branch)? {
+            // `shared` is the newest local commit that the remote had at that time. If the remote
+            // no longer has it, a force push removed it.
             let was_dropped = match self.merge_base_id(former_tip, local)? {
                 Some(shared) => !self.history_contains(published, shared)?,
                 None => false,
@@ -115,7 +117,7 @@ impl Repository {
             let name = format!("refs/remotes/{remote}/{branch}");
             let context = || format!("failed to read the log of `{name}`");
 
-            // libgit2 creates a missing reflog when it is read.
+            // Check first, because libgit2 would create a missing reflog when reading it.
             if !self
                 .raw
                 .reference_has_log(&name)

@@ -12,8 +12,9 @@ use super::write::{TreeChanges, can_hold_file};
 use crate::failure::{Failure, refused};
 use crate::suggestion::SuggestedCommand;
 
-/// The end of the error message for a conflict with the base.
+// The two endings of the message "commit X changes PATH, and so does ...".
 const BASE_CONFLICT: &str = "the base: merge it into the branch by hand";
+const LEEWARD_CONFLICT: &str = "leeward: revert it on the branch";
 
 /// The ids of the three trees in a merge of a proposal branch and its base.
 #[derive(Debug, Clone, Copy)]
@@ -50,22 +51,24 @@ impl Repository {
         let tip = Tree::new(&self.raw, trees.tip);
 
         for (commit, path) in history.user_edits() {
-            let before = match (
-                history.generated_paths.contains(path),
-                changes.contains_key(path),
-            ) {
-                (true, _) => &last_generated,
-                (false, true) => &ancestor,
-                (false, false) => continue,
+            let before = if history.generated_paths.contains(path) {
+                &last_generated
+            } else if changes.contains_key(path) {
+                &ancestor
+            } else {
+                // leeward does not write this file, so the edit is safe.
+                continue;
             };
 
             let name = path_text(path);
             let in_base = base.find_item(&name)?;
             let on_branch = tip.find_item(&name)?;
-            if before.find_item(&name)? == on_branch {
+            let is_edit_reverted = before.find_item(&name)? == on_branch;
+            if is_edit_reverted {
                 continue;
             }
 
+            // A file that leeward no longer changes goes back to its content in the base.
             let planned = changes.get(path).copied().unwrap_or(in_base);
             if self.merge_file(&name, ancestor.find_item(&name)?, in_base, on_branch)?
                 != FileMerge::Clean(planned)
@@ -90,6 +93,7 @@ impl Repository {
         let base = Tree::new(&self.raw, trees.base);
         let mut user_changes = TreeChanges::new();
         for (path, change) in diff_trees(&self.raw, Some(trees.ancestor), Some(trees.tip))? {
+            // `refuse_edited` deals with the files of leeward.
             if planned.contains_key(&path) || history.generated_paths.contains(&path) {
                 continue;
             }
@@ -100,9 +104,7 @@ impl Repository {
                 .keys()
                 .any(|planned_path| paths_overlap(planned_path, &path))
             {
-                return Err(
-                    conflict_error(history, &path, "leeward: revert it on the branch").into(),
-                );
+                return Err(conflict_error(history, &path, LEEWARD_CONFLICT).into());
             }
 
             match self.merge_file(&name, change.before, in_base, change.after)? {
@@ -127,6 +129,7 @@ impl Repository {
         history: &BranchHistory,
         user_changes: &TreeChanges,
     ) -> anyhow::Result<()> {
+        // Apply the deletions first, because they may free the paths of the added files.
         let deletions = user_changes
             .iter()
             .filter(|(_, item)| item.is_none())
@@ -156,7 +159,7 @@ fn edited_file_error(commit: &Commit, path: &str) -> Failure {
     refused(message).hint(SuggestedCommand::git("show").operand(commit.short()))
 }
 
-fn conflict_error(history: &BranchHistory, path: &TreePath, other: &str) -> Failure {
+fn conflict_error(history: &BranchHistory, path: &TreePath, ending: &str) -> Failure {
     let commit = history
         .user_commits
         .iter()
@@ -167,7 +170,7 @@ fn conflict_error(history: &BranchHistory, path: &TreePath, other: &str) -> Fail
         |commit| format!("commit `{}`", commit.short()),
     );
     let message = format!(
-        "{subject} changes `{}`, and so does {other}",
+        "{subject} changes `{}`, and so does {ending}",
         path_text(path)
     );
 

@@ -31,6 +31,16 @@ pub struct BranchDeletion {
     pub failure: Option<Failure>,
 }
 
+/// The result of deleting the branch on the remote.
+enum RemoteDeletion {
+    /// The branch was deleted, and had this tip.
+    Deleted(Commit),
+    /// The branch does not exist, or is kept because it is merged.
+    NotNeeded,
+    /// The branch may still exist. `tip` is its last known commit.
+    Failed { push: PushOutcome, tip: Option<Oid> },
+}
+
 impl Repository {
     /// Deletes a proposal branch locally and on `remote`. A branch that is merged into `base` is kept.
     ///
@@ -44,12 +54,20 @@ impl Repository {
     ) -> anyhow::Result<BranchDeletion> {
         self.refuse_checked_out(branch)?;
         self.refuse_locked(branch)?;
+
+        // Check the local branch first and delete it last, so that a refusal changes nothing.
         let local = match self.tip(&format!("refs/heads/{branch}"))? {
             Some(tip) => self.deletable_tip(branch, tip, base, hints::rename_branch(branch))?,
             None => None,
         };
         let (remote_tip, failure) = match remote {
-            Some(remote) => remote.delete_branch(branch, base)?,
+            Some(remote) => match remote.delete_branch(branch, base)? {
+                RemoteDeletion::Deleted(tip) => (Some(tip), None),
+                RemoteDeletion::NotNeeded => (None, None),
+                RemoteDeletion::Failed { push, tip } => {
+                    (None, remote.deletion_error(&push, branch, tip))
+                }
+            },
             None => (None, None),
         };
         if let Some(local) = &local {
@@ -86,6 +104,7 @@ impl Repository {
                 continue;
             }
 
+            // Without the merge base, an old commit of the base looks like a user's commit.
             if self.is_shallow() && self.merge_base_id(base, tip)?.is_none() {
                 let message = format!(
                     "this shallow clone does not have the commit where `{branch}` left the base"
@@ -123,52 +142,42 @@ impl Repository {
 
 impl Remote<'_> {
     /// Checks and deletes the remote branch, and starts again if it moves in between.
-    /// Returns the deleted tip, or the reason why the branch may still exist.
-    fn delete_branch(
-        &self,
-        branch: &str,
-        base: &str,
-    ) -> anyhow::Result<(Option<Commit>, Option<Failure>)> {
+    fn delete_branch(&self, branch: &str, base: &str) -> anyhow::Result<RemoteDeletion> {
         for attempt in 0..PUSH_ATTEMPTS {
             sleep(retry_delay(attempt));
             let tip = match self.fetch_branch(branch, Some(self.short_branch_name(base)))? {
                 Ok(fetched) => fetched.tip,
                 Err(error) => {
-                    return Ok((
-                        None,
-                        self.deletion_error(&PushOutcome::from_error(error), branch, None),
-                    ));
+                    let push = PushOutcome::from_error(error);
+                    return Ok(RemoteDeletion::Failed { push, tip: None });
                 }
             };
 
             let Some(id) = tip else {
-                return Ok((None, None));
+                return Ok(RemoteDeletion::NotNeeded);
             };
 
             let Some(commit) =
                 self.repository
                     .deletable_tip(branch, id, base, self.rename_hint(branch, id))?
             else {
-                return Ok((None, None));
+                return Ok(RemoteDeletion::NotNeeded);
             };
 
-            match self.push(
-                None,
-                branch,
-                tip,
-                if attempt + 1 < PUSH_ATTEMPTS {
-                    Attempt::WillRetry
-                } else {
-                    Attempt::Last
-                },
-            )? {
+            let attempt_kind = if attempt + 1 < PUSH_ATTEMPTS {
+                Attempt::WillRetry
+            } else {
+                Attempt::Last
+            };
+            // Pushing no commit deletes the branch, provided that it is still at `tip`.
+            match self.push(None, branch, tip, attempt_kind)? {
                 PushOutcome::Moved { .. } => {}
                 push if push.is_success() => {
                     self.repository
                         .delete_tracking_ref(&self.tracking_ref(&self.push_destination, branch))?;
-                    return Ok((Some(commit), None));
+                    return Ok(RemoteDeletion::Deleted(commit));
                 }
-                push => return Ok((None, self.deletion_error(&push, branch, tip))),
+                push => return Ok(RemoteDeletion::Failed { push, tip }),
             }
         }
 

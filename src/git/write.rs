@@ -58,6 +58,7 @@ impl Repository {
             .context("failed to write the tree objects")?
         {
             Some(id) => Ok(id),
+            // Git omits empty folders, but a commit needs a top-level tree even without files.
             None => self
                 .raw
                 .treebuilder(None)
@@ -149,6 +150,7 @@ fn write_folder(
             .map(|entry| TreeItem::from_entry(&entry))
             .filter(|item| item.is_folder());
         let new = write_folder(raw, old.map(|item| item.id), &subfolder_changes)?;
+        // If `name` is a folder neither before nor after, it may be a file, which has to stay.
         if new.is_some() || old.is_some() {
             set_entry(
                 &mut builder,

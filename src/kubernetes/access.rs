@@ -69,11 +69,12 @@ impl KubeOptions {
     }
 
     /// Like [`Self::to_flags`], but a cluster's context from `leeward.yaml` replaces an explicit `--context`.
+    /// If the user gave no `--context`, the result has none either.
     pub fn to_flags_for(&self, configured_context: Option<&str>) -> Arguments {
-        let context = self
-            .context
-            .as_deref()
-            .map(|flag| configured_context.unwrap_or(flag).to_owned());
+        let context = match (&self.context, configured_context) {
+            (Some(_), Some(configured)) => Some(configured.to_owned()),
+            (from_flag, _) => from_flag.clone(),
+        };
         Self {
             context,
             ..self.clone()
@@ -220,7 +221,7 @@ fn resolve_context(
     } = loaded
         .context(access.context.as_deref())
         .with_context(|| format!("failed to use kubeconfig {}", loaded.file_names))?;
-    let failed = || {
+    let error_context = || {
         format!(
             "failed to use context `{name}` of kubeconfig {}",
             loaded.file_names
@@ -237,12 +238,13 @@ fn resolve_context(
     ));
     let mut config = config
         .map_err(|error| config_error::from_kubeconfig_error(&error))
-        .with_context(failed)?;
+        .with_context(error_context)?;
     if !has_proxy {
-        config.proxy_url = proxy::from_environment(&config.cluster_url).with_context(failed)?;
+        config.proxy_url =
+            proxy::from_environment(&config.cluster_url).with_context(error_context)?;
     }
 
-    normalize_token(&mut config).with_context(failed)?;
+    normalize_token(&mut config).with_context(error_context)?;
     Ok(ResolvedConfig {
         config,
         context: Some(name),

@@ -46,6 +46,7 @@ impl ReadBatch<'_> {
 
 /// Groups objects into batches. Objects in groups that are too small are left out.
 pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
+    // Group by kind and namespace. The path that lists a kind in all namespaces identifies the kind.
     let mut by_namespace: BTreeMap<(&str, &str), ReadBatch<'a>> = BTreeMap::new();
     for object in objects {
         let ObjectToRead { wanted, address } = object;
@@ -64,16 +65,19 @@ pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
         batch.wanted.insert((namespace, &wanted.id.name), object);
     }
 
+    // A large group gets its own request. The small groups of a kind are pooled across namespaces.
     let mut batches: Vec<ReadBatch<'a>> = Vec::new();
     let mut cluster_wide: BTreeMap<&str, ReadBatch<'a>> = BTreeMap::new();
-    for ((kind, _), batch) in by_namespace {
+    for ((all_namespaces_path, _), batch) in by_namespace {
         if batch.wanted.len() >= MIN_NAMESPACE_BATCH {
             batches.push(batch);
         } else {
-            let combined = cluster_wide.entry(kind).or_insert_with(|| ReadBatch {
-                path: kind.to_owned(),
-                wanted: BTreeMap::new(),
-            });
+            let combined = cluster_wide
+                .entry(all_namespaces_path)
+                .or_insert_with(|| ReadBatch {
+                    path: all_namespaces_path.to_owned(),
+                    wanted: BTreeMap::new(),
+                });
             combined.wanted.extend(batch.wanted);
         }
     }
@@ -110,10 +114,9 @@ async fn read_batch(transport: &Transport, batch: &ReadBatch<'_>) -> Vec<(Object
         );
         let missing = batch.wanted.len().saturating_sub(found.len());
 
-        if page.continue_token.is_empty()
-            || missing == 0
-            || page.remaining > PAGE_SIZE + missing * MAX_ITEMS_PER_WANTED_OBJECT
-        {
+        let is_last_page = page.continue_token.is_empty();
+        let is_cheaper_by_name = page.remaining > PAGE_SIZE + missing * MAX_ITEMS_PER_WANTED_OBJECT;
+        if is_last_page || missing == 0 || is_cheaper_by_name {
             break;
         }
 
@@ -129,6 +132,7 @@ async fn fetch_page(
     batch: &ReadBatch<'_>,
     continue_token: &str,
 ) -> Option<ListPage> {
+    // All objects of a batch have the same kind, so any of them can describe the request.
     let ObjectToRead { wanted, address } = batch.wanted.values().next()?;
     let continuation = if continue_token.is_empty() {
         String::new()

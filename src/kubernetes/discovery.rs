@@ -57,14 +57,13 @@ impl DiscoveryCache {
         transport: &Transport,
         versions: impl Iterator<Item = String>,
     ) {
-        let mut versions: BTreeSet<String> = versions.collect();
-        versions.retain(|version| {
-            !self
-                .versions
+        let is_cached = |version: &String| {
+            self.versions
                 .borrow()
                 .get(version)
                 .is_some_and(Result::is_ok)
-        });
+        };
+        let versions: BTreeSet<String> = versions.filter(|version| !is_cached(version)).collect();
 
         let reads = versions.into_iter().map(|version| async move {
             let kinds = fetch_kinds(transport, &version).await;
@@ -118,11 +117,12 @@ fn parse_kinds(
     version: &str,
 ) -> Result<BTreeMap<String, ServedResource>, RequestError> {
     let is_list = list["kind"] == "APIResourceList" && list["groupVersion"] == version;
-    let Some(resources) = list["resources"].as_array().filter(|_| is_list) else {
-        return Err(RequestError::new(
-            ErrorReason::CannotTell,
-            format!("the answer is not a list of the kinds of `{version}`"),
-        ));
+    let resources = match list["resources"].as_array() {
+        Some(resources) if is_list => resources,
+        _ => {
+            let message = format!("the answer is not a list of the kinds of `{version}`");
+            return Err(RequestError::new(ErrorReason::CannotTell, message));
+        }
     };
 
     let parse_resource = |resource: &Value| {
@@ -164,13 +164,15 @@ async fn confirm_not_served(
         .get(api_root)
         .await
         .into_value("the answer is not from an API server")?;
+
+    // An entry of `/api` is a version string. An entry of `/apis` is a group with its versions.
     let is_served = |entry: &Value| {
         let mut versions = entry["versions"].as_array().into_iter().flatten();
         entry == version || versions.any(|listed| listed["groupVersion"] == version)
     };
 
-    match list[field].as_array().filter(|_| list["kind"] == kind) {
-        Some(entries) if !entries.iter().any(is_served) => Ok(()),
+    match list[field].as_array() {
+        Some(entries) if list["kind"] == kind && !entries.iter().any(is_served) => Ok(()),
         _ => {
             let message =
                 format!("the server says both that it serves `{version}` and that it does not");

@@ -1,4 +1,7 @@
 //! Server-side apply with `dryRun=All`: shows an object as it would be stored, after defaults and admission webhooks.
+//!
+//! The URLs of common kinds are assumed, which saves API discovery. After a 404 that a wrong URL
+//! could explain, discovery runs and the request is repeated.
 
 use std::collections::BTreeMap;
 

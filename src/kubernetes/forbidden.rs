@@ -12,11 +12,17 @@ use crate::model::live::{ErrorReason, RequestError};
 
 /// The message of RBAC and most other authorizers. Captures the user, verb, resource, API group and namespace.
 static RBAC_DENIAL: LazyLock<Regex> = LazyLock::new(|| {
-    let pattern = r#"User "([^"\s]+)" cannot ([a-z]+) (?:resource|path) "([^"\s]+)"(?: in API group "([^"\s]*)")?(?: in the namespace "([^"\s]+)")?"#;
+    let pattern = concat!(
+        r#"User "(?<user>[^"\s]+)" cannot (?<verb>[a-z]+) "#,
+        r#"(?:resource|path) "(?<resource>[^"\s]+)""#,
+        r#"(?: in API group "(?<group>[^"\s]*)")?"#,
+        r#"(?: in the namespace "(?<namespace>[^"\s]+)")?"#,
+    );
     Regex::new(pattern).expect("the pattern is a constant")
 });
 /// The user of a request without recognized credentials.
 const ANONYMOUS_USER: &str = "system:anonymous";
+const MAX_USER_BYTES: usize = 253;
 
 /// Converts a 403 into an error. `server_message` is empty or has the form `: MESSAGE`.
 pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
@@ -24,10 +30,10 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
         return explain_other_denial(status, server_message, label);
     };
 
-    let capture = |index: usize| denied.get(index).map_or("", |capture| capture.as_str());
-    let user = capture(1);
-    let verb = capture(2);
-    let group = capture(4);
+    let capture = |name: &str| denied.name(name).map_or("", |capture| capture.as_str());
+    let user = capture("user");
+    let verb = capture("verb");
+    let group = capture("group");
     if user == ANONYMOUS_USER {
         return RequestError::new(
             ErrorReason::Unauthorized,
@@ -36,8 +42,9 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
         .hint("log in again, then: kubectl auth whoami");
     }
 
+    // The text comes from the server, so mask anything that does not look like a user name.
     let is_name_char = |c: char| c.is_ascii_alphanumeric() || ":._@/+=-#|".contains(c);
-    let user = if user.len() <= 253 && user.chars().all(is_name_char) {
+    let user = if user.len() <= MAX_USER_BYTES && user.chars().all(is_name_char) {
         user
     } else {
         "***"
@@ -46,11 +53,12 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
     // For a Secret, take the resource name from the request instead of the server's message.
     let resource = match group {
         _ if !label.may_quote_server => label.resource.clone(),
-        "" => capture(3).to_owned(),
-        group => format!("{}.{group}", capture(3)),
+        "" => capture("resource").to_owned(),
+        group => format!("{}.{group}", capture("resource")),
     };
-    let scope = match denied.get(5) {
+    let scope = match denied.name("namespace") {
         Some(namespace) => format!(" in namespace `{}`", namespace.as_str()),
+        // A non-resource path such as `/apis` has no scope.
         None if resource.starts_with('/') => String::new(),
         None => " in the whole cluster".to_owned(),
     };

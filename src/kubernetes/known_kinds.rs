@@ -49,16 +49,17 @@ pub(super) fn resource(id: &ObjectId) -> Option<ServedResource> {
             *listed_version == version && kinds.split(' ').any(|kind| kind == id.kind)
         })
     };
-    let is_namespaced = is_listed_in(&NAMESPACED);
+    let scope = if is_listed_in(&NAMESPACED) {
+        ResourceScope::Namespaced
+    } else if is_listed_in(&CLUSTER_SCOPED) {
+        ResourceScope::Cluster
+    } else {
+        return None;
+    };
     let plural =
         ApiResource::from_gvk(&GroupVersionKind::gvk(&id.group, &id.version, &id.kind)).plural;
-    let scope = if is_namespaced {
-        ResourceScope::Namespaced
-    } else {
-        ResourceScope::Cluster
-    };
 
-    (is_namespaced || is_listed_in(&CLUSTER_SCOPED)).then_some(ServedResource {
+    Some(ServedResource {
         plural,
         scope,
         is_assumed: true,

@@ -96,6 +96,7 @@ fn hide_forge_tokens(user: &mut AuthInfo) {
             .extend(dropped.map(str::to_owned));
     }
 
+    // A legacy `auth-provider` takes the variables to drop as one string, separated by spaces.
     if let Some(provider) = &mut user.auth_provider {
         let dropped = provider
             .config
@@ -183,6 +184,7 @@ impl LoadedKubeconfig {
     }
 
     /// Reports that context `name` is unusable, lists all contexts, and suggests the most similar other one.
+    /// `name` is empty if no context was selected.
     fn context_error(&self, name: &str, message: &str) -> Failure {
         let names: Vec<&str> = self
             .content

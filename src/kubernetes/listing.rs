@@ -1,6 +1,9 @@
 //! Lists the objects of a kind, following pagination.
 //!
 //! An incomplete list is an error, and a forbidden kind is never reported as not served. Secrets are never listed.
+//!
+//! The URLs of common kinds are assumed. API discovery runs for them only after an error that could
+//! mean that the server does not have the kind.
 
 use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
@@ -123,6 +126,7 @@ fn apply_discovery(client: &KubeClient, id: &ObjectId, outcome: ListOutcome) -> 
 
     match outcome.result {
         Err(_) if matches!(client.discovery.resource(id), Ok(None)) => Err(locate::not_served(id)),
+        // The list gave a 404, but discovery does not confirm it.
         Err(error) if error.reason == ErrorReason::Absent => Err(RequestError {
             reason: ErrorReason::CannotTell,
             ..error
@@ -153,17 +157,21 @@ async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> 
         Err(error) => return failed(error),
     };
 
-    let namespace = request
-        .namespace
-        .clone()
-        .filter(|_| scope == ResourceScope::Namespaced);
+    let namespace = if scope == ResourceScope::Namespaced {
+        request.namespace.clone()
+    } else {
+        None
+    };
     let path = locate::collection_path(id, &plural, namespace.as_deref());
     let label = RequestLabel::new("list", locate::resource(id, &plural), namespace);
     let objects = fetch_all_pages(&client.transport, request, &path, &label).await;
 
-    let reason = objects.as_ref().err().map(|error| error.reason);
-    let needs_discovery = reason == Some(ErrorReason::Absent)
-        || (is_assumed && reason == Some(ErrorReason::Forbidden));
+    let needs_discovery = match objects.as_ref().map_err(|error| error.reason) {
+        Err(ErrorReason::Absent) => true,
+        // Authorization comes first, so a kind that is not served can also result in a 403.
+        Err(ErrorReason::Forbidden) => is_assumed,
+        _ => false,
+    };
     ListOutcome {
         result: objects,
         needs_discovery,
@@ -178,16 +186,19 @@ async fn fetch_all_pages(
 ) -> ListResult {
     let ListRequest {
         kind,
-        label_selector: selector,
-        field_selector: fields,
+        label_selector,
+        field_selector,
         ..
     } = request;
     let version = api_version(&request.group, &request.version);
     let parameter = |name: &str, value: &str| format!("&{name}={}", encode_segment(value));
-    let selectors = selector.iter().map(|text| parameter("labelSelector", text));
-    let selectors: String = selectors
-        .chain(fields.iter().map(|text| parameter("fieldSelector", text)))
-        .collect();
+    let mut selectors = String::new();
+    if let Some(selector) = label_selector {
+        selectors.push_str(&parameter("labelSelector", selector));
+    }
+    if let Some(selector) = field_selector {
+        selectors.push_str(&parameter("fieldSelector", selector));
+    }
 
     let mut objects = Vec::new();
     let mut continue_token = String::new();
@@ -230,6 +241,7 @@ pub(super) fn parse_page(
     version: &str,
 ) -> Result<ListPage, RequestError> {
     let mut value = match response {
+        // `Absent` is provisional here: `apply_discovery` confirms or withdraws it.
         ApiResponse::NotFound(_) | ApiResponse::Bare404 => {
             return Err(RequestError {
                 reason: ErrorReason::Absent,
@@ -269,14 +281,19 @@ fn not_a_list(kind: &str) -> RequestError {
 
 /// Adds `apiVersion` and `kind`, which list items may omit. Returns `None` if the item does not match the request.
 fn complete_item(mut item: Value, request: &ListRequest, version: &str) -> Option<Value> {
-    let namespace = item["metadata"]["namespace"].as_str();
-    let is_in_namespace = request
-        .namespace
-        .as_deref()
-        .is_none_or(|wanted| namespace.is_none_or(|found| found == wanted));
-    let fields = item.as_object_mut().filter(|_| is_in_namespace)?;
-    let mut default_and_check =
-        |field: &str, text: &str| *fields.entry(field).or_insert_with(|| text.into()) == text;
-    (default_and_check("apiVersion", version) && default_and_check("kind", &request.kind))
-        .then_some(item)
+    if let Some(wanted) = request.namespace.as_deref()
+        && let Some(found) = item["metadata"]["namespace"].as_str()
+        && found != wanted
+    {
+        return None;
+    }
+
+    let fields = item.as_object_mut()?;
+    for (field, expected) in [("apiVersion", version), ("kind", request.kind.as_str())] {
+        let value = fields.entry(field).or_insert_with(|| expected.into());
+        if *value != expected {
+            return None;
+        }
+    }
+    Some(item)
 }

@@ -10,7 +10,8 @@ use crate::model::object::ObjectId;
 use crate::model::percent::encode_segment;
 use crate::redact::Redactor;
 
-/// The annotation in which `kubectl apply` and Argo CD keep what they last applied.
+/// The JSON pointer to the annotation in which `kubectl apply` and Argo CD keep what they last
+/// applied. For a Secret, it contains the values.
 const LAST_APPLIED: &str =
     "/metadata/annotations/kubectl.kubernetes.io~1last-applied-configuration";
 
@@ -23,7 +24,7 @@ pub(super) struct ObjectAddress {
     pub(super) path: String,
     /// The path that lists this kind across all namespaces.
     pub(super) all_namespaces_path: String,
-    /// Whether this was assumed instead of asking the server.
+    /// Whether the path comes from leeward's table of common kinds instead of API discovery.
     pub(super) is_assumed: bool,
 }
 
@@ -64,9 +65,10 @@ impl ObjectAddress {
                 .unwrap_or_default()
         };
         let kind = (text("/apiVersion"), text("/kind"));
-        let is_kind = kind == (id.api_version().as_str(), id.kind.as_str())
-            || detail == ReadDetail::MetadataOnly
-                && kind == ("meta.k8s.io/v1", "PartialObjectMetadata");
+        // The server sends a metadata-only response under a generic kind.
+        let is_metadata_response = detail == ReadDetail::MetadataOnly
+            && kind == ("meta.k8s.io/v1", "PartialObjectMetadata");
+        let is_kind = is_metadata_response || kind == (id.api_version().as_str(), id.kind.as_str());
         let namespace = self.namespace.as_deref().unwrap_or_default();
         if !is_kind || text("/metadata/name") != id.name || text("/metadata/namespace") != namespace
         {

@@ -78,6 +78,7 @@ pub(super) async fn stream_all(
     on_chunk: &mut dyn FnMut(usize, &[u8]),
 ) -> Vec<Result<(), RequestError>> {
     let limiter = ConnectionLimiter::new(requests.len());
+    // The streams share the callback. They run on one thread, and none awaits while borrowing it.
     let on_chunk = RefCell::new(on_chunk);
     let reads = requests.iter().enumerate().map(|(index, request)| {
         let on_chunk = &on_chunk;

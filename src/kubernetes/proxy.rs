@@ -68,7 +68,8 @@ fn bypasses_proxy(server: &Uri, no_proxy: &str) -> bool {
             80
         });
 
-    // Go also accepts `host:port` and `*.domain`, which `Matcher` does not.
+    // kubectl also accepts `host:port` and `*.domain`, which `Matcher` does not. Strip the wildcard
+    // and a port that matches. An IPv6 address has further colons, and stays as it is.
     let normalize = |entry: &str| match entry.trim().rsplit_once(':') {
         Some((name, digits)) if !name.contains(':') && digits.parse() == Ok(port) => {
             name.to_owned()
@@ -76,6 +77,8 @@ fn bypasses_proxy(server: &Uri, no_proxy: &str) -> bool {
         _ => entry.trim().trim_start_matches("*.").to_owned(),
     };
     let no_proxy: Vec<String> = no_proxy.split(',').map(normalize).collect();
+
+    // Only the exclusion rules of `Matcher` are needed, so the proxy URL is a dummy.
     let matcher = Matcher::builder()
         .all("http://proxy")
         .no(no_proxy.join(","))

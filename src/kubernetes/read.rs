@@ -2,6 +2,9 @@
 //!
 //! Large groups are read in batches and the rest by name. An object only counts as absent if the API server says so.
 //! Its namespace is then looked up, to report whether that is missing too.
+//!
+//! The URLs of common kinds are assumed, which saves API discovery. After an error that a wrong URL
+//! could explain, discovery runs, and the object is read again if its URL is different.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +33,7 @@ struct ReadOutcome<'a> {
     wanted: &'a ReadRequest,
     /// `None` if no request could be sent.
     address: Option<ObjectAddress>,
-    reading: ReadResult,
+    result: ReadResult,
     /// Whether the result may be caused by a wrong assumption about the kind's URL.
     needs_discovery: bool,
 }
@@ -57,7 +60,7 @@ pub(super) async fn read_all(
             Some(namespace) if missing.contains(namespace) => {
                 ReadResult::Absent(Absence::Namespace)
             }
-            _ => outcome.reading,
+            _ => outcome.result,
         };
         results.insert(outcome.wanted.id.clone(), result);
     }
@@ -102,7 +105,7 @@ async fn read_once<'a>(client: &KubeClient, requests: &'a [ReadRequest]) -> Vec<
             Some(value) => outcomes.push(ReadOutcome {
                 wanted: object.wanted,
                 address: Some(object.address),
-                reading: ReadResult::Found(value),
+                result: ReadResult::Found(value),
                 needs_discovery: false,
             }),
             None => missed.push(object),
@@ -172,55 +175,50 @@ async fn get<'a>(transport: &Transport, object: ObjectToRead<'a>) -> ReadOutcome
         accept,
         ..ApiRequest::get(address.path.as_str())
     };
-    let unread = ReadResult::Unread;
-    let (reading, needs_discovery) = match transport
-        .execute(
-            &request,
-            &address.label("get", &wanted.id, Redactor::default()),
-        )
-        .await
-    {
-        ApiResponse::Value(value) => (
-            address
-                .validate_object(value, &wanted.id, wanted.detail)
-                .map_or_else(unread, ReadResult::Found),
-            false,
-        ),
+    let label = address.label("get", &wanted.id, Redactor::default());
+
+    let mut may_be_wrong_url = false;
+    let result = match transport.execute(&request, &label).await {
+        ApiResponse::Value(value) => address
+            .validate_object(value, &wanted.id, wanted.detail)
+            .map_or_else(ReadResult::Unread, ReadResult::Found),
         ApiResponse::NotFound(details) => {
-            match classify_not_found(&details, &wanted.id, &address) {
-                Ok(absence) => (ReadResult::Absent(absence), false),
-                Err(error) => (unread(error), true),
-            }
+            let absence = classify_not_found(&details, &wanted.id, &address);
+            may_be_wrong_url = absence.is_err();
+            absence.map_or_else(ReadResult::Unread, ReadResult::Absent)
         }
-        ApiResponse::Bare404 => (unread(not_an_api_server()), true),
-        // Authorization comes first, so a kind that is not served can also result in a 403.
+        ApiResponse::Bare404 => {
+            may_be_wrong_url = true;
+            ReadResult::Unread(not_an_api_server())
+        }
         ApiResponse::Error(error) => {
-            let is_forbidden = error.reason == ErrorReason::Forbidden;
-            (unread(error), is_forbidden)
+            // Authorization comes first, so a kind that is not served can also result in a 403.
+            may_be_wrong_url = error.reason == ErrorReason::Forbidden;
+            ReadResult::Unread(error)
         }
     };
 
-    let needs_discovery = needs_discovery && address.is_assumed;
+    let needs_discovery = may_be_wrong_url && address.is_assumed;
     ReadOutcome {
         wanted,
         address: Some(address),
-        reading,
+        result,
         needs_discovery,
     }
 }
 
 impl<'a> ReadOutcome<'a> {
-    fn without_address(wanted: &'a ReadRequest, reading: ReadResult) -> Self {
+    fn without_address(wanted: &'a ReadRequest, result: ReadResult) -> Self {
         Self {
             wanted,
             address: None,
-            reading,
+            result,
             needs_discovery: false,
         }
     }
 
     fn namespace_if_absent(&self) -> Option<&String> {
-        match self.reading {
+        match self.result {
             ReadResult::Absent(Absence::Object) => self.address.as_ref()?.namespace.as_ref(),
             _ => None,
         }
@@ -233,6 +231,7 @@ pub(super) fn classify_not_found(
     id: &ObjectId,
     address: &ObjectAddress,
 ) -> Result<Absence, RequestError> {
+    // Despite its name, `details.kind` holds the plural resource name, such as `pods`.
     let plural = address.resource.split('.').next().unwrap_or_default();
     if details.kind == plural && details.name == id.name && details.group == id.group {
         return Ok(Absence::Object);
@@ -261,9 +260,11 @@ async fn missing_namespaces(
         .filter_map(ReadOutcome::namespace_if_absent)
         .collect();
     let lookups = names.into_iter().map(|name| async move {
-        let response = transport.get(&format!("/api/v1/namespaces/{}", encode_segment(name))).await;
-        let is_missing =
-            matches!(response, ApiResponse::NotFound(details) if details.kind == "namespaces" && details.name == *name);
+        let path = format!("/api/v1/namespaces/{}", encode_segment(name));
+        let ApiResponse::NotFound(details) = transport.get(&path).await else {
+            return None;
+        };
+        let is_missing = details.kind == "namespaces" && details.name == *name;
         is_missing.then(|| name.clone())
     });
 

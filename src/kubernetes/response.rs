@@ -229,6 +229,7 @@ fn rejected(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
     );
     let fields =
         causes(status).map(|cause| label.redactor.single_line(&cause.field, MAX_MESSAGE_CHARS));
+    // The server writes `<nil>` for a cause that concerns no particular field.
     let fields: Vec<String> = fields
         .filter(|field| !field.is_empty() && field != "<nil>")
         .collect();

@@ -27,6 +27,7 @@ pub(super) fn from_kube_error(error: &Error, server: &str) -> SendError {
         };
     }
 
+    // The last argument completes the message about an untrusted certificate authority.
     let (cause, message) =
         http_client::classify_connection_error(error, server, "is not in the kubeconfig");
     let mut error = RequestError::new(ErrorReason::Unreachable, message);

@@ -199,20 +199,14 @@ impl Transport {
     ) -> Result<RawResponse, SendError> {
         let _span = self.span(request);
         let (head, mut body) = self.open(request).await?;
-        if head.code != 200 || media_type != Some(head.media_type.as_str()) {
+        let should_stream = head.code == 200 && media_type == Some(head.media_type.as_str());
+        if !should_stream {
             let body = Limited::new(body, MAX_RESPONSE_BYTES)
                 .collect()
                 .await
                 .map_err(|error| {
-                    let message =
-                        format!("the answer is larger than {} MiB", MAX_RESPONSE_BYTES >> 20);
-                    let too_large = SendError {
-                        error: RequestError::new(ErrorReason::CannotTell, message),
-                        is_transient: false,
-                    };
-
                     if error.is::<LengthLimitError>() {
-                        too_large
+                        too_large_error()
                     } else {
                         send_error::connection_lost(&self.server)
                     }
@@ -226,6 +220,7 @@ impl Transport {
 
         let mut has_delivered = false;
         while let Some(frame) = body.frame().await {
+            // A retry would deliver the same chunks again, so it is allowed only before the first.
             let connection_lost = |_| SendError {
                 is_transient: !has_delivered,
                 ..send_error::connection_lost(&self.server)
@@ -245,7 +240,11 @@ impl Transport {
 
     /// Starts the span that `-v` logs for a request.
     pub(super) fn span(&self, request: &ApiRequest) -> tracing::Span {
-        tracing::info_span!("kubernetes", method = request.method, url = %format_args!("{}{}", self.server, request.path))
+        tracing::info_span!(
+            "kubernetes",
+            method = request.method,
+            url = %format_args!("{}{}", self.server, request.path)
+        )
     }
 
     /// Sends a request once, without a timeout. Returns the response head and the body as a stream.
@@ -323,6 +322,15 @@ impl Transport {
     }
 }
 
+fn too_large_error() -> SendError {
+    let limit_mib = MAX_RESPONSE_BYTES / (1024 * 1024);
+    let message = format!("the answer is larger than {limit_mib} MiB");
+    SendError {
+        error: RequestError::new(ErrorReason::CannotTell, message),
+        is_transient: false,
+    }
+}
+
 /// Returns the delay before the next attempt, or `None` if the outcome is final.
 fn retry_delay(outcome: &Result<RawResponse, SendError>, retries: u32) -> Option<Duration> {
     let backoff = INITIAL_BACKOFF * 2_u32.pow(retries);
@@ -358,6 +366,7 @@ impl ConnectionLimiter {
     }
 
     pub(super) async fn run<T>(&self, request: impl Future<Output = T>) -> T {
+        // If the wait times out, the request runs without a permit.
         let _permit = timeout(MAX_QUEUE_TIME, self.0.acquire()).await;
         request.await
     }

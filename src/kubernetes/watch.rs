@@ -18,7 +18,7 @@ use super::transport::{ApiRequest, Transport};
 use crate::model::object::ObjectId;
 use crate::model::percent::encode_segment;
 
-const MAX_EVENT_BYTES: usize = 8 << 20;
+const MAX_EVENT_BYTES: usize = 8 * 1024 * 1024;
 
 /// An object to watch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,6 +49,7 @@ pub(super) async fn wait_for_change(
     let watches = objects.iter().filter_map(|watched| {
         let address = locate::object(client, &watched.id).ok()??;
         let name = encode_segment(&watched.id.name);
+        // Round up, so that the server does not end the watch before `max_wait`.
         let seconds = max_wait.as_secs() + 1;
 
         // No `resourceVersion` is sent, because that of an object that rarely changes may have expired.
@@ -68,6 +69,7 @@ pub(super) async fn wait_for_change(
     let mut watches: FuturesUnordered<_> = watches.collect();
     let first_change = async {
         if watches.next().await.is_none() {
+            // There is nothing to watch, so wait for the timeout.
             pending::<()>().await;
         }
     };
@@ -105,8 +107,8 @@ fn is_change(event: &Value, version: &str) -> bool {
     let event_version = event
         .pointer("/object/metadata/resourceVersion")
         .and_then(Value::as_str);
-    let is_known = event_version.is_some_and(|event_version| {
+    let is_already_seen = event_version.is_some_and(|event_version| {
         event_version == version || number(event_version) < number(version)
     });
-    event["type"].is_string() && event["type"] != "ERROR" && !is_known
+    event["type"].is_string() && event["type"] != "ERROR" && !is_already_seen
 }

@@ -37,11 +37,10 @@ pub(super) async fn create(
     };
     let response = client.transport.send(&request).await?;
 
-    let status: Option<Value> = serde_json::from_slice(&response.body)
-        .ok()
-        .filter(|_| response.code == 409);
-    if status
-        .is_some_and(|status| status["kind"] == "Status" && status["reason"] == "AlreadyExists")
+    if response.code == 409
+        && let Ok(status) = serde_json::from_slice::<Value>(&response.body)
+        && status["kind"] == "Status"
+        && status["reason"] == "AlreadyExists"
     {
         return Ok(CreateOutcome::AlreadyExists);
     }

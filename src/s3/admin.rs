@@ -2,6 +2,9 @@
 //!
 //! The server must identify itself as MinIO first. Another S3 server would treat the admin paths as object keys and
 //! might store the requests. Secret keys are only sent in encrypted bodies.
+//!
+//! A key belongs to one of three kinds of account: the root user, a regular user whose name is the
+//! access key, or a *service account*, which is an additional key that a user owns.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +25,7 @@ use crate::suggestion::{Hint, placeholder};
 
 /// The display name of every access key that leeward creates.
 const KEY_NAME: &str = "leeward";
-const MAX_RESPONSE_BYTES: usize = 1 << 20;
+const MAX_RESPONSE_BYTES: usize = 1024 * 1024;
 /// MinIO's error codes for an account that is missing or is not a regular user.
 const NOT_A_USER_CODES: [&str; 2] = ["XMinioIAMActionNotAllowed", "XMinioAdminNoSuchUser"];
 
@@ -171,6 +174,7 @@ impl<'a> MinioAdmin<'a> {
     ) -> Result<Account, RequestError> {
         let access = old_key.expose_secret();
         if !self.is_user(access)? {
+            // Callers pass only keys that work. If it is no service account either, it is root's.
             let Some(account) = self.service_account(access)? else {
                 let message = "the old key is that of the storage's root user, which only a new password ends";
                 return Err(RequestError::new(ErrorReason::Rejected, message)
@@ -214,13 +218,13 @@ impl<'a> MinioAdmin<'a> {
     /// # Errors
     /// Fails if the server does not confirm the change. The key may then still be active.
     pub fn disable(&self, key: &SecretString, account: &Account) -> Result<(), RequestError> {
-        let name = ("accessKey", key.expose_secret());
+        let key_field = ("accessKey", key.expose_secret());
         let Account::AccessKey { policy } = account else {
             return self
                 .call(
                     Method::PUT,
                     "set-user-status",
-                    &[name, ("status", "disabled")],
+                    &[key_field, ("status", "disabled")],
                     None,
                 )?
                 .into_body()
@@ -236,7 +240,7 @@ impl<'a> MinioAdmin<'a> {
         self.call(
             Method::POST,
             "update-service-account",
-            &[name],
+            &[key_field],
             Some(&change),
         )?
         .into_body()
@@ -313,11 +317,9 @@ impl<'a> MinioAdmin<'a> {
                 .join("/minio/admin/v3/")
                 .expect("the path is a constant");
             url.set_path(&format!("{}{name}", url.path()));
-            url.set_query(
-                Some(&query(fields))
-                    .filter(|query| !query.is_empty())
-                    .map(String::as_str),
-            );
+            if !fields.is_empty() {
+                url.set_query(Some(&query(fields)));
+            }
 
             signer.sign(S3Request {
                 body,
@@ -352,6 +354,7 @@ impl<'a> MinioAdmin<'a> {
             )
         })?;
 
+        // The admin API reports errors as JSON, and the S3 API as XML.
         let json_code = || {
             Some(
                 serde_json::from_slice::<Value>(&body).ok()?["Code"]
@@ -468,15 +471,14 @@ fn unreadable_response() -> RequestError {
 
 /// Returns the policy of an access key, unless it inherits that of its user.
 fn inline_policy(account: &Value) -> Option<Value> {
-    serde_json::from_str(
-        account["policy"]
-            .as_str()
-            .filter(|_| account["impliedPolicy"] == false)?,
-    )
-    .ok()
+    if account["impliedPolicy"].as_bool()? {
+        return None;
+    }
+    serde_json::from_str(account["policy"].as_str()?).ok()
 }
 
 /// Returns the keys of a listing that are neither disabled nor expired. Older servers list only names.
+/// Returns `None` if the listing is malformed.
 fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>> {
     let accounts = listing.get("accounts")?;
     if accounts.is_null() {
@@ -488,9 +490,8 @@ fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>
         let expiration = account["expiration"]
             .as_str()
             .and_then(|text| text.parse::<Timestamp>().ok());
-        account["accountStatus"] != "off"
-            && expiration
-                .is_none_or(|expiration| expiration <= Timestamp::UNIX_EPOCH || expiration > now)
+        let is_expired = expiration.is_some_and(|time| Timestamp::UNIX_EPOCH < time && time <= now);
+        account["accountStatus"] != "off" && !is_expired
     };
 
     let name = |account: &Value| {
@@ -516,7 +517,10 @@ mod tests {
     fn a_key_is_active_unless_the_listing_says_otherwise() {
         let now = "2026-11-22T10:00:00Z".parse().unwrap();
         let count = |listing: Value| read_active_keys(&listing, now).map(|keys| keys.len());
-        let listing = |status, expiration| json!({"accounts": [{"accessKey": "a", "accountStatus": status, "expiration": expiration}]});
+        let listing = |status, expiration| {
+            let key = json!({"accessKey": "a", "accountStatus": status, "expiration": expiration});
+            json!({"accounts": [key]})
+        };
 
         assert_eq!(count(listing("on", "1970-01-01T00:00:00Z")), Some(1));
         assert_eq!(count(listing("on", "2027-01-01T00:00:00Z")), Some(1));

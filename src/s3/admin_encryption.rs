@@ -13,11 +13,24 @@ const SALT_LEN: usize = 32;
 const NONCE_LEN: usize = 8;
 const HEADER_LEN: usize = SALT_LEN + 1 + NONCE_LEN;
 /// The number of plaintext bytes in a full block.
-const BLOCK_LEN: usize = 16 << 10;
+const BLOCK_LEN: usize = 16 * 1024;
 const TAG_LEN: usize = 16;
 // The first byte of a block's associated data.
 const NOT_LAST_BLOCK: u8 = 0x00;
 const LAST_BLOCK: u8 = 0x80;
+
+/// The position in the header of the algorithm byte, which has one of the next three values.
+const ALGORITHM_INDEX: usize = SALT_LEN;
+const ARGON2_AES: u8 = 0;
+const ARGON2_CHACHA20: u8 = 1;
+/// Used by a server in FIPS mode.
+const PBKDF2_AES: u8 = 2;
+
+// The parameters of key derivation, which have to be those of MinIO.
+const ARGON2_MEMORY_KIB: u32 = 64 * 1024;
+const ARGON2_PASSES: u32 = 1;
+const ARGON2_LANES: u32 = 4;
+const PBKDF2_ROUNDS: u32 = 8192;
 
 struct BodyCipher {
     key: LessSafeKey,
@@ -30,29 +43,33 @@ impl BodyCipher {
     /// Derives the key. Returns `None` if the header names an unknown algorithm.
     fn derive(secret: &str, header: &[u8; HEADER_LEN]) -> Option<Self> {
         let salt = &header[..SALT_LEN];
-        let nonce = header[SALT_LEN + 1..]
+        let nonce = header[ALGORITHM_INDEX + 1..]
             .try_into()
             .expect("the head ends with the nonce");
         let mut key = [0; 32];
-        let algorithm = match header[SALT_LEN] {
-            0 | 1 => {
-                let params = Params::new(64 << 10, 1, 4, Some(key.len()))
-                    .expect("the parameters are constant");
+        let algorithm = match header[ALGORITHM_INDEX] {
+            ARGON2_AES | ARGON2_CHACHA20 => {
+                let params = Params::new(
+                    ARGON2_MEMORY_KIB,
+                    ARGON2_PASSES,
+                    ARGON2_LANES,
+                    Some(key.len()),
+                )
+                .expect("the parameters are constant");
                 let mut memory = vec![Block::new(); params.block_count()];
                 let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
                 argon2
                     .hash_password_into_with_memory(secret.as_bytes(), salt, &mut key, &mut memory)
                     .ok()?;
 
-                if header[SALT_LEN] == 0 {
+                if header[ALGORITHM_INDEX] == ARGON2_AES {
                     &AES_256_GCM
                 } else {
                     &CHACHA20_POLY1305
                 }
             }
-            // A server in FIPS mode.
-            2 => {
-                let rounds = 8192.try_into().expect("it is not zero");
+            PBKDF2_AES => {
+                let rounds = PBKDF2_ROUNDS.try_into().expect("it is not zero");
                 pbkdf2::derive(
                     pbkdf2::PBKDF2_HMAC_SHA256,
                     rounds,
@@ -73,6 +90,8 @@ impl BodyCipher {
             nonce,
             initial_tag: [0; TAG_LEN],
         };
+
+        // The initial tag takes block number 0, so the blocks of the body count from 1.
         let tag = cipher
             .key
             .seal_in_place_separate_tag(cipher.block_nonce(0), Aad::empty(), &mut [])
@@ -91,7 +110,8 @@ impl BodyCipher {
     }
 
     fn associated_data(&self, is_last: bool) -> Aad<[u8; TAG_LEN + 1]> {
-        let mut data = [if is_last { LAST_BLOCK } else { NOT_LAST_BLOCK }; TAG_LEN + 1];
+        let mut data = [0; TAG_LEN + 1];
+        data[0] = if is_last { LAST_BLOCK } else { NOT_LAST_BLOCK };
         data[1..].copy_from_slice(&self.initial_tag);
         Aad::from(data)
     }
@@ -104,7 +124,7 @@ impl BodyCipher {
 pub(super) fn encrypt(secret: &str, plaintext: &[u8]) -> Result<Vec<u8>, Failure> {
     let mut header = [0; HEADER_LEN];
     getrandom::fill(&mut header).map_err(|error| external(format!("no random bytes: {error}")))?;
-    header[SALT_LEN] = 0;
+    header[ALGORITHM_INDEX] = ARGON2_AES;
     Ok(encrypt_with_header(secret, plaintext, &header))
 }
 
@@ -169,7 +189,8 @@ mod tests {
 
     #[test]
     fn encrypts_byte_for_byte_as_minios_python_sdk_does() {
-        let header: Vec<u8> = (100..132).chain([0]).chain(0..8).collect();
+        let (salt, nonce) = (100..132, 0..8);
+        let header: Vec<u8> = salt.chain([ARGON2_AES]).chain(nonce).collect();
         let encrypted = |plaintext: &[u8]| {
             encrypt_with_header(SECRET, plaintext, header.first_chunk().unwrap())
         };
@@ -227,14 +248,15 @@ mod tests {
             "01000102030405060701d6236eb0321902b1c3be4afdced87bacc4ffe54f17e75993b62d39da128e",
             "020001020304050607ae99939f66e799629724df60c047215523981accdbe0aa7f118e5803594f91",
         ] {
-            let header: Vec<u8> = (100..132).collect();
-            let body = [header, from_hex(rest)].concat();
+            let salt: Vec<u8> = (100..132).collect();
+            let body = [salt, from_hex(rest)].concat();
             assert_eq!(
                 decrypt(SECRET, &body).as_deref(),
                 Some(&br#"{"status":"ok"}"#[..])
             );
         }
 
+        // There is no algorithm 3.
         assert_eq!(decrypt(SECRET, &[3; HEADER_LEN]), None);
     }
 }

@@ -59,10 +59,10 @@ impl CertificateInfo {
     fn from_der(der: &[u8]) -> Option<Self> {
         let certificate = CertificateInner::<Raw>::from_der(der).ok()?;
         let certificate = certificate.tbs_certificate();
-        let names = certificate.get_extension::<SubjectAltName>().ok()?;
-        let names = names
+        let extension = certificate.get_extension::<SubjectAltName>().ok()?;
+        let names = extension
             .iter()
-            .flat_map(|(_, names)| &names.0)
+            .flat_map(|(_is_critical, SubjectAltName(names))| names)
             .filter_map(alt_name_text)
             .collect();
         let time = |time: Time| {

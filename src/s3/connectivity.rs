@@ -27,6 +27,7 @@ pub(super) async fn check(
     let url = endpoint.url();
     let _span = tracing::info_span!("connect to", %url);
     let lookup = timeout(time_left(deadline), lookup_host(endpoint.authority())).await;
+    // The outer `Result` is that of the timeout, and the inner one that of the lookup.
     let reason = match lookup.map(|lookup| lookup.map(Iterator::collect::<Vec<_>>)) {
         Ok(Ok(addresses)) if !addresses.is_empty() => {
             let ips: Vec<String> = addresses
@@ -67,6 +68,7 @@ fn is_cluster_internal(authority: &str) -> bool {
     let is_service = [".svc", ".svc.cluster.local"]
         .iter()
         .any(|suffix| host.ends_with(suffix));
+    // A colon means an IPv6 address, which has no dot either.
     is_service || !host.contains(['.', ':'])
 }
 
@@ -92,10 +94,10 @@ async fn connect(
             Err(errors) => errors,
         };
 
-        if attempt == MAX_ATTEMPTS
-            || !errors.iter().all(is_refused)
-            || time_left(deadline) <= RETRY_DELAY
-        {
+        let should_retry = attempt < MAX_ATTEMPTS
+            && errors.iter().all(is_refused)
+            && time_left(deadline) > RETRY_DELAY;
+        if !should_retry {
             break errors;
         }
 

@@ -30,7 +30,7 @@ impl S3Credentials {
     /// Looks up each `AWS_*` variable with `value`. Returns `None` if the access key or the secret key is missing.
     pub fn from_variables(
         mut value: impl FnMut(&str) -> Option<String>,
-        from: impl Into<String>,
+        origin: impl Into<String>,
     ) -> Option<Self> {
         let mut non_empty = |name| {
             value(name)
@@ -43,7 +43,7 @@ impl S3Credentials {
             access: access?,
             secret: secret?,
             token,
-            origin: from.into(),
+            origin: origin.into(),
             is_from_environment: false,
         })
     }
@@ -55,7 +55,7 @@ impl S3Credentials {
     pub fn from_file(
         text: &str,
         profile: Option<&str>,
-        from: impl Into<String>,
+        origin: impl Into<String>,
     ) -> Result<Self, Failure> {
         let [access, secret, token] =
             credentials_file::parse(text, profile)?.map(SecretString::from);
@@ -64,7 +64,7 @@ impl S3Credentials {
             access,
             secret,
             token,
-            origin: from.into(),
+            origin: origin.into(),
             is_from_environment: false,
         })
     }
@@ -73,13 +73,14 @@ impl S3Credentials {
     ///
     /// # Errors
     /// Names the missing key, in the words of the event that Kubernetes would record for the backup pod.
-    pub fn from_secret(secret: &Value, from: impl Into<String>) -> Result<Self, String> {
-        let from = from.into();
+    pub fn from_secret(secret: &Value, description: impl Into<String>) -> Result<Self, String> {
+        let description = description.into();
         let value = |name: &str| decode_base64(secret["data"][name].as_str()?);
-        let missing = VARIABLES[..2].iter().find(|name| value(name).is_none());
+        let [required @ .., _optional_token] = VARIABLES;
+        let missing = required.iter().find(|name| value(name).is_none());
         match missing {
-            Some(name) => Err(format!("couldn't find key {name} in {from}")),
-            None => Ok(Self::from_variables(value, format!("of {from}"))
+            Some(name) => Err(format!("couldn't find key {name} in {description}")),
+            None => Ok(Self::from_variables(value, format!("of {description}"))
                 .expect("the Secret has both keys")),
         }
     }

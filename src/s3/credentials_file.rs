@@ -14,7 +14,7 @@ use crate::failure::{Failure, refused};
 use crate::model::yaml;
 
 /// Known names for `[access key, secret key, session token]`, in lowercase and without punctuation.
-/// If a profile matches several rows, the first one wins.
+/// If a profile matches several rows, the first one wins. A format without tokens has `""` there.
 const KEY_NAMES: [[&str; 3]; 6] = [
     // Shells, the files of the aws CLI, the operator's Secrets.
     ["awsaccesskeyid", "awssecretaccesskey", "awssessiontoken"],
@@ -31,6 +31,8 @@ const KEY_NAMES: [[&str; 3]; 6] = [
 const ASSIGNMENT_COMMANDS: [&str; 5] = ["declare", "env", "export", "set", "typeset"];
 /// Replaces text whose real value is unknown, such as a shell expansion or an encrypted value.
 const NOT_LITERAL: char = '\0';
+/// The number of profile names that an error lists.
+const MAX_LISTED_PROFILES: usize = 9;
 
 /// The settings of one account: an INI section, a CSV row, or a JSON or YAML object.
 struct Profile {
@@ -63,6 +65,7 @@ impl Profile {
         self.values.insert(name.to_owned(), value.into());
     }
 
+    /// Returns the name that selects the profile. An `mc` alias or an IAM user name comes first.
     fn name(&self) -> &str {
         let declared_name = ["alias", "username"]
             .iter()
@@ -87,6 +90,7 @@ impl Profile {
 /// # Errors
 /// Fails if the file has no keys, if no single profile is selected, or if a key is not a literal value.
 pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<[String; 3], Failure> {
+    // Use the first format in which the file has keys.
     let mut profiles = Vec::new();
     for parser in [parse_json_or_yaml, parse_csv, parse_shell_or_ini] {
         for profile in parser(text) {
@@ -111,7 +115,7 @@ pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<[String; 3]
 
         let names: Vec<_> = profiles
             .iter()
-            .take(9)
+            .take(MAX_LISTED_PROFILES)
             .map(|(_, name)| format!("`{name}`"))
             .collect();
         let message = format!(
@@ -126,6 +130,7 @@ pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<[String; 3]
     require_literals(keys)?;
 
     // Values copied from a Secret's `data` are base64, and the file may give no other sign of that.
+    // So if both keys decode to printable text, take them as encoded.
     let decoded = keys.each_ref().map(|key| {
         decode_base64(key).filter(|text| !text.contains(|c: char| c.is_control() && c != '\n'))
     });
@@ -156,8 +161,19 @@ fn no_keys_error(text: &str) -> Failure {
 /// Rejects commands, variables, placeholders and encrypted values.
 fn require_literals(keys: &[String; 3]) -> Result<(), Failure> {
     static NON_LITERAL: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"\x00|^(\$[({]|\$[A-Z_]+$|\(|`|%\w+%$|\{\{|<.*>$|ENC\[|\d+ bytes$)")
-            .expect("the pattern is valid")
+        let patterns = [
+            r"\x00",        // contains `NOT_LITERAL`
+            r"^\$[({]",     // $(command) or ${variable}
+            r"^\$[A-Z_]+$", // $VARIABLE
+            r"^\(",         // (command) in fish
+            r"^`",          // a command in backticks
+            r"^%\w+%$",     // %VARIABLE% on Windows
+            r"^\{\{",       // {{ template }}
+            r"^<.*>$",      // <placeholder>
+            r"^ENC\[",      // encrypted by SOPS
+            r"^\d+ bytes$", // printed by `kubectl describe secret`
+        ];
+        Regex::new(&patterns.join("|")).expect("the pattern is valid")
     });
     let parts = ["access key", "secret key", "session token"];
     match keys
@@ -260,17 +276,18 @@ fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
 
         let is_section = profiles.len() > 1;
         let profile = profiles.last_mut().expect("the list starts with one entry");
-        let is_setting = |(name, value): &(&str, &str)| {
-            is_section || name.ends_with(' ') || value.starts_with(' ')
-        };
-        if let Some((name, value)) = line.split_once('=').filter(is_setting) {
+
+        // A shell allows no spaces around `=`. So a line is INI if it has them, or is in a section.
+        if let Some((name, value)) = line.split_once('=')
+            && (is_section || name.ends_with(' ') || value.starts_with(' '))
+        {
             profile.add(name, ini_value(value.trim()));
             continue;
         }
 
         for words in split_shell_commands(line) {
             match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-                // fish and csh.
+                // `set -gx NAME VALUE` in fish, and `setenv NAME VALUE` in csh.
                 ["set", _, name, value] | ["setenv", name, value] if !name.contains('=') => {
                     profile.add(name, *value);
                 }
@@ -306,26 +323,24 @@ fn ini_value(value: &str) -> &str {
     let quoted = ['"', '\'']
         .iter()
         .find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote));
-    let comment = || {
-        [" #", " ;"]
-            .iter()
-            .filter_map(|mark| value.find(mark))
-            .min()
-            .unwrap_or(value.len())
-    };
+    if let Some(quoted) = quoted {
+        return quoted;
+    }
+    if value.starts_with(['#', ';']) {
+        return "";
+    }
 
-    quoted.unwrap_or_else(|| {
-        if value.starts_with(['#', ';']) {
-            ""
-        } else {
-            value[..comment()].trim_end()
-        }
-    })
+    let comment_start = [" #", " ;"]
+        .iter()
+        .filter_map(|mark| value.find(mark))
+        .min();
+    value[..comment_start.unwrap_or(value.len())].trim_end()
 }
 
 /// Splits a shell line into commands and their words. Expansions and escapes become [`NOT_LITERAL`].
 fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
     let mut commands = vec![Vec::new()];
+    // The current word, or `None` between words.
     let mut word = None::<String>;
     let mut quote = None;
     let mut rest = line.chars().peekable();
@@ -335,10 +350,12 @@ fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
             (Some(open), _) if c == open => quote = None,
             (None, '\'' | '"') => {
                 quote = Some(c);
+                // Even empty quotes make a word.
                 word.get_or_insert_default();
             }
             (None, '#') if word.is_none() => break,
             (None, ' ' | '\t') => command.extend(word.take()),
+            // A clear end of a command, as in `a; b` or `a && b`.
             (None, ';' | '&')
                 if rest
                     .peek()
@@ -347,6 +364,7 @@ fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
                 command.extend(word.take());
                 commands.push(Vec::new());
             }
+            // In `a;b` the user may have meant one value, so it is as unknown as an expansion.
             (None, ';' | '&') | (None | Some('"'), '$' | '`' | '\\') => {
                 word.get_or_insert_default().push(NOT_LITERAL);
             }
@@ -376,19 +394,24 @@ mod tests {
     #[test]
     fn reads_keys_as_tools_and_people_write_them() {
         let forms = [
+            // POSIX shells and env files.
             "# ours\nexport AWS_ACCESS_KEY_ID=a1\nAWS_SECRET_ACCESS_KEY=\"b=c\"\nAWS_SESSION_TOKEN='t$'\n",
             "export\tAWS_ACCESS_KEY_ID=a1 AWS_SECRET_ACCESS_KEY='b'=c; export AWS_SESSION_TOKEN='t$' # AWS_ACCESS_KEY_ID=x",
             "AWS_ACCESS_KEY_ID = a1 # ours\nAWS_SECRET_ACCESS_KEY= b=c\nAWS_SESSION_TOKEN ='t$'",
+            // PowerShell, cmd.exe, and fish with csh.
             "$Env:AWS_ACCESS_KEY_ID=\"a1\"\n$env:AWS_SECRET_ACCESS_KEY = 'b=c'\n$Env:AWS_SESSION_TOKEN='t$'",
             "REM set AWS_ACCESS_KEY_ID=x\nSET AWS_ACCESS_KEY_ID=a1\nset \"AWS_SECRET_ACCESS_KEY=b=c\"\nset AWS_SESSION_TOKEN='t$'\nREM set AWS_ACCESS_KEY_ID=x",
             "set -gx AWS_ACCESS_KEY_ID \"a1\"\nset -gx AWS_SECRET_ACCESS_KEY \"b=c\"\nsetenv AWS_SESSION_TOKEN 't$'",
+            // The INI files of the aws CLI, s3cmd and rclone.
             "[dev]\naws_access_key_id=x\naws_secret_access_key=y\n[default]\naws_access_key_id = a1\naws_secret_access_key = b=c ; ours\naws_session_token = t$",
             "[profile minio]\naccess_key = a1\nsecret_key = b=c\naccess_token = t$\nhost_base = x",
             "[minio]\ntype = s3\naccess_key_id = a1\nsecret_access_key = b=c\nsession_token = t$",
+            // CSV, text and JSON from AWS and mc.
             "User name,Access key ID,Secret access key,Session token\r\nann,a1,b=c,t$\r\n",
             "Access Key: a1\nSecret Key: b=c\nSession Token: t$\nExpiration: no-expiry\n",
             r#"{"AccessKey": {"UserName": "u", "AccessKeyId": "a1", "SecretAccessKey": "b=c", "SessionToken": "t$"}}"#,
             r#"{"aliases": {"play": {"accessKey": "", "secretKey": ""}, "a": {"accessKey": "a1", "secretKey": "b=c", "sessionToken": "t$"}}}"#,
+            // Kubernetes Secrets.
             "kind: Secret\nstringData: {AWS_ACCESS_KEY_ID: a1, AWS_SECRET_ACCESS_KEY: b=c, AWS_SESSION_TOKEN: t$}",
             "kind: Secret\ndata: {AWS_ACCESS_KEY_ID: YTE=, AWS_SECRET_ACCESS_KEY: Yj1j, AWS_SESSION_TOKEN: dCQ=}",
         ];

@@ -81,6 +81,7 @@ async fn send_reads(client: &Client, signer: &RequestSigner, deadline: Instant) 
         .map(|request| send(client, request, deadline));
     let mut exchanges = join_all(reads).await;
 
+    // One entry for each conclusive response. Every exchange gets the verdict of all together.
     let looks_like_s3: Vec<bool> = exchanges
         .iter()
         .filter_map(|exchange| exchange.response.as_ref().ok()?.is_s3)
@@ -98,6 +99,7 @@ fn is_not_s3(looks_like_s3: &[bool]) -> bool {
     !looks_like_s3.is_empty() && !looks_like_s3.contains(&true)
 }
 
+/// Returns whether the server responded, may be S3, and did not report the bucket as missing.
 fn is_safe_to_write(reads: &[Exchange]) -> bool {
     let has_response = reads.iter().any(|read| read.response.is_ok());
     // SeaweedFS would create a missing bucket on the first write.
@@ -171,22 +173,7 @@ fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut Pr
             recorder.log.push_finding(ProbeFinding::Responds, "");
         }
 
-        let status = |kind| {
-            exchanges
-                .iter()
-                .find(|exchange| exchange.kind == kind)
-                .and_then(Exchange::status)
-        };
-        recorder.add_summary(
-            match (
-                status(RequestKind::Liveness),
-                status(RequestKind::ClusterHealth),
-            ) {
-                (Some(200), Some(200)) => "MinIO ok".to_owned(),
-                (_, Some(status @ 500..)) | (Some(status @ 500..), _) => format!("MinIO {status}"),
-                _ => "no MinIO, or it does not say".to_owned(),
-            },
-        );
+        recorder.add_summary(minio_health_summary(exchanges));
 
         if exchanges.iter().any(Exchange::is_server_error) {
             recorder.log.push_finding(ProbeFinding::ServerErrors, "");
@@ -202,6 +189,23 @@ fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut Pr
         .filter(|exchange| exchange.response.is_ok());
     for summary in answered.filter_map(Exchange::summary) {
         recorder.add_summary(summary);
+    }
+}
+
+fn minio_health_summary(exchanges: &[Exchange]) -> String {
+    let status = |kind| {
+        exchanges
+            .iter()
+            .find(|exchange| exchange.kind == kind)
+            .and_then(Exchange::status)
+    };
+    match (
+        status(RequestKind::Liveness),
+        status(RequestKind::ClusterHealth),
+    ) {
+        (Some(200), Some(200)) => "MinIO ok".to_owned(),
+        (_, Some(status @ 500..)) | (Some(status @ 500..), _) => format!("MinIO {status}"),
+        _ => "no MinIO, or it does not say".to_owned(),
     }
 }
 
@@ -257,12 +261,12 @@ fn record_conclusion(
     record_clock_skew(&request.location, exchanges, now, recorder);
     match (signing_keys(request), &request.keys) {
         (Some(keys), _) => {
-            match request.test_object {
-                _ if !exchanges.iter().all(Exchange::is_ok) => {}
-                Some(_) => recorder.log.push_finding(ProbeFinding::WritesWork, ""),
-                None => recorder
-                    .log
-                    .push_finding(ProbeFinding::ReadsWork, "; no write was tried"),
+            if exchanges.iter().all(Exchange::is_ok) {
+                let (finding, detail) = match request.test_object {
+                    Some(_) => (ProbeFinding::WritesWork, ""),
+                    None => (ProbeFinding::ReadsWork, "; no write was tried"),
+                };
+                recorder.log.push_finding(finding, detail);
             }
 
             recorder.add_summary(format!("keys {}", keys.origin));
@@ -270,6 +274,7 @@ fn record_conclusion(
                 recorder.add_summary("no write tried");
             }
         }
+        // There are keys, but they were withheld from a server that could not be authenticated.
         (None, Ok(_)) => {
             recorder.log.push_finding(
                 ProbeFinding::Context,

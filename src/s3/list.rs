@@ -19,7 +19,7 @@ use crate::suggestion::{Hint, placeholder};
 
 /// A page holds up to 1,000 keys.
 const MAX_PAGES: usize = 1000;
-const MAX_PAGE_BYTES: usize = 8 << 20;
+const MAX_PAGE_BYTES: usize = 8 * 1024 * 1024;
 
 /// An object in a bucket.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,6 +87,7 @@ async fn fetch_all_pages(
         objects.extend(page.objects);
         match page.continuation_token {
             None => return Ok(objects),
+            // The server repeats its token, so the listing would never end.
             Some(token) if continuation_token.as_ref() == Some(&token) => break,
             Some(token) => continuation_token = Some(token),
         }
@@ -198,6 +199,7 @@ fn parse_object(reader: &mut XmlReader<'_>) -> Option<StoredObject> {
             Event::Start(tag) => match tag.name().0 {
                 "Key" => key = Some(reader.read_text("Key")?),
                 "Size" => size = reader.read_text("Size")?.trim().parse().ok(),
+                // The next object starts before this one has ended.
                 "Contents" => return None,
                 _ => {}
             },

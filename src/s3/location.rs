@@ -114,6 +114,7 @@ impl S3Location {
             ),
         };
 
+        // The `bucket` setting can be `BUCKET/PATH`. The `prefix` setting is appended to that path.
         let bucket_path = bucket_path.unwrap_or_default();
         let (bucket, bucket_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
         let invalid_setting = |failure: Failure| UnsupportedStorage::Setting(failure.message);
@@ -258,6 +259,7 @@ mod tests {
 
     #[test]
     fn derives_tls_trust_and_the_amazon_endpoint() {
+        // `verifyTLS` is a field of the storage itself. All other settings are under `s3`.
         let minio = |more: Value| {
             let mut value =
                 json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": "https://minio"}});

@@ -10,7 +10,7 @@ use super::request::RequestSigner;
 use super::response::Exchange;
 use super::send::send;
 
-const PART_BYTES: usize = 1 << 20;
+const PART_BYTES: usize = 1024 * 1024;
 
 /// Tests both operations, then deletes the uploaded object or aborts the upload.
 pub(super) async fn run(

@@ -62,26 +62,8 @@ pub fn test_permissions(
     now: Timestamp,
 ) -> Result<Vec<PermissionReport>, Failure> {
     let deadline = Instant::now() + timeout;
-    let covers_whole_bucket = |location: &S3Location| {
-        locations
-            .iter()
-            .any(|other| other.bucket == location.bucket && other.prefix.is_empty())
-    };
     let tests = locations.iter().map(|location| async move {
-        // To test access outside a whole bucket, list another, nonexistent bucket.
-        let outside = if covers_whole_bucket(location) {
-            S3Location {
-                bucket: name.to_owned(),
-                ..location.clone()
-            }
-        } else {
-            location.clone()
-        };
-
-        let outside = S3Location {
-            prefix: String::new(),
-            ..outside
-        };
+        let outside = location_outside(location, locations, name);
         let client = build_client(location)?;
         let signer = RequestSigner::new(location, Some(keys), now)?;
         let mut report = test_location(&client, &signer, name, deadline).await;
@@ -110,6 +92,30 @@ pub fn test_permissions(
     .collect()
 }
 
+/// Returns a location that a key limited to `allowed` should not be able to list.
+///
+/// That is the top of the bucket of `location`. If the whole bucket is allowed, it is a bucket
+/// called `unused_name`, which does not exist.
+fn location_outside(
+    location: &S3Location,
+    allowed: &[S3Location],
+    unused_name: &str,
+) -> S3Location {
+    let is_whole_bucket_allowed = allowed
+        .iter()
+        .any(|other| other.bucket == location.bucket && other.prefix.is_empty());
+    let bucket = if is_whole_bucket_allowed {
+        unused_name.to_owned()
+    } else {
+        location.bucket.clone()
+    };
+    S3Location {
+        bucket,
+        prefix: String::new(),
+        ..location.clone()
+    }
+}
+
 async fn test_location(
     client: &Client,
     signer: &RequestSigner,
@@ -131,7 +137,7 @@ async fn test_location(
     ] {
         let exchange = send(client, request, deadline).await;
         report.add(&exchange);
-        // SeaweedFS would create a missing bucket on the first write.
+        // Stop before writing to a missing bucket, because SeaweedFS would create it.
         if exchange.response.is_err() || exchange.is_not_found() {
             return report;
         }
@@ -142,7 +148,8 @@ async fn test_location(
     report.add(&send(client, signer.get(&key), deadline).await);
 
     let removal = send(client, signer.delete(&key, None), deadline).await;
-    if !put.is_refusal() && !removal.is_ok() {
+    let may_be_written = !put.is_refusal();
+    if may_be_written && !removal.is_ok() {
         report.leftover_key = Some(key.clone());
     }
     report.add(&removal);
@@ -177,10 +184,9 @@ async fn test_location(
 impl PermissionReport {
     fn add(&mut self, exchange: &Exchange) {
         // After a denied write, a 404 still shows that reading is allowed.
-        let is_ok =
-            exchange.is_ok() || exchange.kind == RequestKind::Get && exchange.status() == Some(404);
-        let response = match &exchange.response {
-            _ if is_ok => Ok(Ok(())),
+        let is_permitted_read = exchange.kind == RequestKind::Get && exchange.status() == Some(404);
+        let result = match &exchange.response {
+            _ if exchange.is_ok() || is_permitted_read => Ok(Ok(())),
             Ok(response) => {
                 let code = response
                     .code
@@ -198,7 +204,7 @@ impl PermissionReport {
 
         self.operations.push(OperationTest {
             operation: exchange.kind.operation(),
-            result: response,
+            result,
         });
     }
 }

@@ -32,13 +32,6 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
     // MinIO limits the size of a policy, so drop prefixes that another prefix covers.
     for prefixes in buckets.values_mut() {
         let all = prefixes.clone();
-        let is_below = |prefix: &str, other: &str| {
-            prefix != other
-                && (other.is_empty()
-                    || prefix
-                        .strip_prefix(other)
-                        .is_some_and(|rest| rest.starts_with('/')))
-        };
         prefixes.retain(|prefix| !all.iter().any(|other| is_below(prefix, other)));
     }
 
@@ -51,7 +44,6 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
         }
     };
 
-    let allow = |actions: &[&str], resources: Vec<String>| json!({"Effect": "Allow", "Action": actions, "Resource": resources});
     let object_arns = |(name, prefixes): (&&str, &BTreeSet<&str>)| {
         prefixes
             .iter()
@@ -72,11 +64,13 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
 
     for (name, prefixes) in &buckets {
         let mut list = allow(&["s3:ListBucket"], vec![bucket_arn(name)]);
-        if !prefixes.contains("") {
+        let is_whole_bucket = prefixes.contains("");
+        if !is_whole_bucket {
             let patterns: Vec<String> = prefixes.iter().map(|prefix| pattern(prefix)).collect();
             list["Condition"] = json!({"StringLike": {"s3:prefix": patterns}});
             if is_old_minio {
                 let mut list_without_prefix = allow(&["s3:ListBucket"], vec![bucket_arn(name)]);
+                // `Null` matches only requests that have none of these parameters.
                 list_without_prefix["Condition"] =
                     json!({"Null": {"s3:prefix": true, "s3:delimiter": true, "s3:max-keys": true}});
                 statements.push(list_without_prefix);
@@ -87,6 +81,21 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
     }
 
     json!({"Version": "2012-10-17", "Statement": statements})
+}
+
+/// Returns whether `prefix` is a subfolder of `parent`. An empty prefix is the whole bucket.
+fn is_below(prefix: &str, parent: &str) -> bool {
+    if parent.is_empty() {
+        return !prefix.is_empty();
+    }
+    prefix
+        .strip_prefix(parent)
+        .is_some_and(|rest| rest.starts_with('/'))
+}
+
+fn allow(actions: &[&str], resources: Vec<String>) -> Value {
+    let resources = Value::from(resources);
+    json!({"Effect": "Allow", "Action": actions, "Resource": resources})
 }
 
 #[cfg(test)]
@@ -100,6 +109,8 @@ mod tests {
             S3Location::parse(&format!("https://minio/{path}"), "r", TlsTrust::System).unwrap()
         });
         let arn = |path: &str| format!("arn:aws:s3:::{path}");
+
+        // An old MinIO gets the four statements below, and one to list `a` without a prefix.
         assert_eq!(
             backup_policy(&locations, true)["Statement"]
                 .as_array()

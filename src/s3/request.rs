@@ -313,22 +313,18 @@ mod tests {
 
     fn example_redactor() -> Redactor {
         let value = |name: &str| {
-            let variables = [
-                ("AWS_ACCESS_KEY_ID", "sesame-key"),
-                ("AWS_SECRET_ACCESS_KEY", "sesame/secret+1"),
-            ];
-            Some(
-                variables
-                    .iter()
-                    .find(|(known, _)| *known == name)
-                    .map_or("sesame+token/==", |(_, value)| value)
-                    .to_owned(),
-            )
+            let text = match name {
+                "AWS_ACCESS_KEY_ID" => "sesame-key",
+                "AWS_SECRET_ACCESS_KEY" => "sesame/secret+1",
+                _ => "sesame+token/==",
+            };
+            Some(text.to_owned())
         };
 
+        let signature = "5e5a3e0123456789";
         redactor(
             &S3Credentials::from_variables(value, "x").unwrap(),
-            "5e5a3e0123456789",
+            signature,
         )
     }
 

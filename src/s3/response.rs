@@ -55,6 +55,7 @@ struct RequestNames {
 
 impl RequestKind {
     fn names(self) -> RequestNames {
+        // The "marker" is the test object that a probe writes, reads and deletes.
         let (label, operation, summary) = match self {
             Self::Liveness => ("health/live", "", None),
             Self::ClusterHealth => ("health/cluster", "", None),
@@ -154,6 +155,7 @@ impl Exchange {
             .filter(is_safe_code);
         let message = header("x-minio-error-desc").or_else(|| element_text(&text, "Message"));
         let is_list = matches!(kind, RequestKind::List | RequestKind::ListV1);
+        // Every real listing has `IsTruncated`, even an empty one.
         let is_invalid_list = is_list && status == 200 && !has_element(&text, "IsTruncated");
 
         let message = match (header("x-minio-server-status"), message) {
@@ -168,19 +170,15 @@ impl Exchange {
 
         // MinIO only names the region in the message: `the region is wrong; expecting 'eu-lab'`.
         let region_in_message = || {
-            Some(
-                text.split_once("expecting '")?
-                    .1
-                    .split_once('\'')?
-                    .0
-                    .to_owned(),
-            )
+            let (_, rest) = text.split_once("expecting '")?;
+            let (region, _) = rest.split_once('\'')?;
+            Some(region.to_owned())
         };
 
         let region = header("x-amz-bucket-region")
             .or_else(|| element_text(&text, "Region"))
             .or_else(region_in_message);
-        let response = S3Response {
+        let mut response = S3Response {
             status,
             code: if is_invalid_list {
                 Some("Failed to parse list bucket result".to_owned())
@@ -191,13 +189,20 @@ impl Exchange {
             date: header(DATE.as_str())
                 .and_then(|date| rfc2822::parse(&date).ok())
                 .map(|date| date.timestamp()),
-            version: header("x-amz-version-id").filter(|_| kind == RequestKind::Put),
-            etag: header("etag").filter(|_| kind == RequestKind::UploadPart),
-            upload_id: element_text(&text, "UploadId")
-                .filter(|_| kind == RequestKind::CreateUpload && status < 300),
+            version: None,
+            etag: None,
+            upload_id: None,
             region: region.filter(|region| target::parse_region(region).is_ok()),
             is_s3: is_s3(status, headers, &text),
         };
+        match kind {
+            RequestKind::Put => response.version = header("x-amz-version-id"),
+            RequestKind::UploadPart => response.etag = header("etag"),
+            RequestKind::CreateUpload if status < 300 => {
+                response.upload_id = element_text(&text, "UploadId");
+            }
+            _ => {}
+        }
 
         Self {
             kind,
@@ -233,8 +238,8 @@ impl Exchange {
         self.response.as_ref().ok().map(|response| response.status)
     }
 
-    /// Returns whether the server refused the request. After a 5xx it may still have been done, except after 507 (no space
-    /// left).
+    /// Returns whether the request certainly had no effect: a 4xx, or 507 (no space left). After
+    /// any other 5xx, the server may still have carried it out.
     pub(super) fn is_refusal(&self) -> bool {
         matches!(self.status(), Some(400..=499 | 507))
     }
@@ -252,7 +257,7 @@ impl Exchange {
     }
 
     fn is_signed(&self) -> bool {
-        self.kind.names().summary.is_some()
+        !self.kind.is_health() && self.kind != RequestKind::AnonymousHead
     }
 
     /// Returns whether a healthy storage would respond like this. Unsigned requests are expected to be denied.

@@ -14,7 +14,7 @@ use crate::http_client;
 use crate::suggestion::{Hint, placeholder};
 
 /// Only this much of a body is searched for an error.
-const MAX_BODY_BYTES: usize = 64 << 10;
+const MAX_BODY_BYTES: usize = 64 * 1024;
 
 /// Returns an HTTP client with the TLS settings of `location`.
 pub(super) fn build_client(location: &S3Location) -> Result<Client, Failure> {
@@ -23,6 +23,8 @@ pub(super) fn build_client(location: &S3Location) -> Result<Client, Failure> {
         // Plain HTTP must work on a machine without CA certificates.
         _ if !location.uses_tls() => builder.tls_certs_only([]),
         TlsTrust::System => builder,
+        // If the storage's CA bundle was not read, there is nothing to verify against. Callers must
+        // not send credentials then.
         TlsTrust::Any | TlsTrust::UnreadBundle { .. } => {
             builder.tls_danger_accept_invalid_certs(true)
         }
@@ -58,9 +60,8 @@ pub(super) fn without_query(url: &Url) -> &str {
 }
 
 pub(super) async fn send(client: &Client, request: S3Request, deadline: Instant) -> Exchange {
-    send_and_read(client, request, deadline, MAX_BODY_BYTES)
-        .await
-        .0
+    let (exchange, _body) = send_and_read(client, request, deadline, MAX_BODY_BYTES).await;
+    exchange
 }
 
 /// Like [`send`], but also returns up to `max_bytes` of the body.
@@ -93,7 +94,8 @@ pub(super) async fn send_and_read(
         let mut body = Vec::new();
 
         while let Some(chunk) = response.chunk().await? {
-            body.extend_from_slice(&chunk[..chunk.len().min(max_bytes - body.len())]);
+            let room_left = max_bytes - body.len();
+            body.extend_from_slice(&chunk[..chunk.len().min(room_left)]);
             if body.len() >= max_bytes {
                 break;
             }

@@ -60,15 +60,17 @@ pub(super) fn sign_request(
             .as_ref()
             .map(|token| ("x-amz-security-token", token.expose_secret())),
     );
+
+    // The signed headers have to be in alphabetical order. The HTTP client adds `host` itself.
     let host = host(&request.url);
-    let header_lines: Vec<String> = [("host", host.as_str())]
+    let mut signed_headers = vec![("host", host.as_str())];
+    signed_headers.extend_from_slice(&amz_headers);
+    let header_lines: Vec<String> = signed_headers
         .iter()
-        .chain(&amz_headers)
         .map(|(name, value)| format!("{name}:{value}\n"))
         .collect();
-    let header_names = [("host", "")]
+    let header_names = signed_headers
         .iter()
-        .chain(&amz_headers)
         .map(|(name, _)| *name)
         .collect::<Vec<_>>()
         .join(";");
@@ -85,6 +87,7 @@ pub(super) fn sign_request(
         hex(&Sha256::digest(canonical_request))
     );
 
+    // The signing key is a chain of HMACs over the day, the region, `s3` and `aws4_request`.
     let secret = format!("AWS4{}", keys.secret.expose_secret());
     let signing_key = scope
         .split('/')

@@ -14,7 +14,7 @@ use crate::model::probe::ProbeFinding;
 
 const BODY: &str = "Written by `leeward diagnose --write-probe`, which removes it at once; it may be deleted at any time.\n";
 /// The marker is padded, because a disk that is too full for a backup still accepts tiny objects.
-const MARKER_BYTES: usize = 1 << 20;
+const MARKER_BYTES: usize = 1024 * 1024;
 /// leeward's own error code for an object that is read back with different content.
 const MISMATCH_CODE: &str = "OtherBytes";
 /// One third of the remaining time is reserved for deleting the marker.
@@ -43,6 +43,7 @@ pub(super) async fn run(
 
     let is_written = put.is_ok();
     let has_response = put.response.is_ok();
+    // A bucket without active versioning may report the version `null`.
     let version = put
         .response
         .as_ref()
@@ -53,6 +54,7 @@ pub(super) async fn run(
     let mut exchanges = vec![put];
 
     if has_response {
+        // Read one extra byte, to notice an object that is longer than the marker.
         let (get, content) =
             send_and_read(client, signer.get(key), write_deadline, MARKER_BYTES + 1).await;
         exchanges.push(if is_written {

@@ -85,8 +85,12 @@ impl<'a> XmlReader<'a> {
                     Ok(Some(character)) => text.push(character),
                     _ => text.push_str(resolve_xml_entity(&entity).unwrap_or("\u{fffd}")),
                 },
-                // Nested markup is copied like text, so the redactor still finds a secret that was echoed unescaped.
-                _ => text.push_str(before.strip_suffix(self.remaining())?),
+                // Copy the source text of the event. That includes nested markup, so that a secret
+                // with an unescaped `<` stays intact and can be redacted later.
+                _ => {
+                    let consumed = before.strip_suffix(self.remaining())?;
+                    text.push_str(consumed);
+                }
             }
         }
     }

@@ -143,21 +143,31 @@ fn requests_reviews_only_when_the_reviewers_change() {
     );
 }
 
+// Patterns for random text. `\PC` matches any printable character.
+const TITLE: &str = "\\PC{1,30}";
+const BODY: &str = "(\\PC|\n|\r\n){0,80}";
+const USER_TEXT: &str = "(\\PC|\n){0,40}";
+
 proptest::proptest! {
     #[test]
     fn edits_are_idempotent_and_keep_the_surrounding_text(
-        titles in ("\\PC{1,30}", "\\PC{1,30}"),
-        bodies in ("(\\PC|\n|\r\n){0,80}", "(\\PC|\n|\r\n){0,80}"),
-        around in ("(\\PC|\n){0,40}", "(\\PC|\n){0,40}"),
+        (old_title, new_title) in (TITLE, TITLE),
+        (old_body, new_body) in (BODY, BODY),
+        (before, after) in (USER_TEXT, USER_TEXT),
     ) {
-        let text = format!("{}\n{}\n{}", around.0, new_description(&spec(&titles.0, &bodies.0), &marker()), around.1);
-        assert_eq!(plan_edit(&titles.0, &text, &spec(&titles.0, &bodies.0), &marker()), PullRequestEdit::default());
-        let new = spec(&titles.1, &bodies.1);
-        let once = plan_edit(&titles.0, &text, &new, &marker());
-        let title = once.title.unwrap_or(titles.0);
-let body = once.body.unwrap_or(text);
-        assert_eq!(title, titles.1);
-        assert!(body.starts_with(&format!("{}\n", around.0)) && body.ends_with(&format!("\n{}", around.1)), "{body}");
+        let old = spec(&old_title, &old_body);
+        let text = format!("{before}\n{}\n{after}", new_description(&old, &marker()));
+        assert_eq!(plan_edit(&old_title, &text, &old, &marker()), PullRequestEdit::default());
+
+        let new = spec(&new_title, &new_body);
+        let edit = plan_edit(&old_title, &text, &new, &marker());
+        let title = edit.title.unwrap_or(old_title);
+        let body = edit.body.unwrap_or(text);
+        assert_eq!(title, new_title);
+        assert!(body.starts_with(&format!("{before}\n")), "{body}");
+        assert!(body.ends_with(&format!("\n{after}")), "{body}");
+
+        // A second run finds nothing to change.
         assert_eq!(plan_edit(&title, &body, &new, &marker()), PullRequestEdit::default());
     }
 }

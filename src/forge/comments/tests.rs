@@ -37,13 +37,16 @@ fn creates_missing_updates_changed_and_deletes_surplus_comments() {
         comment(4, "bot", &part(3, 3, "three")),
     ];
 
+    // An unchanged report needs no step.
     assert_eq!(
         plan(
             &existing,
-            &[1, 2, 3].map(|n| part(n, 3, ["one", "two", "three"][n - 1]))
+            &[part(1, 3, "one"), part(2, 3, "two"), part(3, 3, "three")]
         ),
         []
     );
+
+    // A shorter report changes the total in every marker, and leaves one comment over.
     assert_eq!(
         plan(&existing, &[part(1, 2, "one"), part(2, 2, "more")]),
         [
@@ -52,10 +55,14 @@ fn creates_missing_updates_changed_and_deletes_surplus_comments() {
             CommentStep::Delete(4)
         ]
     );
+
+    // Only the comment of another user exists.
     assert_eq!(
         plan(&existing[..1], &[part(1, 1, "one")]),
         [CommentStep::Create(part(1, 1, "one"))]
     );
+
+    // An empty report removes all comments of the bot.
     assert_eq!(
         plan(&existing, &[]),
         [

@@ -164,7 +164,7 @@ fn ci_variables_identify_self_hosted_forges() {
         ("CI_SERVER_URL", "https://code.acme.example:8443/lab"),
         ("CI_API_V4_URL", "https://code.acme.example:8443/lab/api/v4"),
     ];
-    let port = [("GITEA_SERVER_URL", "https://code.acme.example:3000/git/")];
+    let gitea_with_port = [("GITEA_SERVER_URL", "https://code.acme.example:3000/git/")];
     let plain_http = [("GITEA_SERVER_URL", "http://code.acme.example")];
     let ssh = "git@code.acme.example:o/r.git";
 
@@ -196,7 +196,7 @@ fn ci_variables_identify_self_hosted_forges() {
         (
             ssh,
             None,
-            &port[..],
+            &gitea_with_port[..],
             "Gitea https://code.acme.example:3000/git https://code.acme.example:3000/git/api/v1 o/r",
         ),
         (
@@ -211,6 +211,7 @@ fn ci_variables_identify_self_hosted_forges() {
             &[][..],
             "GitLab https://code.acme.example https://code.acme.example/api/v4 o/r",
         ),
+        // Only the server variable is set, without the API variable.
         (
             ssh,
             Some(ForgeKind::Gitea),
@@ -276,7 +277,10 @@ proptest::proptest! {
         let url = format!("{scheme}://{user}:c4nary-c4nary@{rest}");
         let output = detect(&url, Some(ForgeKind::GitLab), &ForgeEnvironment::default());
         assert!(!output.contains("c4nary"), "{url}: {output}");
-        let output = detect(&format!("{user}c4nary-c4nary@{rest}"), Some(ForgeKind::GitLab), &ForgeEnvironment::default());
+
+        // The same secret in the user name of an scp-style address.
+        let url = format!("{user}c4nary-c4nary@{rest}");
+        let output = detect(&url, Some(ForgeKind::GitLab), &ForgeEnvironment::default());
         assert!(!output.contains("c4nary"), "{user} {rest}: {output}");
     }
 }

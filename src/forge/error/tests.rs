@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Returns the error kind and the message for a response.
-fn parse_error(code: u16, media_type: &str, body: &str) -> (ApiErrorKind, String) {
+/// Returns the error for a response. The token that has to be masked is `c4nary-c4nary`.
+fn parse_error(code: u16, media_type: &str, body: &str) -> ApiError {
     let response = ApiResponse {
         code,
         media_type: media_type.to_owned(),
@@ -16,8 +16,7 @@ fn parse_error(code: u16, media_type: &str, body: &str) -> (ApiErrorKind, String
     };
 
     let redactor = Redactor::new(["c4nary-c4nary"]);
-    let error = parse_response(&response, "`GET /x` on `h`", &redactor).unwrap_err();
-    (error.kind, error.failure.message)
+    parse_response(&response, "`GET /x` on `h`", &redactor).unwrap_err()
 }
 
 #[test]
@@ -36,7 +35,7 @@ fn classifies_status_codes() {
         (302, ApiErrorKind::InvalidResponse),
         (200, ApiErrorKind::InvalidResponse),
     ] {
-        assert_eq!(parse_error(code, "text/plain", "x").0, kind, "{code}");
+        assert_eq!(parse_error(code, "text/plain", "x").kind, kind, "{code}");
     }
 }
 
@@ -76,17 +75,19 @@ fn error_message_is_one_line_without_tokens_or_control_characters() {
             format!(": {expected}")
         };
         assert_eq!(
-            parse_error(422, json, body).1,
+            parse_error(422, json, body).failure.message,
             format!("`GET /x` on `h` returned 422{line}")
         );
     }
 
     assert_eq!(
-        parse_error(502, "text/html", "<html><title>Bad c4nary-c4nary</title>").1,
+        parse_error(502, "text/html", "<html><title>Bad c4nary-c4nary</title>")
+            .failure
+            .message,
         "`GET /x` on `h` returned 502: Bad ***"
     );
     assert_eq!(
-        parse_error(200, "text/html", "<html>").1,
+        parse_error(200, "text/html", "<html>").failure.message,
         "`GET /x` on `h` returned a non-JSON response (`text/html`)"
     );
 }

@@ -13,6 +13,7 @@ fn wait_for_headers(headers: &[(&str, &'static str)]) -> Option<Duration> {
 
 #[test]
 fn computes_the_wait_from_the_response_headers() {
+    // This date is 1795402800 in Unix time. A wait for a reset time gets one extra second.
     let date = ("date", "Mon, 23 Nov 2026 03:00:00 GMT");
     let seconds = |seconds| Some(Duration::from_secs(seconds));
     for (headers, wait) in [
@@ -21,6 +22,7 @@ fn computes_the_wait_from_the_response_headers() {
             vec![("retry-after", "Mon, 23 Nov 2026 03:00:09 GMT"), date],
             seconds(9),
         ),
+        // Without the server's date, a point in time gives no wait.
         (vec![("retry-after", "Mon, 23 Nov 2026 03:00:09 GMT")], None),
         (vec![("retry-after", "soon")], None),
         (
@@ -38,6 +40,7 @@ fn computes_the_wait_from_the_response_headers() {
             ],
             None,
         ),
+        // Requests remain.
         (
             vec![
                 ("x-ratelimit-remaining", "3"),
@@ -54,6 +57,7 @@ fn computes_the_wait_from_the_response_headers() {
             ],
             seconds(11),
         ),
+        // The reset time is out of range.
         (
             vec![
                 ("x-ratelimit-remaining", "0"),
@@ -69,25 +73,31 @@ fn computes_the_wait_from_the_response_headers() {
 
 #[test]
 fn distinguishes_rate_limits_from_missing_permissions() {
-    let none = None;
-    let seven = Some(Duration::from_secs(7));
+    let no_wait = None;
+    let seven_seconds = Some(Duration::from_secs(7));
     assert_eq!(
         detect_rate_limit(
             403,
-            none,
+            no_wait,
             b"{\"message\":\"Resource not accessible by integration\"}"
         ),
         (false, None)
     );
-    assert_eq!(detect_rate_limit(403, seven, b"{}"), (true, seven));
     assert_eq!(
-        detect_rate_limit(403, none, b"You have exceeded a secondary rate limit."),
+        detect_rate_limit(403, seven_seconds, b"{}"),
+        (true, seven_seconds)
+    );
+    assert_eq!(
+        detect_rate_limit(403, no_wait, b"You have exceeded a secondary rate limit."),
         (true, Some(SECONDARY_LIMIT_WAIT))
     );
     assert_eq!(
-        detect_rate_limit(403, none, b"API rate limit exceeded for 1.2.3.4"),
+        detect_rate_limit(403, no_wait, b"API rate limit exceeded for 1.2.3.4"),
         (true, None)
     );
-    assert_eq!(detect_rate_limit(429, none, b""), (true, None));
-    assert_eq!(detect_rate_limit(503, seven, b""), (false, seven));
+    assert_eq!(detect_rate_limit(429, no_wait, b""), (true, None));
+    assert_eq!(
+        detect_rate_limit(503, seven_seconds, b""),
+        (false, seven_seconds)
+    );
 }

@@ -36,6 +36,14 @@ const ALL_TOKENS: [(&str, &str); 8] = [
     ("CI_JOB_TOKEN", "h"),
 ];
 
+/// Returns the entries of [`ALL_TOKENS`] from `name` on, which unsets those that take precedence.
+fn tokens_from(name: &str) -> Vec<(&'static str, &'static str)> {
+    ALL_TOKENS
+        .into_iter()
+        .skip_while(|(variable, _)| *variable != name)
+        .collect()
+}
+
 #[test]
 fn each_host_gets_the_token_of_its_own_forge() {
     let github = "git@github.com:o/r";
@@ -44,7 +52,7 @@ fn each_host_gets_the_token_of_its_own_forge() {
     let gitea = "git@codeberg.org:o/r";
     assert_eq!(chosen_variable(github, None, &ALL_TOKENS), "GH_TOKEN");
     assert_eq!(
-        chosen_variable(github, None, &ALL_TOKENS[1..]),
+        chosen_variable(github, None, &tokens_from("GITHUB_TOKEN")),
         "GITHUB_TOKEN"
     );
     assert_eq!(
@@ -56,15 +64,17 @@ fn each_host_gets_the_token_of_its_own_forge() {
         "GH_ENTERPRISE_TOKEN"
     );
     assert_eq!(
-        chosen_variable(enterprise, None, &ALL_TOKENS[3..]),
+        chosen_variable(enterprise, None, &tokens_from("GITHUB_ENTERPRISE_TOKEN")),
         "GITHUB_ENTERPRISE_TOKEN"
     );
     assert_eq!(chosen_variable(gitlab, None, &ALL_TOKENS), "GITLAB_TOKEN");
     assert_eq!(chosen_variable(gitea, None, &ALL_TOKENS), "GITEA_TOKEN");
     assert_eq!(
-        chosen_variable(gitea, None, &ALL_TOKENS[6..]),
+        chosen_variable(gitea, None, &tokens_from("FORGEJO_TOKEN")),
         "FORGEJO_TOKEN"
     );
+
+    // A blank variable counts as unset.
     assert_eq!(
         chosen_variable(github, None, &[("GH_TOKEN", " "), ("GITHUB_TOKEN", "b\n")]),
         "GITHUB_TOKEN"

@@ -26,10 +26,10 @@ struct CopyPlanner<'a> {
     /// `BUCKET/PREFIX/copies/NAMESPACE/CLUSTER`, which clusters with the same name share.
     folder: String,
     /// The subfolder of this cluster.
-    instance: String,
+    instance_folder: String,
     /// The context and the API server, for a comment in each manifest.
     server: String,
-    copies: CopyScript,
+    script: CopyScript,
 }
 
 /// Plans the copies of the `retained` backups, and of the binlogs, to the storage or target `target_name`.
@@ -65,6 +65,7 @@ pub(super) fn plan_copies(
         .and_then(|name| spec.storages.get(name))
         .and_then(Storage::location);
 
+    // The collector could mistake copied binlogs in its folder for its own.
     if binlog_location.is_some_and(|location| format!("{location}/").starts_with(&copies_location))
     {
         return Err(unusable(format!(
@@ -73,7 +74,7 @@ pub(super) fn plan_copies(
         .into());
     }
 
-    let instance = instance_id(live, state);
+    let instance_folder = instance_id(live, state);
     // The script may run in another directory.
     let kubeconfig = request
         .access
@@ -82,12 +83,12 @@ pub(super) fn plan_copies(
         .map(std::path::absolute)
         .transpose()?;
 
-    let copies = CopyScript {
+    let script = CopyScript {
         cluster: format!("{namespace}/{cluster_name}"),
         target: target_name.to_owned(),
         namespace: namespace.to_owned(),
         context: live.client.context().unwrap_or_default().to_owned(),
-        restores: format!("restores/{namespace}/{cluster_name}/{instance}"),
+        restores: format!("restores/{namespace}/{cluster_name}/{instance_folder}"),
         kubeconfig: kubeconfig
             .map(|file| file.to_string_lossy().into_owned())
             .unwrap_or_default(),
@@ -102,9 +103,9 @@ pub(super) fn plan_copies(
         cluster_name,
         target,
         folder,
-        instance,
+        instance_folder,
         server: live.client.describe(),
-        copies,
+        script,
     };
 
     for entry in retained {
@@ -123,9 +124,9 @@ pub(super) fn plan_copies(
         }
     }
 
-    if planner.copies.backups.is_empty() && planner.copies.binlogs.is_empty() {
+    if planner.script.backups.is_empty() && planner.script.binlogs.is_empty() {
         let reason = planner
-            .copies
+            .script
             .left_out
             .first()
             .map(|reason| format!(": {reason}"))
@@ -138,12 +139,13 @@ pub(super) fn plan_copies(
         .into());
     }
 
-    Ok(planner.copies)
+    Ok(planner.script)
 }
 
 /// Returns a folder name that distinguishes a cluster from those with the same name on other API servers.
 ///
-/// Context names differ between machines, and in-cluster endpoints repeat between sites. The UID does neither.
+/// This is the UID of the cluster object, because context names differ between machines, and
+/// in-cluster addresses are the same everywhere. Without a valid UID, it is a checksum of those two.
 fn instance_id(live: &LiveCluster, state: &ClusterState) -> String {
     parse_object_name("UID", &state.meta.uid)
         .unwrap_or_else(|_| format!("{:08x}", crc32fast::hash(live.client.describe().as_bytes())))
@@ -163,6 +165,7 @@ pub(super) fn join_bucket(bucket: &str, path: &str) -> String {
 }
 
 /// Splits the destination of a Backup into its folder and the name with which its objects start.
+/// For example, `s3://bucket/prod/db-full` gives `("bucket/prod", "db-full")`.
 fn split_destination(destination: &str) -> Result<(String, String), String> {
     let destination =
         BackupDestination::parse(destination).ok_or("its location is not in a bucket")?;
@@ -171,7 +174,8 @@ fn split_destination(destination: &str) -> Result<(String, String), String> {
         .rsplit_once('/')
         .unwrap_or(("", &destination.path));
 
-    // Both become rclone patterns, so they must not contain special characters.
+    // Both become rclone patterns, so `parse_prefix` rejects special characters. The colons of the
+    // timestamp in a backup's name are harmless, and are hidden from that check.
     parse_prefix(path).map_err(|failure| failure.message)?;
     parse_prefix(&name.replace(':', "-")).map_err(|failure| failure.message)?;
     Ok((join_bucket(&destination.bucket, path), name.to_owned()))
@@ -199,7 +203,7 @@ impl CopyPlanner<'_> {
             } else {
                 backup.state.to_string()
             };
-            self.copies
+            self.script
                 .left_out
                 .push(format!("Backup `{name}` is {state}"));
             return Ok(());
@@ -207,7 +211,7 @@ impl CopyPlanner<'_> {
 
         let remote = self.add_remote(&recorded_storage(backup, spec));
         match (remote, split_destination(&backup.destination)) {
-            (Ok(remote), Ok((from, object_prefix))) => self.copies.backups.push(BackupCopy {
+            (Ok(remote), Ok((from, object_prefix))) => self.script.backups.push(BackupCopy {
                 backup: name.clone(),
                 uid: backup.meta.uid.clone(),
                 remote,
@@ -224,7 +228,7 @@ impl CopyPlanner<'_> {
                 name: object_prefix,
             }),
             (Err(reason), _) | (_, Err(reason)) => self
-                .copies
+                .script
                 .left_out
                 .push(format!("Backup `{name}`: {reason}")),
         }
@@ -239,7 +243,7 @@ impl CopyPlanner<'_> {
                 "binlogs on `{}`: they are still collected there",
                 storage.name
             );
-            self.copies.left_out.push(message);
+            self.script.left_out.push(message);
             return Ok(());
         }
 
@@ -249,7 +253,7 @@ impl CopyPlanner<'_> {
                 let to = self.destinations(&storage.name, |source| {
                     render_pitr_section(&storage.name, source)
                 })?;
-                self.copies.binlogs.push(BinlogCopy {
+                self.script.binlogs.push(BinlogCopy {
                     storage: storage.name.clone(),
                     remote,
                     from,
@@ -257,7 +261,7 @@ impl CopyPlanner<'_> {
                 });
             }
             Err(reason) => self
-                .copies
+                .script
                 .left_out
                 .push(format!("binlogs on `{}`: {reason}", storage.name)),
         }
@@ -267,11 +271,12 @@ impl CopyPlanner<'_> {
 
     /// Returns the name of a storage's rclone remote, which is added if it is new.
     fn add_remote(&mut self, storage: &Storage) -> Result<String, String> {
+        // The name of the storage becomes a folder on the target, so it has to be a valid prefix.
         parse_prefix(&storage.name).map_err(|failure| failure.message)?;
         let unnamed = rclone_remote("", storage)?;
 
-        // The first remote is the target.
-        let remotes = &mut self.copies.remotes;
+        // Reuse a source remote that differs only in its name. Index 0 is the target, not a source.
+        let remotes = &mut self.script.remotes;
         for existing in &remotes[1..] {
             let candidate = RcloneRemote {
                 name: existing.name.clone(),
@@ -296,7 +301,8 @@ impl CopyPlanner<'_> {
         storage: &str,
         render: impl Fn(&RestoreSource) -> anyhow::Result<String>,
     ) -> anyhow::Result<Destinations> {
-        let folder = format!("{}/{}/{storage}", self.folder, self.instance);
+        let folder = format!("{}/{}/{storage}", self.folder, self.instance_folder);
+        // Earlier versions of leeward copied without the subfolder for the instance.
         let legacy_folder = format!("{}/{storage}", self.folder);
 
         Ok(Destinations {
@@ -313,6 +319,7 @@ impl CopyPlanner<'_> {
             .as_object()
             .cloned()
             .unwrap_or_default();
+        // `folder` is `BUCKET/PATH` and already includes the prefix, so it replaces both fields.
         s3.retain(|field, value| field != "prefix" && !value.is_null() && value != "");
         s3.insert("bucket".to_owned(), folder.into());
 

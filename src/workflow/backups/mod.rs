@@ -64,14 +64,15 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         .ok_or_else(|| cluster_lookup::not_found_error(client, namespace, name))?;
     let spec = state.backup()?;
 
-    let operator = live
+    // Retention depends on the operator's version, which `leeward.yaml` can state per cluster.
+    let operator_version = live
         .id
         .as_ref()
         .and_then(|id| live.fleet.config().cluster(id)?.operator_version.as_deref());
     let mut retained = list_retained(
         &state,
         &backups,
-        operator.map(Version::parse).transpose()?,
+        operator_version.map(Version::parse).transpose()?,
         now,
     )?;
 
@@ -240,11 +241,14 @@ fn suggest_copy(
         command = command.flag("--storage", storage);
     }
 
+    // Suggest the first S3 storage that scheduled backups go to.
     let target = spec
         .schedules
         .iter()
         .filter_map(|schedule| spec.storages.get(&schedule.storage))
         .find(|storage| storage.kind() == "s3");
+
+    // Repeat the user's flags if they chose an API server. Otherwise name the context that was used.
     let access = &request.access;
     let context = if access.is_explicit() {
         access.context.as_deref()

@@ -78,8 +78,10 @@ pub(super) fn find(
     }
 }
 
-/// Looks up a target in `leeward.yaml`, where a cluster's entry overrides the global one. If the cluster's root is
-/// unknown, the entries of all clusters with its name have to agree.
+/// Looks up a target in `leeward.yaml`, where a cluster's entry overrides the global one.
+///
+/// `live.id` identifies the cluster in Git. If it is unknown, the entries of all clusters with the
+/// same name have to agree.
 fn find_configured_target(
     config: &Config,
     live: &LiveCluster,
@@ -98,17 +100,18 @@ fn find_configured_target(
     let LiveCluster {
         namespace, name, ..
     } = live;
+    // A key has the form `[ROOT:][NAMESPACE/]NAME`, where the root is the cluster's folder in Git.
     let matches_cluster = |key: &str| {
         let without_root = key.rsplit(':').next().unwrap_or_default();
         without_root == name || without_root == format!("{namespace}/{name}")
     };
-    let overrides = config
+    let mut overrides = config
         .clusters
         .iter()
-        .filter(|(key, entry)| matches_cluster(key) && entry.targets.contains_key(target_name));
-    let mut overrides = overrides.map(|(key, entry)| (key, &entry.targets[target_name]));
+        .filter(|(key, _)| matches_cluster(key))
+        .filter_map(|(key, cluster)| Some((key, cluster.targets.get(target_name)?)));
 
-    let Some((first, entry)) = overrides.next() else {
+    let Some((first_key, entry)) = overrides.next() else {
         return config
             .targets
             .get(target_name)
@@ -116,9 +119,9 @@ fn find_configured_target(
             .transpose();
     };
 
-    if let Some((other, _)) = overrides.find(|(_, other)| *other != entry) {
+    if let Some((other_key, _)) = overrides.find(|(_, other_entry)| *other_entry != entry) {
         let message = format!(
-            "leeward.yaml has two different targets `{target_name}` for this cluster: `{first}` and `{other}`"
+            "leeward.yaml has two different targets `{target_name}` for this cluster: `{first_key}` and `{other_key}`"
         );
         return Err(refused(message).hint(Hint::flag("--copy-to", placeholder("NAME"))));
     }

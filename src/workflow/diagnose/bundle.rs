@@ -21,8 +21,8 @@ const INDEX_FILE: &str = "evidence.json";
 const OBJECTS_FILE: &str = "objects.json";
 /// The format version. Version 2 added the Kubernetes objects and the origin of each log.
 const VERSION: u32 = 2;
-const MAX_INDEX_BYTES: u64 = 1 << 20;
-const MAX_OBJECTS_BYTES: u64 = 64 << 20;
+const MAX_INDEX_BYTES: u64 = 1024 * 1024;
+const MAX_OBJECTS_BYTES: u64 = 64 * 1024 * 1024;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -30,6 +30,7 @@ struct BundleIndex {
     version: u32,
     /// Always `Evidence`.
     kind: String,
+    /// The names of the clusters, the failing storage and the recovery target.
     subject: DiagnosisSubject,
     /// The name of the file with the Kubernetes objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -86,14 +87,14 @@ impl BundleWriter {
     ) -> anyhow::Result<File> {
         let file = format!("logs/{:02}.log", self.logs.len() + 1);
         let path = self.folder.join(&file);
-        let created = File::create(&path).with_context(|| save_error_context(&self.folder))?;
+        let log_file = File::create(&path).with_context(|| save_error_context(&self.folder))?;
         self.created.push(path);
         self.logs.push(BundledLog {
             name: name.to_owned(),
             file,
             origin: origin.cloned(),
         });
-        Ok(created)
+        Ok(log_file)
     }
 
     /// Completes the bundle by writing the Kubernetes objects and the index.
@@ -123,6 +124,8 @@ impl BundleWriter {
         };
 
         write(INDEX_FILE, serde_json::to_string_pretty(&index)?)?;
+
+        // The bundle is complete, so leave nothing for `drop` to remove.
         self.created.clear();
         Ok(())
     }
@@ -179,6 +182,7 @@ pub(super) fn open(
 }
 
 fn read_index(folder: &Path) -> Result<BundleIndex, Failure> {
+    // Check the kind and the version before the fields, to give a clear error for a newer format.
     let value: serde_json::Value = read_json(folder, INDEX_FILE, MAX_INDEX_BYTES)?;
     let version = value["version"].as_u64().unwrap_or_default();
     if value["kind"] != "Evidence" || version == 0 || version > u64::from(VERSION) {

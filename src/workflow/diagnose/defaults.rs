@@ -24,6 +24,7 @@ pub(super) struct TargetAdvice {
     pub(super) notes: Vec<String>,
 }
 
+/// Fills in the names that `subject` lacks. `observed` is the live state, `declared` that in Git.
 pub(super) fn complete_subject(
     subject: &mut DiagnosisSubject,
     diagnosis: &Diagnosis,
@@ -60,6 +61,7 @@ pub(super) fn complete_subject(
         );
     }
 
+    // If no storage in use was found at the failing endpoint, an earlier recovery may explain why.
     if subject.storage.is_none()
         && let Some(endpoint) = &diagnosis.leading.endpoint
         && let Some(incident) = history.find_ongoing_outage(endpoint, None)
@@ -75,11 +77,9 @@ pub(super) fn complete_subject(
 
 /// Returns the storage that failed: the only one in use on the endpoint of the diagnosis, or the only S3 storage in use.
 fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<String> {
-    let failed = diagnosis.leading.endpoint.as_deref();
-    let is_failed = |storage: &Storage| {
-        failed.map_or(storage.kind() == "s3", |failed| {
-            storage.endpoint() == failed
-        })
+    let is_failed = |storage: &Storage| match diagnosis.leading.endpoint.as_deref() {
+        Some(failed_endpoint) => storage.endpoint() == failed_endpoint,
+        None => storage.kind() == "s3",
     };
     let mut names = storages_in_use(clusters);
     names.retain(|name| {
@@ -104,7 +104,9 @@ fn list_s3_targets<'a>(
     let failing_endpoint = failing_storage
         .map(Storage::endpoint)
         .or_else(|| history.diagnosis.leading.endpoint.clone());
-    let mut check_usable = |name: &str, endpoint: &str, bucket: Option<&str>| {
+
+    // Returns whether a candidate is usable. If an earlier outage rules it out, adds a note.
+    let mut accept_or_note = |name: &str, endpoint: &str, bucket: Option<&str>| {
         if failing_endpoint.as_deref() == Some(endpoint) {
             return false;
         }
@@ -122,12 +124,13 @@ fn list_s3_targets<'a>(
 
     let mut names = Vec::new();
     for (name, entry) in history.declared.targets(cluster) {
+        // The setting can have the form `BUCKET/PREFIX`.
         let bucket = entry
             .bucket
             .as_deref()
             .and_then(|bucket| bucket.split('/').next());
         if entry.r#type == TargetType::S3
-            && check_usable(
+            && accept_or_note(
                 name,
                 &entry.canonical_endpoint().unwrap_or_default(),
                 bucket,
@@ -143,7 +146,7 @@ fn list_s3_targets<'a>(
 
     for storage in storages.values().filter(|storage| storage.kind() == "s3") {
         if !has_failed_probe(&storage.name, history.diagnosis)
-            && check_usable(&storage.name, &storage.endpoint(), storage.bucket())
+            && accept_or_note(&storage.name, &storage.endpoint(), storage.bucket())
         {
             names.push(&storage.name);
         }
@@ -177,6 +180,7 @@ fn choose_target(
     advice: &mut TargetAdvice,
 ) -> Option<String> {
     if s3_targets.is_empty() && !volumes.is_empty() {
+        // Buffering means writing backups to a volume until S3 is available again.
         advice.remedy = Some(Remedy::Buffer);
     }
 
@@ -205,6 +209,7 @@ struct OutageHistory<'a> {
 
 impl OutageHistory<'_> {
     /// Returns the open incident that moved backups away from a bucket, unless a write there has succeeded since.
+    /// Without a `bucket`, any bucket at `endpoint` counts.
     fn find_ongoing_outage(&self, endpoint: &str, bucket: Option<&str>) -> Option<&Incident> {
         self.declared.incidents.iter().find(|incident| {
             incident.action.is_outage()
@@ -215,6 +220,7 @@ impl OutageHistory<'_> {
         })
     }
 
+    /// Returns whether `bucket` failed in an incident, or Git no longer shows which buckets did.
     fn may_affect_bucket(&self, incident: &Incident, bucket: &str) -> bool {
         let failed_buckets: Vec<&str> = self
             .declared
@@ -238,14 +244,15 @@ impl OutageHistory<'_> {
             storages.any(|storage| storage.endpoint() == endpoint)
         };
 
-        let was_written = |probed: &&ProbeSummary| {
-            probed.cause == Cause::Healthy && probed.confidence == Confidence::Certain
+        // A probe is certain of a healthy storage only after it has written a test object.
+        let was_written = |probe: &&ProbeSummary| {
+            probe.cause == Cause::Healthy && probe.confidence == Confidence::Certain
         };
         self.diagnosis
             .probes
             .iter()
             .filter(was_written)
-            .filter_map(|probed| probed.storage.as_deref())
+            .filter_map(|probe| probe.storage.as_deref())
             .any(is_at_endpoint)
     }
 
@@ -270,8 +277,6 @@ fn has_failed_probe(storage: &str, diagnosis: &Diagnosis) -> bool {
     diagnosis
         .probes
         .iter()
-        .filter(|probed| probed.storage.as_deref() == Some(storage))
-        .any(|probed| {
-            probed.has_errors || !matches!(probed.cause, Cause::Healthy | Cause::CannotTell)
-        })
+        .filter(|probe| probe.storage.as_deref() == Some(storage))
+        .any(|probe| probe.has_errors || !matches!(probe.cause, Cause::Healthy | Cause::CannotTell))
 }

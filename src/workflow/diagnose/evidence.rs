@@ -23,7 +23,7 @@ pub(super) struct CollectedEvidence {
     pub(super) bundle: Option<BundleWriter>,
     /// The region with which a new target was probed.
     pub(super) target_region: Option<String>,
-    /// A note for the user, if the live cluster may belong to another site.
+    /// A note for the user, if the live cluster may be a namesake of the one in Git.
     pub(super) identity_note: Option<String>,
 }
 
@@ -65,7 +65,9 @@ pub(super) fn collect(
     let probes = match (&request.probe.scope, &observed) {
         (ProbeScope::Off, _) => Vec::new(),
         (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &request.probe, now)?],
+        // `observed` can also come from a bundle, whose storages are not probed.
         (_, Some(observed)) if request.live.is_some() => {
+            // Reading the cluster and probing share one time limit.
             let seconds_left = request
                 .probe
                 .timeout
@@ -136,7 +138,8 @@ fn open_bundles(
     }
 
     let is_live = request.live.is_some();
-    if snapshots.len() + usize::from(is_live) > 1 {
+    let object_source_count = snapshots.len() + usize::from(is_live);
+    if object_source_count > 1 {
         let hint = if is_live {
             "leave out --evidence".into()
         } else {

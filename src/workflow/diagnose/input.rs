@@ -14,9 +14,9 @@ use crate::model::probe::ProbeLog;
 use crate::redact::line::redact_line;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
-const BLOCK_BYTES: usize = 256 << 10;
+const BLOCK_BYTES: usize = 256 * 1024;
 /// A saved probe log is cut off at this size.
-const MAX_PROBE_BYTES: usize = 256 << 10;
+const MAX_PROBE_BYTES: usize = 256 * 1024;
 /// The magic bytes of compressed files, each with the program that decompresses them.
 const COMPRESSION_FORMATS: [(&[u8], &str); 3] = [
     (&[0x1f, 0x8b], "gzip"),
@@ -32,7 +32,7 @@ pub(super) struct LogInput {
     /// The pod and container that wrote the log, if known.
     pub(super) origin: Option<ContainerLogId>,
     /// Whether the user supplied the log, and may have copied it from a terminal or a web page.
-    may_be_pasted: bool,
+    is_from_user: bool,
 }
 
 enum LogReader {
@@ -52,22 +52,17 @@ impl LogInput {
         }
 
         let inputs = paths.iter().map(|path| {
-            let name = if path == stdin {
-                "stdin".to_owned()
+            let (name, reader) = if path == stdin {
+                ("stdin".to_owned(), LogReader::Stdin)
             } else {
-                path.display().to_string()
-            };
-            let reader = if path == stdin {
-                LogReader::Stdin
-            } else {
-                LogReader::File(path.clone())
+                (path.display().to_string(), LogReader::File(path.clone()))
             };
 
             Self {
                 name,
                 reader,
                 origin: None,
-                may_be_pasted: true,
+                is_from_user: true,
             }
         });
 
@@ -79,7 +74,7 @@ impl LogInput {
             name,
             reader: LogReader::File(path),
             origin,
-            may_be_pasted: false,
+            is_from_user: false,
         }
     }
 
@@ -88,7 +83,7 @@ impl LogInput {
             name: name.to_owned(),
             reader: LogReader::Probe(log),
             origin: None,
-            may_be_pasted: false,
+            is_from_user: false,
         }
     }
 
@@ -115,12 +110,12 @@ impl LogInput {
     fn probe_log(&self) -> anyhow::Result<Option<ProbeLog>> {
         match &self.reader {
             LogReader::Probe(log) => Ok(Some(log.clone())),
-            LogReader::File(_) if !self.may_be_pasted && is_probe(&self.name) => {
+            // A user's file is never a probe log, whatever its name is.
+            LogReader::File(_) if !self.is_from_user && is_probe(&self.name) => {
                 let mut bytes = Vec::new();
                 self.read(|block| {
-                    bytes.extend_from_slice(
-                        &block[..block.len().min(MAX_PROBE_BYTES - bytes.len())],
-                    );
+                    let room_left = MAX_PROBE_BYTES - bytes.len();
+                    bytes.extend_from_slice(&block[..block.len().min(room_left)]);
                     Ok(())
                 })?;
                 Ok(Some(ProbeLog::from_saved_text(&String::from_utf8_lossy(
@@ -152,7 +147,7 @@ impl LogInput {
             .zip(observed)
             .map(|(origin, observed)| observed.log_context(origin));
         let mut sink = LogSink::new(&self.name, context.unwrap_or_default(), file);
-        if self.may_be_pasted {
+        if self.is_from_user {
             sink = sink.with_paste_cleanup();
         }
 

@@ -24,7 +24,8 @@ pub(super) fn diagnose_with_git(
 
     // Saved evidence has to give the same result on a machine without the repository.
     let uses_bundle = !request.bundles.is_empty() || request.save_to.is_some();
-    if !blames_storage || has_live_storages || uses_bundle || request.logs.is_empty() {
+    let needs_git = blames_storage && !has_live_storages && !request.logs.is_empty();
+    if !needs_git || uses_bundle {
         return diagnosis;
     }
     let Ok(declared) = git.declared() else {
@@ -40,11 +41,14 @@ pub(super) fn diagnose_with_git(
         endpoints: endpoints.collect(),
         ..evidence.clone()
     });
-    if !request.subject.clusters.is_empty() || request.has_explicit_repository() {
+    let user_referred_to_git =
+        !request.subject.clusters.is_empty() || request.has_explicit_repository();
+    if user_referred_to_git {
         return with_endpoints;
     }
 
-    // The working directory alone must not change the result, so a difference becomes a note.
+    // The repository in the working directory may be unrelated to the logs. Keep the first
+    // diagnosis, and only mention that Git would change it.
     if with_endpoints.leading.cause != diagnosis.leading.cause {
         diagnosis.notes.push(format!(
             "no cluster of the repository in this folder has a storage at `{}`. With `--cluster NAME`, lines about other hosts are ignored",

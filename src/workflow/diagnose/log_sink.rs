@@ -30,6 +30,7 @@ impl LogSink {
 
     /// Removes the artifacts of copying and pasting before the log is saved or scanned.
     pub(super) fn with_paste_cleanup(self) -> Self {
+        // The step that sees the raw bytes does the cleanup. The masker runs only for a saved log.
         match self.file {
             Some(_) => Self {
                 masker: self.masker.pasted(),
@@ -65,8 +66,10 @@ impl LogSink {
 
     fn scan_and_save(&mut self, masked: &[u8]) {
         self.scanner.feed(masked);
-        if let Some(file) = &mut self.file {
-            self.write_error = self.write_error.take().or(file.write_all(masked).err());
+        if let Some(file) = &mut self.file
+            && let Err(error) = file.write_all(masked)
+        {
+            self.write_error.get_or_insert(error);
         }
     }
 }

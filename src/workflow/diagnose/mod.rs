@@ -3,6 +3,9 @@
 //! This workflow collects evidence from log files, the live cluster and S3 probes, and [`crate::diagnose`] determines
 //! the cause. Git supplies the names that the user left out. The evidence can be saved to a folder, called a bundle.
 //! A bundle has to give the same report on every machine, so Git does not contribute to that report.
+//!
+//! The *subject* is what the diagnosis is about: the names of the clusters, of the failing storage
+//! and of the recovery target. It starts with the user's flags, and each step fills in more.
 
 mod bundle;
 mod defaults;
@@ -69,7 +72,8 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
         &mut subject,
     ));
 
-    // The storage influences the diagnosis, so a bundle must not record one that was derived from the result.
+    // A known storage is an input of the diagnosis. The next steps may derive one from the result,
+    // so remember the actual input: the bundle has to reproduce this diagnosis.
     let diagnosed_storage = subject.storage.clone();
     fill_from_live_cluster(&mut subject, &diagnosis);
     let advice = fill_from_git(
@@ -134,14 +138,14 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
 }
 
 fn fill_from_live_cluster(subject: &mut DiagnosisSubject, diagnosis: &Diagnosis) {
-    let Some(site) = &diagnosis.context else {
+    let Some(live) = &diagnosis.context else {
         return;
     };
     if subject.clusters.is_empty() {
-        subject.clusters.push(site.cluster.clone());
+        subject.clusters.push(live.cluster.clone());
     }
     if subject.storage.is_none() {
-        subject.storage = site.storages.first().cloned();
+        subject.storage = live.storages.first().cloned();
     }
 }
 
@@ -168,7 +172,9 @@ fn fill_from_git(
         return advice;
     }
 
-    // A bundle records neither the advice nor a derived storage, so the run that saves it cannot use them.
+    // This run saves a bundle, and has to give the same report as a later run that reads it. A
+    // bundle records no advice and no derived storage. So drop the advice, and take the completed
+    // names only if they do not depend on a derived storage.
     if completed.storage == subject.storage {
         *subject = completed;
     }
@@ -189,19 +195,20 @@ fn find_declared_cluster<'a>(
 
 /// Computes the time until backups or binlogs are lost, from the live cluster.
 fn live_risk_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockReport> {
-    let (Some(observed), Some(site)) = (&evidence.observed, &diagnosis.context) else {
+    let (Some(observed), Some(live)) = (&evidence.observed, &diagnosis.context) else {
         return Vec::new();
     };
 
-    let failed = if site.since.is_some() {
-        site.storages.as_slice()
+    let are_backups_failing = live.since.is_some();
+    let failed = if are_backups_failing {
+        live.storages.as_slice()
     } else {
         &[]
     };
     observed
         .risk_clock(failed)
         .iter()
-        .map(|clock| ClockReport::new(clock, &site.cluster))
+        .map(|clock| ClockReport::new(clock, &live.cluster))
         .collect()
 }
 
@@ -223,6 +230,7 @@ fn declared_risk_clock(
     let facts = ClockFacts {
         failed_storages: subject.storage.as_slice(),
         is_paused: cluster.is_paused,
+        // A live run needs this estimate only if the cluster gave none.
         read_failed: request.live.is_some(),
         ..ClockFacts::from_git(now, &cluster.backup, cluster.binlog_expiry)
     };

@@ -50,8 +50,13 @@ impl FollowUps {
         };
 
         let is_live = request.live.is_some();
-        let live = (is_live && has_cluster)
-            .then(|| diagnose_with(request.access_flags.clone().optional_flag("--probe", url)));
+        let live = if is_live && has_cluster {
+            Some(diagnose_with(
+                request.access_flags.clone().optional_flag("--probe", url),
+            ))
+        } else {
+            None
+        };
 
         let storage =
             cluster.and_then(|cluster| cluster.backup.storages.get(subject.storage.as_ref()?));
@@ -124,9 +129,13 @@ pub(super) fn choose(
     subject: &DiagnosisSubject,
     follow_ups: &FollowUps,
 ) -> Option<SuggestedCommand> {
+    // `leading` is the most likely cause.
     let leading = &diagnosis.leading;
     if follow_ups.is_target_test {
-        return (leading.cause != Cause::Healthy).then(|| follow_ups.rerun.clone());
+        return match leading.cause {
+            Cause::Healthy => None,
+            _ => Some(follow_ups.rerun.clone()),
+        };
     }
 
     // The logs blame a storage that has just passed the probe. Check a newer backup before leaving that storage.
@@ -138,8 +147,8 @@ pub(super) fn choose(
     }
 
     // If a server responds without errors and the result is still open, the probe had no keys to test permissions with.
-    let lacks_keys = |probed: &ProbeSummary| {
-        probed.cause == Cause::CannotTell && probed.answers && !probed.has_errors
+    let lacks_keys = |probe: &ProbeSummary| {
+        probe.cause == Cause::CannotTell && probe.answers && !probe.has_errors
     };
     if leading.may_be_a_proxy()
         || (follow_ups.is_url_only && diagnosis.probes.iter().any(lacks_keys))
@@ -147,6 +156,7 @@ pub(super) fn choose(
         return Some(follow_ups.rerun_with_keys());
     }
 
+    // The cause rests on a probe from this machine, and is uncertain. Confirm it before a recovery.
     if leading.is_only_possible_from_here() {
         match leading.cause.remedy().action() {
             // The rejected keys may belong to something else, which is no reason for a rotation.

@@ -13,6 +13,7 @@ use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
 pub(super) const CLUSTER_PLACEHOLDER: &str = "NAMESPACE/NAME";
 
 /// Removes the names that Git does not declare from the subject, and returns notes about them.
+// RENAME: drop_undeclared_names
 pub(super) fn check_names(
     request: &DiagnoseRequest,
     git: &LazyRepository<'_>,
@@ -108,12 +109,13 @@ pub(super) fn drop_mismatched_storage(
             .iter()
             .flat_map(|cluster| cluster.backup.storages.values())
     };
-    let failed: BTreeSet<&str> = storages()
+    let failed_storages: BTreeSet<&str> = storages()
         .filter(|storage| storage.endpoint() == *endpoint)
         .map(|storage| storage.name.as_str())
         .collect();
 
-    // The lines that support one cause may mention several storages.
+    // The diagnosis names one endpoint, but the log lines that it cites may mention more. The
+    // user's storage is plausible if it is at any of them.
     let is_cited = |storage: &Storage| {
         let storage_endpoint = storage.endpoint();
         let host = storage_endpoint.split(':').next().unwrap_or_default();
@@ -121,21 +123,20 @@ pub(super) fn drop_mismatched_storage(
             || leading
                 .citations
                 .iter()
-                .any(|cite| cite.text.contains(host))
+                .any(|citation| citation.text.contains(host))
     };
 
-    let is_unrelated = |name: &mut String| {
-        !storages()
-            .filter(|storage| storage.name == *name)
-            .any(is_cited)
-    };
-    let name = subject
-        .storage
-        .take_if(|name| !failed.is_empty() && is_unrelated(name))?;
-    let failed = failed.into_iter().collect::<Vec<_>>().join("`, `");
+    let name = subject.storage.clone()?;
+    let is_plausible = storages().any(|storage| storage.name == name && is_cited(storage));
+    if is_plausible || failed_storages.is_empty() {
+        return None;
+    }
+
+    subject.storage = None;
+    let failed_storages = failed_storages.into_iter().collect::<Vec<_>>().join("`, `");
 
     Some(format!(
-        "the evidence is about storage `{failed}`, not about `{}`",
+        "the evidence is about storage `{failed_storages}`, not about `{}`",
         name.escape_debug()
     ))
 }

@@ -17,6 +17,7 @@ pub(super) struct FolderTest {
 }
 
 impl FolderTest {
+    /// Returns whether every call got a response (the outer `Ok`) and was allowed (the inner one).
     pub(super) fn has_passed(&self) -> bool {
         self.result
             .operations
@@ -84,11 +85,13 @@ impl KeyContext<'_> {
         };
         let mut notes = Vec::new();
 
-        // No backup can use such a key yet, so replacing its policy takes nothing away.
+        // An older MinIO refuses `HeadBucket` on a storage although it allows everything else. No
+        // backup can use such a key yet, so replacing its policy takes nothing away.
         let is_unusable = storages().any(FolderTest::lacks_only_head)
             && storages().all(|test| test.lacks_only_head() || !test.is_refused());
         if is_unusable {
-            let wider = backup_policy(&list_locations(&self.list_folders()), true);
+            let is_old_server = true;
+            let wider = backup_policy(&list_locations(&self.list_folders()), is_old_server);
             match self
                 .connect_admin()
                 .and_then(|admin| admin.set_policy(keys, &wider))
@@ -108,10 +111,16 @@ impl KeyContext<'_> {
             return Ok(notes);
         }
 
-        // Add the missing folders. If only `HeadBucket` still fails, use the wider policy for older servers.
+        // The first pass grants the normal policy for the folders that are refused. The second pass
+        // grants the wider policy for older servers where only `HeadBucket` still fails.
         for is_old_server in [false, true] {
-            let needs_rights =
-                |test: &&FolderTest| test.is_refused() && test.lacks_only_head() == is_old_server;
+            let needs_rights = |test: &&FolderTest| {
+                if is_old_server {
+                    test.lacks_only_head()
+                } else {
+                    test.is_refused() && !test.lacks_only_head()
+                }
+            };
             let missing: Vec<S3Location> = tests
                 .iter()
                 .filter(needs_rights)
@@ -143,18 +152,21 @@ impl KeyContext<'_> {
         Ok(notes)
     }
 
-    /// Removes the failed tests of folders for copies that are not needed, and returns a warning for each.
+    /// Turns a failed test into a warning if it is about a folder for copies of backups (see
+    /// `leeward backups --copy-to`) that is not needed. Returns the warnings.
     pub(super) fn drop_unneeded_copy_folders(&self, tests: &mut Vec<FolderTest>) -> Vec<String> {
         let mut warnings = Vec::new();
         tests.retain(|test| {
-            if test.folder.purpose != FolderPurpose::Copies
-                || !test.is_refused()
-                || test.result.leftover_key.is_some()
-            {
+            let is_refused_copy_folder =
+                test.folder.purpose == FolderPurpose::Copies && test.is_refused();
+            // A test object that could not be deleted has to appear in the report.
+            let left_test_object = test.result.leftover_key.is_some();
+            if !is_refused_copy_folder || left_test_object {
                 return true;
             }
 
-            // Only the old key can read the copies, so `--revoke` has to be sure that there are none.
+            // The folder is needed if it holds copies. If that is unknown, `--revoke` assumes that
+            // it does, because only the old key could read them.
             let is_needed = self
                 .has_objects(&test.folder)
                 .unwrap_or(self.request.action == KeyAction::Revoke);
@@ -183,6 +195,7 @@ impl KeyContext<'_> {
             return Some(!objects.is_empty());
         }
 
+        // The listing failed. A missing bucket has no objects, and any other error leaves it open.
         let test = self.test_folders(vec![folder.clone()], admin).ok()?.pop()?;
         test.has_code(MISSING_BUCKET).then_some(false)
     }

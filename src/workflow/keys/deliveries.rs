@@ -1,6 +1,7 @@
 //! Plans the deliveries of a new key: the shell commands that store it in each Secret.
 //!
 //! A Secret from Git gets one delivery for each source file. Any other Secret gets one for each site.
+//! A *site* is a Kubernetes API server, and a *root* is a folder in Git that is deployed to one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,16 +33,18 @@ impl KeyContext<'_> {
             .as_ref()
             .map(std::path::absolute)
             .transpose()?;
-
         let kubeconfig = kubeconfig.as_ref().map(|file| file.to_string_lossy());
 
-        let ids = self.scope.clusters.iter().map(|scoped| &scoped.cluster.id);
-        let unconfigured = ids.filter(|id| git.fleet.config().context(id).is_none());
-        let has_several_roots = unconfigured
+        // Different roots may be on different sites, so one context cannot be assumed for all.
+        let roots_without_context: BTreeSet<_> = self
+            .scope
+            .clusters
+            .iter()
+            .map(|scoped| &scoped.cluster.id)
+            .filter(|id| git.fleet.config().context(id).is_none())
             .map(|id| &id.root)
-            .collect::<BTreeSet<_>>()
-            .len()
-            > 1;
+            .collect();
+        let has_several_roots = roots_without_context.len() > 1;
 
         let mut deliveries = Vec::new();
         for (cluster, secret) in self.scope.secrets() {
@@ -93,12 +96,14 @@ impl KeyContext<'_> {
 
         withhold_competing_seals(&mut deliveries);
 
+        // Storages that share a Secret produce the same delivery. Keep the first.
         let mut seen = BTreeSet::new();
         deliveries.retain(|delivery| seen.insert((delivery.summary(), delivery.commands.clone())));
         Ok(deliveries)
     }
 
-    /// Returns the context for a cluster's commands. `has_several_roots` counts the roots without a configured context.
+    /// Returns the kubeconfig context for a cluster's commands, or `Unknown` if a guess could send
+    /// the key to the wrong site. `has_several_roots` is whether several roots have no configured context.
     fn choose_context<'a>(
         &'a self,
         git: &'a GitState,
@@ -123,12 +128,15 @@ impl KeyContext<'_> {
                     .context()
                     .map_or(KubeContext::Current, KubeContext::Named);
             }
+            // The cluster was not found, and neither was a different one with its name. Go on to
+            // the configuration and the flags.
             [] if !self.live.mismatched.contains(id) => {}
             _ => return KubeContext::Unknown,
         }
 
         match (config.context(id), self.request.contexts.as_slice()) {
             (Some(configured), _) => KubeContext::Named(configured),
+            // Git shows signs of several sites, but not which one has this cluster.
             _ if git.fleet.has_name_clash(id) || config.has_contexts() => KubeContext::Unknown,
             (None, []) => KubeContext::Current,
             (None, [only]) if !has_several_roots => KubeContext::Named(only),

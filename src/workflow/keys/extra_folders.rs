@@ -64,14 +64,15 @@ impl ExtraFolders {
         // Access to a storage's folder includes its subfolders.
         let configured: BTreeSet<String> = scope.locations.iter().map(S3Location::path).collect();
         extra_folders.folders.retain(|path, _| {
-            let parents = path.match_indices('/').map(|(end, _)| &path[..end]);
-            !parents
-                .chain([path.as_str()])
-                .any(|folder| configured.contains(folder))
+            let mut parents = path.match_indices('/').map(|(end, _)| &path[..end]);
+            let is_covered =
+                configured.contains(path) || parents.any(|parent| configured.contains(parent));
+            !is_covered
         });
         extra_folders
     }
 
+    /// Adds the folders of a live cluster's storages and Backups that use the key.
     fn add_live(
         &mut self,
         scope: &KeyScope,
@@ -117,7 +118,9 @@ impl ExtraFolders {
                     .path
                     .rsplit_once('/')
                     .map_or("", |(folder, _)| folder);
-                let s3 = json!({"bucket": destination.bucket, "prefix": prefix, "region": storage.string_field("region")});
+                // Describe the Backup's folder as a storage, so that it is validated like one.
+                let region = storage.string_field("region");
+                let s3 = json!({"bucket": destination.bucket, "prefix": prefix, "region": region});
                 let folder = Storage {
                     name: storage.name,
                     value: json!({"type": "s3", "s3": s3}),
@@ -134,6 +137,7 @@ impl ExtraFolders {
         }
     }
 
+    /// Adds the folder for copies on each target in `leeward.yaml` that uses the key.
     fn add_copies(&mut self, git: &GitState, scope: &KeyScope) {
         for ScopedCluster {
             cluster, storages, ..
@@ -164,6 +168,7 @@ impl ExtraFolders {
         }
     }
 
+    /// Adds `locations`, or records why they cannot be tested.
     fn add(
         &mut self,
         scope: &KeyScope,
@@ -182,7 +187,8 @@ impl ExtraFolders {
             ..
         } in locations
         {
-            // The key goes only to the server that Git or the flags name.
+            // Take the endpoint and TLS settings from the scope, whose locations share one server.
+            // That way a live object cannot direct the key to another server.
             let location = S3Location {
                 bucket,
                 prefix,
@@ -199,12 +205,11 @@ impl ExtraFolders {
 /// Returns the storage in a Backup's status, or else the cluster's storage of that name.
 fn recorded_storage(backup: &BackupObject, cluster: &DeployedCluster) -> Option<Storage> {
     if backup.s3.is_null() {
-        return cluster
-            .spec
-            .storages
-            .get(&backup.storage)
-            .filter(|_| backup.cluster == cluster.state.meta.name)
-            .cloned();
+        // The Backup may belong to another cluster in the namespace, which has its own storages.
+        if backup.cluster != cluster.state.meta.name {
+            return None;
+        }
+        return cluster.spec.storages.get(&backup.storage).cloned();
     }
 
     Some(Storage {

@@ -1,4 +1,6 @@
 //! Reads everything that the key workflow needs from Git: the clusters, their sites and the sources of their Secrets.
+//!
+//! A *site* is a Kubernetes API server, and a *root* is a kustomization that is deployed to one.
 
 use std::collections::BTreeSet;
 
@@ -14,12 +16,15 @@ use crate::workflow::{BuildOptions, RepositoryOptions};
 
 pub(super) struct GitState {
     pub(super) declared: DeclaredClusters,
+    /// Tells clusters with the same name on different sites apart.
     pub(super) fleet: Fleet,
+    /// The files that define the Secrets.
     pub(super) sources: SecretSources,
     /// A message for each folder that cannot be read, and so may hold more clusters.
     pub(super) unread: Vec<String>,
     /// Every file of the repository.
     pub(super) paths: BTreeSet<String>,
+    /// Clusters that may use the key but cannot be selected, such as those from Helm.
     pub(super) other_clusters: Vec<OtherCluster>,
     inventory: Inventory,
 }
@@ -30,9 +35,9 @@ impl GitState {
         let repository = Repository::open(&options.path)?;
         let tree = repository.tree(&repository.base(options.base.as_deref())?.commit)?;
         let paths = tree.walk()?;
-        let surveyed = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
-        let deployed = surveyed.deployed_roots()?;
-        let inventory = surveyed.inventory(&[])?;
+        let indexed = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+        let deployed = indexed.deployed_roots()?;
+        let inventory = indexed.inventory(&[])?;
 
         let broken = declared
             .unread
@@ -94,14 +99,20 @@ impl GitState {
     /// Returns `None` if an `ApplicationSet` generates any number of them.
     pub(super) fn count_deployments(&self, cluster: &ClusterId) -> Option<usize> {
         let installations = self.inventory.installations(&cluster.root);
+        if installations
+            .iter()
+            .any(|installation| installation.is_template)
+        {
+            return None;
+        }
+
+        // The owner is the Argo CD Application or Flux Kustomization that deploys the folder.
         let distinct: BTreeSet<_> = installations
             .iter()
             .map(|installation| (&installation.site, &installation.owner.object))
             .collect();
 
-        installations
-            .iter()
-            .all(|installation| !installation.is_template)
-            .then_some(distinct.len().max(1))
+        // A folder without a known owner counts as deployed once.
+        Some(distinct.len().max(1))
     }
 }

@@ -23,7 +23,13 @@ use crate::workflow::files;
 pub(super) const OLD_KEY_VARIABLE: &str = "OLD_ACCESS_KEY_ID";
 const EXPIRY_VARIABLE: &str = "KEY_EXPIRES";
 const GENERATED_KEY_PREFIX: &str = "leeward";
-const MAX_FILE_BYTES: u64 = 4 << 20;
+const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
+
+/// The longest access key that MinIO accepts.
+const ACCESS_KEY_CHARS: usize = 20;
+const ACCESS_KEY_RANDOM_BYTES: usize = 8;
+/// Gives 40 characters of Base64, the longest secret key that MinIO accepts.
+const SECRET_KEY_RANDOM_BYTES: usize = 30;
 
 /// Reads the new key. Returns `None` if the file is missing, or empty as after an interrupted run.
 ///
@@ -57,7 +63,8 @@ pub(super) fn append_old_keys(path: &Path, old: &[&SecretString]) -> std::io::Re
     file.sync_all()
 }
 
-/// Returns the old access keys, if there are any. Skips a pipe, which cannot be read twice.
+/// Like [`read_old_keys`], but returns an empty list instead of an error. Skips a pipe, which
+/// cannot be read twice.
 pub(super) fn recorded_old_keys(path: &Path) -> Vec<SecretString> {
     if path.is_file() {
         read_old_keys(path).unwrap_or_default()
@@ -146,18 +153,18 @@ pub(super) fn generate(
             .into());
     }
 
-    // MinIO accepts up to 20 characters for an access key and 40 for a secret key.
-    let mut random = [0; 38];
+    let mut random = [0; ACCESS_KEY_RANDOM_BYTES + SECRET_KEY_RANDOM_BYTES];
     getrandom::fill(&mut random).map_err(|error| external(format!("no random bytes: {error}")))?;
-    let (access_bytes, secret_bytes) = random.split_at(8);
+    let (access_bytes, secret_bytes) = random.split_at(ACCESS_KEY_RANDOM_BYTES);
     let hex = access_bytes
         .iter()
         .map(|byte| format!("{byte:02x}"))
         .collect::<Vec<_>>()
         .concat();
+    let suffix = &hex[..ACCESS_KEY_CHARS - GENERATED_KEY_PREFIX.len()];
 
     let mut lines = vec![
-        format!("AWS_ACCESS_KEY_ID={GENERATED_KEY_PREFIX}{}\n", &hex[..13]),
+        format!("AWS_ACCESS_KEY_ID={GENERATED_KEY_PREFIX}{suffix}\n"),
         format!(
             "AWS_SECRET_ACCESS_KEY={}\n",
             URL_SAFE_NO_PAD.encode(secret_bytes)

@@ -13,10 +13,10 @@ use crate::s3::S3Credentials;
 /// Checks that the printed commands would store exactly `keys`. The error says what to change in the file.
 pub(super) fn check(file: &Path, keys: &S3Credentials) -> Result<(), String> {
     // A pipe is empty when it is read again, and `/dev/stdin` is another file for each process.
-    if !file
-        .canonicalize()
-        .is_ok_and(|path| path.is_file() && path.to_str().is_some() && !path.starts_with("/dev/fd"))
-    {
+    let can_be_read_again = file.canonicalize().is_ok_and(|path| {
+        path.is_file() && path.to_str().is_some() && !path.starts_with("/dev/fd")
+    });
+    if !can_be_read_again {
         return Err("write the key to a regular file".to_owned());
     }
     let text = std::fs::read_to_string(file)
@@ -24,19 +24,15 @@ pub(super) fn check(file: &Path, keys: &S3Credentials) -> Result<(), String> {
         .filter(|text| !text.contains(['\0', '\u{feff}']));
     let text = text.ok_or("save it as UTF-8 without a byte order mark")?;
 
-    for (field, value) in
-        KEY_FIELDS
-            .into_iter()
-            .zip([Some(&keys.access), Some(&keys.secret), keys.token.as_ref()])
-    {
+    // `KEY_FIELDS` has the variable names of these values, in the same order.
+    let values = [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()];
+    for (field, value) in KEY_FIELDS.into_iter().zip(values) {
         let Some(value) = value else { continue };
         let value = value.expose_secret();
 
         // JSON, or Flux's variable substitution, would change these characters.
-        if !value
-            .chars()
-            .all(|c| c.is_ascii_graphic() && !matches!(c, '"' | '\\' | '$'))
-        {
+        let is_special = |c: char| !c.is_ascii_graphic() || matches!(c, '"' | '\\' | '$');
+        if value.contains(is_special) {
             return Err(format!(
                 "`{field}` has a space or a special character, so store the key yourself"
             ));

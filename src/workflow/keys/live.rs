@@ -1,4 +1,7 @@
 //! Reads the clusters that use a key, each from its own API server. Secrets are read by name, and only on request.
+//!
+//! One cluster in Git can be deployed to several API servers, called sites. It counts as read only
+//! if all its deployments were found, because a missed one may still use the old key.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -115,17 +118,19 @@ impl ClusterReader<'_> {
         id: &ClusterId,
         rotated_secrets: &BTreeSet<String>,
     ) -> anyhow::Result<()> {
-        let accesses = self.list_accesses(id);
-        let message = if accesses.is_empty() {
+        let servers = self.candidate_servers(id);
+        let message = if servers.is_empty() {
             "no --context"
         } else {
             "it is in none of the clusters that were read"
         };
         let mut reason = refused(message).hint(Hint::flag("--context", placeholder("NAME,OTHER")));
+
         let mut found = Vec::new();
+        // Clusters with the right name and storage endpoint that may or may not be the one in Git.
         let mut unidentified = Vec::new();
 
-        for access in accesses {
+        for access in servers {
             let client = self.connect(&access)?;
             let Some(namespace) = &id.namespace else {
                 break;
@@ -157,19 +162,23 @@ impl ClusterReader<'_> {
                 if uses_endpoint && !mismatch.is_certain() {
                     unidentified.push(cluster);
                 }
-            } else if cluster.state.meta.uid.is_empty()
-                || self.seen_uids.insert(cluster.state.meta.uid.clone())
-            {
+                continue;
+            }
+
+            let uid = &cluster.state.meta.uid;
+            let is_counted_already = !uid.is_empty() && self.seen_uids.contains(uid);
+            if !is_counted_already {
+                self.seen_uids.insert(uid.clone());
                 found.push(cluster);
             }
         }
 
-        let incomplete = if found.is_empty() {
-            Some(reason)
+        let completeness = if found.is_empty() {
+            Err(reason)
         } else {
-            self.check_count(id, found.len()).err()
+            self.check_count(id, found.len())
         };
-        if let Some(reason) = incomplete {
+        if let Err(reason) = completeness {
             self.live.unread.insert(id.clone(), reason);
         } else {
             // Unidentified clusters were not counted, but may be further deployments that Git does not show.
@@ -207,20 +216,25 @@ impl ClusterReader<'_> {
     }
 
     /// Returns the API servers that may run a cluster. The current context counts only with `--kubeconfig`.
-    fn list_accesses(&self, id: &ClusterId) -> Vec<KubeOptions> {
+    fn candidate_servers(&self, id: &ClusterId) -> Vec<KubeOptions> {
         let contexts = if self.request.contexts.is_empty() {
             vec![None]
         } else {
             self.request.contexts.iter().map(Some).collect()
         };
 
-        let mut seen = BTreeSet::new();
-        contexts
-            .into_iter()
-            .map(|context| KubeOptions::new(context, self.request.kubeconfig.as_ref(), DEADLINE))
-            .map(|flags| access_for(self.git.fleet.config(), id, &flags))
-            .filter(|access| access.is_explicit() && seen.insert(access.context.clone()))
-            .collect()
+        let mut servers: Vec<KubeOptions> = Vec::new();
+        for context in contexts {
+            let flags = KubeOptions::new(context, self.request.kubeconfig.as_ref(), DEADLINE);
+            let server = access_for(self.git.fleet.config(), id, &flags);
+            let is_listed = servers
+                .iter()
+                .any(|listed| listed.context == server.context);
+            if server.is_explicit() && !is_listed {
+                servers.push(server);
+            }
+        }
+        servers
     }
 
     fn connect(&mut self, access: &KubeOptions) -> anyhow::Result<Rc<KubeClient>> {

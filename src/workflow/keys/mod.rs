@@ -48,8 +48,10 @@ pub(crate) struct KeyOutcome {
 /// The request, and everything that both actions read before they contact the storage.
 struct KeyContext<'a> {
     request: &'a KeyRequest,
+    /// The clusters that get the key, and the S3 folders of their storages.
     scope: &'a KeyScope,
     live: LiveClusters,
+    /// The S3 folders of earlier Backups and of copies, which the key needs too.
     extra_folders: ExtraFolders,
     /// Empty unless the request asks for the current keys.
     current: CurrentKeys,
@@ -75,6 +77,7 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
         CurrentKeys::default()
     };
 
+    // Every folder that is accessed with an old key or the new one has to be covered.
     let mut access_keys = key_file::recorded_old_keys(&request.key_file);
     access_keys.extend_from_slice(&current.keys);
     access_keys.extend(new_key.as_ref().map(|keys| keys.access.clone()));
@@ -113,6 +116,7 @@ impl KeyContext<'_> {
             .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         };
 
+        // All locations are on the same server.
         MinioAdmin::connect(
             &self.scope.locations[0],
             keys,

@@ -25,7 +25,7 @@ use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 const COLLECTOR_CONTAINER: &str = "pitr";
 
 impl KeyContext<'_> {
-    /// Checks that no cluster uses an old key, and returns the Secrets that were read.
+    /// Checks that no cluster uses an old key. Returns `NAMESPACE/NAME` of each Secret that was read.
     ///
     /// # Errors
     /// Refuses if a Secret, an unfinished Backup or the binlog collector has the old key, or may have it.
@@ -74,7 +74,8 @@ impl KeyContext<'_> {
         Ok(checked)
     }
 
-    /// Refuses if the controller would put an old key back. Encrypted values cannot be checked.
+    /// Refuses if a Secret in Git has an old key, which Argo CD or Flux would put back. Encrypted
+    /// values cannot be checked.
     pub(super) fn check_git_secrets(
         &self,
         git: &GitState,
@@ -97,6 +98,7 @@ impl KeyContext<'_> {
         Ok(())
     }
 
+    /// Refuses a live Secret that is unreadable, has an old key, or has a damaged copy of the new one.
     fn check_secrets(
         &self,
         cluster: &DeployedCluster,
@@ -138,6 +140,7 @@ impl KeyContext<'_> {
         Ok(())
     }
 
+    /// Refuses while a Backup is unfinished, because its pod may have started with the old key.
     fn check_backups(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
         let running = cluster
             .backups
@@ -191,6 +194,7 @@ impl KeyContext<'_> {
             .any(|container| {
                 container.name == COLLECTOR_CONTAINER
                     && container.is_running
+                    // An unknown start time is `None`, which counts as earlier than any change.
                     && container.started_at < secret_changed_at
             });
 

@@ -1,5 +1,8 @@
-//! Clusters that can depend on a key although leeward cannot select them: those from Helm or templates, those in folders
-//! without a known controller, and further installations of a root.
+//! Finds the clusters that can depend on an S3 key although `--cluster` cannot select them.
+//!
+//! A *root* is a kustomization that is deployed by itself, and its *owner* is the Argo CD
+//! Application or Flux Kustomization that deploys it. This module covers the clusters in roots
+//! without an owner, those that a second owner installs again, and those from Helm or templates.
 
 use crate::builder::Builder;
 use crate::discovery::{Inventory, Root};
@@ -43,47 +46,34 @@ pub(super) fn find_other_clusters(
     builder: &Builder,
 ) -> Vec<OtherCluster> {
     let mut other_clusters = Vec::new();
-    let mut add_root = |root: &Root, reach: fn(&Cluster) -> SecretReach| match load_root_clusters(
-        files, root, builder,
-    ) {
-        Ok(clusters) => other_clusters.extend(clusters.into_iter().map(|cluster| OtherCluster {
-            description: format!("`{}`", cluster.id),
-            reach: reach(&cluster),
-            backup: Some(cluster.backup),
-            has_unread_input: false,
-        })),
-        Err(_) => other_clusters.push(OtherCluster {
-            description: format!("the cluster in `{}`", root.path),
-            reach: SecretReach::Namespace(None),
-            backup: None,
-            has_unread_input: true,
-        }),
-    };
 
     for root in &inventory.unowned {
-        add_root(root, |cluster| {
+        other_clusters.extend(clusters_in_root(files, root, builder, |cluster| {
             SecretReach::Namespace(cluster.id.namespace.clone())
-        });
+        }));
     }
 
     for root in &inventory.discovery.roots {
         for owner in &root.other_owners {
+            // Build the root as this owner deploys it, for example into another namespace.
             let installed = Root {
                 owner: Some(owner.clone()),
                 other_owners: Vec::new(),
                 ..root.clone()
             };
-            add_root(&installed, |cluster| {
+            other_clusters.extend(clusters_in_root(files, &installed, builder, |cluster| {
                 SecretReach::Root(cluster.id.root.clone())
-            });
+            }));
         }
     }
 
+    // These come from Helm or templates.
     for cluster in &inventory.unmanaged {
         let namespace = cluster
             .name
             .as_deref()
-            .and_then(|name| Some(name.split_once('/')?.0.to_owned()));
+            .and_then(|name| name.split_once('/'))
+            .map(|(namespace, _)| namespace.to_owned());
         other_clusters.push(OtherCluster {
             description: cluster.to_string(),
             backup: cluster.backup.clone(),
@@ -93,4 +83,31 @@ pub(super) fn find_other_clusters(
     }
 
     other_clusters
+}
+
+/// Returns the clusters of a root. A root that cannot be built gives one with unknown settings.
+fn clusters_in_root(
+    files: &dyn Files,
+    root: &Root,
+    builder: &Builder,
+    reach: fn(&Cluster) -> SecretReach,
+) -> Vec<OtherCluster> {
+    let Ok(clusters) = load_root_clusters(files, root, builder) else {
+        return vec![OtherCluster {
+            description: format!("the cluster in `{}`", root.path),
+            reach: SecretReach::Namespace(None),
+            backup: None,
+            has_unread_input: true,
+        }];
+    };
+
+    clusters
+        .into_iter()
+        .map(|cluster| OtherCluster {
+            description: format!("`{}`", cluster.id),
+            reach: reach(&cluster),
+            backup: Some(cluster.backup),
+            has_unread_input: false,
+        })
+        .collect()
 }

@@ -32,7 +32,9 @@ impl KeyContext<'_> {
         };
 
         let mut notes = self.current.notes.clone();
-        notes.extend(self.record_old_keys(&keys).err());
+        if let Err(note) = self.record_old_keys(&keys) {
+            notes.push(note);
+        }
         for reason in self
             .scope
             .unchecked
@@ -77,6 +79,7 @@ impl KeyContext<'_> {
             && let Some(git) = git
         {
             report.warnings = [folder_warnings, self.list_warnings()].concat();
+            // A delivery is the set of shell commands that stores the key in one Secret.
             report.deliveries = self.plan_deliveries(git, &keys)?;
 
             if let Err(advice) = key_file_format::check(path, &keys) {
@@ -116,10 +119,12 @@ impl KeyContext<'_> {
             .collect();
 
         let result = if !missing.is_empty() {
+            // Appending is safe only if the file consists of plain `NAME=VALUE` lines.
             key_file_format::check(path, new_key).and_then(|()| {
                 key_file::append_old_keys(path, &missing).map_err(|error| error.to_string())
             })
         } else if recorded.is_empty() && !self.current.keys.is_empty() {
+            // Every current key is known, and the only known key is the new one.
             Err("the Secrets have the new key already".to_owned())
         } else {
             Ok(())
@@ -159,10 +164,11 @@ impl KeyContext<'_> {
         let expiry = lifetime.map(|lifetime| (self.now + lifetime).to_zoned(TimeZone::UTC).date());
         let keys = key_file::generate(path, &self.current.keys, expiry)?;
         self.register_key(&keys).map_err(|error| {
-            if matches!(
+            let is_surely_unregistered = matches!(
                 error.reason,
                 ErrorReason::Forbidden | ErrorReason::Rejected | ErrorReason::NotAsked
-            ) {
+            );
+            if is_surely_unregistered {
                 drop(std::fs::remove_file(path));
                 return self.storage_failure(error);
             }
@@ -186,9 +192,12 @@ impl KeyContext<'_> {
         let expires_at = next_day
             .and_then(|day| day.to_zoned(TimeZone::UTC).ok())
             .map(|start| start.timestamp());
+
+        // Start with the narrow policy. `repair_policy` widens it if the server turns out to be old.
+        let is_old_server = false;
         self.connect_admin()?.create_key(
             keys,
-            &backup_policy(&list_locations(&self.list_folders()), false),
+            &backup_policy(&list_locations(&self.list_folders()), is_old_server),
             expires_at,
         )
     }

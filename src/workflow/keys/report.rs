@@ -49,8 +49,8 @@ impl KeyContext<'_> {
             .filter(|scoped| scoped.has_collector())
             .collect();
 
-        let only_restarts = !request.is_for_target() && expiry.is_none();
-        if only_restarts && with_collector.is_empty() {
+        let is_only_for_restart = !request.is_for_target() && expiry.is_none();
+        if is_only_for_restart && with_collector.is_empty() {
             return None;
         }
 
@@ -68,10 +68,13 @@ impl KeyContext<'_> {
 
         command = command.optional_flag("--key-expires", expiry);
 
+        // A command without `--cluster` applies to all clusters.
         let cluster_names: Vec<&String> =
-            if only_restarts && with_collector.len() < self.scope.clusters.len() {
+            if is_only_for_restart && with_collector.len() < self.scope.clusters.len() {
+                // Leave out the clusters that have no collector to restart.
                 with_collector.iter().map(|scoped| &scoped.name).collect()
             } else if !request.is_for_target() && !request.clusters.is_empty() {
+                // Add the clusters that get the key through a shared Secret.
                 request
                     .clusters
                     .iter()

@@ -37,13 +37,16 @@ impl KeyContext<'_> {
             .into());
         }
 
-        // Check the clusters first, before their connections time out. But report a failing new key first, which is more useful.
+        // The clusters are checked first, because testing the key could use up the deadline of their
+        // connections. Their error is raised second, because a broken new key matters more.
         let checked_secrets = self.check_clusters(&old_keys, &new_key);
         let mut report = self.require_working(&new_key)?;
         report.secrets = checked_secrets?;
         if let Some(git) = git {
             self.check_git_secrets(git, &old_keys)?;
         }
+
+        // This result stands unless the loop finds an old key that still works.
         report.operation = "already-revoked";
         report.next = None;
 
@@ -86,6 +89,7 @@ impl KeyContext<'_> {
                 self.request.key_file.display(),
                 failed.folder.location.path()
             );
+            // Remove the switch before adding it, so that it appears exactly once.
             let flags = self
                 .request
                 .provide_flags
@@ -120,14 +124,10 @@ impl KeyContext<'_> {
                 .and_then(|admin| admin.find_account(key, &new_key.access));
             let account = account.map_err(|error| self.storage_failure(error))?;
             if let Account::User { active_keys } = &account {
-                let others = active_keys
-                    .iter()
-                    .filter(|active_key| {
-                        !old_keys
-                            .iter()
-                            .any(|key| secrets::is_same_key(key, active_key))
-                    })
-                    .count();
+                // Disabling a MinIO user stops all its access keys, so each has to be an old key.
+                let is_old =
+                    |key: &SecretString| old_keys.iter().any(|old| secrets::is_same_key(old, key));
+                let others = active_keys.iter().filter(|key| !is_old(key)).count();
 
                 if others > 0 {
                     let message = format!(

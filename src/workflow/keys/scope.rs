@@ -68,12 +68,14 @@ impl KeyScope {
     /// Adds the storages that share a Secret with the selected ones. If one is on another server, the Secret has a conflict.
     pub(super) fn add_sharing_storages(&mut self, git: &GitState) -> Result<(), Failure> {
         let selected = self.clusters.clone();
+        // The index of each cluster in `self.clusters`.
         let mut positions: BTreeMap<_, _> = selected
             .iter()
             .map(|scoped| &scoped.cluster.id)
             .zip(0..)
             .collect();
 
+        // The storages of a group always have the same key. Each is a "reader" of a shared Secret.
         for group in sharing::find_groups(git, &selected) {
             let (on_same_server, on_other_servers): (Vec<_>, Vec<_>) = group
                 .into_iter()
@@ -93,10 +95,10 @@ impl KeyScope {
                     self.conflicts.insert(reader.secret, reason.clone());
                 }
 
-                let position = *positions
-                    .entry(&reader.cluster.id)
-                    .or_insert(self.clusters.len());
-                if position == self.clusters.len() {
+                let next_position = self.clusters.len();
+                let position = *positions.entry(&reader.cluster.id).or_insert(next_position);
+                let is_new_cluster = position == next_position;
+                if is_new_cluster {
                     let name = git.declared.display_name(&reader.cluster.id);
                     self.added_clusters.push(name.clone());
                     self.clusters.push(ScopedCluster {
@@ -119,7 +121,8 @@ impl KeyScope {
         Ok(())
     }
 
-    /// Adds the folders of an unselectable cluster that may share a Secret. Records if its use of the key is unknown.
+    /// Takes account of a cluster that `--cluster` cannot select, such as one from Helm. Adds its
+    /// folders if it may share a Secret, and adds it to `unchecked` if it may use the key unnoticed.
     pub(super) fn add_other_cluster(&mut self, other: &OtherCluster) {
         let name = &other.description;
         let Some(backup) = &other.backup else {
@@ -133,32 +136,35 @@ impl KeyScope {
             .values()
             .filter(|storage| storage.endpoint() == self.endpoint)
             .collect();
+
+        // A second installation of a Git folder in scope is checked along with the first one.
         let is_checked = matches!(other.reach, SecretReach::Root(_))
             && self
                 .secrets()
                 .any(|(cluster, _)| other.reach.includes(cluster));
 
-        if !storages.is_empty() && !is_checked {
-            self.unchecked.push(format!(
-                "{name} uses the same endpoint, and leeward cannot check it"
-            ));
-        } else if !is_checked
-            && (other.has_unread_input
+        if !is_checked {
+            let has_unknown_endpoint = other.has_unread_input
                 || backup
                     .storages
                     .values()
-                    .any(Storage::has_unresolved_endpoint))
-        {
-            self.unchecked
-                .push(format!("Git does not show which endpoint {name} uses"));
+                    .any(Storage::has_unresolved_endpoint);
+            if !storages.is_empty() {
+                self.unchecked.push(format!(
+                    "{name} uses the same endpoint, and leeward cannot check it"
+                ));
+            } else if has_unknown_endpoint {
+                self.unchecked
+                    .push(format!("Git does not show which endpoint {name} uses"));
+            }
         }
 
         for storage in storages {
             let secret = storage.credentials_secret();
-            if self
-                .secrets()
-                .any(|(cluster, name)| secret == Some(name) && other.reach.includes(cluster))
-            {
+            let may_share_secret = self.secrets().any(|(cluster, secret_name)| {
+                secret == Some(secret_name) && other.reach.includes(cluster)
+            });
+            if may_share_secret {
                 match storage_locations(storage, backup) {
                     Ok(locations) => locations
                         .into_iter()

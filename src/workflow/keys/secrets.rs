@@ -9,6 +9,9 @@ use super::key_file::OLD_KEY_VARIABLE;
 use super::live::LiveClusters;
 use crate::s3::S3Credentials;
 
+/// The origin of keys is used only in messages, and this module shows none of those.
+const NO_ORIGIN: &str = "";
+
 /// The access keys in the Secrets that get the new key.
 #[derive(Default)]
 pub(super) struct CurrentKeys {
@@ -34,12 +37,13 @@ impl CurrentKeys {
                     .iter()
                     .filter_map(|name| cluster.secrets.get(name))
             }) {
-                match secret
-                    .as_ref()
-                    .map(|secret| S3Credentials::from_secret(secret, ""))
-                {
-                    Ok(Ok(keys)) => current.add(keys.access.expose_secret().trim()),
-                    Ok(Err(_)) => {}
+                match secret {
+                    Ok(secret) => {
+                        // A Secret without keys has nothing to revoke.
+                        if let Ok(keys) = S3Credentials::from_secret(secret, NO_ORIGIN) {
+                            current.add(keys.access.expose_secret().trim());
+                        }
+                    }
                     Err(error) => current.notes.push(format!(
                         "the old key of {id} is not known: {}",
                         error.message
@@ -71,16 +75,17 @@ impl CurrentKeys {
     }
 }
 
-/// Returns whether a Secret has the access key of `tested`, but differs from it in any byte.
+/// Returns whether a Secret has the access key of `tested` without being an exact copy of `tested`,
+/// for example because of a wrong secret key or a trailing newline.
 pub(super) fn has_altered_key(secret: &Value, tested: &S3Credentials) -> bool {
     fn expose(keys: &S3Credentials) -> [Option<&str>; 3] {
         [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]
             .map(|part| part.map(SecretString::expose_secret))
     }
 
-    contains_key(secret, std::slice::from_ref(&tested.access))
-        && !S3Credentials::from_secret(secret, "")
-            .is_ok_and(|stored| expose(&stored) == expose(tested))
+    let is_exact_copy = S3Credentials::from_secret(secret, NO_ORIGIN)
+        .is_ok_and(|stored| expose(&stored) == expose(tested));
+    contains_key(secret, std::slice::from_ref(&tested.access)) && !is_exact_copy
 }
 
 /// Returns whether any entry of a Secret holds one of the access keys.

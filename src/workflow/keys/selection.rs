@@ -1,4 +1,5 @@
-//! Resolves the storage and cluster names of a request into the scope of the key.
+//! Resolves the names in a request into the scope of an S3 key: the clusters that get the key, and
+//! the folders in which it has to work.
 
 use std::collections::BTreeSet;
 
@@ -133,17 +134,16 @@ fn scope_of_storage(
         }
     };
 
-    let has_storage = |cluster: &&&Cluster| cluster.backup.storages.contains_key(&name);
-    let Some(first) = clusters.iter().find(has_storage) else {
+    let mut with_storage = clusters
+        .iter()
+        .filter(|cluster| cluster.backup.storages.contains_key(&name));
+    let Some(first) = with_storage.next() else {
         return Err(unknown_storage(&name, &clusters));
     };
 
+    // A key belongs to one server, so the name has to mean the same endpoint in every cluster.
     let endpoint = storage_endpoint(first, &name);
-    if let Some(other) = clusters
-        .iter()
-        .filter(has_storage)
-        .find(|cluster| storage_endpoint(cluster, &name) != endpoint)
-    {
+    if let Some(other) = with_storage.find(|cluster| storage_endpoint(cluster, &name) != endpoint) {
         let first_name = declared.display_name(&first.id);
         let other_name = declared.display_name(&other.id);
         let message = format!(
@@ -209,10 +209,10 @@ fn scope_of_target(
         name: target_name.to_owned(),
         ..KeyScope::default()
     };
-    let mut names = Vec::new();
+    let mut known_targets = Vec::new();
     for cluster in select_clusters(request, declared)? {
         let targets = declared.targets(cluster);
-        names.extend(targets.iter().map(|(name, _)| (*name).to_owned()));
+        known_targets.extend(targets.iter().map(|(name, _)| (*name).to_owned()));
         let Some((_, entry)) = targets.iter().find(|(name, _)| *name == target_name) else {
             continue;
         };
@@ -250,7 +250,7 @@ fn scope_of_target(
             "leeward.yaml has no target `{}`",
             target_name.escape_debug()
         );
-        let flags = match closest_name(target_name, names.iter().map(String::as_str)) {
+        let flags = match closest_name(target_name, known_targets.iter().map(String::as_str)) {
             Some(name) => Arguments::new().flag("--to", name),
             None => Arguments::new()
                 .flag("--to", placeholder("NAME"))

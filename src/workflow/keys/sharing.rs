@@ -1,4 +1,7 @@
 //! Finds every storage that gets the new key because it shares a Secret, or the Secret's source, with a selected one.
+//!
+//! The *source* is what defines the Secret in Git, such as a sealed Secret. One source can supply
+//! the Secrets of several clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,6 +45,7 @@ pub(super) fn find_groups<'a>(
         );
     }
 
+    // The selected storages come first, because only they start a group.
     let selected_count = readers.len();
     for cluster in &git.declared.clusters {
         readers.extend(
@@ -53,6 +57,18 @@ pub(super) fn find_groups<'a>(
         );
     }
 
+    connected_groups(git, readers, selected_count)
+}
+
+/// Returns the groups of linked readers that contain one of the first `selected_count` readers.
+///
+/// Two readers are linked if their Secrets have the same source, or may be the same object.
+fn connected_groups<'a>(
+    git: &GitState,
+    readers: Vec<SecretReader<'a>>,
+    selected_count: usize,
+) -> Vec<Vec<SecretReader<'a>>> {
+    // Both maps hold indexes into `readers`.
     let mut by_source: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     let mut by_name: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
     for (index, reader) in readers.iter().enumerate() {
@@ -65,7 +81,7 @@ pub(super) fn find_groups<'a>(
         }
     }
 
-    // Two readers are linked by a common source or a common Secret. Each connected component is a group.
+    // Search depth-first. An index leaves its map when it is followed, so it is not scanned again.
     let mut remaining: BTreeMap<usize, SecretReader<'_>> =
         readers.into_iter().enumerate().collect();
     let mut groups = Vec::new();
@@ -76,25 +92,21 @@ pub(super) fn find_groups<'a>(
             let Some(reader) = remaining.remove(&index) else {
                 continue;
             };
-            pending.extend(
-                reader
-                    .source
-                    .as_ref()
-                    .and_then(|source| by_source.remove(source))
-                    .unwrap_or_default(),
-            );
 
-            let is_linked = |other: &usize| {
+            if let Some(source) = &reader.source
+                && let Some(same_source) = by_source.remove(source)
+            {
+                pending.extend(same_source);
+            }
+
+            // A reader that is no longer in `remaining` is grouped already, and is skipped above.
+            let is_grouped_or_linked = |other: &usize| {
                 remaining
                     .get(other)
                     .is_none_or(|other| reader.may_share(other, git))
             };
-            pending.extend(
-                by_name
-                    .entry(reader.qualified_name())
-                    .or_default()
-                    .extract_if(.., is_linked),
-            );
+            let same_name = by_name.entry(reader.qualified_name()).or_default();
+            pending.extend(same_name.extract_if(.., is_grouped_or_linked));
 
             group.push(reader);
         }
@@ -109,9 +121,10 @@ pub(super) fn find_groups<'a>(
 
 impl<'a> SecretReader<'a> {
     fn new(git: &GitState, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
-        let name = storage
-            .credentials_secret()
-            .filter(|_| storage.kind() == "s3")?;
+        if storage.kind() != "s3" {
+            return None;
+        }
+        let name = storage.credentials_secret()?;
         let source = match git.sources.find(&cluster.id, name) {
             SecretLookup::Found(source) => Some(source_id(&source)),
             SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
@@ -136,8 +149,8 @@ impl<'a> SecretReader<'a> {
         )
     }
 
-    /// Returns whether two Secrets with the same namespace and name may be one object. If both sources are known, only
-    /// those are compared.
+    /// Returns whether two Secrets with the same namespace and name may be on the same API server.
+    /// Returns `false` if both sources are known, because the caller links those by source alone.
     fn may_share(&self, other: &Self, git: &GitState) -> bool {
         (self.source.is_none() || other.source.is_none())
             && git

@@ -15,7 +15,7 @@ const MAX_LOGS: usize = 60;
 /// Only this many lines at the end of each log are read.
 const MAX_LINES: u64 = 20_000;
 /// Limits the buffer for an unfinished line of the operator's log.
-const MAX_LINE_BYTES: usize = 1 << 20;
+const MAX_LINE_BYTES: usize = 1024 * 1024;
 
 struct LogStream {
     sink: LogSink,
@@ -52,9 +52,11 @@ pub(super) fn read(
     observed: &Observed,
     mut bundle: Option<&mut BundleWriter>,
 ) -> anyhow::Result<(Vec<Log>, Vec<FailedRead>)> {
+    // The list starts with the logs of the oldest backup pods.
     let mut origins = observed.logs_to_read();
     let dropped = origins.len().saturating_sub(MAX_LOGS);
     origins.drain(..dropped);
+
     let requests: Vec<LogRequest> = origins.iter().map(log_request).collect();
     let mut streams = Vec::new();
     for origin in &origins {

@@ -21,7 +21,7 @@ pub(super) struct LiveEvidence {
     pub(super) logs: Vec<Log>,
     /// Empty unless the request allows reading Secrets.
     pub(super) secrets: StorageSecrets,
-    /// See [`LiveCluster::identity_note`].
+    /// A note for the user, if the live cluster may be a namesake of the one in Git.
     pub(super) identity_note: Option<String>,
 }
 
@@ -74,6 +74,7 @@ pub(super) fn collect(
         StorageSecrets::default()
     };
 
+    // Mask secrets again, because the gaps that were just added contain error messages.
     snapshot.mask();
     Ok(LiveEvidence {
         snapshot,

@@ -1,6 +1,7 @@
 //! Reads the Kubernetes objects that a diagnosis needs, with `get` and `list` only.
 //!
 //! Requests are sent in two parallel rounds. The results of the first round determine the requests of the second.
+//! A request that fails is recorded in the snapshot as a *gap* in the evidence.
 
 use std::collections::BTreeSet;
 
@@ -124,6 +125,8 @@ fn operator_query(listing: ListRequest) -> ListQuery {
 }
 
 /// Gets the object `id` and runs the queries in parallel. Records the lists, or their errors, in the snapshot.
+///
+/// Returns the result for `id`, or `None` if no object was requested.
 fn read_round(
     client: &KubeClient,
     snapshot: &mut ClusterSnapshot,
@@ -176,21 +179,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
         });
     }
 
-    // The operator may run in another namespace.
-    let is_operator_unreadable = |gap: &FailedRead| {
-        gap.what == PodRole::Operator.pods_label() && gap.trouble.reason != ErrorReason::Forbidden
-    };
-    if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(is_operator_unreadable) {
-        snapshot
-            .unseen
-            .retain(|gap| gap.what != PodRole::Operator.pods_label());
-        let selector = Some(OPERATOR_SELECTOR.to_owned());
-        queries.push(operator_query(ListRequest {
-            label_selector: selector,
-            namespace: None,
-            ..ListRequest::in_namespace("", "v1", "Pod", "")
-        }));
-    }
+    queries.extend(widen_operator_search(snapshot));
 
     // Backups wait for a Lease unless they may run in parallel.
     let uses_lease = observed
@@ -212,6 +201,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
         Some(ReadResult::Absent(_)) | None => {}
     }
 
+    // Of a storage's pods, only those that cannot start help to explain a failure.
     let has_waiting_container = |pod: &Value| {
         PodState::from_value(pod)
             .containers
@@ -220,12 +210,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
     };
     snapshot.servers.retain(has_waiting_container);
 
-    if snapshot.operators.is_empty()
-        && !snapshot
-            .unseen
-            .iter()
-            .any(|gap| gap.what == PodRole::Operator.pods_label())
-    {
+    if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(is_operator_gap) {
         let error = RequestError::new(
             ErrorReason::Absent,
             "no pod in the whole cluster has its labels",
@@ -237,6 +222,30 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
     }
 }
 
+/// Returns a query for the operator in all namespaces, if the cluster's namespace had none or was
+/// forbidden. Removes the gap of that first search, because the new result replaces it.
+fn widen_operator_search(snapshot: &mut ClusterSnapshot) -> Option<ListQuery> {
+    let was_found = !snapshot.operators.is_empty();
+    let failed_for_other_reason = snapshot
+        .unseen
+        .iter()
+        .any(|gap| is_operator_gap(gap) && gap.trouble.reason != ErrorReason::Forbidden);
+    if was_found || failed_for_other_reason {
+        return None;
+    }
+
+    snapshot.unseen.retain(|gap| !is_operator_gap(gap));
+    Some(operator_query(ListRequest {
+        label_selector: Some(OPERATOR_SELECTOR.to_owned()),
+        namespace: None,
+        ..ListRequest::in_namespace("", "v1", "Pod", "")
+    }))
+}
+
+fn is_operator_gap(gap: &FailedRead) -> bool {
+    gap.what == PodRole::Operator.pods_label()
+}
+
 /// Returns the namespaces of the storages whose host may be a Service: `NAME`, `NAME.NAMESPACE` or `NAME.NAMESPACE.svc`.
 fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
     let storages = observed
@@ -245,7 +254,8 @@ fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
         .flat_map(|spec| spec.storages.values());
     let namespace = |storage: &Storage| {
         let endpoint = storage.endpoint();
-        let labels: Vec<&str> = endpoint.rsplit_once(':')?.0.split('.').collect();
+        let (host, _port) = endpoint.rsplit_once(':')?;
+        let labels: Vec<&str> = host.split('.').collect();
         match labels.as_slice() {
             [_] => Some(observed.namespace.clone()),
             [_, namespace] | [_, namespace, "svc"] => Some((*namespace).to_owned()),

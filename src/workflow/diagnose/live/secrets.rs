@@ -15,6 +15,7 @@ use crate::model::object::ObjectId;
 use crate::model::version::{Quirk, Version, VersionRules};
 
 /// Returns the Secrets, and an entry for each one that could not be read.
+/// A Secret that does not exist has the value `None`.
 pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets, Vec<FailedRead>) {
     let storages = observed
         .backup_spec

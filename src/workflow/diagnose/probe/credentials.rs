@@ -38,6 +38,7 @@ impl DefaultKeys {
     }
 }
 
+/// Reads the `--credentials` file for `storage`. `None` selects the file that names no storage.
 fn read_credentials_file(
     options: &ProbeOptions,
     storage: Option<&str>,
@@ -90,21 +91,17 @@ impl KeySources<'_> {
             return Ok(keys.map_or_else(KeyChoice::BrokenSecret, KeyChoice::Found));
         }
 
-        Ok(
-            match self
-                .defaults
-                .environment
-                .as_ref()
-                .filter(|_| defaults_apply)
-            {
-                // The token could be intercepted, and the user has not chosen this endpoint.
-                Some(keys) if keys.token.is_some() && !location.uses_tls() => {
-                    KeyChoice::Anonymous(TOKEN_NEEDS_TLS)
-                }
-                Some(keys) => KeyChoice::Found(keys.clone()),
-                None => KeyChoice::Anonymous(NO_KEY),
-            },
-        )
+        if !defaults_apply {
+            return Ok(KeyChoice::Anonymous(NO_KEY));
+        }
+        Ok(match &self.defaults.environment {
+            // The token could be intercepted, and the user has not chosen this endpoint.
+            Some(keys) if keys.token.is_some() && !location.uses_tls() => {
+                KeyChoice::Anonymous(TOKEN_NEEDS_TLS)
+            }
+            Some(keys) => KeyChoice::Found(keys.clone()),
+            None => KeyChoice::Anonymous(NO_KEY),
+        })
     }
 
     /// Default keys apply to the failing storage and to those that share its Secret. If the failing storage is unknown,

@@ -37,14 +37,19 @@ pub(super) fn from_logs(spec: &BackupSpec, logs: &[Log]) -> Option<String> {
 }
 
 /// Returns the storage with the most schedules among those whose probe failed. `probes` has a log for each name.
+/// In a tie, a storage that is in use wins, and then the first one.
 pub(super) fn from_probes(spec: &BackupSpec, probes: &[(&str, ProbeLog)]) -> Option<String> {
     probes
         .iter()
         .filter(|(_, log)| shows_failure(log))
-        .min_by_key(|(name, _)| (Reverse(spec.schedules_on(name).count()), !spec.uses(name)))
+        .min_by_key(|(name, _)| {
+            let schedule_count = spec.schedules_on(name).count();
+            Reverse((schedule_count, spec.uses(name)))
+        })
         .map(|(name, _)| (*name).to_owned())
 }
 
+/// Returns whether a diagnosis of this log alone blames anything.
 fn shows_failure(log: &ProbeLog) -> bool {
     let diagnosis = diagnose(&Evidence {
         logs: vec![scan_probe(PROBE_LOG_NAME, log)],

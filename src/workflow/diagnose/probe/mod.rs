@@ -46,15 +46,18 @@ pub(super) fn probe_url(
     };
     let mut log = send(&request)?;
 
-    // A server may respond with the region that it expects. A new target can simply use that region.
-    if let Some(region) = log.region.take()
-        && options.as_target
-        && region != request.location.region
-    {
-        request.location.region = region;
-        log = send(&request)?;
+    // In the result of a probe, `region` is the one that the server expects. In the log that is
+    // returned, it is the region to configure, and is set only for a new recovery target.
+    let expected_region = log.region.take();
+    if options.as_target {
+        if let Some(region) = expected_region
+            && region != request.location.region
+        {
+            request.location.region = region;
+            log = send(&request)?;
+        }
+        log.region = Some(request.location.region);
     }
-    log.region = options.as_target.then_some(request.location.region);
     Ok(LogInput::from_probe(PROBE_LOG_NAME, log))
 }
 

@@ -78,7 +78,8 @@ pub(super) fn probe_storages(
         probes.push((storage.name.as_str(), log.followed_by(result)));
     }
 
-    // If the logs blame a storage without identifying it, a storage that happens to be down now may be another one.
+    // Let the probes pick the failing storage only if the logs blame none. Otherwise the logs could
+    // be about one storage while a different one happens to be down now.
     if subject.storage.is_none() && error_lines(logs).is_none() {
         subject.storage = failing_storage::from_probes(spec, &probes);
     }
@@ -166,6 +167,7 @@ fn plan_probe(
         }
     };
 
+    // The storage names a CA in a Secret. Use `--ca-file` for it, or else the Secret if it was read.
     if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
         let ca_secret = sources.secrets.get(secret).and_then(Option::as_ref);
         if let Some(pem) = ca_pem
@@ -176,10 +178,11 @@ fn plan_probe(
         }
     }
 
+    // If the failing storage is known, the test object is written only there.
     let may_write = sources
         .failing_storage
         .is_none_or(|failing| failing == storage.name);
-    let marker = if may_write {
+    let test_object = if may_write {
         test_object_name(sources.options)?
     } else {
         None
@@ -190,7 +193,7 @@ fn plan_probe(
         StorageProbe {
             location,
             keys,
-            test_object: marker,
+            test_object,
             is_new_target: false,
         },
     )))
@@ -221,5 +224,10 @@ fn skipped_log(reason: &str) -> ProbeLog {
 /// An S3 storage is relevant if it is in use, or if no S3 storage is.
 fn is_relevant(spec: &BackupSpec, storage: &Storage) -> bool {
     let is_used = |storage: &Storage| storage.kind() == "s3" && spec.uses(&storage.name);
-    storage.kind() == "s3" && (is_used(storage) || !spec.storages.values().any(is_used))
+    let is_any_used = spec.storages.values().any(is_used);
+    if is_any_used {
+        is_used(storage)
+    } else {
+        storage.kind() == "s3"
+    }
 }
