@@ -1,4 +1,7 @@
 //! Builds one kustomization, from the file system or from a Git revision.
+//!
+//! The builder knows only paths that are relative to the top of a repository. For a local folder,
+//! `/` serves as that top: `/tmp/app` is built as `tmp/app`, and messages get the slash back.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -117,6 +120,8 @@ fn with_absolute_paths(error: &anyhow::Error, root: &RepoPath) -> anyhow::Error 
         .chain()
         .map(|cause| restore_leading_slashes(&cause.to_string(), root))
         .collect();
+
+    // Rebuild the chain from the innermost cause outwards.
     let message = causes.pop().unwrap_or_default();
     let failure = Failure {
         kind: kind_of(error),
@@ -133,6 +138,8 @@ fn with_absolute_paths(error: &anyhow::Error, root: &RepoPath) -> anyhow::Error 
 /// Makes the paths in a builder's message absolute. A word counts as a path if it starts with the same folders as `root`.
 fn restore_leading_slashes(text: &str, root: &RepoPath) -> String {
     let segments: Vec<&str> = root.as_str().split('/').collect();
+    // Compare at most two leading folders, and stop above the root where possible, so that the
+    // root's siblings match too: `tmp/base` for the root `tmp/app`.
     let prefix = match segments.as_slice() {
         [first, second, _, ..] => format!("{first}/{second}/"),
         [first, _] => format!("{first}/"),

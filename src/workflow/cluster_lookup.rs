@@ -17,6 +17,7 @@ pub(crate) struct NamespacedName {
 }
 
 /// Resolves a `[ROOT:][NAMESPACE/]NAME` selector. Without a selector, the API server has to have exactly one cluster.
+/// `ROOT` names a folder in Git, so it is ignored here.
 ///
 /// # Errors
 /// Refuses several selectors, and a selector without a namespace that does not match exactly one cluster.
@@ -71,12 +72,12 @@ pub(crate) fn read(
     name: &str,
 ) -> anyhow::Result<Option<(ClusterState, Vec<BackupObject>)>> {
     let id = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name);
-    let wanted = ReadRequest {
+    let cluster_request = ReadRequest {
         id: id.clone(),
         detail: ReadDetail::Whole,
     };
-    let listing = ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace);
-    let (mut readings, mut lists) = client.read_and_list(&[wanted], &[listing]);
+    let list_request = ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace);
+    let (mut readings, mut lists) = client.read_and_list(&[cluster_request], &[list_request]);
     let to_failure = |error: RequestError| Failure {
         hint: error.hint,
         ..external(error.message)
@@ -89,8 +90,8 @@ pub(crate) fn read(
         Some(ReadResult::Absent(_)) | None => return Ok(None),
     };
 
-    let backups = lists
-        .remove(0)
+    let backup_list = lists.remove(0);
+    let backups = backup_list
         .map_err(to_failure)
         .context("failed to list the Backups")?;
     let backups = BackupObject::from_namespace_list(&backups, &state.cr_version);
@@ -112,7 +113,7 @@ fn cluster_hint() -> Hint {
 }
 
 fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestError> {
-    let listing = ListRequest {
+    let list_request = ListRequest {
         group: PXC_GROUP.to_owned(),
         version: "v1".to_owned(),
         kind: PXC_KIND.to_owned(),
@@ -125,7 +126,7 @@ fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestErro
             .to_owned()
     };
 
-    let objects = client.list(&listing)?;
+    let objects = client.list(&list_request)?;
     Ok(objects
         .iter()
         .map(|object| NamespacedName {

@@ -26,6 +26,7 @@ pub(crate) struct CommentRequest<'a> {
 
 pub(crate) struct PostedComments {
     pub(crate) pull_request: u64,
+    // RENAME: counts
     pub(crate) operation: CommentCounts,
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::incidents::incident_id_of;
 use super::recovery::read_committed_config;
 use super::roots::load_root_clusters;
 use crate::builder::{Builder, BuilderChoice};
@@ -60,7 +61,7 @@ pub(crate) fn incident_ids(repository: &Repository) -> anyhow::Result<BTreeSet<S
     let branches = repository.leeward_branches()?;
     let proposed = branches
         .iter()
-        .filter_map(|(name, _)| name.split('/').nth(1).map(str::to_owned));
+        .filter_map(|(branch, _tip)| incident_id_of(branch).map(str::to_owned));
 
     let tree = default_tree(repository)?;
     let merged = discovery::find_incident_files(&tree, &tree.walk()?)?;

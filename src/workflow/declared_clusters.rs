@@ -32,7 +32,7 @@ pub(crate) struct DeclaredClusters {
     config: Config,
     /// The incidents that are open.
     pub(crate) incidents: Vec<Incident>,
-    /// The roots that cannot be read, and why.
+    /// The roots (deployed folders) whose clusters cannot be read, each with its error.
     pub(crate) unread: Vec<(RepoPath, anyhow::Error)>,
 }
 
@@ -55,7 +55,8 @@ impl<'a> LazyRepository<'a> {
         }
         let mut declared = DeclaredClusters::read(self.repo, self.base)?;
         if !declared.unread.is_empty() {
-            return Err(declared.unread.swap_remove(0).1);
+            let (_root, first_error) = declared.unread.swap_remove(0);
+            return Err(first_error);
         }
         Ok(self.cache.get_or_init(|| declared))
     }
@@ -127,6 +128,7 @@ impl DeclaredClusters {
     }
 
     /// Returns the targets of a cluster in `leeward.yaml`: its own, then the global ones that it does not override.
+    /// A target is a named destination that backups can be moved to.
     pub(crate) fn targets(&self, cluster: &Cluster) -> Vec<(&str, &TargetEntry)> {
         let cluster_targets = self
             .config

@@ -7,10 +7,10 @@ use crate::redact;
 pub fn error_messages(error: &anyhow::Error) -> Vec<String> {
     let mut messages: Vec<String> = Vec::new();
     for cause in error.chain().map(ToString::to_string) {
-        if messages
+        let is_quoted_by_parent = messages
             .last()
-            .is_none_or(|parent| !parent.contains(&cause))
-        {
+            .is_some_and(|parent| parent.contains(&cause));
+        if !is_quoted_by_parent {
             messages.push(redact::url_credentials(&cause));
         }
     }

@@ -15,18 +15,21 @@ use crate::kustomize::encoding;
 use crate::s3::S3Credentials;
 use crate::suggestion::{Hint, placeholder};
 
+const MIB: u64 = 1024 * 1024;
+
 /// The size limit for a file with keys or certificates.
-const MAX_CREDENTIALS_BYTES: u64 = 4 << 20;
+const MAX_CREDENTIALS_BYTES: u64 = 4 * MIB;
 
 /// Reads a file of at most `max_bytes`. An error carries `hint`.
 pub(crate) fn read(path: &Path, max_bytes: u64, hint: impl Into<Hint>) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
+    // Read one byte more than allowed, to notice a file that is too large.
     let result =
         std::fs::File::open(path).and_then(|file| file.take(max_bytes + 1).read_to_end(&mut bytes));
 
     let message = match result {
         Ok(length) if length as u64 <= max_bytes => return Ok(bytes),
-        Ok(_) => format!("it has more than {} MiB", max_bytes >> 20),
+        Ok(_) => format!("it has more than {} MiB", max_bytes / MIB),
         Err(error) => match error.kind() {
             ErrorKind::NotFound => "no such file".to_owned(),
             ErrorKind::IsADirectory => "it is a folder".to_owned(),
@@ -95,6 +98,7 @@ pub(crate) fn keys_from_environment() -> Option<S3Credentials> {
     reason = "secrets come from the environment or files, never from arguments"
 )]
 pub(crate) fn minio_root_keys_from_environment() -> Option<S3Credentials> {
+    // `from_variables` asks for the AWS names, so translate them.
     let read_variable = |name: &str| match name {
         "AWS_ACCESS_KEY_ID" => std::env::var("MINIO_ROOT_USER").ok(),
         "AWS_SECRET_ACCESS_KEY" => std::env::var("MINIO_ROOT_PASSWORD").ok(),

@@ -30,7 +30,10 @@ pub(crate) fn connect(project: Project, timeout: Duration) -> Result<Forge, Fail
     Forge::connect(project, token, timeout)
 }
 
-/// Refuses a flag that must not fall back to the current context, unless `leeward.yaml` has contexts.
+/// Fails if `flag` is given and `leeward.yaml` names no kubeconfig context.
+///
+/// `flag` is a command-line flag that was used without `--context` and must not fall back to the
+/// current context. With `None`, there is nothing to check.
 pub(crate) fn require_configured_context(
     flag: Option<&str>,
     repo: &Path,

@@ -1,7 +1,8 @@
 //! Connects `diagnose` and `backups` to the one live cluster that the user selects.
 //!
 //! Both also work outside a repository. Inside one, Git supplies the kubeconfig context and distinguishes clusters that
-//! have the same name on different sites.
+//! have the same name on different sites (API servers). In Git, such clusters differ in their root,
+//! the folder that deploys them.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -78,13 +79,15 @@ impl ClusterSelector<'_> {
         candidates.retain(|id| id.name == name && id.may_be_in(&namespace));
         candidates.retain(|id| fleet.check_context(id, client.context()).is_ok());
         let mut identity_note = None;
+        // If several roots declare this name, compare the live object with each candidate. A root
+        // that the user named is verified instead of filtered out.
         if candidates.iter().any(|id| fleet.has_name_clash(id))
             && let Some(live) = sites::find_live(&client, &namespace, &name)
         {
-            let check = |id: &ClusterId| sites::check_identity(&fleet, id, &client, &live);
+            let check_identity = |id: &ClusterId| sites::check_identity(&fleet, id, &client, &live);
             if !has_root_prefix {
-                candidates.retain(|id| check(id).is_ok());
-            } else if let Err(mismatch) = check(candidates[0]) {
+                candidates.retain(|id| check_identity(id).is_ok());
+            } else if let Err(mismatch) = check_identity(candidates[0]) {
                 let failure = mismatch.to_failure(candidates[0], &client.describe());
                 if mismatch.is_certain() {
                     return Err(failure.into());
@@ -155,13 +158,7 @@ impl ClusterSelector<'_> {
             if self.names.is_empty() || candidates.iter().any(allows_context) {
                 return Ok(self.access.clone());
             }
-        } else if candidates
-            .iter()
-            .map(|id| fleet.config().context(id))
-            .collect::<BTreeSet<_>>()
-            .len()
-            > 1
-        {
+        } else if has_several_contexts(fleet, candidates) {
             let names: Vec<String> = candidates.iter().map(ToString::to_string).collect();
             let message = format!(
                 "clusters in several contexts match: `{}`",
@@ -170,6 +167,15 @@ impl ClusterSelector<'_> {
             return Err(refused(message).hint(Hint::flag("--cluster", &names[0])));
         }
 
+        // This uses the configured context, and refuses a `--context` that contradicts it.
         sites::access_for_single(fleet, first, &self.access)
     }
+}
+
+fn has_several_contexts(fleet: &Fleet, clusters: &[&ClusterId]) -> bool {
+    let contexts: BTreeSet<_> = clusters
+        .iter()
+        .map(|id| fleet.config().context(id))
+        .collect();
+    contexts.len() > 1
 }

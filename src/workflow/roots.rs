@@ -1,4 +1,7 @@
-//! Builds roots, the folders that Flux or Argo CD deploys, and reads their clusters.
+//! Builds roots, the folders that Flux or Argo CD deploys, into Kubernetes objects.
+//!
+//! A root either has a `kustomization.yaml`, or is a "plain" folder whose manifests are applied as
+//! they are. In this file, a cluster is a `PerconaXtraDBCluster` object.
 
 use crate::builder::{BuildOutput, Builder, Extent};
 use crate::discovery::Root;
@@ -6,47 +9,62 @@ use crate::kustomize::files::{Entry, Files};
 use crate::model::cluster::Cluster;
 use crate::workflow::recovery::{build_manifests, read_clusters};
 
-/// Builds a root and returns its clusters.
+/// Returns the database clusters that a root deploys.
 pub(crate) fn load_root_clusters(
     files: &dyn Files,
     root: &Root,
     builder: &Builder,
 ) -> anyhow::Result<Vec<Cluster>> {
-    read_clusters(
-        root,
-        &build_clusters(files, root, builder)?.with_flux_changes(root),
-    )
+    let built = build_cluster_manifests(files, root, builder)?;
+    // Flux sets `targetNamespace` and substitutes variables after kustomize has run.
+    let deployed = built.with_flux_changes(root);
+    read_clusters(root, &deployed)
 }
 
-/// Builds a root in order to read its clusters. Other files of a plain folder cannot affect them, and are not read.
-pub(crate) fn build_clusters(
+/// Builds only as much of a root as is needed to get its cluster objects. Use
+/// [`build_deployed_root`] to get all objects.
+pub(crate) fn build_cluster_manifests(
     files: &dyn Files,
     root: &Root,
     builder: &Builder,
 ) -> anyhow::Result<BuildOutput> {
-    match root.kustomization {
-        Some(_) => build_deployed_root(files, root, builder),
-        None => build_manifests(files, root, &root.cluster_manifests, builder),
+    if root.kustomization.is_some() {
+        // Any part of a kustomization can patch a cluster, so all of it has to be built.
+        return build_kustomization(files, root, builder);
     }
+
+    // Plain manifests cannot affect each other, so the files that contain a cluster are enough.
+    build_manifests(files, root, &root.cluster_manifests, builder)
 }
 
-/// Builds a root. For a folder of plain manifests, the result has the objects that the controller applies.
+/// Builds all objects that Flux or Argo CD applies from a root.
 pub(crate) fn build_deployed_root(
     files: &dyn Files,
     root: &Root,
     builder: &Builder,
 ) -> anyhow::Result<BuildOutput> {
     if root.kustomization.is_some() {
-        return builder.build(files, &root.path, root.restrictor, Extent::Whole);
+        return build_kustomization(files, root, builder);
     }
 
-    let mut manifests = Vec::new();
-    for file in &root.manifests {
-        // A subfolder with a kustomization is a separate root.
-        if files.entry(file.as_str())? != Some(Entry::Folder) {
-            manifests.push(file.clone());
+    // Besides files, `root.manifests` lists the subfolders that have a kustomization. Skip those,
+    // because each is built as a root of its own.
+    let mut manifest_files = Vec::new();
+    for path in &root.manifests {
+        let is_subfolder = files.entry(path.as_str())? == Some(Entry::Folder);
+        if !is_subfolder {
+            manifest_files.push(path.clone());
         }
     }
 
-    build_manifests(files, root, &manifests, builder)
+    build_manifests(files, root, &manifest_files, builder)
+}
+
+/// Does the equivalent of `kustomize build` in the root's folder.
+fn build_kustomization(
+    files: &dyn Files,
+    root: &Root,
+    builder: &Builder,
+) -> anyhow::Result<BuildOutput> {
+    builder.build(files, &root.path, root.restrictor, Extent::Whole)
 }

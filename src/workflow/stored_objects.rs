@@ -1,6 +1,6 @@
 //! Lists the S3 objects in a cluster's storage, to check that a backup exists and to measure its size.
 //!
-//! The keys come from a file, the storage's own Secret or the environment, in that order.
+//! The access keys come from a file, the storage's own Secret or the environment, in that order.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -39,7 +39,7 @@ pub(crate) struct ObjectLister<'a> {
 }
 
 impl ObjectLister<'_> {
-    /// Lists the objects of a storage whose keys start with a path.
+    /// Lists the objects of a storage whose names start with `path`.
     pub(crate) fn list(
         &self,
         storage: &Storage,
@@ -54,6 +54,7 @@ impl ObjectLister<'_> {
         })?;
         let secrets = self.read_secrets(storage);
 
+        // The storage names a Secret with its CA. `--ca-file` takes precedence over that Secret.
         if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
             let ca_secret = secrets.get(secret).and_then(|result| result.as_ref().ok());
             if let Some(pem) = self

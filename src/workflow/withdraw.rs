@@ -1,4 +1,6 @@
-//! Withdraws a proposal: deletes its local and remote branch and closes its pull request.
+//! Withdraws a proposal, which is one unmerged stage of an incident: deletes its local and remote
+//! branch and closes its pull request.
+//!
 //! A merged stage is refused, and so is a branch with commits that leeward did not write.
 
 use std::time::Duration;
@@ -108,6 +110,7 @@ impl Withdrawal<'_> {
             .is_some_and(|result| result.action == PullRequestAction::Closed);
         let was_withdrawn =
             deleted.local_tip.is_some() || deleted.remote_tip.is_some() || was_closed;
+        // Nothing was open and no stage was named, so the user must mean the merged stage.
         if !was_withdrawn
             && self.request.stage.is_none()
             && let Some(merged) = &self.stages.latest_merged
@@ -122,6 +125,8 @@ impl Withdrawal<'_> {
         } else {
             Vec::new()
         };
+
+        // `Protect` is the first stage. Without it, nothing deals with the outage any more.
         let needs_new_plan = stage == Stage::Protect && was_withdrawn && forge_failure.is_none();
 
         let report = WithdrawalReport {
@@ -147,6 +152,7 @@ impl Withdrawal<'_> {
             open: open_ids,
         };
 
+        // The first failure decides the exit code. A second one becomes a note.
         let mut failures = deleted.failure.into_iter().chain(forge_failure);
         let failure = failures.next();
         notes.extend(failures.map(|failure| failure.message));
@@ -159,6 +165,7 @@ impl Withdrawal<'_> {
 
     fn select_stage(&self) -> Result<Stage, Failure> {
         match (self.request.stage, self.stages.proposed.as_slice()) {
+            // A merged stage can be withdrawn only if it is proposed again, as a repair.
             (Some(stage), proposed)
                 if proposed.contains(&stage) || !self.stages.is_merged(stage) =>
             {
@@ -166,7 +173,8 @@ impl Withdrawal<'_> {
             }
             (Some(stage), _) => Err(self.already_merged_error(stage)),
             (None, [only]) => Ok(*only),
-            // A pull request or an unreadable branch may still exist.
+            // No stage is known to be proposed, but the next one may still have a pull request
+            // or an unreadable branch.
             (None, []) => {
                 let first_unmerged = Stage::ALL
                     .into_iter()
@@ -266,6 +274,7 @@ impl Withdrawal<'_> {
     fn open_incident_ids(&self) -> Vec<String> {
         let mut ids: Vec<&str> = self.branches.open_incident_ids().into_iter().collect();
         let most_similar = closest_name(self.request.incident.as_str(), ids.iter().copied());
+        // `false` sorts first, and the other ids keep their order.
         ids.sort_by_key(|id| Some(*id) != most_similar);
         ids.into_iter().map(str::to_owned).collect()
     }

@@ -1,5 +1,7 @@
 //! Names and reads the branches on which leeward proposes changes: `leeward/<incident>/<stage>`.
 //!
+//! The branches are merged into the base, the branch that Flux or Argo CD deploys.
+//!
 //! Anybody can push such a branch, so an unreadable one does not block other incidents. A merged branch never counts
 //! as open again, even if its incident was later removed from the base.
 
@@ -29,7 +31,7 @@ pub(crate) fn incident_id_of(branch: &str) -> Option<&str> {
 /// The contents of leeward's local and remote-tracking branches.
 #[derive(Debug, Default)]
 pub(crate) struct IncidentBranches {
-    /// The incidents on unmerged branches, each after the name of its branch.
+    /// The incidents on unmerged branches, as (branch name, incident).
     pub open: Vec<(String, Incident)>,
     /// The newest commit of each unmerged branch.
     pub open_tips: BTreeMap<String, Commit>,
@@ -159,11 +161,13 @@ fn was_squashed(
         proposed_stages.insert(path, stage);
     }
 
-    // A stage can be proposed again on a base that already has it. Then the stage says nothing about a merge.
+    // A repair proposes a stage that the base already had when the branch started. Finding that
+    // stage in a later commit of the base would not prove that the branch was merged.
     if has_stages(&repository.tree(&merge_base)?, &proposed_stages)? {
         return Ok(false);
     }
 
+    // Look at each commit that the base has and the branch lacks.
     for commit in repository.commits_since(tip, &base.commit)? {
         if has_stages(&repository.tree(&commit)?, &proposed_stages)? {
             return Ok(true);
@@ -176,10 +180,13 @@ fn was_squashed(
 /// Returns whether each incident file has reached its stage. `None` stands for a file that a cleanup removes.
 fn has_stages(tree: &Tree<'_>, stages: &BTreeMap<String, Option<Stage>>) -> anyhow::Result<bool> {
     for (path, expected) in stages {
-        match (read_stage(tree, path)?, *expected) {
-            (Some(actual), Some(expected)) if actual.has_reached(expected) => {}
-            (None, None) => {}
-            _ => return Ok(false),
+        let has_stage = match (read_stage(tree, path)?, *expected) {
+            (Some(actual), Some(expected)) => actual.has_reached(expected),
+            (None, None) => true,
+            _ => false,
+        };
+        if !has_stage {
+            return Ok(false);
         }
     }
 

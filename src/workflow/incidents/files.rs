@@ -1,4 +1,7 @@
 //! Reads the `incident.yaml` files of one commit, and checks whether a kustomization includes their overlays.
+//!
+//! An overlay is the folder `<root>/recovery/<incident id>/` with the patch for one cluster. It
+//! takes effect only if the kustomization of `<root>`, the deployed folder, refers to it.
 
 use crate::discovery::{self, kustomization};
 use crate::failure::refused;
@@ -65,7 +68,8 @@ pub(super) fn parse_stage(incident_file: &[u8]) -> Option<Stage> {
     Incident::from_bytes(incident_file).map(|incident| incident.stage)
 }
 
-/// Returns the path of the root's kustomization if it leaves out the overlay, or of the root if it has none.
+/// Returns `None` if the root's kustomization includes the overlay. Otherwise returns the path to
+/// report: the kustomization file, or the root folder if there is no such file.
 pub(super) fn find_missing_include(
     tree: &Tree<'_>,
     overlay: &FoundIncident,

@@ -1,4 +1,7 @@
 //! Searches the history of the base branch for the commits that merged, edited or reverted an incident's overlay.
+//!
+//! The overlay consists of a patch for the cluster and of `incident.yaml`, which records the stage
+//! that the recovery has reached.
 
 use super::files::{INCIDENT_FILE, parse_stage};
 use crate::git::{Base, ChangeStatus, Commit, Repository};
@@ -31,15 +34,20 @@ impl OverlayHistory<'_> {
 
     /// Returns the commit that added the incident to the base, at any stage.
     pub(super) fn find_addition(&self) -> anyhow::Result<Option<Commit>> {
-        Ok(merging_commit(self.trace_incident_file(&|_| true)?))
+        Ok(merging_commit(self.trace_existence()?))
     }
 
     /// Returns the commit that removed the incident from the base.
     pub(super) fn find_removal(&self) -> anyhow::Result<Option<Commit>> {
-        Ok(match self.trace_incident_file(&|_| true)? {
+        Ok(match self.trace_existence()? {
             ChangeStatus::Reverted(commit) => Some(commit),
             ChangeStatus::Merged { .. } | ChangeStatus::NeverMerged => None,
         })
+    }
+
+    /// Finds out when the incident file appeared or disappeared, whatever its content.
+    fn trace_existence(&self) -> anyhow::Result<ChangeStatus> {
+        self.trace_incident_file(&|_content| true)
     }
 
     /// Returns the revert, if the incident came to its current stage from a later one.
@@ -50,7 +58,7 @@ impl OverlayHistory<'_> {
             return Ok(None);
         };
 
-        // The first commit of a repository has no parent.
+        // Read the stage just before that commit. The first commit of a repository has no parent.
         let Ok(parent) = self.repository.base(Some(&format!("{}^", commit.id))) else {
             return Ok(None);
         };
@@ -60,10 +68,12 @@ impl OverlayHistory<'_> {
         };
 
         Ok(match parse_stage(&previous_file) {
-            Some(stage) if !current_stage.has_reached(stage) => Some(StageRevert {
-                removed_stage: stage,
-                commit,
-            }),
+            Some(previous_stage) if !current_stage.has_reached(previous_stage) => {
+                Some(StageRevert {
+                    removed_stage: previous_stage,
+                    commit,
+                })
+            }
             _ => None,
         })
     }
@@ -76,6 +86,8 @@ impl OverlayHistory<'_> {
             let Ok(content) = tree.read(file.as_str()) else {
                 return Ok(Some(format!("`{file}` is gone")));
             };
+
+            // Find the commit that gave the file its current content.
             let trace = self.trace_file(&file, &|bytes| has_same_values(bytes, &content))?;
 
             if let Some(commit) = merging_commit(trace)
@@ -115,6 +127,7 @@ impl OverlayHistory<'_> {
             .repository
             .latest_incident_commit(&self.base.commit, &self.incident.id)?;
 
+        // leeward's last version of the file is in one of these two commits.
         for commit in newest_with_trailer.into_iter().chain(stage_merge) {
             let earlier = self.repository.tree(&commit)?.read(file.as_str());
             if earlier.is_ok_and(|earlier| has_same_values(&earlier, content))

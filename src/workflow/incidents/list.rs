@@ -13,7 +13,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
 use crate::report::IncidentGitState;
 
-/// Incidents by the `group_key` of their cluster.
+/// Incidents by the `group_key` of their cluster, which is its id without the namespace.
 pub(crate) type IncidentsByCluster = BTreeMap<ClusterId, Vec<Incident>>;
 
 pub(crate) struct IncidentList {
@@ -43,16 +43,16 @@ pub(crate) fn list_incidents(
     // An incident with an unreadable file is still merged, so it must not also be listed as proposed or removed.
     let unreadable = records.iter().filter(|record| record.incident.is_none());
     let unreadable_folders: Vec<_> = unreadable.map(|record| record.folder.clone()).collect();
-    let is_new = |record: &IncidentRecord| {
+    let is_outside_unreadable_folders = |record: &IncidentRecord| {
         !unreadable_folders
             .iter()
             .any(|folder| record.has_overlay_in(folder))
     };
 
     let proposed = search.find_proposed(&record_keys(&records))?;
-    records.extend(proposed.into_iter().filter(is_new));
+    records.extend(proposed.into_iter().filter(is_outside_unreadable_folders));
     let removed = search.find_removed(&record_keys(&records))?;
-    records.extend(removed.into_iter().filter(is_new));
+    records.extend(removed.into_iter().filter(is_outside_unreadable_folders));
 
     let merged = group_merged_by_cluster(&records);
     mark_superseded(&mut records, &merged);
@@ -82,12 +82,14 @@ fn record_keys(records: &[IncidentRecord]) -> BTreeSet<RecordKey> {
 
 fn repeated_ids(records: &[IncidentRecord]) -> BTreeSet<String> {
     let mut seen = BTreeSet::new();
-    records
-        .iter()
-        .map(|record| &record.id)
-        .filter(|id| !seen.insert(*id))
-        .cloned()
-        .collect()
+    let mut repeated = BTreeSet::new();
+    for record in records {
+        if seen.contains(&record.id) {
+            repeated.insert(record.id.clone());
+        }
+        seen.insert(record.id.clone());
+    }
+    repeated
 }
 
 fn group_merged_by_cluster(records: &[IncidentRecord]) -> IncidentsByCluster {

@@ -1,4 +1,6 @@
 //! Finds a proposal, which is one stage of one incident for one cluster, and determines whether it is merged.
+//!
+//! A proposal adds or updates an overlay, the folder with the incident's patch, in the base branch.
 //! Merged files are not enough: the cluster's kustomization also has to include the overlay.
 
 use std::collections::BTreeMap;
@@ -61,12 +63,15 @@ impl Proposal {
         let tree = repository.tree(&base.commit)?;
         let merged = read_valid_incidents(&tree)?;
         let branches = read_branches(repository, &base, requested_id)?;
-        // An unreadable file must not be reported as "no incident".
-        if requested_id.is_some() || (merged.is_empty() && branches.open.is_empty()) {
+        // `merged` leaves out unreadable files. Report them before the selection can fail with the
+        // misleading message "no incident".
+        let found_no_incident = merged.is_empty() && branches.open.is_empty();
+        if requested_id.is_some() || found_no_incident {
             ensure_readable(&tree, requested_id)?;
         }
 
         let id = query.select_incident(repository, &base, &merged, &branches)?;
+        // If the user named no incident, the files of the selected one have not been checked yet.
         ensure_readable(&tree, Some(&id))?;
 
         let search = ProposalSearch {
@@ -79,8 +84,10 @@ impl Proposal {
         let (overlay, stage) = search.select_overlay(&tree, &merged, context)?;
         let state = search.merge_state(&tree, &overlay, stage)?;
 
-        let mut moves: Vec<&Incident> = merged.iter().map(|other| &other.incident).collect();
-        moves.retain(|other| other.has_moved());
+        // These incidents currently send backups somewhere other than the original storage.
+        let mut redirecting_incidents: Vec<&Incident> =
+            merged.iter().map(|other| &other.incident).collect();
+        redirecting_incidents.retain(|other| other.has_moved());
 
         Ok(Self {
             merge: ProposalMerge {
@@ -95,8 +102,10 @@ impl Proposal {
                 &overlay.incident,
             )?,
             target_storages: overlay.incident.destination_storages(),
-            original_storages: find_original_storages(&moves, &overlay.incident),
-            first_incident_id: first_in_chain(&moves, &overlay.incident).id.clone(),
+            original_storages: find_original_storages(&redirecting_incidents, &overlay.incident),
+            first_incident_id: first_in_chain(&redirecting_incidents, &overlay.incident)
+                .id
+                .clone(),
             base,
             overlay,
             stage,
@@ -125,6 +134,7 @@ impl Proposal {
             return Ok(ContainsChange::Yes);
         }
 
+        // Argo CD may report a commit of rendered manifests. Check the commit they came from.
         match read_hydrator_source(&tree)? {
             Some(source_commit) => self.check_commit(repository, &source_commit),
             None => Ok(ContainsChange::No),
@@ -148,6 +158,7 @@ struct ProposedStage {
 }
 
 impl ProposalSearch<'_> {
+    /// Selects the cluster, then the stage, and returns the overlay that has this stage.
     fn select_overlay(
         &self,
         base_tree: &Tree<'_>,
@@ -330,9 +341,12 @@ fn read_hydrator_source(tree: &Tree<'_>) -> anyhow::Result<Option<String>> {
     Ok(metadata["drySha"].as_str().map(str::to_owned))
 }
 
-fn find_original_storages(moves: &[&Incident], incident: &Incident) -> BTreeMap<String, String> {
+fn find_original_storages(
+    redirecting_incidents: &[&Incident],
+    incident: &Incident,
+) -> BTreeMap<String, String> {
     let mut storages = BTreeMap::new();
-    for other in moves
+    for other in redirecting_incidents
         .iter()
         .filter(|other| other.cluster.is_same_cluster(&incident.cluster))
     {
@@ -345,13 +359,18 @@ fn find_original_storages(moves: &[&Incident], incident: &Incident) -> BTreeMap<
 }
 
 /// Follows a chain of outages, in which each starts at the target of the one before, back to the first.
-fn first_in_chain<'a>(moves: &[&'a Incident], incident: &'a Incident) -> &'a Incident {
-    let previous = moves.iter().find(|other| {
+fn first_in_chain<'a>(
+    redirecting_incidents: &[&'a Incident],
+    incident: &'a Incident,
+) -> &'a Incident {
+    let previous = redirecting_incidents.iter().find(|other| {
         other.action.is_outage()
             && other.cluster.is_same_cluster(&incident.cluster)
             && other.opened_at < incident.opened_at
             && incident.affects_target_of(other)
     });
 
-    previous.map_or(incident, |previous| first_in_chain(moves, previous))
+    previous.map_or(incident, |previous| {
+        first_in_chain(redirecting_incidents, previous)
+    })
 }

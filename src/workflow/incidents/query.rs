@@ -12,10 +12,7 @@ use crate::model::name::{closest_cluster_name, closest_name};
 use crate::suggestion::{ArgumentValue, Arguments, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 
-/// The shared end of the "no incident ..." messages.
-const IS_IN_GIT: &str = "is in the base or on a branch of leeward";
-
-/// The user's description of a proposal.
+/// The flags that select a proposal, which is one stage of one incident for one cluster.
 #[derive(Debug, Clone)]
 pub(crate) struct ProposalQuery {
     pub(crate) repository: RepositoryOptions,
@@ -79,12 +76,12 @@ impl ProposalQuery {
         let failure = match closest_name(id, open_ids.iter().copied()).or(open_ids.first().copied())
         {
             Some(similar) => refused(format!(
-                "no incident `{id}` {IS_IN_GIT}, only {}",
+                "no incident `{id}` is in the base or on a branch of leeward, only {}",
                 list_names(&open_ids)
             ))
             .hint(Hint::flag("--incident", similar)),
             None => refused(format!(
-                "no incident `{id}` {IS_IN_GIT}, as of the last fetch"
+                "no incident `{id}` is in the base or on a branch of leeward, as of the last fetch"
             ))
             .hint(self.suggest(Subcommand::Status)),
         };
@@ -106,45 +103,56 @@ impl ProposalQuery {
             return Err(refused(message).hint(Hint::flag("--incident", first)));
         }
 
+        // No incident is open, so those with a merged branch must have been removed since.
         let removed_ids = branches.merged_incident_ids();
         if let Some(last) = removed_ids.last() {
             let names = list_names(&removed_ids);
-            let message =
-                format!("no incident {IS_IN_GIT}; these were merged and removed again: {names}");
+            let message = format!(
+                "no incident is in the base or on a branch of leeward; \
+                 these were merged and removed again: {names}"
+            );
             return Err(refused(message).hint(Hint::flag("--incident", last)));
         }
 
         Err(
-            refused(format!("no incident {IS_IN_GIT}, as of the last fetch"))
+            refused("no incident is in the base or on a branch of leeward, as of the last fetch")
                 .hint(self.suggest(Subcommand::Status)),
         )
     }
 
-    /// Returns the full name of the only matching cluster. Prefers clusters that `leeward.yaml` does not assign to a
-    /// kubeconfig context other than `context`.
+    /// Returns the full name of the only matching cluster.
+    ///
+    /// A cluster that `leeward.yaml` assigns to a kubeconfig context other than `context` is
+    /// considered only if no other cluster matches.
     pub(super) fn select_cluster(
         &self,
         mut candidates: Vec<&IncidentCluster>,
         config: &Config,
         context: Option<&str>,
     ) -> Result<String, Failure> {
-        let has_name = |cluster: &&IncidentCluster| {
+        let matches_requested_name = |cluster: &&IncidentCluster| {
             self.cluster
                 .as_deref()
                 .is_none_or(|name| cluster.matches_selector(name))
         };
         let is_preferred = |cluster: &&IncidentCluster| {
-            has_name(cluster) && config.conflicting_context(&cluster.id(), context).is_none()
+            matches_requested_name(cluster)
+                && config.conflicting_context(&cluster.id(), context).is_none()
         };
         if candidates.iter().any(is_preferred) {
             candidates.retain(is_preferred);
         }
 
+        // A cluster can be a candidate once for each stage. The map removes the duplicates.
         let by_name: BTreeMap<_, _> = candidates
             .into_iter()
             .map(|cluster| (cluster.to_selector(), cluster))
             .collect();
-        let matching: Vec<&IncidentCluster> = by_name.values().copied().filter(has_name).collect();
+        let matching: Vec<&IncidentCluster> = by_name
+            .values()
+            .copied()
+            .filter(matches_requested_name)
+            .collect();
         let names: Vec<&str> = by_name.keys().map(String::as_str).collect();
         let listed = list_names(&names);
 

@@ -14,7 +14,7 @@ pub(crate) struct IncidentRecord {
     pub(crate) id: String,
     /// The content of `incident.yaml`, or `None` if it is unreadable.
     pub(crate) incident: Option<Incident>,
-    /// The folder of the overlay.
+    /// The folder of the overlay, which holds the incident's patch: `<root>/recovery/<id>`.
     pub(crate) folder: RepoPath,
     pub(crate) state: IncidentGitState,
     /// Explains `state` to the user.
@@ -35,9 +35,10 @@ impl IncidentRecord {
         state: IncidentGitState,
         message: String,
     ) -> Self {
+        let was_removed_from_base = state == IncidentGitState::TakenOut;
         Self {
             id: incident.id.clone(),
-            before_revert: (state == IncidentGitState::TakenOut).then(|| incident.clone()),
+            before_revert: was_removed_from_base.then(|| incident.clone()),
             incident: Some(incident),
             folder,
             state,
@@ -105,8 +106,10 @@ impl IncidentRecord {
         )
     }
 
-    /// Returns whether `folder` holds this overlay. The record of a branch only knows `recovery/<id>`, which can have
-    /// a subfolder for each cluster.
+    /// Returns whether `folder` holds this record's overlay.
+    ///
+    /// The overlay can be in a subfolder for its cluster, named `<name>` or `<namespace>.<name>`.
+    /// For an unmerged incident, `self.folder` lacks that last part, so the subfolder matches too.
     pub(super) fn has_overlay_in(&self, folder: &RepoPath) -> bool {
         let Some(Incident { cluster, .. }) = &self.incident else {
             return false;
@@ -116,10 +119,10 @@ impl IncidentRecord {
         } else {
             cluster.namespace.as_str()
         };
-        let names_cluster = folder.name() == cluster.name
+        let is_named_after_cluster = folder.name() == cluster.name
             || folder.name() == format!("{namespace}.{}", cluster.name);
 
-        *folder == self.folder || (names_cluster && folder.parent() == self.folder)
+        *folder == self.folder || (is_named_after_cluster && folder.parent() == self.folder)
     }
 }
 

@@ -1,5 +1,8 @@
 //! Creates incident records from three sources: the base branch, leeward's unmerged branches, and the history of
 //! incidents that were merged and removed again.
+//!
+//! There is one record for each incident and cluster. An incident goes through stages (protect,
+//! resume, failback, cleanup), and each stage is proposed on a branch of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,10 +46,10 @@ impl<'a> IncidentSearch<'a> {
         let mut latest_proposals: BTreeMap<RecordKey, (&str, &Incident)> = BTreeMap::new();
         for (branch, incident) in &branches.open {
             let key = RecordKey::new(incident);
-            if latest_proposals
+            let is_latest_so_far = latest_proposals
                 .get(&key)
-                .is_none_or(|(_, other)| incident.stage.has_reached(other.stage))
-            {
+                .is_none_or(|(_, other)| incident.stage.has_reached(other.stage));
+            if is_latest_so_far {
                 latest_proposals.insert(key, (branch, incident));
             }
         }
@@ -118,6 +121,7 @@ impl<'a> IncidentSearch<'a> {
 
         record.proposed = proposed;
 
+        // An incident at its first stage may be back there because a later stage was reverted.
         if incident.stage == Stage::Protect
             && has_resume_stage(incident)
             && let Some(StageRevert {
@@ -254,6 +258,8 @@ impl<'a> IncidentSearch<'a> {
                 continue;
             }
 
+            // This file has a later stage than any record so far, and replaces that record. The
+            // record's message is kept, because it may name the merged branch.
             let message = match records.get(&key) {
                 Some(earlier) => earlier.message.clone(),
                 None => format!(
@@ -272,6 +278,7 @@ impl<'a> IncidentSearch<'a> {
         Ok(records.into_values().collect())
     }
 
+    /// Returns the incidents that are not `known` although their branch was merged.
     fn find_on_merged_branches(
         &self,
         known: &BTreeSet<RecordKey>,

@@ -49,6 +49,7 @@ pub fn run(
             .insert(0, Finding::note("config-uncommitted", message));
     }
 
+    // `proven` holds the files that were built and found to match the plan. A refused plan has none.
     let Some(proven) = &recovery.proven else {
         return Ok(RecoveryOutcome::new(
             report,
@@ -64,12 +65,13 @@ pub fn run(
         .propose_command()
         .switch_if("--pr", is_on_forge(repository));
     if direct_script {
-        // The default id contains the date. Proposing on a later day would give the schedules other names.
-        let generated_id = request
-            .incident
-            .id
-            .is_none()
-            .then_some(&recovery.plan.incident);
+        // A generated incident id contains the date, and schedule names contain the id. Pin the id,
+        // so that proposing on a later day gives the same names as the script.
+        let generated_id = if request.incident.id.is_none() {
+            Some(&recovery.plan.incident)
+        } else {
+            None
+        };
         let options = DirectOptions {
             access: request.access.clone().unwrap_or_default(),
             controller_context: controller_context.as_deref(),
@@ -79,8 +81,8 @@ pub fn run(
         report.direct = recovery.direct_script(repository, &options)?;
     }
 
-    let is_merged = proven.changes.is_empty();
-    report.next = if is_merged {
+    let base_has_change = proven.changes.is_empty();
+    report.next = if base_has_change {
         command_after_merge(&recovery, &request)
     } else {
         Some(propose.into())
@@ -108,6 +110,7 @@ fn write_files(folder: &Path, proven: &Proven) -> anyhow::Result<()> {
     check_empty_folder(folder, Hint::flag("--out", placeholder("DIR")))?;
 
     for (path, content) in &proven.changes {
+        // A change without content deletes the file.
         let Some(content) = content else { continue };
         let file = folder.join(path.as_str());
         if let Some(parent) = file.parent() {

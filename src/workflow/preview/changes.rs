@@ -1,5 +1,7 @@
 //! Finds and builds the roots whose files differ between the base and head revisions.
 //!
+//! A root is a deployed folder, and its owner is the Flux or Argo CD object that deploys it.
+//!
 //! A root that fails to build in either revision is left out with a warning. Otherwise it would look as if all of
 //! its objects were created or deleted.
 
@@ -70,11 +72,13 @@ impl<'a> DiscoveredChanges<'a> {
         let mut all_inputs = BTreeSet::new();
         let roots: BTreeSet<&RepoPath> = base.roots.keys().chain(head.roots.keys()).collect();
         for path in roots {
+            // If the files that a root reads are unknown, assume that it reads only its own folder.
             let (inputs, error) = match (base.inputs(path), head.inputs(path)) {
                 (Ok(old), Ok(new)) => (old.union(new).cloned().collect(), None),
                 (Err(error), _) | (_, Err(error)) => (BTreeSet::from([path.clone()]), Some(error)),
             };
-            if is_touched(&inputs, &changed_files) || base.roots.get(path) != head.roots.get(path) {
+            let has_other_definition = base.roots.get(path) != head.roots.get(path);
+            if is_touched(&inputs, &changed_files) || has_other_definition {
                 changed_roots.push(path.clone());
             } else if let Some(error) = error {
                 findings.push(unknown_inputs_warning(path, error));
@@ -107,6 +111,8 @@ impl<'a> DiscoveredChanges<'a> {
                 .iter()
                 .filter_map(|path| self.find_root(path)?.owner.as_ref())
             {
+                // Nothing is built yet, so pass a placeholder. The owner's manifest is enough to
+                // name the objects to read.
                 let empty_root = RootChange {
                     path: owner.file.clone(),
                     before: Vec::new(),
@@ -262,7 +268,9 @@ fn check_newer_base(
         .collect();
 
     // A path that cannot be parsed might be an input.
-    if valid_paths.len() == newer_paths.len() && !is_touched(inputs, &valid_paths) {
+    let has_invalid_path = valid_paths.len() != newer_paths.len();
+    let may_change_inputs = has_invalid_path || is_touched(inputs, &valid_paths);
+    if !may_change_inputs {
         return Ok(None);
     }
 
@@ -278,7 +286,8 @@ fn check_newer_base(
 fn update_branch_hint(repository: &Repository, head: &Base, tip: &Base) -> Hint {
     let segments: Vec<&str> = head.name.split('/').collect();
     if let [.., "leeward", incident, "protect"] = segments[..] {
-        // A merge would conflict if both branches open an incident in the same root.
+        // leeward's own branch is updated by proposing again. `git merge` would conflict if the base
+        // has opened another incident in the same root.
         return SuggestedCommand::leeward(Subcommand::Propose)
             .flag("--incident", incident)
             .into();

@@ -17,7 +17,8 @@ use crate::model::yaml;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::files::{decode_text, read_text};
 
-const MAX_FILE_BYTES: u64 = 256 << 20;
+const MAX_FILE_MIB: u64 = 256;
+const MAX_FILE_BYTES: u64 = MAX_FILE_MIB * 1024 * 1024;
 
 pub(super) struct LiveFiles {
     /// The key has no API version, because `kubectl` may print any version that the API server serves.
@@ -48,7 +49,7 @@ impl LiveFiles {
         Ok(files)
     }
 
-    pub(super) fn reading(&self, id: &ObjectId) -> ReadResult {
+    pub(super) fn get(&self, id: &ObjectId) -> ReadResult {
         let Some(found) = self.objects.get(&id.owned_key()) else {
             return ReadResult::Unread(not_in_files_error(id));
         };
@@ -68,11 +69,9 @@ impl LiveFiles {
                 .take(MAX_FILE_BYTES + 1)
                 .read_to_end(&mut bytes)?;
             if bytes.len() as u64 > MAX_FILE_BYTES {
-                return Err(
-                    refused(format!("it has more than {} MiB", MAX_FILE_BYTES >> 20))
-                        .hint(live_flag_hint())
-                        .into(),
-                );
+                return Err(refused(format!("it has more than {MAX_FILE_MIB} MiB"))
+                    .hint(live_flag_hint())
+                    .into());
             }
 
             return self.add_text(&decode_text(&bytes, live_flag_hint())?);
@@ -127,14 +126,10 @@ impl LiveFiles {
             .get("kind")
             .and_then(Value::as_str)
             .is_some_and(|kind| kind.ends_with("List"));
-        if let Some(items) = value
-            .get_mut("items")
-            .filter(|items| is_list && items.is_array())
-        {
-            let Value::Array(items) = items.take() else {
-                return Ok(());
-            };
-            return items.into_iter().try_for_each(|item| self.add_object(item));
+        if is_list && let Some(Value::Array(items)) = value.get_mut("items") {
+            return std::mem::take(items)
+                .into_iter()
+                .try_for_each(|item| self.add_object(item));
         }
 
         let Object { id, value } = Object::new(value);
@@ -187,6 +182,7 @@ fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
             .into_iter()
             .collect::<Result<Vec<Value>, _>>();
         let not_json = |error| refused(format!("it is not JSON: {error}")).hint(export_hint());
+        // YAML in flow style starts like JSON. If both parsers fail, report the JSON error.
         return json
             .map_err(not_json)
             .or_else(|failure| yaml::parse_documents(text).map_err(|_| failure));
@@ -225,12 +221,9 @@ mod tests {
     #[test]
     fn reads_objects_lists_and_streams_in_yaml_and_json() {
         let key = |kind: &str, name: &str| {
-            (
-                String::new(),
-                kind.to_owned(),
-                Some("a".to_owned()),
-                name.to_owned(),
-            )
+            let core_group = String::new();
+            let namespace = Some("a".to_owned());
+            (core_group, kind.to_owned(), namespace, name.to_owned())
         };
 
         let one = key("ConfigMap", "one");
@@ -281,7 +274,7 @@ mod tests {
         let id = ObjectId::namespaced(PXC_GROUP, "v1-11-0", "PerconaXtraDBCluster", "b", "a");
 
         assert_eq!(
-            files.reading(&id).found().unwrap()["apiVersion"],
+            files.get(&id).found().unwrap()["apiVersion"],
             "pxc.percona.com/v1-11-0"
         );
     }

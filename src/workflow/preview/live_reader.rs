@@ -1,4 +1,5 @@
-//! Reads the live state that a preview needs from one site, and runs the prediction on it.
+//! Reads the live state that a preview needs from one site (API server), and predicts what will
+//! happen there to the objects of each changed root (deployed folder).
 //!
 //! The first batch of requests covers the roots' objects, their schemas, and the Flux and Argo CD objects declared in
 //! Git. Later batches follow references in the responses. Server-side dry runs come last.
@@ -134,7 +135,8 @@ impl LiveReader {
         let ids: Vec<ObjectId> = ids.into_iter().collect();
         let mut scopes = self.source.scopes(&ids);
 
-        // The scope of a well-known kind is assumed at first. Read again if this API server disagrees.
+        // Whether a well-known kind is namespaced is assumed at first. If the responses show that
+        // this API server disagrees, a second and last round reads with the corrected scopes.
         for _ in 0..2 {
             assign_namespaces(changed, &scopes);
             let wanted = changed
@@ -170,7 +172,7 @@ impl LiveReader {
 
         let (objects, documents) =
             self.source
-                .read(&allowed, |id| read_mode(id, &self.options), &api_versions);
+                .read(&allowed, |id| read_detail(id, &self.options), &api_versions);
         self.live.objects.extend(objects);
         self.live.objects.extend(
             skipped
@@ -185,7 +187,9 @@ impl LiveReader {
         let mut findings = Vec::new();
         for version in api_versions_to_read(changed) {
             match self.documents.remove(&version) {
-                Some(Ok(document)) => drop(self.live.documents.insert(version, document)),
+                Some(Ok(document)) => {
+                    self.live.documents.insert(version, document);
+                }
                 Some(Err(error)) => findings.push(schema_error_note(&version, error)),
                 // Files hold no schemas.
                 None => {}
@@ -240,34 +244,37 @@ fn assign_namespaces(
     changed: &mut [ChangedRoot],
     scopes: &BTreeMap<ObjectId, Option<ResourceScope>>,
 ) {
-    let by_kind: BTreeMap<(&str, &str, &str), Option<ResourceScope>> = scopes
+    let by_kind: BTreeMap<_, _> = scopes
         .iter()
-        .map(|(id, scope)| {
-            (
-                (id.group.as_str(), id.version.as_str(), id.kind.as_str()),
-                *scope,
-            )
-        })
+        .map(|(id, scope)| (group_version_kind(id), *scope))
         .collect();
 
     for change in changed {
-        let before = change.owner_before.clone();
-        let after = owner_manifest(change).cloned();
+        let owner_before = change.owner_before.clone();
+        let owner_after = owner_manifest(change).cloned();
         let scope = |id: &ObjectId| match scopes.get(id) {
             Some(scope) => *scope,
-            // An earlier round changed the namespace in this id.
-            None => by_kind
-                .get(&(id.group.as_str(), id.version.as_str(), id.kind.as_str()))
-                .copied()
-                .flatten(),
+            // `scopes` has the ids as they were built. If an earlier call has changed this
+            // object's namespace, only its kind still matches.
+            None => by_kind.get(&group_version_kind(id)).copied().flatten(),
         };
 
         let built = &mut change.built;
-        built.before =
-            preview::resolve_namespaces(std::mem::take(&mut built.before), before.as_ref(), &scope);
-        built.after =
-            preview::resolve_namespaces(std::mem::take(&mut built.after), after.as_ref(), &scope);
+        built.before = preview::resolve_namespaces(
+            std::mem::take(&mut built.before),
+            owner_before.as_ref(),
+            &scope,
+        );
+        built.after = preview::resolve_namespaces(
+            std::mem::take(&mut built.after),
+            owner_after.as_ref(),
+            &scope,
+        );
     }
+}
+
+fn group_version_kind(id: &ObjectId) -> (&str, &str, &str) {
+    (&id.group, &id.version, &id.kind)
 }
 
 /// Returns the API versions of the kinds that have no built-in schema.
@@ -276,16 +283,10 @@ fn api_versions_to_read(changed: &[ChangedRoot]) -> Vec<String> {
         .iter()
         .flat_map(|change| change.built.before.iter().chain(&change.built.after))
         .map(|object| &object.id);
-    let kinds: BTreeMap<(&str, &str, &str), &ObjectId> = ids
-        .map(|id| {
-            (
-                (id.group.as_str(), id.version.as_str(), id.kind.as_str()),
-                id,
-            )
-        })
-        .collect();
+    let one_id_per_kind: BTreeMap<_, &ObjectId> =
+        ids.map(|id| (group_version_kind(id), id)).collect();
 
-    let unknown = kinds
+    let unknown = one_id_per_kind
         .into_values()
         .filter(|id| !id.group.is_empty() && KindSchema::embedded(id, None).is_none());
     let versions: BTreeSet<String> = unknown.map(ObjectId::api_version).collect();
@@ -310,6 +311,7 @@ fn object_ids(built: &RootChange) -> impl Iterator<Item = ObjectId> {
         .map(|object| object.id.clone())
 }
 
+/// Returns the Flux Kustomization or Argo CD Application in Git that deploys the root.
 fn owner_manifest(changed: &ChangedRoot) -> Option<&Value> {
     changed.root.owner.as_ref().map(|owner| &owner.manifest)
 }
@@ -324,11 +326,16 @@ fn root_controller(
         .owners()
         .map(|owner| owner.manifest.clone())
         .collect();
-    let before = changed
-        .owner_before
-        .as_ref()
-        .filter(|_| changed.was_deployed);
-    let after = owner_manifest(changed).filter(|_| changed.is_deployed);
+    let before = if changed.was_deployed {
+        changed.owner_before.as_ref()
+    } else {
+        None
+    };
+    let after = if changed.is_deployed {
+        owner_manifest(changed)
+    } else {
+        None
+    };
 
     preview::find_controller(&owners, live, &changed.built, forced).with_git_owners(before, after)
 }
@@ -337,7 +344,7 @@ fn may_read(id: &ObjectId, options: &LiveOptions) -> bool {
     !id.is_secret() || options.secrets != SecretAccess::None
 }
 
-fn read_mode(id: &ObjectId, options: &LiveOptions) -> ReadDetail {
+fn read_detail(id: &ObjectId, options: &LiveOptions) -> ReadDetail {
     if id.is_secret() && options.secrets == SecretAccess::Metadata {
         ReadDetail::MetadataOnly
     } else {

@@ -37,12 +37,12 @@ pub struct PreviewOutcome {
 }
 
 impl PreviewOutcome {
-    /// A failed read of an object takes precedence over a partial report, and both over differences.
+    /// Returns the exit code for the first of these that applies: a live object could not be read,
+    /// the report is partial, the report has differences.
     pub fn exit_code(&self) -> u8 {
+        let has_failed_read = PreviewSummary::from_roots(&self.report.roots).failed;
         match &self.failure {
-            Some(failure) if !PreviewSummary::from_roots(&self.report.roots).failed => {
-                failure.kind.exit_code()
-            }
+            Some(failure) if !has_failed_read => failure.kind.exit_code(),
             _ => self.report.summary().exit_code(),
         }
     }
@@ -59,13 +59,8 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
 
     // Contexts come from the base branch, so that a pull request cannot redirect its own preview. An invalid
     // `leeward.yaml` must not block the pull request that repairs it.
-    let base_tree = repository.tree(
-        &revisions
-            .newer_base
-            .as_ref()
-            .unwrap_or(&revisions.base)
-            .commit,
-    )?;
+    let base_tip = revisions.newer_base.as_ref().unwrap_or(&revisions.base);
+    let base_tree = repository.tree(&base_tip.commit)?;
     let reads_server = request.live.files.is_empty();
     let (config, config_warning) = if reads_server {
         config_or_warning(&base_tree)
@@ -74,7 +69,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     };
     let is_single_site = !config.has_contexts() || request.live.access.context.is_some();
 
-    // If there is only one site, start reading it while the roots are built.
+    // If there is only one site (API server), start reading it while the roots are built.
     let reader_thread = is_single_site.then(|| {
         let options = request.live.clone();
         let prefetch = discovered.prefetch(request.clusters.is_empty());
@@ -88,14 +83,12 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     findings.extend(reverted::find_harmful_reverts(
         repository, &revisions, &changed,
     )?);
-    let BaseBranch {
-        branch,
-        is_default,
-        addresses,
-    } = repository.base_branch(&revisions.base)?;
+    let base_branch = repository.base_branch(&revisions.base)?;
     findings.extend(select_clusters(&mut changed, &request.clusters)?);
     findings.extend(config_warning);
 
+    // The fleet lists all clusters in Git, which takes more builds. It is needed to find the site
+    // of a root by its context, or by its clusters if no Flux or Argo CD object owns the root.
     let has_unowned_root = changed.iter().any(|change| change.root.owner.is_none());
     let needs_fleet = config.has_contexts() || (reads_server && has_unowned_root);
     let fleet = if needs_fleet {
@@ -103,6 +96,11 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     } else {
         Fleet::default()
     };
+    let BaseBranch {
+        branch,
+        is_default,
+        addresses,
+    } = base_branch;
     let previewer = SitePreviewer::new(
         &fleet,
         MergeTarget {

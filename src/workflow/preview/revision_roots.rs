@@ -1,4 +1,7 @@
 //! The roots (deployed folders) of one revision, and the files that each of them reads.
+//!
+//! A root is "plain" if it has no kustomization. Its owners are the Flux or Argo CD objects that
+//! deploy it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,12 +66,11 @@ impl RevisionRoots {
     ) -> anyhow::Result<()> {
         self.add_unowned_plain_roots(other, tree)?;
 
-        for path in other
+        let kustomized_in_other = other
             .roots
             .values()
-            .filter(|root| root.kustomization.is_some())
-            .map(|root| &root.path)
-        {
+            .filter(|root| root.kustomization.is_some());
+        for path in kustomized_in_other.map(|root| &root.path) {
             let Some(plain) = self
                 .roots
                 .get(path)
@@ -78,27 +80,10 @@ impl RevisionRoots {
                 continue;
             };
 
-            // In the other revision, the kustomizations in subfolders are part of this root.
-            for subfolder in &plain.manifests {
-                let Some(nested) = self.roots.remove(subfolder) else {
-                    continue;
-                };
+            self.absorb_nested_roots(&plain);
 
-                let mut others = nested
-                    .owners()
-                    .filter(|owner| !plain.owners().any(|plain_owner| plain_owner == *owner))
-                    .cloned();
-                if let Some(owner) = others.next() {
-                    let root = Root {
-                        owner: Some(owner),
-                        other_owners: others.collect(),
-                        ..nested.clone()
-                    };
-                    self.roots.insert(subfolder.clone(), root);
-                }
-            }
-
-            // Any new file in the folder changes the result of the merge.
+            // The kustomization deploys only the files that it lists, so any file that is added
+            // to the plain folder makes a difference. Count the whole folder as an input.
             if let Some(Ok(inputs)) = self.inputs.get_mut(path) {
                 inputs.insert(path.clone());
             }
@@ -106,6 +91,30 @@ impl RevisionRoots {
         }
 
         Ok(())
+    }
+
+    /// Stops treating the kustomizations in subfolders of `plain` as separate roots, because the
+    /// other revision builds them as part of `plain`. A subfolder stays a root only for owners that
+    /// deploy it independently of `plain`.
+    fn absorb_nested_roots(&mut self, plain: &Root) {
+        for subfolder in &plain.manifests {
+            let Some(nested) = self.roots.remove(subfolder) else {
+                continue;
+            };
+
+            let mut independent_owners = nested
+                .owners()
+                .filter(|owner| !plain.owners().any(|plain_owner| plain_owner == *owner))
+                .cloned();
+            if let Some(owner) = independent_owners.next() {
+                let root = Root {
+                    owner: Some(owner),
+                    other_owners: independent_owners.collect(),
+                    ..nested.clone()
+                };
+                self.roots.insert(subfolder.clone(), root);
+            }
+        }
     }
 
     /// Adds the plain folders without a known controller that only the other revision takes for roots.
@@ -141,6 +150,7 @@ impl RevisionRoots {
     /// Returns whether the folder exists in this revision, even if nothing deploys it.
     pub(super) fn has_folder(&self, path: &RepoPath) -> bool {
         let prefix = format!("{path}/");
+        // The files are sorted, so only the first one at or after the prefix has to be checked.
         let next = self.files.partition_point(|file| *file < prefix);
         path.as_str().is_empty()
             || self

@@ -23,11 +23,10 @@ pub(super) fn resolve_revisions(
     let head = repository.head(request.head.as_deref())?;
     let tip = repository.base(request.repository.base.as_deref())?;
     let merge_base = repository.merge_base(&tip.commit, &head.commit)?;
-    if request.repository.base.is_some()
-        && merge_base
-            .as_ref()
-            .is_none_or(|commit| *commit == head.commit)
-    {
+    let has_nothing_to_merge = merge_base
+        .as_ref()
+        .is_none_or(|commit| *commit == head.commit);
+    if request.repository.base.is_some() && has_nothing_to_merge {
         // Nothing can be merged into the base that the user chose, so compare the revisions directly.
         return Ok(Revisions {
             base: tip,

@@ -1,4 +1,5 @@
-//! Compares each changed root with the API server that runs its clusters.
+//! Compares each changed root (deployed folder) with its site, the API server that runs its
+//! database clusters.
 
 use std::collections::BTreeMap;
 
@@ -22,6 +23,7 @@ pub(super) struct SitePreviews {
     pub(super) findings: Vec<Finding>,
     /// A description of each source of live objects.
     pub(super) sources: Vec<String>,
+    /// The total number of API requests. `None` if no API server was read.
     pub(super) requests: Option<usize>,
     /// The first error, if one of several sites could not be read.
     pub(super) failure: Option<Failure>,
@@ -49,7 +51,7 @@ impl<'a> SitePreviewer<'a> {
         }
     }
 
-    /// Previews the roots that belong to one source of live objects, and names the others.
+    /// Previews the roots that belong to one source of live objects, and warns about the others.
     pub(super) fn preview_one_site(
         mut self,
         reader: LiveReader,
@@ -165,6 +167,7 @@ impl<'a> SitePreviewer<'a> {
         }
     }
 
+    /// Returns the first cluster of a root that does not, or may not, run on this API server.
     fn find_mismatch(
         &self,
         source: &LiveSource,
@@ -178,16 +181,17 @@ impl<'a> SitePreviewer<'a> {
             if let Err(mismatch) = self.fleet.check_context(id, client.context()) {
                 return Some((id, mismatch));
             }
-            // A root with a known controller is matched through that controller's live object.
-            if root.root.owner.is_some() || !self.fleet.has_name_clash(id) {
+
+            // If Git has the root's Flux or Argo CD object, `preview_roots` identifies the site by
+            // that object. A cluster with a unique name cannot be mistaken for another one.
+            let needs_identity_check = root.root.owner.is_none() && self.fleet.has_name_clash(id);
+            if !needs_identity_check {
                 return None;
             }
 
             let live = sites::find_live(client, id.namespace.as_deref()?, &id.name)?;
-            Some((
-                id,
-                sites::check_identity(self.fleet, id, client, &live).err()?,
-            ))
+            let mismatch = sites::check_identity(self.fleet, id, client, &live).err()?;
+            Some((id, mismatch))
         })
     }
 

@@ -79,20 +79,18 @@ impl LiveSource {
     pub(super) fn read(
         &self,
         ids: &BTreeSet<ObjectId>,
-        read_mode: impl Fn(&ObjectId) -> ReadDetail,
+        read_detail: impl Fn(&ObjectId) -> ReadDetail,
         api_versions: &[String],
     ) -> (BTreeMap<ObjectId, ReadResult>, SchemaDocuments) {
         match self {
             Self::Files(files) => (
-                ids.iter()
-                    .map(|id| (id.clone(), files.reading(id)))
-                    .collect(),
+                ids.iter().map(|id| (id.clone(), files.get(id))).collect(),
                 BTreeMap::new(),
             ),
             Self::Cluster(client) => {
                 let to_request = |id: &ObjectId| ReadRequest {
                     id: id.clone(),
-                    detail: read_mode(id),
+                    detail: read_detail(id),
                 };
                 client.read_with_schemas(
                     &ids.iter().map(to_request).collect::<Vec<_>>(),
@@ -127,7 +125,7 @@ impl LiveSource {
 fn scope_in_files(files: &LiveFiles, id: &ObjectId) -> ResourceScope {
     let is_cluster_scoped = Gvk::new(&id.api_version(), &id.kind).is_cluster_scoped()
         || matches!(
-            files.reading(&ObjectId {
+            files.get(&ObjectId {
                 namespace: None,
                 ..id.clone()
             }),

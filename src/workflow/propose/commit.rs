@@ -1,4 +1,7 @@
-//! Commits the files of a recovery. If the commit also contains other people's changes, its tree is proven again first.
+//! Commits the files of a recovery, for a merge into the base branch.
+//!
+//! The files are already "proven": they were built, and the result matches the plan. An existing
+//! branch can contain other people's changes, so its tree is proven again.
 
 use anyhow::Context as _;
 use jiff::Timestamp;
@@ -82,7 +85,8 @@ pub(super) fn commit_recovery(
     match prepared.outcome() {
         BranchUpdate::AlreadyProposed(commit) => {
             if prepared.has_user_changes() {
-                recovery.prove_branch(prepared.files(), commit, true)?;
+                let is_shared = true;
+                recovery.prove_branch(prepared.files(), commit, is_shared)?;
             }
 
             let proposal = describe_proposal(
@@ -96,8 +100,8 @@ pub(super) fn commit_recovery(
             }))
         }
         outcome => {
-            if let (CommitMode::RemoteBranch { remote, push }, BranchUpdate::Merge { .. }) =
-                (mode, outcome)
+            if let CommitMode::RemoteBranch { remote, push } = mode
+                && matches!(outcome, BranchUpdate::Merge { .. })
             {
                 check_pull_request_base(remote, push, &branch, &recovery.base.name)?;
             }

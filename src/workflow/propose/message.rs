@@ -13,16 +13,23 @@ pub(super) fn commit_message(recovery: &Recovery) -> String {
         .collect();
 
     format!(
-        "backup: {}\n\n{}\n\nClusters: {}.\nleeward built the result, and every check passed.\n\n\
-         Leeward-Incident: {}\nLeeward-Stage: {}\nLeeward-Clusters: {}\nLeeward-Base: {}\nLeeward-Version: {}\n",
-        subject_line(recovery),
-        describe_reason(plan).replace(char::is_control, " "),
-        recovery.cluster_names.join(", "),
-        plan.incident,
-        plan.stage.as_str(),
-        cluster_ids.join(" "),
-        recovery.base.commit.id,
-        env!("CARGO_PKG_VERSION"),
+        "backup: {subject}\n\n\
+         {reason}\n\n\
+         Clusters: {names}.\n\
+         leeward built the result, and every check passed.\n\n\
+         Leeward-Incident: {incident}\n\
+         Leeward-Stage: {stage}\n\
+         Leeward-Clusters: {ids}\n\
+         Leeward-Base: {base}\n\
+         Leeward-Version: {version}\n",
+        subject = subject_line(recovery),
+        reason = describe_reason(plan).replace(char::is_control, " "),
+        names = recovery.cluster_names.join(", "),
+        incident = plan.incident,
+        stage = plan.stage.as_str(),
+        ids = cluster_ids.join(" "),
+        base = recovery.base.commit.id,
+        version = env!("CARGO_PKG_VERSION"),
     )
 }
 
@@ -64,7 +71,7 @@ fn describe_reason(plan: &Plan) -> String {
         .clusters
         .iter()
         .find_map(|cluster| cluster.incident.as_ref());
-    let recorded = incident.map_or("", |incident| &incident.cause.reason);
+    let recorded_reason = incident.map_or("", |incident| &incident.cause.reason);
     let endpoint = incident.map_or("", |incident| &incident.from.endpoint);
 
     match (plan.stage, plan.action) {
@@ -75,7 +82,7 @@ fn describe_reason(plan: &Plan) -> String {
             format!("This takes back incident {}.", plan.incident)
         }
         (Stage::Failback, _) => format!("{endpoint} works again."),
-        _ if !recorded.is_empty() => recorded.to_owned(),
+        _ if !recorded_reason.is_empty() => recorded_reason.to_owned(),
         (_, Action::Move) => format!("Backups leave {endpoint}."),
         _ => format!("Backups to {endpoint} fail."),
     }

@@ -54,7 +54,7 @@ fn commit_locally(
         now,
     )?;
 
-    // Committing may run more builds, and the report lists every builder that was used.
+    // Build the report last: it lists every builder that was used, and committing may run more builds.
     let mut report = build_report(&recovery, request);
     report.proposal = committed.map(|committed| committed.proposal);
     report.next = match report
@@ -62,10 +62,13 @@ fn commit_locally(
         .as_ref()
         .map(|proposal| proposal.branch.as_str())
     {
+        // A local branch. A pushed one would start with the name of the remote.
         Some(branch) if branch.starts_with("leeward/") => {
             let command = push_command(&repository.remotes()?, &recovery.base.name, branch);
             Some(request.repository.apply_to(command).into())
         }
+
+        // The base branch already has the change.
         Some(branch) if branch == recovery.base.name => command_after_merge(&recovery, request),
         // The plan is refused, or the commit is already on the remote and waits for review.
         _ => None,
@@ -100,10 +103,11 @@ fn publish(
         has_moved_branch,
         mut failure,
     } = push_recovery(repository, &remote, &request, push, signing, now)?;
-
     request.repository.base = requested_base;
 
     let mut report = build_report(&recovery, &request);
+    // The text of the pull request is made from the report, which needs the commit for that. The
+    // proposal is stored again below, when it also names the pull request.
     report.proposal.clone_from(&proposal);
 
     let mut notes = Vec::new();
@@ -137,7 +141,8 @@ fn publish(
     if failure.is_none()
         && let Some(proposal) = &proposal
     {
-        if report.files.is_empty() || push.direct_branch.is_some() {
+        let base_has_change = report.files.is_empty() || push.direct_branch.is_some();
+        if base_has_change {
             report.next = command_after_merge(&recovery, &request);
         } else if awaits_review {
             let commit = repository

@@ -40,10 +40,11 @@ impl PullRequestUpdate<'_> {
     ) -> anyhow::Result<Option<PullRequestState>> {
         let branch = proposal_branch(self.recovery);
         let base = self.remote.short_branch_name(&self.recovery.base.name);
-        let is_merged = self.report.files.is_empty();
+        let base_has_change = self.report.files.is_empty();
 
+        // Prepare the manual fallback first, so that the user gets it if any later step fails.
         let project = detect_project(self.remote, self.options.forge);
-        if !is_merged {
+        if !base_has_change {
             match &project {
                 Ok(project) => proposal.compare_url = Some(project.compare_url(base, &branch)),
                 Err(_) => notes.push(format!(
@@ -55,7 +56,7 @@ impl PullRequestUpdate<'_> {
 
         let forge = connect(project?, self.push.timeout)?;
         let marker = Marker::new(&self.recovery.plan.incident, self.recovery.plan.stage);
-        if is_merged {
+        if base_has_change {
             let pull = forge.find(&branch, base, &marker)?;
             proposal.pull_request = pull
                 .as_ref()
@@ -94,7 +95,10 @@ impl PullRequestUpdate<'_> {
         Ok(Some(updated.pull.state))
     }
 
-    /// Returns whether a merge happened before planning. The base lacked the change then, so the merge was reverted.
+    /// Returns whether a merged pull request was reverted, as opposed to merged during this run.
+    ///
+    /// The base commit that this run planned on lacks the change. So the merge was reverted if that
+    /// commit contains the merge, or is still the tip of the remote's base branch.
     fn is_reverted(&self, merge_commit: Option<&str>, base: &str) -> anyhow::Result<bool> {
         let planned_on = &self.recovery.base.commit;
         let contains_merge = match merge_commit {

@@ -48,7 +48,8 @@ pub(super) fn push_recovery(
     now: Timestamp,
 ) -> anyhow::Result<PushResult> {
     let initial = recover(repository, request, now)?;
-    if initial.proven.is_none() {
+    let is_refused = initial.proven.is_none();
+    if is_refused {
         let failure = plan_refusal(&initial, request);
         return Ok(PushResult {
             recovery: initial,
@@ -71,6 +72,8 @@ pub(super) fn push_recovery(
         .as_deref()
         .and_then(|base| branch_on_remote(remote, base));
 
+    // `publish` calls the closure once for each push attempt. Only the first call can reuse the
+    // initial plan, and only if that plan is still current.
     let mut initial = Some(initial);
     let mut last_attempt = None;
     let published = remote.publish(
@@ -79,7 +82,7 @@ pub(super) fn push_recovery(
             base,
             max_attempts: PUSH_ATTEMPTS,
         },
-        |_| {
+        |_attempt| {
             let recovery = match initial.take() {
                 Some(initial) if initial.is_current(repository, request)? => initial,
                 _ => recover(repository, request, now)?,

@@ -46,7 +46,7 @@ use base::{BaseState, BuiltRoot};
 use changes::{FileChanges, with_changes};
 use checks::assumptions::{note_unread_roots, warn_assumed_storage, warn_unset_variables};
 use checks::branch::list_branch_heads;
-use checks::installations::check_installations;
+use checks::installations::add_installation_findings;
 use checks::left_behind::find_left_behind;
 use checks::neighbours::Neighbours;
 use checks::nested_roots::refuse_roots_in_plain_folders;
@@ -96,7 +96,7 @@ pub struct Recovery {
     pub config: Config,
     /// The name of the failed storage.
     pub storage: String,
-    /// The target's name.
+    /// The name of the new destination of the backups. Empty if there is none.
     pub target: String,
     pub plan: Plan,
     /// The deadlines from the diagnosis, if there is one.
@@ -146,7 +146,11 @@ pub fn recover(
         .iter()
         .map(|selected_cluster| selected_cluster.id.clone())
         .collect();
-    let ineffective = IneffectiveOverlays::restore(&mut state, &incident, &ids);
+
+    // A merged patch of this incident may have lost its effect. Plan as if it worked, so that the
+    // result repairs it.
+    let ineffective = IneffectiveOverlays::assume_in_effect(&mut state, &incident, &ids);
+    // The new stage replaces the incident's merged patches, so it is planned without them.
     let without_incident = state.without_incident(&incident.id, incident.stage, &ids)?;
     let subjects = collect_subjects(&state, &without_incident, selected, &incident, now)?;
     let unread_note = note_unread_roots(request, &subjects);
@@ -157,7 +161,7 @@ pub fn recover(
         &state.clusters_except(&ids),
     );
     ineffective.report(&mut plan);
-    check_installations(&state, &mut plan)?;
+    add_installation_findings(&state, &mut plan)?;
 
     let mut findings = state.findings.clone();
     let mut neighbours = Neighbours::default();
@@ -234,7 +238,8 @@ fn keep_planned_roots(
         .collect()
 }
 
-/// Renders and proves the plan. The findings describe the kustomizations that plain folders gain or lose.
+/// Renders and proves the plan. The findings describe the kustomizations that are created for
+/// folders of plain manifests, or removed from them again.
 fn prove_stage(
     state: &BaseState,
     tree: &Tree<'_>,

@@ -67,6 +67,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
             describe_files(proven),
             BuildProof::Holds {
                 conditions: CONDITIONS.len(),
+                // There is one finding for each other affected folder that could not be built.
                 unbuilt: recovery.neighbours.findings.len(),
             },
         ),
@@ -101,6 +102,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         refusal: None,
     };
 
+    // Make every suggested command point at the repository of this run.
     let cluster_findings = report
         .clusters
         .iter_mut()
@@ -137,13 +139,14 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
         )
     });
 
-    let unplanned = IncidentState {
+    // If the planner recorded no state for the cluster, number its stage from the plan as a whole.
+    let fallback_state = IncidentState {
         action: recovery.plan.action,
         stage: recovery.plan.stage,
         is_pitr_paused: false,
     };
     ClusterReport {
-        stage_number: plan.state.unwrap_or(unplanned).step_and_total(),
+        stage_number: plan.state.unwrap_or(fallback_state).step_and_total(),
         from: plan
             .incident
             .as_ref()
@@ -154,23 +157,23 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
             .iter()
             .map(|change| change.map_strings(&|text| redactor.redact(text)))
             .collect(),
-        unchanged_schedules: {
-            let is_unchanged =
-                |schedule: &&Schedule| plan.desired.schedule(&schedule.name) == Some(*schedule);
-            plan.cluster
-                .backup
-                .schedules
-                .iter()
-                .filter(is_unchanged)
-                .map(|schedule| schedule.name.clone())
-                .collect()
-        },
+        unchanged_schedules: unchanged_schedule_names(plan),
         is_refused: plan.is_refused(),
         findings: redact_findings(&plan.findings, &redactor),
         activation: activated.map(describe_activation),
         diff: redactor.redact(&diff.unwrap_or_default()),
         cluster: name,
     }
+}
+
+fn unchanged_schedule_names(plan: &ClusterPlan) -> Vec<String> {
+    let is_unchanged =
+        |schedule: &&Schedule| plan.desired.schedule(&schedule.name) == Some(*schedule);
+    let schedules = plan.cluster.backup.schedules.iter();
+    schedules
+        .filter(is_unchanged)
+        .map(|schedule| schedule.name.clone())
+        .collect()
 }
 
 /// Returns a redactor for the secrets in a cluster before and after the change.

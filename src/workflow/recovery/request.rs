@@ -27,7 +27,7 @@ pub struct RecoveryRequest {
     pub restrictor: Option<Restrictor>,
     /// Whether a folder of plain manifests may get a kustomization.
     pub create_kustomization: bool,
-    /// The activation methods to try, in order.
+    /// The ways to add the recovery's patch to a kustomization, in the order to try them.
     pub methods: &'static [ActivationMethod],
     pub operator_version: Option<Version>,
     pub diagnosis: Option<SavedDiagnosis>,

@@ -35,7 +35,8 @@ pub struct Observation {
 #[derive(Debug, Clone)]
 pub struct Unobserved {
     pub failure: Failure,
-    /// Whether a request failed on an API server that the flags select. Other sites never fail a command.
+    /// Whether the command should fail. That is so only if a request failed on the API server that
+    /// `--context` or `--kubeconfig` selects.
     pub is_fatal: bool,
     /// Whether the API server runs another cluster with the same name.
     pub is_other_site: bool,
@@ -78,7 +79,8 @@ pub fn observe(
             .push(id);
     }
 
-    // A mistake in the flags is reported even if no cluster depends on them.
+    // Connect with the flags even if no cluster needs them, so that a mistake in them is reported.
+    // `is_explicit` means that `--context` or `--kubeconfig` is set.
     if flags.context.is_some() || (ids.is_empty() && flags.is_explicit()) {
         by_context.entry(flags.context.clone()).or_default();
     }
@@ -86,8 +88,9 @@ pub fn observe(
     let mut observations = Observations::default();
     for (context, ids) in by_context {
         let is_selected = flags.is_explicit() && flags.context == context;
-        // `--kubeconfig` alone has to cover every configured context, but their API servers may be down.
-        let must_be_valid = is_selected || (flags.is_explicit() && flags.context.is_none());
+        // A `--kubeconfig` without `--context` has to define every context in `leeward.yaml`.
+        let has_only_kubeconfig = flags.kubeconfig.is_some() && flags.context.is_none();
+        let must_be_valid = is_selected || has_only_kubeconfig;
         match KubeClient::connect(&KubeOptions {
             context,
             ..flags.clone()
@@ -172,9 +175,14 @@ impl SiteReader<'_> {
             .collect()
     }
 
-    fn interpret(&self, id: &ClusterId, reading: &ReadResult, listed: &ListResult) -> Observation {
+    fn interpret(
+        &self,
+        id: &ClusterId,
+        cluster_result: &ReadResult,
+        backup_list: &ListResult,
+    ) -> Observation {
         let server = self.client.describe();
-        let state = match reading {
+        let state = match cluster_result {
             ReadResult::Found(object) => Ok(ClusterState::from_value(object)),
             ReadResult::Unread(error) => Err(self.request_failed(error)),
             ReadResult::Absent(_) => {
@@ -194,7 +202,7 @@ impl SiteReader<'_> {
             });
         }
 
-        let backups = match (&state, listed) {
+        let backups = match (&state, backup_list) {
             // Without an identified cluster object, the Backups could belong to another cluster with the same name.
             (Err(reason), _) if self.fleet.has_name_clash(id) => Err(reason.clone()),
             (_, Err(error)) => Err(self.request_failed(error)),

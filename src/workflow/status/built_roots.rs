@@ -81,7 +81,7 @@ impl BuiltRoots {
         let discovered = BaseRoots::discover(repository, base);
         for path in paths {
             match &discovered {
-                Ok(roots) => match roots.build_clusters(&path, request.restrictor, &builder) {
+                Ok(roots) => match roots.load_clusters(&path, request.restrictor, &builder) {
                     Ok(clusters) => built.add_clusters(path, clusters),
                     Err(error) => built.add_error(path, &error),
                 },
@@ -144,18 +144,15 @@ impl BuiltRoots {
     /// Returns the short name of an incident's cluster, or its full name if another root uses the same short name.
     pub(super) fn cluster_display_name(&self, incident: &Incident) -> String {
         let id = self.cluster_id(incident);
-        let count = self
+        let roots_with_name = self
             .root_counts
             .get(&namespace_and_name(&id))
             .copied()
             .unwrap_or(0);
-        let is_ambiguous = if self.cluster(incident).is_some() {
-            count > 1
-        } else {
-            count > 0
-        };
+        // The incident's own root is among them only if it still builds the cluster.
+        let own_roots = usize::from(self.cluster(incident).is_some());
 
-        if is_ambiguous {
+        if roots_with_name > own_roots {
             id.to_string()
         } else {
             id.namespaced_name()
@@ -190,8 +187,8 @@ impl<'a> BaseRoots<'a> {
         })
     }
 
-    /// Builds one root. It has no clusters if its folder was deleted.
-    fn build_clusters(
+    /// Builds one root and returns its clusters. There are none if its folder was deleted.
+    fn load_clusters(
         &self,
         path: &str,
         restrictor: Option<Restrictor>,

@@ -1,4 +1,4 @@
-//! Warnings about schedules and clusters that were added to the base during an incident.
+//! Warnings about schedules and clusters that were added to the base branch during an incident.
 
 use super::built_roots::BuiltRoots;
 use crate::model::backup::Storage;
@@ -42,7 +42,10 @@ pub(super) fn check_additions(
     findings
 }
 
-/// Warns if a cluster of the same name and root writes to a new storage of the incident.
+/// Warns if another cluster writes to the same folder of a storage that the incident added.
+///
+/// This happens if the incident's patch selects its cluster by name, and a cluster with that name
+/// is later added to another namespace of the same root (deployed folder).
 fn check_shared_location(
     incident: &Incident,
     cluster: &Cluster,
@@ -57,23 +60,8 @@ fn check_shared_location(
         .iter()
         .filter(|other| other.id.name == cluster.id.name && other.id != cluster.id);
     let conflicting = with_same_name.find(|other| {
-        incident
-            .to
-            .storages
-            .iter()
-            .chain([&incident.to.binlogs])
-            .any(|name| {
-                let location = |cluster: &Cluster| {
-                    cluster
-                        .backup
-                        .storages
-                        .get(name)
-                        .and_then(Storage::location)
-                };
-                other.backup.uses(name)
-                    && location(other).is_some()
-                    && location(other) == location(cluster)
-            })
+        let mut new_storages = incident.to.storages.iter().chain([&incident.to.binlogs]);
+        new_storages.any(|name| other.backup.uses(name) && has_same_location(cluster, other, name))
     })?;
 
     let message = format!(
@@ -85,4 +73,16 @@ fn check_shared_location(
         incident.id
     );
     Some(Finding::warn("place-shared", message).hint(hint))
+}
+
+/// Returns whether both clusters have the named storage, at the same known location.
+fn has_same_location(first: &Cluster, second: &Cluster, storage_name: &str) -> bool {
+    let location = |cluster: &Cluster| {
+        cluster
+            .backup
+            .storages
+            .get(storage_name)
+            .and_then(Storage::location)
+    };
+    location(first).is_some() && location(first) == location(second)
 }

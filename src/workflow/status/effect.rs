@@ -1,5 +1,6 @@
 //! Compares incident records with the clusters that the base branch builds. The files alone do not show whether a
-//! merged overlay is overridden or left out, or whether removing it broke the backups.
+//! merged overlay (an incident's patch) is overridden or left out, or whether removing it broke the
+//! backups.
 
 use std::collections::BTreeSet;
 
@@ -42,7 +43,8 @@ pub(super) fn mark_ineffective(records: &mut [IncidentRecord], roots: &BuiltRoot
     }
 }
 
-/// Drops the removed incidents of clusters that have failed back. A failback removes later incidents on purpose.
+/// Drops the removed incidents of clusters that have failed back to their original storage. A
+/// failback removes later incidents on purpose, so these must not be reported as reverts.
 pub(super) fn drop_ended_by_failback(records: &mut Vec<IncidentRecord>) {
     let failed_back: BTreeSet<ClusterId> = records
         .iter()
@@ -52,21 +54,30 @@ pub(super) fn drop_ended_by_failback(records: &mut Vec<IncidentRecord>) {
         .map(|incident| incident.cluster.id())
         .collect();
 
-    records.retain(|record| match &record.incident {
-        Some(incident) if record.state == IncidentGitState::TakenOut => {
-            !IncidentCluster::matching_ids(&incident.cluster.id())
-                .iter()
-                .any(|id| failed_back.contains(id))
-        }
-        _ => true,
-    });
+    let has_failed_back = |cluster: &IncidentCluster| {
+        IncidentCluster::matching_ids(&cluster.id())
+            .iter()
+            .any(|id| failed_back.contains(id))
+    };
+    let was_ended_by_failback = |record: &IncidentRecord| {
+        record.state == IncidentGitState::TakenOut
+            && record
+                .incident
+                .as_ref()
+                .is_some_and(|incident| has_failed_back(&incident.cluster))
+    };
+    records.retain(|record| !was_ended_by_failback(record));
 }
 
 /// Returns a warning for each revert that broke the backups, and clears `before_revert` for the other reverts.
-pub(super) fn check_reverts(records: &mut [IncidentRecord], roots: &BuiltRoots) -> Vec<Finding> {
+pub(super) fn warn_and_mark_harmful_reverts(
+    records: &mut [IncidentRecord],
+    roots: &BuiltRoots,
+) -> Vec<Finding> {
     let mut harmful = Vec::new();
 
     for record in records {
+        // `take` clears the field. It is put back below only if the revert did harm.
         let Some(incident) = record.before_revert.take() else {
             continue;
         };
@@ -101,7 +112,8 @@ pub(super) fn check_reverts(records: &mut [IncidentRecord], roots: &BuiltRoots) 
         .collect()
 }
 
-/// Returns whether an incident was removed without breaking its cluster. [`check_reverts`] has to run first.
+/// Returns whether an incident was removed without breaking its cluster. [`warn_and_mark_harmful_reverts`]
+/// has to run first.
 pub(super) fn was_removed_safely(record: &IncidentRecord, roots: &BuiltRoots) -> bool {
     record.state == IncidentGitState::TakenOut
         && record.before_revert.is_none()

@@ -25,6 +25,7 @@ pub(super) fn retain_requested(
     request: &StatusRequest,
 ) -> anyhow::Result<FilterOutcome> {
     let total = incident_ids(records).len();
+    // Look the cluster names up before `--incident` removes records that may mention them.
     let mut names_without_incident = request.clusters.clone();
     names_without_incident.retain(|name| !has_incident(records, name));
 
@@ -35,7 +36,8 @@ pub(super) fn retain_requested(
 
     let mut failure = None;
     if !request.clusters.is_empty() {
-        // Building every root is slow, so it is done only if the incident files cannot resolve the names.
+        // Building every root (deployed folder) is slow, so it is done only if a name appears in
+        // no incident file, or if an incident file is unreadable.
         let needs_roots = !names_without_incident.is_empty()
             || records.iter().any(|record| record.incident.is_none());
         let roots = if needs_roots {

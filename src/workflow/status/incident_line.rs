@@ -66,6 +66,7 @@ impl StatusSources<'_> {
             git_state: record.state,
             fact: redact::url_credentials(&record.message),
             stage: incident.map(|incident| incident.stage),
+            // The number of stages: `protect`, and for some incidents `resume`.
             stages: if incident.is_some_and(has_resume_stage) {
                 2
             } else {
@@ -98,6 +99,7 @@ impl StatusSources<'_> {
     }
 
     fn lifecycle_state(&self, incident: &Incident) -> IncidentState {
+        // If the cluster could not be built, assume that point-in-time recovery is on.
         let is_pitr_enabled = self
             .roots
             .cluster(incident)
@@ -117,13 +119,13 @@ impl StatusSources<'_> {
             return Ok(None);
         }
 
-        let limits = find_backup_bounds(
+        let bounds = find_backup_bounds(
             &self.repository,
             &self.base.commit,
             &record.folder,
             incident,
         )?;
-        let Some(mut line) = self.live.report_line(incident, &self.roots, &limits) else {
+        let Some(mut line) = self.live.report_line(incident, &self.roots, &bounds) else {
             return Ok(None);
         };
 
@@ -167,6 +169,7 @@ impl StatusSources<'_> {
             BinlogExpiry::from_cluster(&live.value)
         });
         let binlog_expiry = self.request.binlog_expiry.unwrap_or(configured_expiry);
+        // A move is a planned migration, and a failback returns to a repaired storage.
         let original_storage_works =
             incident.action == Action::Move || incident.stage == Stage::Failback;
 
@@ -208,11 +211,14 @@ impl StatusSources<'_> {
             let Some(current) = spec.schedule(&moved.new_name) else {
                 continue;
             };
+
+            // After two failovers in a row, the replaced schedule had its name from the first one.
             let name = self
                 .earlier_rename(incident, &moved.original_name)
                 .unwrap_or(&moved.original_name);
 
-            if spec.schedule(name).is_none() {
+            let was_replaced = spec.schedule(name).is_none();
+            if was_replaced {
                 let previous = Schedule {
                     name: name.to_owned(),
                     storage: moved.original_storage.clone(),

@@ -27,7 +27,8 @@ pub(super) fn find_expiring_keys(
     options: &RepositoryOptions,
     now: Timestamp,
 ) -> anyhow::Result<Vec<Finding>> {
-    // A text search avoids building all clusters. It omits the prefix, because a JSON patch writes the slash as `~1`.
+    // Building all clusters is slow, so first search the files for the annotation. Search only for
+    // the part after the slash, because a JSON patch writes the slash as `~1`.
     let tree = repository.tree(&base.commit)?;
     let (_, annotation_name) = EXPIRY_ANNOTATION.split_once('/').unwrap_or_default();
     if !discovery::any_manifest_contains(&tree, &tree.walk()?, annotation_name)? {
@@ -35,7 +36,7 @@ pub(super) fn find_expiring_keys(
     }
 
     let declared = DeclaredClusters::read(&options.path, options.base.as_deref())?;
-    let mut clusters_by_key: BTreeMap<(Date, &str), Vec<String>> = BTreeMap::new();
+    let mut clusters_by_expiry_and_storage: BTreeMap<(Date, &str), Vec<String>> = BTreeMap::new();
     for cluster in &declared.clusters {
         for storage in cluster
             .backup
@@ -46,7 +47,7 @@ pub(super) fn find_expiring_keys(
             if let Some(annotation) = storage.value["annotations"][EXPIRY_ANNOTATION].as_str()
                 && let Ok(expiry) = annotation.parse()
             {
-                clusters_by_key
+                clusters_by_expiry_and_storage
                     .entry((expiry, &storage.name))
                     .or_default()
                     .push(declared.display_name(&cluster.id));
@@ -56,7 +57,7 @@ pub(super) fn find_expiring_keys(
 
     let today = now.to_zoned(TimeZone::UTC).date();
     let mut findings = Vec::new();
-    for ((expiry, storage), clusters) in clusters_by_key {
+    for ((expiry, storage), clusters) in clusters_by_expiry_and_storage {
         let ends = match (expiry - today).get_days() {
             ..0 => format!("ended on {expiry}"),
             0 => "ends today".to_owned(),

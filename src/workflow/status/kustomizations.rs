@@ -25,6 +25,7 @@ pub(super) fn find_incomplete(
     let paths = tree.walk()?;
     let merged = CreatedKustomization::find_all(&tree, &paths)?;
 
+    // Collect the kustomizations that an unmerged branch adds and that the base does not have yet.
     let mut proposed = BTreeMap::new();
     for record in records.iter().filter(|record| !record.is_active()) {
         if let Some(proposal) = &record.proposed
@@ -48,6 +49,7 @@ pub(super) fn find_incomplete(
         findings.extend(created.check_complete(&discovered)?);
     }
 
+    // Compare these with the base, which may have gained or lost manifests since the proposal.
     for ((branch, _), created) in proposed {
         for finding in created
             .check_complete(&discovered)?
@@ -55,7 +57,7 @@ pub(super) fn find_incomplete(
             .chain(created.check_entries_exist(&tree)?)
         {
             let message = format!("update `{branch}` before you merge it: {}", finding.message);
-            // A target that was given by flags is not stored, so the command cannot be printed.
+            // The exact command cannot be suggested, because its storage flags are not stored.
             findings.push(
                 Finding { message, ..finding }
                     .hint("repeat the `propose` command that wrote the branch"),

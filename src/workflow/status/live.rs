@@ -74,12 +74,8 @@ impl LiveClusters {
 
     /// Returns the first read error that should fail the command.
     pub(super) fn failure(&self) -> Option<Failure> {
-        let failure = &self
-            .clusters
-            .values()
-            .flat_map(read_errors)
-            .find(|error| error.is_fatal)?
-            .failure;
+        let mut errors = self.clusters.values().flat_map(read_errors);
+        let failure = &errors.find(|error| error.is_fatal)?.failure;
         Some(Failure {
             message: format!("failed to read the cluster: {}", failure.message),
             ..failure.clone()
@@ -112,6 +108,7 @@ impl LiveClusters {
             )
     }
 
+    /// Describes the live state of an incident's cluster. Returns `None` if no read was attempted.
     pub(super) fn report_line(
         &self,
         incident: &Incident,
@@ -126,11 +123,13 @@ impl LiveClusters {
         let mut backups: Vec<&BackupObject> = observation.backups.iter().flatten().collect();
         backups.sort_by_key(|backup| Reverse((backup.meta.created, &backup.meta.name)));
 
+        // Old backups are those left on a storage that the live cluster has moved away from.
         let is_unused = |storage: &str| live_spec.as_ref().is_some_and(|spec| !spec.uses(storage));
         let old_backups = backups.iter().filter(|backup| {
             incident.from.storages.contains(&backup.storage) && is_unused(&backup.storage)
         });
 
+        // The live cluster can have the change before Git does, for example after `kubectl patch`.
         let has_change = |spec: &BackupSpec| verify::find_missing_change(incident, spec).is_none();
         let is_ahead_of_git = live_spec.as_ref().is_some_and(has_change)
             && declared.is_some_and(|cluster| !has_change(&cluster.backup));
@@ -164,7 +163,8 @@ impl LiveClusters {
         })
     }
 
-    /// Returns the live inputs of the risk clock, if both the cluster and its Backups could be read.
+    /// Returns the live inputs of the risk clock, which estimates the time until data is lost.
+    /// Returns `None` unless both the cluster and its Backups could be read.
     pub(super) fn clock_inputs<'a>(
         &'a self,
         cluster: &'a Cluster,
@@ -200,12 +200,9 @@ impl LiveClusters {
 }
 
 fn read_errors(observation: &Observation) -> impl Iterator<Item = &Unobserved> {
-    observation
-        .state
-        .as_ref()
-        .err()
-        .into_iter()
-        .chain(observation.backups.as_ref().err())
+    let cluster_error = observation.state.as_ref().err();
+    let backups_error = observation.backups.as_ref().err();
+    cluster_error.into_iter().chain(backups_error)
 }
 
 /// Returns the name of the first Backup that proves that the new storage works.

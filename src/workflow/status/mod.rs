@@ -1,4 +1,7 @@
-//! Reports the open incidents of a repository. Reads Git and, on request, the clusters and the forge. Writes nothing.
+//! Reports the open incidents (backup recoveries in progress) of a repository. Writes nothing.
+//!
+//! The report starts from one record for each incident and database cluster in Git. The records are
+//! compared with what the base branch deploys and, on request, with pull requests and live clusters.
 //!
 //! If one part cannot be read, the report still has the others, and a failure is returned beside it.
 
@@ -14,11 +17,9 @@ mod next;
 mod overview;
 mod pull_requests;
 
-use std::cmp::Reverse;
-
 use jiff::Timestamp;
 
-use super::incidents::{IncidentList, IncidentRecord, list_incidents};
+use super::incidents::{IncidentList, IncidentRecord, IncidentsByCluster, list_incidents};
 use super::{BuildOptions, RepositoryOptions};
 use crate::diagnose::clock::BucketRules;
 use crate::failure::{Failure, refused};
@@ -43,7 +44,7 @@ pub(crate) struct StatusRequest {
     /// Limits the report to these clusters, unless it is empty.
     pub(crate) clusters: Vec<String>,
     pub(crate) build: BuildOptions,
-    /// Overrides the load restrictor of every root.
+    /// Overrides kustomize's `--load-restrictor` for every build.
     pub(crate) restrictor: Option<Restrictor>,
     /// `None` leaves out the live state of the clusters.
     pub(crate) access: Option<KubeOptions>,
@@ -68,6 +69,7 @@ pub(crate) fn read_status(
     let repository = Repository::open(&request.repository.path)?;
     let base = repository.base(request.repository.base.as_deref())?;
 
+    // Find the incidents in Git, and keep those that the user asked for.
     let IncidentList {
         mut records,
         mut findings,
@@ -76,19 +78,21 @@ pub(crate) fn read_status(
     } = list_incidents(&repository, &base, request.incident.as_deref(), now)?;
     let filtered = filter::retain_requested(&mut records, &repository, &base, request)?;
     let git_failure = unreadable_file_error(&records, request).or(filtered.failure);
+
+    // These two warnings apply even if no incident is open.
     findings.extend(key_expiry::find_expiring_keys(
         &repository,
         &base,
         &request.repository,
         now,
     )?);
-
     findings.extend(kustomizations::find_incomplete(
         &repository,
         &base,
         &records,
     )?);
 
+    // Build the roots, the deployed folders that contain the incidents' clusters.
     let roots = BuiltRoots::build_for_incidents(&repository, &base, &records, request);
     let build_failures = roots.failures(&request.repository.path, &base);
     findings.extend(
@@ -96,38 +100,22 @@ pub(crate) fn read_status(
             .iter()
             .map(|failure| Finding::warn("root-unbuildable", failure.message.clone())),
     );
+    let build_warnings = update_records_from_builds(&mut records, &merged, &roots, request);
+    findings.extend(build_warnings);
 
-    effect::mark_ineffective(&mut records, &roots);
-    findings.extend(drift::check_additions(
-        &records,
-        &merged,
-        &roots,
-        &request.repository,
-    ));
-    effect::drop_ended_by_failback(&mut records);
-    findings.extend(effect::check_reverts(&mut records, &roots));
-    if request.incident.is_none() {
-        records.retain(|record| !effect::was_removed_safely(record, &roots));
-    }
-
+    // The forge and the API servers are contacted only if the request enables them.
     let pull_requests = PullRequests::read(&repository, &base, &records, &request.pull_requests);
     pull_requests.mark_closed(&mut records);
 
     let live = LiveClusters::read(&repository.tree(&base.commit)?, &records, &roots, request)?;
     findings.extend(live.config_warning.clone());
 
-    let failures = [
+    let failure = most_severe([
         git_failure,
         build_failures.into_iter().next(),
         pull_requests.failure.clone(),
         live.failure(),
-    ];
-
-    // The highest exit code wins, and among equals the first failure.
-    let failure = failures
-        .into_iter()
-        .flatten()
-        .min_by_key(|failure| Reverse(failure.kind.exit_code()));
+    ]);
 
     let sources = StatusSources {
         request,
@@ -162,6 +150,43 @@ pub(crate) fn read_status(
     })
 }
 
+/// Corrects the state of each record by what the base branch really deploys, and drops the records
+/// of incidents that are over. Returns the warnings from this comparison.
+fn update_records_from_builds(
+    records: &mut Vec<IncidentRecord>,
+    merged: &IncidentsByCluster,
+    roots: &BuiltRoots,
+    request: &StatusRequest,
+) -> Vec<Finding> {
+    // This comes first, because the steps below ask whether an incident's patch is in effect.
+    effect::mark_ineffective(records, roots);
+    let mut warnings = drift::check_additions(records, merged, roots, &request.repository);
+
+    // A failback (the return to the original storage) removes incidents on purpose. Drop these
+    // before the remaining removals are judged as reverts.
+    effect::drop_ended_by_failback(records);
+    warnings.extend(effect::warn_and_mark_harmful_reverts(records, roots));
+
+    // An incident that was removed without harm is shown only if the user names it.
+    if request.incident.is_none() {
+        records.retain(|record| !effect::was_removed_safely(record, roots));
+    }
+
+    warnings
+}
+
+/// Returns the first of the failures that have the highest exit code.
+fn most_severe(failures: impl IntoIterator<Item = Option<Failure>>) -> Option<Failure> {
+    failures.into_iter().flatten().reduce(|worst, next| {
+        if next.kind.exit_code() > worst.kind.exit_code() {
+            next
+        } else {
+            worst
+        }
+    })
+}
+
+/// Returns an error for the first `incident.yaml` that could not be read.
 fn unreadable_file_error(records: &[IncidentRecord], request: &StatusRequest) -> Option<Failure> {
     let record = records
         .iter()

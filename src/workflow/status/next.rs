@@ -19,7 +19,8 @@ pub(super) struct CommandContext<'a> {
 }
 
 impl CommandContext<'_> {
-    /// Returns the next command, if there is something to do. `confirmed_backup` has succeeded since the merge.
+    /// Returns the next command, if there is something to do. `confirmed_backup` names a Backup that
+    /// has succeeded since the incident's current stage was merged.
     pub(super) fn suggest_next(
         &self,
         record: &IncidentRecord,
@@ -70,11 +71,11 @@ impl CommandContext<'_> {
                 SuggestedCommand::leeward(Status).flag("--incident", record.superseded_by.as_ref()?)
             }
             NextStep::Diagnose => {
-                let name = &incident.cluster;
-                let recorded = if name.namespace.is_empty() {
-                    name.to_selector()
+                let cluster = &incident.cluster;
+                let recorded = if cluster.namespace.is_empty() {
+                    cluster.to_selector()
                 } else {
-                    name.id().namespaced_name()
+                    cluster.id().namespaced_name()
                 };
                 SuggestedCommand::leeward(Diagnose)
                     .flag("--cluster", self.cluster.unwrap_or(&recorded))
@@ -91,8 +92,9 @@ impl CommandContext<'_> {
     }
 }
 
-/// Returns `None` if the incident file is unreadable.
+/// Returns how far the incident's change has got, or `None` if the incident file is unreadable.
 fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Rollout> {
+    // A branch for the stage that is already merged repairs that stage.
     let stage = record.incident.as_ref()?.stage;
     let is_repair_proposed = record
         .proposed
@@ -112,6 +114,7 @@ fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Ro
         IncidentGitState::Edited | IncidentGitState::WithoutEffect => Rollout::Drifted,
         IncidentGitState::EffectUnknown => Rollout::Unbuildable,
         IncidentGitState::Superseded => Rollout::Superseded,
+        // At this point, `before_revert` is set only if the removal broke the backups.
         IncidentGitState::TakenOut if record.before_revert.is_some() => Rollout::Reverted,
         IncidentGitState::TakenOut | IncidentGitState::ClusterGone => Rollout::Removed,
         IncidentGitState::Unreadable => return None,

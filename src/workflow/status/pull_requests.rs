@@ -87,21 +87,15 @@ impl PullRequests {
     ) -> anyhow::Result<()> {
         let mut stages = Vec::new();
         for record in records {
-            stages.extend(
-                record
-                    .incident
-                    .as_ref()
-                    .map(|incident| (&record.id, incident.stage)),
-            );
-
-            stages.extend(
-                record
-                    .proposed
-                    .as_ref()
-                    .map(|branch| (&record.id, branch.stage)),
-            );
+            if let Some(incident) = &record.incident {
+                stages.push((&record.id, incident.stage));
+            }
+            if let Some(branch) = &record.proposed {
+                stages.push((&record.id, branch.stage));
+            }
         }
 
+        // The clusters of an incident share their pull requests, so look each one up only once.
         stages.sort_by_key(|&(id, stage)| (id, stage.position()));
         stages.dedup();
 
@@ -157,6 +151,7 @@ impl PullRequests {
                 record.state = IncidentGitState::Abandoned;
                 record.append_to_message(&format!("pull request {number} was closed"));
             } else {
+                // The incident is already in the base branch, so its own state does not change.
                 let detail = format!("pull request {number} of {} was closed", branch.name);
                 record.append_to_message(&detail);
             }

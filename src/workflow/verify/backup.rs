@@ -1,7 +1,12 @@
-//! Finds or creates the Backup that should prove the change, and reads the state of its pods.
+//! Finds or creates the Backup that should prove a change, and reads the state of its pods.
 //!
-//! This is the only part of `verify` that creates an object. A run creates at most one test backup per version of the
-//! change, and none while an earlier test backup can still succeed.
+//! The change is a merged edit of a cluster's backup settings, such as a failover to another
+//! storage. A Backup that succeeds with the new settings proves it. `verify` polls until then, and
+//! "follows" the Backup: it reads its state in each poll and watches it in between.
+//!
+//! This is the only part of `verify` that creates an object: one test backup. If the settings are
+//! edited again in Git, that backup is outdated. It is replaced once it has finished or is certain
+//! to fail.
 
 use serde_json::Value;
 
@@ -19,37 +24,38 @@ use crate::verify::{
 
 pub(super) const BACKUP_CONTAINER: &str = "xtrabackup";
 
+/// The Backup that one poll has chosen, and the data needed to follow or create it.
 pub(super) struct BackupTracker<'a> {
     change: &'a ExpectedChange<'a>,
     live_cluster: &'a ClusterState,
     /// All Backup objects of the namespace.
-    listed: &'a [Value],
+    namespace_backups: &'a [Value],
     choice: BackupChoice,
 }
 
 impl<'a> BackupTracker<'a> {
-    /// Chooses the Backup. If an earlier poll has `already_followed` one, that choice stays.
+    /// Chooses the Backup: the one that the user named, else the one that an earlier poll has
+    /// `already_followed`, else a suitable existing one or a new test backup.
     pub(super) fn new(
         change: &'a ExpectedChange<'a>,
         live_cluster: &'a ClusterState,
-        listed: &'a [Value],
+        namespace_backups: &'a [Value],
         selection: &BackupSelection,
         already_followed: Option<&str>,
     ) -> Self {
+        let creation = match selection {
+            BackupSelection::Test => BackupCreation::Allowed,
+            BackupSelection::Existing | BackupSelection::Named(_) => BackupCreation::NotAllowed,
+        };
         let choice = match selection.name().or(already_followed) {
             Some(name) => BackupChoice::Follow(name.to_owned()),
-            None if *selection == BackupSelection::Test => {
-                change.test_backup().choose(listed, BackupCreation::Allowed)
-            }
-            None => change
-                .test_backup()
-                .choose(listed, BackupCreation::NotAllowed),
+            None => change.test_backup().choose(namespace_backups, creation),
         };
 
         Self {
             change,
             live_cluster,
-            listed,
+            namespace_backups,
             choice,
         }
     }
@@ -62,41 +68,51 @@ impl<'a> BackupTracker<'a> {
         }
     }
 
-    /// Returns the state of the chosen Backup, or `None` if it has to be created and `may_create` is false.
+    /// Returns the state of the chosen Backup, and creates the Backup first if necessary.
+    ///
+    /// `may_create` is false while another check fails or is waiting. If the Backup has yet to be
+    /// created, the result is then `None`.
     pub(super) fn follow_or_create(
         &self,
         reader: &mut PollReader<'_>,
         may_create: bool,
     ) -> Option<FollowedBackup> {
-        let new_name = match &self.choice {
-            BackupChoice::None => {
-                return Some(FollowedBackup::NotRequested(
-                    self.change.storages.to_vec(),
-                    self.change.merged_at,
-                ));
+        match &self.choice {
+            // No suitable Backup exists, and the user did not ask for a test backup.
+            BackupChoice::None => Some(FollowedBackup::NotRequested(
+                self.change.storages.to_vec(),
+                self.change.merged_at,
+            )),
+            BackupChoice::Follow(name) => Some(self.follow_by_name(reader, name)),
+            BackupChoice::Create(name) if may_create => Some(self.create(reader, name)),
+            BackupChoice::Create(_) => None,
+            // The outdated test backup `earlier` is still running, and `next` will replace it.
+            BackupChoice::Await { earlier, next } => {
+                if let Some(still_running) = self.follow_outdated(reader, earlier) {
+                    Some(still_running)
+                } else if may_create {
+                    Some(self.create(reader, next))
+                } else {
+                    None
+                }
             }
-            BackupChoice::Follow(name) => {
-                return Some(match self.find_listed(name) {
-                    Some(object) => self.follow(reader, object),
-                    None => FollowedBackup::Absent(reader.namespace.to_owned(), name.clone()),
-                });
-            }
-            BackupChoice::Await { earlier, next } => match self.follow_outdated(reader, earlier) {
-                Some(outdated) => return Some(outdated),
-                None => next,
-            },
-            BackupChoice::Create(name) => name,
-        };
+        }
+    }
 
-        may_create.then(|| self.create(reader, new_name))
+    fn follow_by_name(&self, reader: &mut PollReader<'_>, name: &str) -> FollowedBackup {
+        match self.find_listed(name) {
+            Some(object) => self.follow(reader, object),
+            None => FollowedBackup::Absent(reader.namespace.to_owned(), name.to_owned()),
+        }
     }
 
     fn find_listed(&self, name: &str) -> Option<&Value> {
-        self.listed
+        self.namespace_backups
             .iter()
             .find(|object| object["metadata"]["name"] == name)
     }
 
+    /// Watches a Backup and reads its pods, unless its success would not prove the change.
     fn follow(&self, reader: &mut PollReader<'_>, object: &Value) -> FollowedBackup {
         let backup = BackupObject::from_value(object);
         if let Some(reason) = self.change.proof_criteria().unrelated_reason(&backup) {
@@ -118,7 +134,8 @@ impl<'a> BackupTracker<'a> {
         FollowedBackup::Found(Box::new(backup), pods)
     }
 
-    /// Follows a running test backup for an earlier version of the change. Returns `None` if it is certain to fail.
+    /// Follows an outdated test backup. Returns `None` if there is no reason to wait for it,
+    /// because it is gone or certain to fail.
     fn follow_outdated(&self, reader: &mut PollReader<'_>, name: &str) -> Option<FollowedBackup> {
         let object = self.find_listed(name)?;
         let backup = BackupObject::from_value(object);
@@ -157,7 +174,8 @@ impl<'a> BackupTracker<'a> {
                 )
             }
             Ok(CreateOutcome::AlreadyExists) => self.follow_concurrent(reader, name),
-            // The Backup may exist despite the error. In that case the next poll finds it by its label.
+            // The request may have succeeded with only the response lost. Recording the error
+            // causes another poll, which then finds the Backup in the list.
             Err(error) if is_transient(&error) => {
                 reader.record_error(&error);
                 FollowedBackup::CreationUnconfirmed(name.to_owned(), error)
@@ -203,7 +221,8 @@ impl<'a> BackupTracker<'a> {
             reader.watch(&job_id, job);
         }
 
-        // Only the newest pod is diagnosed. Each retry reads the Secret again, so an earlier failure may be fixed.
+        // Only the newest pod is diagnosed. Each retry of the Job reads the storage's credentials
+        // again, so the cause of an older pod's failure may be fixed by now.
         let newest = pods
             .iter()
             .max_by_key(|pod| (pod.meta.created, &pod.meta.name));

@@ -22,7 +22,10 @@ pub(super) struct ObservedRun {
     first_seen_at: Timestamp,
 }
 
-/// Returns the state of the newest pod, and updates `last_run`. No failure counts as permanent before `grace_end`.
+/// Returns the state of the newest pod.
+///
+/// `last_run` carries the container's run from one poll to the next, and is updated here. A newly
+/// started collector has until `grace_end` before any failure counts as permanent.
 pub(super) fn read_newest_pod(
     reader: &mut PollReader<'_>,
     desired: &DesiredCluster,
@@ -38,6 +41,8 @@ pub(super) fn read_newest_pod(
             return CollectorPod::Unread(error);
         }
     };
+
+    // The pods are sorted newest first.
     let Some(pod) = pods.iter().find(|pod| pod.meta.deleted.is_none()) else {
         return CollectorPod::None;
     };
@@ -65,6 +70,7 @@ pub(super) fn read_newest_pod(
         };
     }
 
+    // The container has only just started, so it may be in a crash loop. Look at its previous run.
     let has_crashed = container
         .terminated
         .as_ref()
@@ -106,8 +112,10 @@ fn has_reached_storage(
     Ok(verify::has_reached_storage(&log))
 }
 
-/// Returns how long the container has been running. The node's clock may be ahead, so the time since leeward first saw
-/// this run is a lower bound.
+/// Returns how long the container has been running, and records this run in `last_run`.
+///
+/// If the node's clock is ahead, the reported start is too late. So the uptime counts from the
+/// reported start or from when leeward first saw this run, whichever is earlier.
 fn measure_uptime(
     pod: &PodState,
     container: &ContainerState,

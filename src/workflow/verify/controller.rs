@@ -14,7 +14,8 @@ pub(super) fn read_controller_and_cluster(
     reader: &mut PollReader<'_>,
     desired: &DesiredCluster,
 ) -> Option<ClusterState> {
-    // The controller is read first, so that the cluster is at least as new as the revision that it reports.
+    // Read the controller before the cluster. In the other order, a sync between the two reads
+    // would pair the new revision with the old cluster. `owners` are the controller objects in Git.
     for owner in desired.root.owners() {
         let ids = preview::controller_objects_to_read(
             &desired.deployed,
@@ -57,12 +58,13 @@ pub(super) fn request_sync(reader: &PollReader<'_>, now: Timestamp) -> Vec<Strin
         .objects
         .iter()
         .filter(|(_, reading)| reading.found().is_some());
-    let mut ids: Vec<&ObjectId> = existing.map(|(id, _)| id).collect();
-    // Flux sources come first, because they have to fetch the commit before a Kustomization can apply it.
-    ids.sort_by_key(|id| is_controller_object(id));
+    let (controllers, others): (Vec<&ObjectId>, Vec<&ObjectId>) = existing
+        .map(|(id, _)| id)
+        .partition(|id| is_controller_object(id));
 
+    // `others` has the Flux sources, which must fetch the commit before a Kustomization applies it.
     let mut notes = Vec::new();
-    for id in ids {
+    for id in others.into_iter().chain(controllers) {
         let (annotation, value) = match id.group.as_str() {
             "kustomize.toolkit.fluxcd.io" | "source.toolkit.fluxcd.io" => {
                 ("reconcile.fluxcd.io/requestedAt", now.to_string())

@@ -1,5 +1,8 @@
-//! The Git side of `verify`: the proposal, and its cluster as the base branch builds it.
-//! It is refreshed between polls, because the proposal can be merged, edited or reverted during the wait.
+//! The Git side of `verify`: the proposal (one stage of an incident for one cluster), and that
+//! cluster as the base branch builds it.
+//!
+//! The snapshot is refreshed between polls, because the proposal can be merged, edited or reverted
+//! during the wait.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +25,7 @@ use crate::suggestion::{Hint, placeholder};
 use crate::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
 use crate::workflow::incidents::{Proposal, ProposalQuery};
 use crate::workflow::recovery::{self, load_fleet, read_committed_config};
-use crate::workflow::roots::build_clusters;
+use crate::workflow::roots::build_cluster_manifests;
 
 pub(super) struct GitSnapshot<'a> {
     request: &'a VerifyRequest,
@@ -173,10 +176,10 @@ fn fetch_if_requested(
     let base = repository.base(Some(&revision))?;
     query.repository.base = Some(revision);
 
-    // A remote that has just timed out is not contacted a second time.
-    if started.elapsed() < timeout
-        && remote.is_branch_at(remote.short_branch_name(&base.name), &base.commit)?
-    {
+    // A failed fetch is not an error, so ask the remote whether the fetched base is current. Skip
+    // that if the fetch has just used up its time.
+    let fetched_in_time = started.elapsed() < timeout;
+    if fetched_in_time && remote.is_branch_at(remote.short_branch_name(&base.name), &base.commit)? {
         return Ok(None);
     }
 
@@ -197,27 +200,28 @@ fn read_base_fleet(tree: &Tree<'_>, builder: &Builder) -> anyhow::Result<Fleet> 
 
 fn build_desired_cluster(
     tree: &Tree<'_>,
-    name: &IncidentCluster,
+    recorded: &IncidentCluster,
     request: &VerifyRequest,
     builder: &Builder,
 ) -> anyhow::Result<DesiredCluster> {
-    let path = RepoPath::parse(&name.root)?;
+    let path = RepoPath::parse(&recorded.root)?;
     let mut root = discovery::find_root_at(tree, &tree.walk()?, &tree.remote_addresses()?, &path)?;
     root.restrictor = request.restrictor.unwrap_or(root.restrictor);
 
-    let objects = build_clusters(tree, &root, builder)?
+    let objects = build_cluster_manifests(tree, &root, builder)?
         .objects
         .into_iter()
         .map(|built| built.object);
-    let object = find_cluster_object(objects, &root, name).ok_or_else(|| {
+    let object = find_cluster_object(objects, &root, recorded).ok_or_else(|| {
         refused(format!(
             "`{}` no longer has `PerconaXtraDBCluster {}`",
-            root.path, name.name
+            root.path, recorded.name
         ))
         .hint(Hint::flag("--base", placeholder("REV")))
     })?;
 
     let default_namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
+    // Read the settings with Flux's variables filled in, but keep the id that is already resolved.
     let substituted = Object {
         id: object.id.clone(),
         ..substitute_variables(&object, &root)
@@ -225,7 +229,7 @@ fn build_desired_cluster(
     let cluster = Cluster::from_object(&root.path, &substituted, default_namespace)?
         .context("it is not a cluster")?;
     let namespace = cluster.id.namespace.clone().ok_or_else(|| {
-        refused(format!("the namespace of `{}` is not known", name.name))
+        refused(format!("the namespace of `{}` is not known", recorded.name))
             .hint("`metadata.namespace` in Git")
     })?;
 
@@ -238,6 +242,8 @@ fn build_desired_cluster(
     let rules = recovery::resolve_operator_rules(operator_version, &config, &cluster)
         .with_context(|| format!("failed to read `{}`", cluster.id.namespaced_name()))?;
 
+    // The comparison with the live cluster reuses `preview`, which expects a change. Give it one
+    // with the same object on both sides.
     let deployed = RootChange {
         path: root.path.clone(),
         before: vec![object.clone()],
@@ -259,16 +265,17 @@ fn build_desired_cluster(
 fn find_cluster_object(
     objects: impl Iterator<Item = Object>,
     root: &Root,
-    name: &IncidentCluster,
+    recorded: &IncidentCluster,
 ) -> Option<Object> {
-    // The preview substitutes variables itself, so only the id is resolved here.
+    // Substitute variables only in the id. `preview` does it for the content later, and it must
+    // not happen twice.
     let candidates: Vec<Object> = objects
         .filter(Object::is_cluster)
         .map(|object| Object {
             id: substitute_variables(&object, root).id,
             ..object
         })
-        .filter(|object| object.id.name == name.name)
+        .filter(|object| object.id.name == recorded.name)
         .collect();
 
     let owner = root.owner.as_ref().map(|owner| &owner.manifest);
@@ -277,12 +284,12 @@ fn find_cluster_object(
     });
 
     let in_namespace = candidates.iter().find(|object| {
-        name.namespace.is_empty()
+        recorded.namespace.is_empty()
             || object
                 .id
                 .namespace
                 .as_deref()
-                .is_none_or(|namespace| namespace == name.namespace)
+                .is_none_or(|namespace| namespace == recorded.namespace)
     });
     in_namespace.or(candidates.first()).cloned()
 }

@@ -48,6 +48,7 @@ pub(super) fn check_lock(
     backups: Result<&[BackupObject], &RequestError>,
     own_backup: Option<&str>,
 ) -> Option<Check> {
+    // The callback has only shared access to `reader`, so its error is recorded afterwards.
     let read_error = Cell::new(None);
     let read_holder = |backup: Option<&BackupObject>| {
         let holder = match backup {
@@ -70,6 +71,7 @@ pub(super) fn check_lock(
 }
 
 /// Reads the Lease again, because a holder that is missing from the list may have released it in the meantime.
+/// If the Lease still names that holder, its Backup is gone, which counts as idle.
 fn read_unlisted_holder(
     reader: &PollReader<'_>,
     desired: &DesiredCluster,

@@ -92,7 +92,7 @@ pub(crate) fn verify_proposal(
 
         let update = git.refresh(timer.fetch_timeout())?;
         if update.has_proposal_changed {
-            // That backup can only prove the previous version of the change.
+            // The backup followed so far ran with the old settings, so choose one again.
             history.followed_backup = None;
         }
         if update.has_base_moved {
@@ -109,8 +109,10 @@ pub(crate) fn verify_proposal(
         .collect();
     let mut write_errors = Vec::new();
 
-    if let Some(file) = &request.verdict_file {
-        write_errors.extend(output_files::write(file, OutputKind::Verdict, report.json()).err());
+    if let Some(file) = &request.verdict_file
+        && let Err(error) = output_files::write(file, OutputKind::Verdict, report.json())
+    {
+        write_errors.push(error);
     }
     if let Some(file) = &request.restore_file {
         match write_restores(file, &git.expected_change(), &history) {
@@ -168,6 +170,7 @@ fn build_report(
     } = git;
     let incident = proposal.incident();
 
+    // `verdict` and `checks` are placeholders, which `with_checks` fills in below.
     let without_checks = VerdictReport {
         incident: incident.id.clone(),
         action: incident.action,

@@ -24,9 +24,8 @@ pub(super) fn suggest_next(
     git: &GitSnapshot<'_>,
     result: &PollResult,
 ) -> Option<Hint> {
-    let command = if outcome_of(result, CheckName::Backup) == Some(Outcome::Passed)
-        && result.verdict.allows_next_stage()
-    {
+    let has_backup_passed = outcome_of(result, CheckName::Backup) == Some(Outcome::Passed);
+    let command = if has_backup_passed && result.verdict.allows_next_stage() {
         propose_next_stage(request, git, &result.backup.as_ref()?.name)?
     } else {
         rerun_command(request, git, choose_rerun(request, result)?)
@@ -52,10 +51,12 @@ fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<R
     let test_backup_can_help = match outcome {
         // An earlier test backup has to finish before this one can be created.
         Outcome::Waiting => true,
-        // Repeating `--test-backup` helps only after a transient error. It reuses a Backup that was created anyway.
         Outcome::CannotTell => {
-            result.verdict.can_continue()
-                && (request.backup != BackupSelection::Test || result.transient_error.is_some())
+            // Repeating `--test-backup` helps only after a transient error. If the failed request
+            // did create the Backup, the next run reuses that Backup.
+            let is_first_attempt = request.backup != BackupSelection::Test;
+            let is_worth_trying = is_first_attempt || result.transient_error.is_some();
+            result.verdict.can_continue() && is_worth_trying
         }
         // The Backup that the user named proves nothing.
         Outcome::Failed => request.backup.name().is_some(),
@@ -96,12 +97,13 @@ fn propose_next_stage(
     } = git;
     let incident = proposal.incident();
 
-    // A backup on an original storage allows the failback of the incident that left that storage.
-    let (evidence, proven_id) = match request
+    // A backup on a storage that an incident moved away from shows that the storage works again.
+    // That incident can then fail back, even if it is not the one being verified.
+    let incident_that_left_storage = request
         .storage
         .as_ref()
-        .and_then(|name| proposal.original_storages.get(name))
-    {
+        .and_then(|name| proposal.original_storages.get(name));
+    let (evidence, proven_id) = match incident_that_left_storage {
         Some(id) => (BackupEvidence::OnOriginalStorage, id),
         None => (BackupEvidence::OnCurrentStorage, &incident.id),
     };

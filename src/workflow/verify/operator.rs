@@ -74,6 +74,7 @@ fn read_secret(
         ReadResult::Unread(error) => SecretState::Unread(error.clone()),
         ReadResult::Found(_) if mode == ReadDetail::MetadataOnly => SecretState::Exists,
         ReadResult::Found(secret) => {
+            // For a complete Secret, the list of missing keys is empty.
             let is_missing = |key: &&str| secret["data"][*key].as_str().is_none_or(str::is_empty);
             SecretState::MissingKeys(
                 required_keys

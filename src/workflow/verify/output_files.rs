@@ -61,6 +61,7 @@ pub(super) fn ensure_writable(
         (restore_file, OutputKind::Restores),
     ] {
         if let Some(file) = file {
+            // This is only a trial. Dropping the temporary file deletes it.
             create_replacement(file, kind).with_context(|| kind.error_context(file))?;
         }
     }

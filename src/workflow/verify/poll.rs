@@ -84,10 +84,9 @@ impl Poll<'_> {
         let applied_at =
             self.check_rollout(&reader, live_cluster.as_ref(), history, &mut result.verdict)?;
 
-        if self.request.reconcile
-            && result.verdict.outcome() != Outcome::Passed
-            && history.sync_notes.is_empty()
-        {
+        let is_rolled_out = result.verdict.outcome() == Outcome::Passed;
+        let has_requested_sync = !history.sync_notes.is_empty();
+        if self.request.reconcile && !is_rolled_out && !has_requested_sync {
             history.sync_notes = controller::request_sync(&reader, self.now);
         }
 
@@ -121,6 +120,7 @@ impl Poll<'_> {
             fleet,
             ..
         } = self.git;
+        // `controller` may borrow its display name from this buffer.
         let mut name_buffer = String::new();
         let controller = verify::find_controller(&reader.cache, desired, &mut name_buffer);
 
@@ -141,9 +141,13 @@ impl Poll<'_> {
             .schemas
             .get_or_insert_with(|| operator::read_schemas(reader.client));
         let comparison = desired.compare_with_live(&reader.cache, schemas)?;
-        let lacks_fields = matches!(&comparison, SpecComparison::Compared { drifted: missing, .. } if !missing.is_empty());
+        let lacks_fields = matches!(
+        &comparison,
+        SpecComparison::Compared { drifted, .. } if !drifted.is_empty()
+        );
 
-        // Missing fields may still arrive if the controller is behind the base.
+        // The controller can have applied the change and still be behind the base branch. Fields
+        // that the live cluster lacks may then arrive with the next sync.
         let is_up_to_date =
             || !commits.is_empty() && commits.keys().all(|id| self.git.builds_like_base(id));
         let sync_state = if is_applied && (!lacks_fields || is_up_to_date()) {
@@ -153,7 +157,8 @@ impl Poll<'_> {
         };
         verdict.add(verify::check_intended(&comparison, sync_state));
 
-        // Until the change is applied, an ambiguous live object may still turn out to be the right cluster.
+        // Fail if the live object is another cluster with the same name. While the rollout checks
+        // fail or wait, a mere doubt is tolerated, because applying the change may resolve it.
         if let Some(live_cluster) = live_cluster
             && let Err(mismatch) =
                 check_identity(fleet, &desired.cluster.id, reader.client, live_cluster)
@@ -185,10 +190,11 @@ impl Poll<'_> {
         let listing = reader.list_custom_resources(BACKUP_KIND);
         let secrets = operator::read_secrets(reader, &change, self.request.secrets);
 
-        let backups = listing
+        let parsed = listing
             .as_ref()
             .map(|objects| BackupObject::from_namespace_list(objects, &live_cluster.cr_version));
-        let backups = backups.as_deref().map_err(|error| *error);
+        let backups: Result<&[BackupObject], &RequestError> =
+            parsed.as_deref().map_err(|error| *error);
         if let Ok(backups) = backups {
             history.backups = Some(backups.to_vec());
         }
@@ -230,7 +236,6 @@ impl Poll<'_> {
             backups,
             own_backup,
         ));
-
         checks.extend(self.check_collector(reader, grace_end, history));
 
         let may_create_backup = result.verdict.can_continue();
@@ -257,7 +262,8 @@ impl Poll<'_> {
         let change = self.git.expected_change();
         history.collector_created_at = None;
         let expected = match change.backup_spec().active_pitr_storage() {
-            // The operator reports a missing storage in the cluster's status, which has its own check.
+            // If the storage is not defined, `?` skips this check. The operator reports that
+            // mistake in the cluster's status, which has its own check.
             Some(name) => ExpectedCollector::UploadsTo(change.backup_spec().storages.get(name)?),
             None => ExpectedCollector::Disabled,
         };
@@ -292,6 +298,7 @@ impl Poll<'_> {
 
         let check = verify::check_collector(&name, expected, &actual);
 
+        // After a planned move to another storage, also check the binlogs that have arrived there.
         if let ExpectedCollector::UploadsTo(storage) = expected
             && check.outcome == Outcome::Passed
             && change.is_planned_binlog_move()

@@ -45,14 +45,14 @@ impl<'a> PollReader<'a> {
     }
 
     /// Reads the objects that are not in the cache yet.
-    pub(super) fn load(&mut self, ids: impl IntoIterator<Item = ObjectId>, mode: ReadDetail) {
+    pub(super) fn load(&mut self, ids: impl IntoIterator<Item = ObjectId>, detail: ReadDetail) {
         let uncached: BTreeSet<ObjectId> = ids
             .into_iter()
             .filter(|id| !self.cache.objects.contains_key(id))
             .collect();
         let requests: Vec<ReadRequest> = uncached
             .into_iter()
-            .map(|id| ReadRequest { id, detail: mode })
+            .map(|id| ReadRequest { id, detail })
             .collect();
         self.cache.objects.extend(self.client.read(&requests));
     }
@@ -96,13 +96,13 @@ impl<'a> PollReader<'a> {
         &self,
         pod: &PodState,
         container: &str,
-        run: ContainerInstance,
+        instance: ContainerInstance,
     ) -> Result<Vec<u8>, RequestError> {
         self.client.log(&LogRequest {
             namespace: pod.meta.namespace.clone(),
             pod: pod.meta.name.clone(),
             container: container.to_owned(),
-            instance: run,
+            instance,
             tail_lines: Some(LOG_TAIL_LINES),
             limit_bytes: MAX_LOG_BYTES,
         })
@@ -126,13 +126,13 @@ impl<'a> PollReader<'a> {
         &self,
         pod: &PodState,
         container: &str,
-        run: ContainerInstance,
+        instance: ContainerInstance,
     ) -> FailingPod {
         explain_crash(
             pod,
             container,
-            run == ContainerInstance::Previous,
-            self.read_log_tail(pod, container, run),
+            instance == ContainerInstance::Previous,
+            self.read_log_tail(pod, container, instance),
         )
     }
 

@@ -71,6 +71,8 @@ impl PollTimer {
         result: &PollResult,
         is_fetching: bool,
     ) -> Option<Duration> {
+        // An outage is measured from `last_contact`. A poll with transient errors can set that time
+        // once, but never advances it, so that lasting errors end the wait.
         let is_first_response = result.has_response && self.last_contact.is_none();
         if result.transient_error.is_none() || is_first_response {
             self.last_contact = Some(Instant::now());
@@ -112,7 +114,7 @@ impl PollTimer {
 
 /// Waits until a watched object changes or the pause is over. Without permission to watch, it waits the whole pause.
 pub(super) fn wait_for_change(client: &KubeClient, result: &PollResult, pause: Duration) {
-    // With nothing to watch, the first call only sleeps.
+    // Sleep for the minimum pause by watching nothing, then watch for the rest of the pause.
     let minimum = MIN_PAUSE.min(pause);
     client.wait_for_change(&[], minimum);
     client.wait_for_change(&result.watched, pause.saturating_sub(minimum));

@@ -1,4 +1,5 @@
-//! Reports roots that cannot be read. They are skipped, so that one broken root does not block the recovery of others.
+//! Reports roots (deployed folders) that cannot be read. They are skipped, so that one broken root
+//! does not block the recovery of the clusters in other roots.
 
 use memchr::memmem;
 
@@ -31,6 +32,7 @@ impl BrokenRoot {
 impl BaseState<'_> {
     /// Returns a broken root that may contain the cluster: its files mention the name, or cannot be listed.
     pub(crate) fn find_broken_root(&self, cluster: &str) -> Option<&BrokenRoot> {
+        // `cluster` has the form `[ROOT:][NAMESPACE/]NAME`.
         let name = cluster.rsplit(['/', ':']).next().unwrap_or(cluster);
         let has_unknown_files = |broken: &&BrokenRoot| {
             discovery::list_build_inputs(self.files, &broken.root.path).is_err()
@@ -48,6 +50,7 @@ impl BaseState<'_> {
         broken: &[BrokenRoot],
         selected: &[SelectedCluster],
     ) -> Vec<Finding> {
+        // Search for the name and the endpoint URL of each failed storage.
         let mut words: Vec<String> = selected
             .iter()
             .map(|selected_cluster| selected_cluster.storage.clone())
@@ -60,7 +63,6 @@ impl BaseState<'_> {
                 .string_field("endpointUrl")
                 .map(str::to_owned)
         });
-
         words.extend(endpoints);
         words.sort();
         words.dedup();
@@ -112,10 +114,10 @@ impl BaseState<'_> {
 /// Returns whether `word` occurs in `text` other than as a part of a longer word.
 fn contains_word(text: &[u8], word: &str) -> bool {
     memmem::find_iter(text, word).any(|start| {
-        let neighbours = [text[..start].last(), text.get(start + word.len())];
-        !neighbours
-            .into_iter()
-            .flatten()
-            .any(u8::is_ascii_alphanumeric)
+        let continues_before = text[..start].last().is_some_and(u8::is_ascii_alphanumeric);
+        let continues_after = text
+            .get(start + word.len())
+            .is_some_and(u8::is_ascii_alphanumeric);
+        !continues_before && !continues_after
     })
 }

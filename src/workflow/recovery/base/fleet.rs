@@ -1,4 +1,5 @@
-//! Loads the [`Fleet`] of a revision.
+//! Loads the [`Fleet`]: all database clusters that a revision deploys, from all of its roots
+//! (deployed folders). The fleet tells clusters with the same name on different API servers apart.
 
 use std::collections::BTreeSet;
 
@@ -18,21 +19,23 @@ use crate::model::finding::Finding;
 /// Fails if Git cannot be read.
 pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow::Result<Fleet> {
     let files = tree.walk()?;
-    let discovered = IndexedTree::read(tree, &files, &tree.remote_addresses()?)?;
-    let survey = discovered.discover()?;
-    // A controller that is configured elsewhere may deploy these roots to another site.
-    let mut roots = discovered.unowned_roots(&survey)?;
-    roots.extend(survey.roots);
+    let index = IndexedTree::read(tree, &files, &tree.remote_addresses()?)?;
+    let discovery = index.discover()?;
+    // No Flux or Argo CD object in Git deploys an unowned root, but one that is configured
+    // elsewhere may.
+    let mut roots = index.unowned_roots(&discovery)?;
+    roots.extend(discovery.roots);
 
-    let paths: BTreeSet<_> = roots.iter().map(|root| root.path.clone()).collect();
+    let root_paths: BTreeSet<_> = roots.iter().map(|root| root.path.clone()).collect();
     // These builds are not part of the command's result, so its report does not list them.
     let builder = builder.fork();
 
     let mut fleet = Fleet::new(config);
     for mut root in roots {
-        // A cluster counts whichever load restrictor its controller uses, and counts for its innermost root only.
+        // Build without a load restrictor, so that no cluster is missed because of it.
         root.restrictor = Restrictor::None;
-        root.manifests.retain(|path| !paths.contains(path));
+        // Leave out nested roots, whose clusters would otherwise be counted twice.
+        root.manifests.retain(|path| !root_paths.contains(path));
 
         match LoadedRoot::load(tree, &builder, root) {
             Ok(loaded) => fleet.add_root(&loaded.root, &loaded.clusters),
@@ -46,7 +49,9 @@ pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow:
 impl BaseState<'_> {
     /// Warns about each configured context whose key matches no cluster, unless a cluster may be unread.
     pub(crate) fn find_unused_contexts(&self) -> Vec<Finding> {
-        if !self.has_all_roots || !self.broken.is_empty() || !self.inventory.unowned.is_empty() {
+        let knows_all_clusters =
+            self.has_all_roots && self.broken.is_empty() && self.inventory.unowned.is_empty();
+        if !knows_all_clusters {
             return Vec::new();
         }
 
@@ -80,6 +85,7 @@ impl BaseState<'_> {
 
     /// Returns the fleet of the base, including the roots that `--cluster` leaves out.
     pub(crate) fn fleet(&self) -> anyhow::Result<Fleet> {
+        // If this run has built every root, the loop below adds all clusters without another build.
         let mut fleet = if self.has_all_roots && self.inventory.unowned.is_empty() {
             Fleet::new(self.config.clone())
         } else {

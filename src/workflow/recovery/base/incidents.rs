@@ -1,4 +1,7 @@
-//! The open incidents. Each overlay records its incident in an `incident.yaml`.
+//! Reads the open incidents of the base branch, and finds those that a request can refer to.
+//!
+//! An incident has an overlay for each cluster: a folder below the cluster's root (deployed folder)
+//! with a patch and an `incident.yaml`. Its stages are protect, resume, failback and cleanup.
 
 use std::collections::BTreeSet;
 
@@ -148,6 +151,7 @@ impl BaseState<'_> {
                     .filter(|incident| has_resume_stage(incident))
                     .collect();
 
+                // If no incident waits to be resumed, this may be a repetition of a merged resume.
                 if waiting.is_empty() {
                     merged_at(Stage::Resume).collect()
                 } else {

@@ -1,4 +1,8 @@
-//! The running instances of a cluster: a root that is installed twice creates each of its clusters twice.
+//! Finds the running instances of a cluster that is declared once in Git.
+//!
+//! An installation is one Flux or Argo CD object (the owner) that applies a folder to one site (API
+//! server). A folder with two installations creates each of its clusters twice. A template
+//! installation, such as an `ApplicationSet`, stands for an unknown number of them.
 
 use std::collections::BTreeMap;
 
@@ -16,11 +20,11 @@ pub(crate) fn find_instances(
     built: &BuildOutput,
     installations: &[Installation],
 ) -> Vec<ClusterInstance> {
-    if installations.len() < 2
-        && !installations
-            .iter()
-            .any(|installation| installation.is_template)
-    {
+    let has_template = installations
+        .iter()
+        .any(|installation| installation.is_template);
+    let may_run_several_times = installations.len() > 1 || has_template;
+    if !may_run_several_times {
         return Vec::new();
     }
 
@@ -38,9 +42,9 @@ pub(crate) fn find_instances(
         let object = apply_installation(manifest, installation);
         let backup = BackupSpec::from_value(&object.value["spec"]["backup"])
             .unwrap_or_else(|_| cluster.backup.clone());
-        let kustomize = &owner.manifest["spec"]["source"]["kustomize"];
-        let namespace = kustomize["namespace"].as_str().map(str::to_owned);
-        let namespace = namespace
+        let argo_kustomize = &owner.manifest["spec"]["source"]["kustomize"];
+        let namespace_override = argo_kustomize["namespace"].as_str().map(str::to_owned);
+        let namespace = namespace_override
             .or(object.id.namespace)
             .or_else(|| owner.namespace.clone());
 
@@ -70,12 +74,13 @@ pub(crate) fn find_instances(
 
 /// Returns an object with the namespace and variables of an installation.
 fn apply_installation(manifest: &BuiltObject, installation: &Installation) -> Object {
-    // The parsed object already has the variables of the root's first owner. The text does not.
+    // Parse the text again: `manifest.object` already has the first owner's variables filled in.
     let value = yaml::parse_documents(&manifest.text)
         .ok()
         .and_then(|mut documents| documents.pop());
     let object = value.map_or_else(|| manifest.object.clone(), Object::new);
 
+    // `with_flux_changes` works on a whole build, so wrap the object in one.
     let root = Root {
         owner: Some(installation.owner.clone()),
         ..Root::default()

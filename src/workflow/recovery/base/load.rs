@@ -1,4 +1,5 @@
-//! Loads the base: discovers its roots, builds them in parallel, and reads its configuration and incidents.
+//! Loads the base, the Git revision that a recovery starts from: discovers its roots (deployed
+//! folders), builds them in parallel, and reads its configuration and incidents.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -43,6 +44,7 @@ impl<'a> BaseState<'a> {
             None => discovered.discover()?,
         };
 
+        // Warn about manifests that are missing from a kustomization that leeward created earlier.
         for root in &roots {
             if let Some(created) = CreatedKustomization::read(tree, &root.path)? {
                 findings.extend(created.check_complete(&discovered)?);
@@ -101,9 +103,11 @@ impl<'a> BaseState<'a> {
 
         for root in &mut roots {
             root.restrictor = request.restrictor.unwrap_or(root.restrictor);
-            // A root inside a folder of plain manifests is part of it only if the folder gets a kustomization.
-            root.manifests
-                .retain(|path| creates_kustomization || !root_paths.contains(path));
+            // A plain folder (one without a kustomization) can have other roots as subfolders. They
+            // stay separate, unless this run creates a kustomization that includes them.
+            if !creates_kustomization {
+                root.manifests.retain(|path| !root_paths.contains(path));
+            }
         }
 
         let results = map_in_parallel(repository, base, builder, &roots, |tree, builder, roots| {
@@ -112,18 +116,19 @@ impl<'a> BaseState<'a> {
                 .map(|root| LoadedRoot::load(tree, builder, root.clone()))
                 .collect()
         });
-        let mut included: BTreeSet<RepoPath> = BTreeSet::new();
+        let mut absorbed_paths: BTreeSet<RepoPath> = BTreeSet::new();
 
         for (root, result) in roots.into_iter().zip(results?) {
-            // A kustomization that is created for the folder around it includes this one.
-            if creates_kustomization && self.has_all_roots && included.contains(&root.path) {
+            // Skip a root that became part of an enclosing folder's new kustomization.
+            if creates_kustomization && self.has_all_roots && absorbed_paths.contains(&root.path) {
                 continue;
             }
 
+            // A build can fail only because leeward's merged patch no longer fits the manifests.
             match result.or_else(|error| self.load_with_stale_overlays(&root).ok_or(error)) {
                 Ok(loaded) => {
                     if loaded.conversion_refusal.is_none() {
-                        included.extend(root.manifests);
+                        absorbed_paths.extend(root.manifests);
                     }
                     self.add_root(loaded);
                 }
@@ -132,7 +137,8 @@ impl<'a> BaseState<'a> {
         }
 
         // A broken root is skipped, unless the user named it or no other root has a cluster.
-        if !self.broken.is_empty() && (!self.has_all_roots || self.clusters.is_empty()) {
+        let can_skip_broken = self.has_all_roots && !self.clusters.is_empty();
+        if !self.broken.is_empty() && !can_skip_broken {
             let error = self.broken.swap_remove(0).error;
             return Err(error.context(format!("failed to read the clusters of {}", base.name)));
         }
@@ -174,7 +180,8 @@ impl<'a> BaseState<'a> {
     }
 }
 
-/// Returns the named roots, if every cluster is named with its root.
+/// Returns the `ROOT` of each `--cluster ROOT:NAME`. Returns `None` if no cluster is named or one
+/// lacks its root, because all roots have to be searched then.
 fn named_roots(request: &RecoveryRequest) -> Option<Vec<&str>> {
     let named: Option<Vec<&str>> = request
         .selection

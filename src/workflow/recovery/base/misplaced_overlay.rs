@@ -1,4 +1,5 @@
-//! The warning about an overlay that is not in the folder that it was written for.
+//! The warning about an overlay (an incident's patch and `incident.yaml`) that is not in the folder
+//! that it was written for. Typically, its root (the deployed folder) was copied or renamed.
 
 use crate::discovery::IncidentFile;
 use crate::model::finding::Finding;

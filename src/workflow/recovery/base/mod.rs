@@ -1,4 +1,6 @@
 //! The base: the Git revision that a recovery starts from, with its roots built and its clusters and incidents read.
+//!
+//! A root is a folder that Flux or Argo CD deploys. It is "plain" if it has no kustomization.
 
 pub(super) mod broken_roots;
 pub(super) mod fleet;
@@ -52,6 +54,7 @@ pub(crate) struct BaseState<'a> {
     pub files: &'a dyn Files,
     /// Every path of the base.
     pub paths: Vec<(String, Entry)>,
+    /// Which kustomizations read each file.
     pub readers: ReaderIndex,
     /// `leeward.yaml`.
     pub config: Config,
@@ -67,7 +70,7 @@ pub(crate) struct BaseState<'a> {
     pub incidents: Vec<FoundIncident>,
     /// The proposals on leeward's branches.
     pub branches: IncidentBranches,
-    /// The name of the target, as requested or inferred.
+    /// The name of the target (the new destination of backups), as requested or inferred.
     pub target: Option<String>,
     /// The findings of discovery.
     pub findings: Vec<Finding>,
@@ -108,6 +111,7 @@ impl BaseState<'_> {
         let folder = format!("{}/recovery/", cluster.root.as_str())
             .trim_start_matches('/')
             .to_owned();
+        // The incidents are sorted by folder, so those of one root are adjacent.
         let first = self
             .incidents
             .partition_point(|found| *found.folder.as_str() < *folder);
@@ -131,19 +135,20 @@ impl BaseState<'_> {
             return conversion_refusal.clone();
         }
 
-        let is_created = root
+        // Loading generates a kustomization in memory for every plain folder. Committing that file
+        // needs `--create-kustomization`.
+        let is_generated = root
             .kustomization
             .as_ref()
             .is_some_and(|file| self.created.contains_key(file));
-        if is_created && !self.request.create_kustomization {
-            Root {
+        if is_generated && !self.request.create_kustomization {
+            let root_as_in_git = Root {
                 kustomization: None,
                 ..root.clone()
-            }
-            .missing_kustomization_error()
-        } else {
-            None
+            };
+            return root_as_in_git.missing_kustomization_error();
         }
+        None
     }
 
     /// Returns the kustomization file of a root.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::discovery::kustomization::{Kustomization, NAMES};
+use crate::discovery::kustomization::{Kustomization, NAMES as KUSTOMIZATION_FILE_NAMES};
 use crate::discovery::{PathKind, resolve};
 use crate::kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
@@ -29,7 +29,7 @@ impl ReaderIndex {
             let Ok(file) = RepoPath::parse(path) else {
                 continue;
             };
-            if !NAMES.contains(&file.name()) {
+            if !KUSTOMIZATION_FILE_NAMES.contains(&file.name()) {
                 continue;
             }
             let Ok(Some(found)) = resolve(files, &file) else {
@@ -55,11 +55,12 @@ impl ReaderIndex {
                 .included
                 .extend(included.filter(|path| *path != folder));
 
+            // The folder's build reads the kustomization file itself (`real` is its path with links
+            // followed), and possibly any path that the file mentions.
             let mut referenced = BTreeSet::from([found.real]);
-            kustomization
-                .fields
-                .values()
-                .for_each(|value| collect_paths(value, &folder, &mut referenced));
+            for value in kustomization.fields.values() {
+                collect_paths(value, &folder, &mut referenced);
+            }
             for path in referenced {
                 let resolved = if has_links {
                     resolve(files, &path).ok().flatten().map(|found| found.real)
@@ -86,7 +87,8 @@ impl ReaderIndex {
         let mut folders = BTreeSet::new();
         while let Some(path) = pending.pop() {
             for folder in self.by_path.get(&path).into_iter().flatten() {
-                if folders.insert(folder.clone()) {
+                let is_new = folders.insert(folder.clone());
+                if is_new {
                     pending.push(folder.clone());
                 }
             }
@@ -104,16 +106,10 @@ impl ReaderIndex {
 fn collect_paths(value: &Value, folder: &RepoPath, found: &mut BTreeSet<RepoPath>) {
     match value {
         Value::String(text) => {
-            let referenced = [
-                Some(text.as_str()),
-                text.split_once('=').map(|(_, path)| path),
-            ];
-            found.extend(
-                referenced
-                    .into_iter()
-                    .flatten()
-                    .filter_map(|path| folder.join(path).ok()),
-            );
+            found.extend(folder.join(text).ok());
+            if let Some((_key, path)) = text.split_once('=') {
+                found.extend(folder.join(path).ok());
+            }
         }
         Value::Array(items) => items
             .iter()

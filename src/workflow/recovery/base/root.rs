@@ -1,4 +1,4 @@
-//! Builds one root and reads its clusters as the controller would apply them.
+//! Builds one root (deployed folder) and reads its clusters as Flux or Argo CD would apply them.
 
 use anyhow::Context as _;
 
@@ -49,13 +49,16 @@ impl LoadedRoot {
             .and_then(|()| convert_root(files, &root, builder))
         {
             Ok(Conversion { changes, built }) => {
+                // The only changed file is the generated kustomization.
                 root.kustomization = changes.keys().next().cloned();
                 Ok(Self {
                     created: changes,
                     ..Self::from_build(root, built)?
                 })
             }
-            // The clusters are still read, so that the report can name those that stay on the failed storage.
+
+            // The folder cannot get a kustomization, so its clusters cannot be recovered. They are
+            // still read, so that the report can name those that stay on the failed storage.
             Err(error) if is_refusal(&error) => {
                 let message = redact::url_credentials(&format!("{error:#}"));
                 let refusal = Failure {
@@ -118,6 +121,7 @@ fn find_unset_variable(root: &Root, built: &BuildOutput) -> Option<(RepoPath, Fi
         .iter()
         .filter(|built| built.text.contains("${"))
         .find_map(|built| {
+            // Substitute in a copy, only to learn which variables stay unfilled.
             let unfilled = substitution.apply(&mut built.object.value.clone());
             let reason = unfilled
                 .into_iter()

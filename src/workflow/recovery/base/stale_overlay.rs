@@ -1,4 +1,7 @@
-//! Reads a root that no longer builds because its manifests were edited after an overlay was merged.
+//! Reads a root (deployed folder) that no longer builds because its overlay is stale.
+//!
+//! An overlay is the patch that an incident merged for a cluster. It goes stale if the cluster's
+//! manifests are edited so that the patch no longer applies.
 
 use super::BaseState;
 use super::root::{LoadedRoot, read_clusters};
@@ -12,11 +15,13 @@ use crate::workflow::recovery::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::overlay::removal::remove_overlay;
 
 impl BaseState<'_> {
-    /// Reads the root as the requested stage needs it. `removal` takes all overlays out of the root.
+    /// Loads the root with its overlays either removed or adapted. `removal` holds the file changes
+    /// that remove all of them.
     ///
-    /// Stage protect starts again from the manifests. Later stages continue from the effect of the overlay.
+    /// The first stage, protect, renders its overlay from the bare manifests. Later stages continue
+    /// from the patched cluster, so for them the patches are adapted to the edited manifests.
     pub(crate) fn read_stale_root(&self, root: &Root, removal: &FileChanges) -> Option<LoadedRoot> {
-        let read = |changes: &FileChanges| {
+        let load_with = |changes: &FileChanges| {
             LoadedRoot::load(
                 &with_changes(self.files, changes),
                 self.builder,
@@ -27,7 +32,7 @@ impl BaseState<'_> {
 
         let stage = self.request.incident.stage;
         if stage == Stage::Protect {
-            return read(removal);
+            return load_with(removal);
         }
 
         let built = self
@@ -40,24 +45,27 @@ impl BaseState<'_> {
             )
             .ok()?;
 
-        let clusters = read_clusters(root, &built.with_flux_changes(root)).ok()?;
+        let unpatched_clusters = read_clusters(root, &built.with_flux_changes(root)).ok()?;
         if let Some(rebased) = self
-            .rebase_overlays(&clusters)
-            .and_then(|changes| read(&changes))
+            .rebase_overlays(&unpatched_clusters)
+            .and_then(|changes| load_with(&changes))
         {
             return Some(rebased);
         }
 
-        // Without the effect of the overlay, failback would drop the new storages, and cleanup would return to the failed
-        // one.
-        if clusters.iter().any(|cluster| self.needs_overlay(cluster)) {
+        // The patches cannot be adapted. Going on without them is safe only if no cluster needs
+        // them: a failback would drop the new storages, and a cleanup would return to the failed one.
+        if unpatched_clusters
+            .iter()
+            .any(|cluster| self.needs_overlay(cluster))
+        {
             return None;
         }
-        read(removal)
+        load_with(removal)
     }
 
-    /// Returns the patches fitted to the clusters, which are built without them. Overlays that may build on each other
-    /// are left as they are.
+    /// Returns the patches, adapted to `clusters`, which were built without them. A cluster with
+    /// several overlays is skipped, because those may build on each other.
     fn rebase_overlays(&self, clusters: &[Cluster]) -> Option<FileChanges> {
         let mut changes = FileChanges::new();
         for cluster in clusters {
@@ -76,24 +84,20 @@ impl BaseState<'_> {
         Some(changes)
     }
 
-    /// Returns whether a cluster, built without its overlays, writes to a storage that one of them left.
+    /// Returns whether a cluster, built without its overlays, writes to a storage that an overlay
+    /// had moved its backups away from.
     fn needs_overlay(&self, cluster: &Cluster) -> bool {
-        // A first resume refuses by itself, and suggests rendering stage protect again.
         let is_resume = self.request.incident.stage == Stage::Resume;
-        let incidents = self
-            .incidents_of(&cluster.id)
-            .into_iter()
-            .map(|overlay| &overlay.incident);
-        let mut incidents =
-            incidents.filter(|incident| !(is_resume && incident.stage == Stage::Protect));
+        self.incidents_of(&cluster.id).into_iter().any(|overlay| {
+            let incident = &overlay.incident;
+            // The step from protect to resume is refused later anyway, with the better advice to
+            // render stage protect again.
+            if is_resume && incident.stage == Stage::Protect {
+                return false;
+            }
 
-        incidents.any(|incident| {
-            incident.has_moved()
-                && incident
-                    .from
-                    .storages
-                    .iter()
-                    .any(|name| cluster.backup.uses(name))
+            let old_storages = &incident.from.storages;
+            incident.has_moved() && old_storages.iter().any(|name| cluster.backup.uses(name))
         })
     }
 
@@ -102,19 +106,21 @@ impl BaseState<'_> {
     /// Returns `None` if the root does not build without them either, or if the stage needs their effect and it cannot
     /// be reconstructed.
     pub(crate) fn load_with_stale_overlays(&mut self, root: &Root) -> Option<LoadedRoot> {
-        let mut overlays = self
+        let overlays: Vec<_> = self
             .incidents
             .iter()
             .filter(|overlay| overlay.incident.cluster.root == root.path.as_str())
-            .peekable();
-        overlays.peek()?;
+            .collect();
+        if overlays.is_empty() {
+            return None;
+        }
 
         let kustomization = self.kustomization(&root.path).ok()?;
-        let mut changes = FileChanges::new();
-        overlays
-            .try_for_each(|merged| remove_overlay(merged, &kustomization, self.files, &mut changes))
-            .ok()?;
-        let loaded = self.read_stale_root(root, &changes)?;
+        let mut removal = FileChanges::new();
+        for overlay in overlays {
+            remove_overlay(overlay, &kustomization, self.files, &mut removal).ok()?;
+        }
+        let loaded = self.read_stale_root(root, &removal)?;
         let message = format!(
             "`{}` does not build since its manifests changed below leeward's overlay: merging this mends it",
             root.path

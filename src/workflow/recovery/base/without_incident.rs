@@ -1,6 +1,8 @@
-//! Builds the base without the overlays of one incident.
+//! Builds the base branch as if one incident had not been merged.
 //!
-//! Each stage replaces the overlay of the previous stage, so it is rendered against clusters that do not have it.
+//! An incident patches each cluster with an overlay, a folder in the cluster's root (deployed
+//! folder). Each stage of the incident replaces the overlay of the previous stage, so the new
+//! overlay has to be rendered against the cluster without the old one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,7 +47,8 @@ impl BaseWithoutIncident<'_> {
             .filter(|merged| merged.incident.cluster.matches_id(cluster))
     }
 
-    /// Returns the folder of an overlay. Each cluster has its own if the root has several.
+    /// Returns the folder of an overlay: `<root>/recovery/<incident>`. If the root has several
+    /// clusters, each gets a subfolder `<name>`, or `<namespace>.<name>` if the name is not unique.
     pub(crate) fn folder(
         &self,
         cluster: &ClusterId,
@@ -62,12 +65,8 @@ impl BaseWithoutIncident<'_> {
             return Ok(folder);
         }
 
-        if clusters
-            .iter()
-            .filter(|other| other.id.name == *name)
-            .count()
-            == 1
-        {
+        let with_same_name = clusters.iter().filter(|other| other.id.name == *name);
+        if with_same_name.count() == 1 {
             return Ok(folder.join(name)?);
         }
 
@@ -91,6 +90,8 @@ impl BaseState<'_> {
             .iter()
             .flat_map(IncidentCluster::matching_ids)
             .collect();
+
+        // Start from the kustomizations that were generated for folders without one.
         let mut changes = self.created.clone();
 
         for merged in self
@@ -98,7 +99,8 @@ impl BaseState<'_> {
             .iter()
             .filter(|merged| merged.incident.id == id.as_str())
         {
-            let patch = merged.folder.join(OVERLAY_FILES[0])?;
+            let [patch_name, ..] = OVERLAY_FILES;
+            let patch = merged.folder.join(patch_name)?;
             let is_selected = recorded_ids.contains(&merged.incident.cluster.id());
             let is_other_selected_root = |root: &RepoPath| {
                 root.as_str() != merged.incident.cluster.root && roots.contains(root)
@@ -126,6 +128,7 @@ impl BaseState<'_> {
             Stage::Protect | Stage::Resume => {}
         }
 
+        // Rebuild only the selected roots that read a file that the removals changed.
         let files = with_changes(self.files, &changes);
         let changed_files: Vec<&RepoPath> = changes
             .keys()
@@ -159,7 +162,8 @@ impl BaseState<'_> {
     }
 
     /// Removes and returns the overlays of earlier incidents, if the overlay of `id` does not build without them.
-    /// They could not be cleaned up separately once its changes are in the manifests.
+    /// A cleanup moves the changes of `id` into the manifests, and after that the earlier overlays
+    /// could no longer be cleaned up on their own.
     fn remove_prerequisite_overlays(
         &self,
         id: &IncidentId,
@@ -190,6 +194,8 @@ impl BaseState<'_> {
                     remove_overlay(overlay, &kustomization, self.files, changes)
                 })
             };
+
+            // Try a build that keeps the overlay of `id` and lacks the earlier ones.
             let mut trial = self.created.clone();
             remove_earlier(&mut trial)?;
             let files = with_changes(self.files, &trial);
@@ -197,7 +203,9 @@ impl BaseState<'_> {
                 .builder
                 .build(&files, &root.path, root.restrictor, Extent::Whole);
 
-            if built.is_err_and(|error| kind_of(&error) == FailureKind::Refused) {
+            let depends_on_earlier =
+                built.is_err_and(|error| kind_of(&error) == FailureKind::Refused);
+            if depends_on_earlier {
                 remove_earlier(changes)?;
                 prerequisites.extend(earlier);
             }
@@ -260,11 +268,15 @@ impl BaseState<'_> {
         root: &Root,
         error: anyhow::Error,
     ) -> anyhow::Error {
+        // Only a refusal is caused by the content of the files.
+        if kind_of(&error) != FailureKind::Refused {
+            return error;
+        }
         let others = self.incidents.iter().map(|merged| &merged.incident);
         let others = others
             .filter(|other| other.id != id.as_str() && other.cluster.root == root.path.as_str());
         let later = others.max_by(|a, b| a.opened_at.cmp(&b.opened_at));
-        let Some(later) = later.filter(|_| kind_of(&error) == FailureKind::Refused) else {
+        let Some(later) = later else {
             return error;
         };
 

@@ -13,6 +13,7 @@ use crate::workflow::recovery::request::RecoveryRequest;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::outage::storages_in_use;
 
+/// Returns the warnings about Flux variables without a value in the selected clusters' folders.
 pub(crate) fn warn_unset_variables(
     state: &BaseState,
     selected: &[SelectedCluster],
@@ -30,7 +31,8 @@ pub(crate) fn warn_unset_variables(
         .collect()
 }
 
-/// Notes that only the named roots were read, if clusters in other roots could write to the target too.
+/// Notes that `--cluster ROOT:NAME` limited the run to some roots (deployed folders). That matters
+/// if backups move to an existing storage, which clusters in other roots could write to as well.
 pub(crate) fn note_unread_roots(
     request: &RecoveryRequest,
     subjects: &[PlanSubject],
@@ -38,17 +40,14 @@ pub(crate) fn note_unread_roots(
     let targets_existing_storage = subjects
         .iter()
         .any(|subject| matches!(subject.target, Some(Target::Listed(_))));
-    let is_unread = targets_existing_storage
-        && request
-            .selection
-            .clusters
-            .iter()
-            .any(|text| text.contains(':'));
+    let selectors = &request.selection.clusters;
+    let names_root = selectors.iter().any(|selector| selector.contains(':'));
+    if !targets_existing_storage || !names_root {
+        return None;
+    }
 
     let message = "not checked: whether clusters in other roots write to this storage";
-    is_unread.then(|| {
-        Finding::note("clusters-unread", message).hint("name the cluster without its root")
-    })
+    Some(Finding::note("clusters-unread", message).hint("name the cluster without its root"))
 }
 
 /// Warns if the storage was inferred from an incident that is already merged. The user may mean a new failure.
@@ -58,10 +57,10 @@ pub(crate) fn warn_assumed_storage(
     proven: Option<&Proven>,
 ) -> Option<Finding> {
     let request = state.request;
-    let is_named = request.selection.storage.is_some() || request.incident.id.is_some();
-    let is_done = proven.is_some_and(|proven| proven.changes.is_empty())
+    let user_named_failure = request.selection.storage.is_some() || request.incident.id.is_some();
+    let is_already_merged = proven.is_some_and(|proven| proven.changes.is_empty())
         && request.incident.stage == Stage::Protect;
-    if is_named || !is_done {
+    if user_named_failure || !is_already_merged {
         return None;
     }
 

@@ -1,4 +1,6 @@
 //! Checks a recovery again before it is committed or pushed, because the repository may have changed since planning.
+//!
+//! To "prove" files is to build them and compare the result with the plan.
 
 use crate::failure::refused;
 use crate::git::{Commit, Repository};
@@ -40,7 +42,8 @@ impl Recovery {
         tip: &Commit,
         request: &RecoveryRequest,
     ) -> anyhow::Result<()> {
-        self.prove_branch(files, tip, false)?;
+        let is_shared = false;
+        self.prove_branch(files, tip, is_shared)?;
         self.neighbours
             .check_unchanged(files, &self.plan, request, &self.builder)
     }
@@ -63,6 +66,8 @@ impl Recovery {
                 .map(|(_, plan)| *plan)
                 .collect();
             let after = after.with_flux_changes(root);
+            // The proof checks the planned settings, and that nothing else differs from the
+            // baseline. With the build itself as the baseline, only the first check can fail.
             let baseline = if is_shared { &after } else { before };
 
             prove_plans(&plans, baseline, &after).map_err(|mismatch| {

@@ -1,4 +1,8 @@
-//! Checks a plan against every installation of its roots: shared locations, and revisions that a merge does not move.
+//! Checks a plan against every installation of its roots (deployed folders).
+//!
+//! An installation is one Flux or Argo CD object, the owner, that applies a root to an API server.
+//! Several installations may write backups to the same location, and an installation that follows
+//! another revision does not receive the merged change.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +14,8 @@ use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::instances::find_instances;
 
 /// Adds the findings to the plan of each cluster.
-pub(crate) fn check_installations(state: &BaseState, plan: &mut Plan) -> anyhow::Result<()> {
-    let trunk = state.repository.base_branch(state.base)?;
+pub(crate) fn add_installation_findings(state: &BaseState, plan: &mut Plan) -> anyhow::Result<()> {
+    let base_branch = state.repository.base_branch(state.base)?;
     for planned in &mut plan.clusters {
         let Some(cluster) = state.cluster(&planned.cluster.id) else {
             continue;
@@ -37,7 +41,7 @@ pub(crate) fn check_installations(state: &BaseState, plan: &mut Plan) -> anyhow:
 
         planned
             .findings
-            .extend(check_revisions(installations, &trunk));
+            .extend(check_revisions(installations, &base_branch));
         planned.findings.sort_by_key(|finding| finding.level);
     }
 
@@ -45,8 +49,8 @@ pub(crate) fn check_installations(state: &BaseState, plan: &mut Plan) -> anyhow:
 }
 
 /// Warns about each owner that follows another revision than the base.
-fn check_revisions(installations: &[Installation], trunk: &BaseBranch) -> Vec<Finding> {
-    let base = trunk
+fn check_revisions(installations: &[Installation], base_branch: &BaseBranch) -> Vec<Finding> {
+    let base = base_branch
         .branch
         .as_ref()
         .map_or_else(|| "the base".to_owned(), |branch| format!("`{branch}`"));
@@ -56,7 +60,7 @@ fn check_revisions(installations: &[Installation], trunk: &BaseBranch) -> Vec<Fi
     } in installations
     {
         let Some(revision) = revision else { continue };
-        if revision.differs_from(trunk.branch.as_deref(), trunk.is_default) {
+        if revision.differs_from(base_branch.branch.as_deref(), base_branch.is_default) {
             let followed = revision.describe();
             messages.insert(format!(
                 "`{}` follows {followed}: a merge into {base} changes nothing there until that revision has it",

@@ -1,4 +1,7 @@
 //! Names every cluster that still writes to the old endpoint after the plan is merged.
+//!
+//! Such a cluster either was not selected, or is "unmanaged": leeward cannot change it, for example
+//! because a Helm chart renders it. The search covers all roots (deployed folders).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +23,8 @@ use crate::workflow::recovery::selection::unmanaged::{list_clusters, manual_chan
 
 const FINDING_ID: &str = "cluster-left-behind";
 
-/// Whether a cluster writes to the storage that the plan leaves.
+/// How sure it is that a cluster writes to the old storage. `Certain` sorts first, so `min` picks
+/// the strongest evidence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Usage {
     Certain,
@@ -28,7 +32,7 @@ enum Usage {
     Possible,
 }
 
-/// The storage that the plan leaves.
+/// The storage that the plan moves backups away from, or whose key it rotates.
 #[derive(Default)]
 struct OldStorage<'a> {
     names: BTreeSet<&'a str>,
@@ -66,6 +70,7 @@ pub(crate) fn find_left_behind(
 
     let selected = selected.iter().map(|selected_cluster| &selected_cluster.id);
     let reported: BTreeSet<&ClusterId> = selected.chain(left_out).collect();
+    // No Flux or Argo CD object in Git deploys these roots, so their clusters may not be running.
     let unowned: BTreeSet<_> = state
         .inventory
         .unowned
@@ -79,12 +84,13 @@ pub(crate) fn find_left_behind(
             .iter()
             .filter(|cluster| !reported.contains(&cluster.id))
         {
+            // A cluster whose key is already rotated keeps its endpoint, but is not left behind.
             let is_rotated = plan.action == Action::Rotate
                 && state.merged_overlay(&plan.incident, &cluster.id).is_some();
-            if let Some(usage) = old
-                .usage_by_instances(state, cluster, built)
-                .filter(|_| !is_rotated)
-            {
+            if is_rotated {
+                continue;
+            }
+            if let Some(usage) = old.usage_by_instances(state, cluster, built) {
                 let usage = if unowned.contains(&cluster.id.root) {
                     Usage::Possible
                 } else {
@@ -135,16 +141,14 @@ fn read_other_roots(
     findings: &mut Vec<Finding>,
 ) -> anyhow::Result<Vec<LoadedRoot>> {
     let Inventory {
-        discovery: survey,
-        unowned,
-        ..
+        discovery, unowned, ..
     } = &state.inventory;
     let mut roots = unowned.clone();
 
     if !state.has_all_roots {
-        roots.extend(survey.roots.iter().cloned());
+        roots.extend(discovery.roots.iter().cloned());
         findings.extend(
-            survey
+            discovery
                 .findings
                 .iter()
                 .filter(|finding| finding.id == "kustomization-unreadable")
@@ -152,7 +156,7 @@ fn read_other_roots(
         );
     }
 
-    let paths: BTreeSet<_> = survey.roots.iter().map(|root| &root.path).collect();
+    let paths: BTreeSet<_> = discovery.roots.iter().map(|root| &root.path).collect();
     // A kustomization that is created for a plain folder includes the roots inside it.
     let mut loaded: BTreeSet<_> = state
         .roots
@@ -206,11 +210,9 @@ impl<'a> OldStorage<'a> {
                 .get(&selected_cluster.storage)
             {
                 old.endpoints.insert(storage.endpoint());
-                old.secrets.extend(
-                    storage
-                        .credentials_secret()
-                        .filter(|_| plan.action == Action::Rotate),
-                );
+                if plan.action == Action::Rotate {
+                    old.secrets.extend(storage.credentials_secret());
+                }
             }
         }
 
@@ -240,6 +242,7 @@ impl<'a> OldStorage<'a> {
         ))
     }
 
+    /// Checks every deployment of a cluster, since variables can give each one other settings.
     fn usage_by_instances(
         &self,
         state: &BaseState,
@@ -259,20 +262,18 @@ impl<'a> OldStorage<'a> {
     }
 
     fn usage_by_unmanaged(&self, cluster: &UnmanagedCluster) -> Option<Usage> {
-        let Some(backup) = cluster
-            .backup
-            .as_ref()
-            .filter(|_| cluster.unread.is_empty())
-        else {
-            return Some(Usage::Possible);
+        let backup = match &cluster.backup {
+            Some(backup) if cluster.unread.is_empty() => backup,
+            // Some or all of its settings could not be read.
+            _ => return Some(Usage::Possible),
         };
 
-        let may_be_unused = matches!(
+        let may_not_be_deployed = matches!(
             cluster.origin,
             ClusterOrigin::Manifest | ClusterOrigin::Values
         );
         self.usage_by(backup).map(|usage| {
-            if may_be_unused {
+            if may_not_be_deployed {
                 Usage::Possible
             } else {
                 usage
@@ -288,30 +289,34 @@ impl<'a> OldStorage<'a> {
             .chain(backup.active_pitr_storage());
         used.filter_map(|name| match backup.storages.get(name) {
             Some(storage) if !storage.kind().is_empty() => self.compare(storage),
+            // The storage is used but not fully defined in Git, so it could point anywhere.
             _ => Some(Usage::Possible),
         })
         .min()
     }
 
+    /// Returns `None` if `storage` is known to differ from the old storage.
     fn compare(&self, storage: &Storage) -> Option<Usage> {
-        if !self.secrets.is_empty()
-            && storage
-                .credentials_secret()
-                .is_some_and(|name| !self.secrets.contains(name))
-        {
+        let is_rotation = !self.secrets.is_empty();
+        let has_other_secret = storage
+            .credentials_secret()
+            .is_some_and(|name| !self.secrets.contains(name));
+        if is_rotation && has_other_secret {
             return None;
         }
 
         let has_name = self.names.contains(storage.name.as_str());
-        let is_unresolved = |text: &str| text.contains(['$', '{']);
-        if storage.has_unresolved_endpoint()
-            || has_name && self.endpoints.iter().any(|old| is_unresolved(old))
-        {
+        // An endpoint with a variable or a template expression cannot be compared.
+        let is_old_unresolved = self.endpoints.iter().any(|old| old.contains(['$', '{']));
+        if storage.has_unresolved_endpoint() || (has_name && is_old_unresolved) {
             return Some(Usage::Possible);
         }
 
-        let is_same =
-            self.endpoints.contains(&storage.endpoint()) || self.endpoints.is_empty() && has_name;
+        let is_same = if self.endpoints.is_empty() {
+            has_name
+        } else {
+            self.endpoints.contains(&storage.endpoint())
+        };
         is_same.then_some(Usage::Certain)
     }
 }

@@ -1,6 +1,8 @@
-//! Checks that a recovery does not change its neighbours: the other roots that read an edited file.
+//! Checks that a recovery does not change its neighbours: the other roots (deployed folders) that
+//! read an edited file.
 //!
-//! Otherwise their clusters would inherit the overlay, and write to the backup location of the recovered cluster.
+//! For example, `staging` may include `prod`. Its cluster would inherit the recovery's patch for
+//! `prod`, and both clusters would write to the same backup location.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,17 +58,8 @@ impl Neighbours {
             .into_iter()
             .filter(|folder| !planned.contains(folder))
         {
-            let deployed = state
-                .deployed
-                .binary_search_by(|root| root.path.cmp(&folder))
-                .ok();
-            let deployed = deployed.map(|index| &state.deployed[index]);
-            let known_root = deployed
-                .into_iter()
-                .chain(state.roots.get(&folder).map(|built| &built.root));
-            let known_root = known_root
-                .into_iter()
-                .find(|root| root.kustomization.is_some());
+            let known_root = find_kustomized_root(state, &folder);
+            // A folder that only other kustomizations include is checked as a part of those.
             if known_root.is_none() && state.readers.is_included(&folder) {
                 continue;
             }
@@ -98,8 +91,8 @@ impl Neighbours {
         neighbours
     }
 
-    /// Refuses if a neighbour builds differently from `files`. The hint adds its clusters to the recovery, which gives
-    /// them their own backup locations.
+    /// Refuses if a neighbour's build changes with `files`, the files after the recovery. The hint
+    /// adds the neighbour's clusters to the recovery, which gives them their own backup locations.
     pub(crate) fn check_unchanged(
         &self,
         files: &dyn Files,
@@ -107,11 +100,10 @@ impl Neighbours {
         request: &RecoveryRequest,
         builder: &Builder,
     ) -> anyhow::Result<()> {
-        let changed = self
-            .built
-            .iter()
-            .filter_map(|neighbour| neighbour.find_change(files, builder).transpose());
-        let changed: Vec<UnintendedChange> = changed.collect::<anyhow::Result<_>>()?;
+        let mut changed: Vec<UnintendedChange> = Vec::new();
+        for neighbour in &self.built {
+            changed.extend(neighbour.find_change(files, builder)?);
+        }
         let Some(first) = changed.first() else {
             return Ok(());
         };
@@ -130,6 +122,19 @@ impl Neighbours {
         let clusters = planned.chain(changed.iter().flat_map(|changed| &changed.clusters));
         Err(failure.hint(request.propose_command_for(clusters)).into())
     }
+}
+
+/// Returns the deployed or already built root at `folder`, if that root has a kustomization.
+fn find_kustomized_root<'a>(state: &'a BaseState, folder: &RepoPath) -> Option<&'a Root> {
+    let position = state
+        .deployed
+        .binary_search_by(|root| root.path.cmp(folder));
+    let deployed = position.ok().map(|index| &state.deployed[index]);
+    let built = state.roots.get(folder).map(|built| &built.root);
+    deployed
+        .into_iter()
+        .chain(built)
+        .find(|root| root.kustomization.is_some())
 }
 
 impl Neighbour {

@@ -1,4 +1,7 @@
 //! Checks that no controller would apply the files of an overlay as if they were manifests.
+//!
+//! For example, Argo CD may apply every file below `apps/`, while the recovery writes its patch and
+//! `incident.yaml` (the overlay) into the kustomization folder (root) `apps/db/`.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Makes the changes of an overlay permanent by editing the cluster's own manifest.
+//! Makes the changes of an overlay (an incident's temporary patch) permanent by editing the
+//! cluster's own manifest. A cluster that is skipped here gets a permanent patch instead.
 
 use std::collections::BTreeMap;
 
@@ -30,6 +31,8 @@ impl PermanentWriter<'_> {
             restrictor: root.restrictor,
             ..Options::default()
         };
+
+        // Call the built-in kustomize directly, because it reports the source file of each object.
         let Ok(built) = build(
             &with_changes(self.state.files, changes),
             root.path.as_str(),
@@ -45,6 +48,7 @@ impl PermanentWriter<'_> {
             .map(crate::kustomize::Object::to_json)
             .collect();
 
+        // `None` marks a file that could not be parsed for editing.
         let mut manifests: BTreeMap<RepoPath, Option<YamlFile>> = BTreeMap::new();
         for (overlay, edits) in self.editor.root.overlays.iter().zip(all_edits) {
             let id = &overlay.plan.cluster.id;
@@ -74,7 +78,8 @@ impl PermanentWriter<'_> {
                 continue;
             };
 
-            if edit_backup_spec(manifest, id, before, &after).is_some() {
+            let was_edited = edit_backup_spec(manifest, id, before, &after).is_some();
+            if was_edited {
                 edits.has_edited_manifest = true;
                 edits.replaced_variables = find_replaced(before, &after);
             }
@@ -92,6 +97,7 @@ impl PermanentWriter<'_> {
 }
 
 /// Changes the backup spec of a cluster in its manifest. `before` and `after` are that spec in the build.
+/// Returns `None` if the manifest cannot be edited.
 fn edit_backup_spec(
     manifest: &mut YamlFile,
     id: &ClusterId,
@@ -125,20 +131,16 @@ fn find_cluster(objects: &[Value], id: &ClusterId) -> Option<usize> {
             .as_str()
             .filter(|name| id.name.contains(name))
         {
-            let rank = (
-                name.len(),
-                metadata["namespace"].as_str() == id.namespace.as_deref(),
-            );
+            let has_same_namespace = metadata["namespace"].as_str() == id.namespace.as_deref();
+            let rank = (name.len(), has_same_namespace);
             ranked.push((rank, index));
         }
     }
 
     ranked.sort_unstable();
     let (best_rank, index) = ranked.pop()?;
-    ranked
-        .iter()
-        .all(|(rank, _)| *rank < best_rank)
-        .then_some(index)
+    let is_tied = ranked.iter().any(|(rank, _)| *rank == best_rank);
+    if is_tied { None } else { Some(index) }
 }
 
 #[cfg(test)]
@@ -149,8 +151,15 @@ mod tests {
 
     #[test]
     fn finds_a_cluster_by_longest_name_then_namespace_unless_ambiguous() {
-        let objects = [("db1", "a"), ("db10", "a"), ("db10", "b")]
-            .map(|(name, namespace)| json!({"kind": PXC_KIND, "metadata": {"name": name, "namespace": namespace}}));
+        let cluster = |name: &str, namespace: &str| {
+            let metadata = json!({"name": name, "namespace": namespace});
+            json!({"kind": PXC_KIND, "metadata": metadata})
+        };
+        let objects = [
+            cluster("db1", "a"),
+            cluster("db10", "a"),
+            cluster("db10", "b"),
+        ];
         let find = |name: &str, namespace: &str| {
             let root = RepoPath::parse("prod").unwrap();
             find_cluster(

@@ -1,6 +1,8 @@
-//! Stage cleanup: removes an overlay and makes its changes permanent.
+//! Cleanup, the last stage of an incident: removes the overlay (the incident's temporary patch) and
+//! makes its changes permanent.
 //!
-//! The changes go into the cluster's manifest, or into a patch of the root if other roots share that manifest.
+//! The changes go into the cluster's manifest, or into a patch of its root (deployed folder) if
+//! other roots share that manifest.
 //! The result is built to prove that the settings in use stay the same.
 
 mod manifest;
@@ -35,6 +37,7 @@ pub(crate) fn prove_cleanup(
     let mut changes = FileChanges::new();
     let mut clusters = BTreeMap::new();
 
+    // Iterate over a copy, because the loop writes each cluster's plan back to its position.
     let original = plan.clone();
     for (path, plans) in group_by_root(&original) {
         let kustomization = state.kustomization(path)?;
@@ -54,6 +57,8 @@ pub(crate) fn prove_cleanup(
         }
 
         let written = match write_root(state, path, &plans, &mut changes) {
+            // The files were written, but do not build as planned. A later build step may still
+            // refer to a storage that the plan removes, so try again and keep the storages.
             Err(error) if error.is::<ProofFailed>() && kind_of(&error) == FailureKind::Refused => {
                 write_root_keeping_storages(state, &plan.incident, &mut plans, &mut changes)?
             }
@@ -76,12 +81,15 @@ pub(crate) fn prove_cleanup(
     })
 }
 
+/// Writes the permanent files of one root, and checks them with a build.
 fn write_root(
     state: &BaseState,
     path: &RepoPath,
     plans: &[ClusterPlan],
     changes: &mut FileChanges,
 ) -> anyhow::Result<Vec<WrittenCluster>> {
+    // The editor is used only to build and check. No overlay is activated, so `folder`, `merged`,
+    // `reader_count` and `methods` are placeholders.
     let overlays = plans
         .iter()
         .map(|plan| PlannedOverlay {
@@ -127,6 +135,7 @@ fn write_root_keeping_storages(
         let current = state
             .cluster(&plan.cluster.id)
             .context("the cluster is gone from the base")?;
+        // Without an overlay to remove, removing the storage was the only purpose of this cleanup.
         if state.merged_overlay(incident, &current.id).is_none() {
             refusal = Some(
                 refused(warning.message.clone())
@@ -138,6 +147,10 @@ fn write_root_keeping_storages(
         plan.findings.push(warning);
     }
 
+    // An error from writing takes precedence, since the storages were then not the problem.
     let written = write_root(state, &plans[0].cluster.id.root, plans, changes)?;
-    refusal.map_or(Ok(written), |refusal| Err(refusal.into()))
+    match refusal {
+        Some(refusal) => Err(refusal.into()),
+        None => Ok(written),
+    }
 }

@@ -1,4 +1,5 @@
-//! Makes the changes of an overlay permanent as a patch of the root, if the cluster's manifest cannot be edited.
+//! Makes the changes of an overlay (an incident's temporary patch) permanent, for a cluster whose
+//! manifest cannot be edited. They become a patch file in the cluster's root (deployed folder).
 
 use anyhow::Context as _;
 use serde::Deserialize as _;
@@ -33,8 +34,9 @@ impl PermanentWriter<'_> {
     ) -> anyhow::Result<()> {
         let id = &plan.cluster.id;
 
-        // The list of schedules must not contain or override the changes of another open incident, which could then never
-        // be taken back. Its overlay is left out here, and applied after the patch.
+        // A patch that moves a schedule replaces the whole list of schedules. That list must not
+        // absorb or override the changes of another open incident, which could then never be
+        // undone. So such overlays are deactivated now, and reactivated after the new patch.
         let sets_schedules = plan
             .changes
             .iter()
@@ -45,6 +47,7 @@ impl PermanentWriter<'_> {
             Vec::new()
         };
 
+        // The patch input is the cluster as kustomize has it when it applies this patch.
         let patch_input = self
             .editor
             .build_patch_input(ActivationMethod::Append, id, changes)?
@@ -73,8 +76,10 @@ impl PermanentWriter<'_> {
             file
         };
 
+        // Components run before `patches`, so each overlay comes back as an entry of `patches`. It
+        // then no longer needs its component's kustomization, which is deleted.
         for overlay in open_overlays {
-            let [_, patch_path] = overlay.activation_entries();
+            let [_component_path, patch_path] = overlay.activation_entries();
             self.append_patch(&patch_path, &patch_input, changes)?;
             changes.insert(overlay.folder.join("kustomization.yaml")?, None);
         }
@@ -100,12 +105,13 @@ impl PermanentWriter<'_> {
             .into_iter()
             .filter(|overlay| overlay.incident.has_moved())
         {
-            if deactivate_overlay(
+            let was_active = deactivate_overlay(
                 overlay,
                 &self.editor.root.kustomization,
                 self.state.files,
                 changes,
-            )? {
+            )?;
+            if was_active {
                 overlays.push(overlay);
             }
         }
@@ -128,7 +134,8 @@ impl PermanentWriter<'_> {
             &read_with_changes(self.state.files, kustomization_file, changes)?,
         )?;
 
-        // The entry may be from before the namespace moved into or out of the manifest.
+        // Recognize the earlier patch by the `target` of its entry. The namespace may have moved
+        // into or out of the manifest since then, so accept every form that leeward could have written.
         let object = &patch_input.backup_source.object;
         let objects =
             [object.namespace.clone(), id.namespace.clone(), None].map(|namespace| ObjectId {
@@ -158,9 +165,14 @@ impl PermanentWriter<'_> {
             &read_with_changes(self.state.files, &file, changes)?,
             &patch_input.backup_source,
         );
-        let Some(text) = extended.filter(|_| !self.has_other_reader(&file)) else {
+        let Some(text) = extended else {
             return Ok(None);
         };
+
+        // Editing a shared file would change other roots too.
+        if self.has_other_reader(&file) {
+            return Ok(None);
+        }
 
         changes.insert(file.clone(), Some(text));
         Ok(Some(file))

@@ -1,4 +1,7 @@
-//! Finds the build steps that still name a storage after the root's `patches`, where cleanup would have removed it.
+//! Explains why a cleanup cannot remove an old storage from a cluster.
+//!
+//! The storage would be gone once kustomize has applied `patches`. A later build step, such as
+//! `replacements`, may still refer to it. This module finds the files with such references.
 
 use serde_json::Value;
 
@@ -62,6 +65,7 @@ fn find_references(
             .filter_map(|field| kustomization.field(field).and_then(Value::as_array))
             .flatten()
         {
+            // A step is a file name, an object with a `path`, or written inline in the kustomization.
             let file = step
                 .as_str()
                 .or(step["path"].as_str())

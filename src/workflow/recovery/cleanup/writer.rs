@@ -1,4 +1,7 @@
-//! Writes the changes of a removed overlay into files that stay: the cluster's manifest, or a patch of its root.
+//! Writes the changes of a removed overlay (an incident's temporary patch) into files that stay:
+//! the cluster's manifest, or a patch in its root (deployed folder).
+//!
+//! Each [`Strategy`] is tried until one passes the proof: the root builds and matches the plan.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -82,11 +85,13 @@ impl PermanentWriter<'_> {
             Strategy::NewPatch,
         ] {
             match self.try_strategy(strategy, changes) {
+                // This strategy does not fit the files. Try the next one.
                 Err(error) if kind_of(&error) == FailureKind::Refused => {}
                 result => return result,
             }
         }
 
+        // The last strategy is outside the loop, so that its refusal is returned.
         self.try_strategy(Strategy::JsonPatch, changes)
     }
 
@@ -187,11 +192,17 @@ impl Edits {
     /// Returns a warning for each kind of later edit that will no longer reach the cluster.
     fn warnings(&self) -> Vec<Finding> {
         let schedules = self.schedule_file.iter().map(|file| {
-            let message = format!("`{file}` now lists all schedules of this cluster: edit them there, since changes to the schedules of its manifest no longer reach it");
+            let message = format!(
+                "`{file}` now lists all schedules of this cluster: edit them there, \
+                 since changes to the schedules of its manifest no longer reach it"
+            );
             Finding::warn("schedules-overridden", message)
         });
         let variables = self.replaced_variables.iter().map(|name| {
-            let message = format!("a fixed value replaces the variable `{name}`: changing the variable no longer changes that backup setting");
+            let message = format!(
+                "a fixed value replaces the variable `{name}`: \
+                 changing the variable no longer changes that backup setting"
+            );
             Finding::warn("variable-replaced", message)
         });
         schedules.chain(variables).collect()

@@ -1,4 +1,5 @@
-//! Checks that no patch can reach another cluster with the same name.
+//! Checks that a `kubectl patch` in the script of `plan --direct` cannot hit the wrong cluster.
+//! Clusters with the same name on different API servers differ only in their kubeconfig context.
 
 use std::collections::BTreeMap;
 
@@ -18,18 +19,19 @@ pub(super) fn check_context(
     id: &ClusterId,
     root: &Root,
 ) -> Result<(), Failure> {
-    let context_of = |id| {
-        planned.get(id).map_or_else(
-            || fleet.config().context(id),
-            |access| access.context.as_deref(),
-        )
+    let context_of = |id| match planned.get(id) {
+        Some(access) => access.context.as_deref(),
+        None => fleet.config().context(id),
     };
     let context = context_of(id);
 
+    // If Git has the Flux or Argo CD object that deploys the cluster, the script can check that
+    // object's source folder, and so notice a wrong API server.
+    let can_verify_server = root.owner.is_some();
     let conflict = fleet.name_clashes(id).find(|other| match context {
         Some(_) => context_of(other) == context,
-        // The current context is enough for one of them if the script can check the folder of its controller.
-        None => planned.contains_key(other) || root.owner.is_none(),
+        // The script uses the current context, which can be right for only one of the two.
+        None => planned.contains_key(other) || !can_verify_server,
     });
     let Some(other) = conflict else { return Ok(()) };
 

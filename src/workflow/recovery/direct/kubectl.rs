@@ -24,32 +24,28 @@ impl Kubectl<'_> {
         arguments: &[&str],
     ) -> Result<String, Failure> {
         let kubeconfig = self.kubeconfig.map(Path::to_string_lossy);
-        let mut words = Vec::new();
-        words.extend(
-            self.context
-                .into_iter()
-                .flat_map(|context| ["--context", context]),
-        );
-        words.extend(
-            kubeconfig
-                .as_deref()
-                .into_iter()
-                .flat_map(|path| ["--kubeconfig", path]),
-        );
-
+        let mut words: Vec<&str> = Vec::new();
+        if let Some(context) = self.context {
+            words.extend(["--context", context]);
+        }
+        if let Some(path) = kubeconfig.as_deref() {
+            words.extend(["--kubeconfig", path]);
+        }
         words.extend(arguments);
 
+        let refusal = || {
+            refused(format!("`{id}` cannot be named on a command line")).hint("leave out --direct")
+        };
+        let mut line = kubectl_line(verb, id).ok_or_else(refusal)?;
+        for word in words {
+            line.push(' ');
+            line.push_str(&quoted(word));
+        }
+
         // A terminal acts on pasted control characters even inside quotes.
-        kubectl_line(verb, id)
-            .map(|start| {
-                words
-                    .into_iter()
-                    .fold(start, |line, word| line + " " + &quoted(word))
-            })
-            .filter(|line| !line.contains(char::is_control))
-            .ok_or_else(|| {
-                refused(format!("`{id}` cannot be named on a command line"))
-                    .hint("leave out --direct")
-            })
+        if line.contains(char::is_control) {
+            return Err(refusal());
+        }
+        Ok(line)
     }
 }

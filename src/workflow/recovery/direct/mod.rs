@@ -72,6 +72,7 @@ impl Recovery {
             has_application_set: discovery::any_manifest_contains(&tree, &paths, "ApplicationSet")?,
         };
 
+        // Each cluster as the base branch has it, with its root (the folder that deploys it).
         let mut in_base = BTreeMap::new();
         for (root, built) in &self.roots {
             in_base.extend(
@@ -81,13 +82,14 @@ impl Recovery {
             );
         }
 
+        // Only the clusters that the plan changes get an entry, and therefore commands.
         let changed = self
             .plan
             .clusters
             .iter()
             .filter(|plan| !plan.effect.is_empty())
             .map(|plan| &plan.cluster.id);
-        let planned: BTreeMap<_, _> = changed
+        let access_by_cluster: BTreeMap<_, _> = changed
             .map(|id| (id, access_for(&self.config, id, &options.access)))
             .collect();
         let current_context = options.access.current_context();
@@ -95,7 +97,7 @@ impl Recovery {
 
         for plan in &self.plan.clusters {
             let id = &plan.cluster.id;
-            let Some(access) = planned.get(id) else {
+            let Some(access) = access_by_cluster.get(id) else {
                 let notes = vec![format!("{id} is left out: Git already has its change.")];
                 blocks.push(ScriptBlock {
                     notes,
@@ -107,7 +109,7 @@ impl Recovery {
             let (root, current) = in_base
                 .get(id)
                 .with_context(|| format!("`{id}` is not in the base"))?;
-            check_context(&fleet, &planned, id, root)?;
+            check_context(&fleet, &access_by_cluster, id, root)?;
 
             // The current context may change before the script, or its later steps, are run.
             let access = KubeOptions {
@@ -122,14 +124,14 @@ impl Recovery {
 
     fn check_changes_cluster(&self) -> Result<(), Failure> {
         let stage = self.plan.stage;
-        let is_idle = self.plan.clusters.iter().all(|plan| plan.effect.is_empty());
+        let changes_no_cluster = self.plan.clusters.iter().all(|plan| plan.effect.is_empty());
 
-        if stage == Stage::Cleanup || (stage == Stage::Failback && is_idle) {
+        if stage == Stage::Cleanup || (stage == Stage::Failback && changes_no_cluster) {
             let message = format!("stage {} changes files, not the cluster", stage.as_str());
             return Err(refused(message).hint("leave out --direct"));
         }
 
-        if is_idle {
+        if changes_no_cluster {
             let message = "the base already has this change: to patch a cluster that lacks it, plan on the commit before the merge";
             return Err(refused(message).hint(Hint::flag("--base", placeholder("REV"))));
         }
@@ -146,7 +148,7 @@ fn write_block(
     access: &KubeOptions,
     suspender: &Suspender<'_>,
 ) -> anyhow::Result<ScriptBlock> {
-    let site = Kubectl {
+    let kubectl = Kubectl {
         context: access.context.as_deref(),
         kubeconfig: access.kubeconfig.as_deref(),
     };
@@ -162,7 +164,7 @@ fn write_block(
         current.id
     ));
 
-    if site.context.is_none() {
+    if kubectl.context.is_none() {
         block.notes.push(
             "These commands use the current context. To name one, plan with --context NAME."
                 .to_owned(),
@@ -175,10 +177,10 @@ fn write_block(
         );
     }
 
-    suspender.add_commands(&mut block, root, &object, site)?;
+    suspender.add_commands(&mut block, root, &object, kubectl)?;
 
     // The default field manager lets Flux take these fields over after the merge.
-    block.commands.push(site.command(
+    block.commands.push(kubectl.command(
         "patch",
         &object,
         &["--type", "json", "-p", &json_patch(plan, current)?],
@@ -204,7 +206,8 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster) -> anyhow::Result<String> {
             .into_iter()
             .chain(secret_values(&plan.desired.value)),
     );
-    if redactor.redact(&text) != text {
+    let contains_secret = redactor.redact(&text) != text;
+    if contains_secret {
         let message = format!(
             "a value of the change of `{name}` may be a secret, which leeward does not print"
         );

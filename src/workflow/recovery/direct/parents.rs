@@ -1,4 +1,7 @@
-//! Finds the parent that deploys a Kustomization or Application.
+//! Finds the parent that deploys a Flux Kustomization or Argo CD Application, as in "app of apps".
+//!
+//! An installation is such an object (its `owner`) together with the site (API server) that it
+//! deploys to. Its parent is the installation that applies the file in which the object is declared.
 
 use std::collections::HashMap;
 
@@ -19,10 +22,11 @@ impl<'a> Parents<'a> {
 
         for root in deployed {
             // A root that cannot be read must not block a recovery. It counts like a parent in another repository.
-            let included = root
-                .kustomization
-                .as_ref()
-                .and_then(|_| discovery::list_build_inputs(files, &root.path).ok());
+            let included = if root.kustomization.is_some() {
+                discovery::list_build_inputs(files, &root.path).ok()
+            } else {
+                None
+            };
 
             for file in included
                 .into_iter()
@@ -39,7 +43,7 @@ impl<'a> Parents<'a> {
         Self { by_file }
     }
 
-    /// Returns the reconciler of an installation, with its parent on the same site.
+    /// Returns the object of an installation as it is deployed, together with its parent.
     pub(super) fn resolve(&self, child: &Installation) -> Reconciler<'a> {
         let mut candidates = self
             .by_file
@@ -47,6 +51,8 @@ impl<'a> Parents<'a> {
             .into_iter()
             .flatten()
             .copied();
+        // An object can apply its own file, and one file can be applied on several sites. The parent
+        // is another object whose copy of the child deploys to the child's site.
         let parent = candidates.find(|parent| {
             parent.owner != child.owner && parent.site.destination_of(&child.owner) == child.site
         });

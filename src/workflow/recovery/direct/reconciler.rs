@@ -55,10 +55,11 @@ impl<'a> Reconciler<'a> {
         patch
     }
 
-    /// Returns the parent if it has to be suspended too.
+    /// Returns the parent if it would undo the suspension, and so has to be suspended too.
     ///
-    /// A Flux parent obeys [`FLUX_RECONCILE`]. An Argo CD parent keeps fields that it does not set, unless it replaces the
-    /// whole object.
+    /// A Flux parent never does, because it obeys [`FLUX_RECONCILE`]. An Argo CD parent does if it
+    /// replaces the whole object, or if it sets the suspension field: from Git, or possibly through
+    /// its own kustomize settings (`transforms`).
     pub(super) fn overriding_parent(&self) -> Option<&'a Installation> {
         let parent = self
             .parent
@@ -102,6 +103,7 @@ impl<'a> Reconciler<'a> {
                 .is_some_and(|parent| parent.owner.controller == Controller::Flux)
     }
 
+    /// Returns the value that Git gives the suspension field, or null if it gives none.
     fn declared_suspension(&self) -> &Value {
         match self.controller {
             Controller::Flux => &self.object.value["spec"]["suspend"],
@@ -116,7 +118,7 @@ impl<'a> Reconciler<'a> {
 
 /// A field that names a folder to deploy.
 pub(super) struct SourcePath {
-    /// The field in the syntax of `kubectl wait`.
+    /// The field in the syntax of `kubectl wait`, such as `{.spec.source.path}`.
     pub field: String,
     pub path: String,
 }
@@ -125,6 +127,7 @@ pub(super) struct SourcePath {
 pub(super) fn source_paths(manifest: &Value) -> Vec<SourcePath> {
     let spec = &manifest["spec"];
     let mut sources = crate::discovery::argo_sources(spec);
+    // A Flux Kustomization has its `path` directly in `spec`.
     sources.push(("spec".to_owned(), spec));
 
     sources

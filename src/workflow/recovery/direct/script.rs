@@ -1,4 +1,10 @@
-//! The layout of the script.
+//! The layout of the shell script that `plan --direct` prints. Each cluster gets a block like:
+//!
+//! ```text
+//! kubectl get ... &&
+//! kubectl patch ... ||
+//! { echo 'FAILED: prod:db/main' >&2; leeward_failed=yes; }
+//! ```
 //!
 //! The script may be pasted into an interactive shell, so it uses neither `exit` nor `set -e`.
 
@@ -53,7 +59,6 @@ pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String
             .flat_map(|block| &block.show_revision)
             .map(String::as_str),
     ));
-
     lines.extend(later_step(
         "Only when the merge is in the branch that the controller follows: resume the controller.",
         blocks
@@ -70,10 +75,13 @@ pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String
 /// Returns commands as comments under a heading, each command once.
 fn later_step<'a>(heading: &str, commands: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     let mut seen = HashSet::new();
-    let unique = commands.into_iter().filter(|command| seen.insert(*command));
-    let mut lines: Vec<String> = unique
-        .map(|command| format!("# {}", command.replace(char::is_control, " ")))
-        .collect();
+    let mut lines = Vec::new();
+    for command in commands {
+        let is_new = seen.insert(command);
+        if is_new {
+            lines.push(format!("# {}", command.replace(char::is_control, " ")));
+        }
+    }
 
     if !lines.is_empty() {
         lines.insert(0, comment(heading));

@@ -1,4 +1,8 @@
 //! Decides which controllers to suspend for a cluster, on which API server and in which order.
+//!
+//! Flux or Argo CD would revert a `kubectl patch` of the cluster. So the script first suspends each
+//! reconciler (Kustomization or Application) that deploys the cluster's folder, the root. An
+//! installation is one such object together with the site (API server) that it deploys to.
 
 use std::collections::{BTreeSet, HashSet, VecDeque};
 
@@ -38,7 +42,7 @@ impl<'a> Suspender<'a> {
         block: &mut ScriptBlock,
         root: &Root,
         cluster: &ObjectId,
-        site: Kubectl<'_>,
+        cluster_kubectl: Kubectl<'_>,
     ) -> Result<(), Failure> {
         let installations = self.inventory.installations(&root.path);
         let sites: BTreeSet<_> = installations
@@ -62,12 +66,13 @@ impl<'a> Suspender<'a> {
                 .iter()
                 .any(|installation| installation.is_generated)
         {
-            return self.add_for_unknown_controller(block, cluster, site);
+            return self.add_for_unknown_controller(block, cluster, cluster_kubectl);
         }
 
+        // Stop before anything is suspended if the cluster is not on this API server.
         block
             .commands
-            .push(site.command("get", cluster, &["-o", "name"])?);
+            .push(cluster_kubectl.command("get", cluster, &["-o", "name"])?);
         let mut suspend = Vec::new();
 
         for Suspension {
@@ -79,13 +84,14 @@ impl<'a> Suspender<'a> {
             let kubectl = if is_remote {
                 Kubectl {
                     context: Some(self.remote_context(id)?),
-                    ..site
+                    ..cluster_kubectl
                 }
             } else {
-                site
+                cluster_kubectl
             };
 
-            // Two sites often have the same names. The folder that each deploys tells them apart.
+            // Two sites often use the same names, so check that this reconciler deploys the expected
+            // folder. With `--timeout=0`, `kubectl wait` is an assertion.
             for source in source_paths(&reconciler.object.value) {
                 // `kubectl wait` cannot compare with an empty value, or with one that contains `=`.
                 if !source.path.is_empty() && !source.path.contains('=') {
@@ -110,6 +116,7 @@ impl<'a> Suspender<'a> {
             }
         }
 
+        // Suspend after all checks, and parents first, so that they cannot resume their children.
         block.commands.extend(suspend.into_iter().rev());
         Ok(())
     }
@@ -119,6 +126,7 @@ impl<'a> Suspender<'a> {
         &self,
         installations: &'a [Installation],
     ) -> Result<Vec<Suspension<'a>>, Failure> {
+        // Each entry also says whether its child is on another API server than the database.
         let mut pending: VecDeque<_> = installations
             .iter()
             .map(|installation| (installation, false))
@@ -128,7 +136,9 @@ impl<'a> Suspender<'a> {
 
         while let Some((installation, is_child_remote)) = pending.pop_front() {
             let owner = &installation.owner;
-            if installation.is_generated || (is_child_remote && owner.deploys_remotely()) {
+            // The script has contexts for only two API servers: the database's and the controller's.
+            let is_on_third_server = is_child_remote && owner.deploys_remotely();
+            if installation.is_generated || is_on_third_server {
                 let message = format!(
                     "`{}` would undo the suspension, and the script cannot suspend it",
                     owner.object
@@ -139,7 +149,8 @@ impl<'a> Suspender<'a> {
             let reconciler = self.parents.resolve(installation);
             let is_remote = is_child_remote || owner.deploys_remotely();
 
-            if visited.insert((reconciler.object.id.clone(), is_remote)) {
+            let is_new = visited.insert((reconciler.object.id.clone(), is_remote));
+            if is_new {
                 pending.extend(
                     reconciler
                         .overriding_parent()
@@ -169,7 +180,7 @@ impl<'a> Suspender<'a> {
         &self,
         block: &mut ScriptBlock,
         cluster: &ObjectId,
-        site: Kubectl<'_>,
+        cluster_kubectl: Kubectl<'_>,
     ) -> Result<(), Failure> {
         block.notes.extend([
             "Git does not say which controller applies this cluster. The annotation below stops only Flux.".to_owned(),
@@ -190,17 +201,25 @@ impl<'a> Suspender<'a> {
         }
 
         let annotate = |value: Value| json!({"metadata": {"annotations": {FLUX_RECONCILE: value}}});
-        block
-            .commands
-            .push(merge_patch(site, cluster, &annotate("disabled".into()))?);
-        block
-            .resume
-            .push(merge_patch(site, cluster, &annotate(Value::Null))?);
+        block.commands.push(merge_patch(
+            cluster_kubectl,
+            cluster,
+            &annotate("disabled".into()),
+        )?);
+        block.resume.push(merge_patch(
+            cluster_kubectl,
+            cluster,
+            &annotate(Value::Null),
+        )?);
         Ok(())
     }
 }
 
-const CONFIRMATION: &str = r#"{ test "${CONTROLLER_SUSPENDED-}" = yes || { echo 'Suspend the Application first: see the comments in this script.' >&2; false; }; }"#;
+/// A shell command that fails unless the user has set `CONTROLLER_SUSPENDED=yes`.
+const CONFIRMATION: &str = concat!(
+    r#"{ test "${CONTROLLER_SUSPENDED-}" = yes || "#,
+    "{ echo 'Suspend the Application first: see the comments in this script.' >&2; false; }; }",
+);
 const REMINDER: &str =
     "echo 'Unknown controller: unless it is Flux, it can revert this change.' >&2";
 

@@ -1,4 +1,5 @@
-//! Determines which backups can prove that an overlay works: those taken since its storages and keys were merged.
+//! Determines which backups can prove that an overlay (an incident's patch for a cluster) works:
+//! those taken since its storages and keys were merged into the base branch.
 //!
 //! Only Git is read, so the result does not depend on when or how often a controller applied the overlay.
 
@@ -48,11 +49,12 @@ pub fn find_backup_bounds(
             continue;
         };
 
+        // Find the commit since which the file has had its current settings.
         let current = tree.read(file.as_str())?;
         let settings = destination_settings(&current, incident.action);
         let has_same_settings = |bytes: &[u8]| {
             bytes == &current[..]
-                || settings.is_some() && destination_settings(bytes, incident.action) == settings
+                || (settings.is_some() && destination_settings(bytes, incident.action) == settings)
         };
         let ChangeStatus::Merged { commit, merge } =
             repository.change_status(base, file.as_str(), &incident.id, &has_same_settings)?
@@ -90,7 +92,6 @@ pub(crate) fn overlay_digest(
             |content| content.to_string().into_bytes(),
         );
         digest.update(format!("{name} {}\n", content.len()));
-
         digest.update(&content);
     }
 
@@ -108,12 +109,14 @@ fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
     let mut value = yaml::parse_documents(std::str::from_utf8(bytes).ok()?)
         .ok()?
         .pop()?;
+    // `incident.yaml` is a mapping.
     if let Some(fields) = value.as_object_mut() {
         for field in IGNORED_FIELDS {
             fields.remove(field);
         }
     }
 
+    // `backup-patch.yaml` is a list of JSON patch operations.
     if let Some(operations) = value.as_array_mut() {
         let is_storage = |path: &Value| {
             path.as_str()
@@ -145,6 +148,7 @@ mod tests {
 
         assert_eq!(patch("dr", disable_pitr), patch("dr", ""));
         assert_ne!(patch("dr", ""), patch("dr-2", ""));
+        // In `incident.yaml`, only the last of these four fields decides where backups go.
         let file = |stage: &str, proof: &str, reason: &str, to: &str| {
             let text = format!(
                 "stage: {stage}\nconfirmed_backup: {proof}\ncause: {{reason: {reason}}}\nto: {to}\n"

@@ -1,6 +1,8 @@
-//! Collects the proof of a successful backup that stages resume and failback require.
+//! Collects the proof of a successful backup. Two stages of an incident require one: resume, which
+//! turns point-in-time recovery on again, and failback, which returns to the original storage.
 //!
-//! The sources are, in order of preference: saved verdicts, live Backups, and the user's `--confirmed-backup`.
+//! The sources are, in order of preference: verdicts (saved reports of `verify`), live Backups, and
+//! the user's `--confirmed-backup`.
 //! If the Backups cannot be read, the proof fails with that reason.
 
 use std::collections::BTreeMap;
@@ -17,7 +19,7 @@ use crate::plan::{BackupProof, PlanSubject};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
-/// Sets the `proof` of each subject, if the stage requires one.
+/// Sets the `proof` of each subject (the planner's input for one cluster), if the stage needs one.
 pub(crate) fn attach_backup_proofs(
     subjects: &mut [PlanSubject],
     state: &BaseState,
@@ -108,7 +110,7 @@ fn find_requirement<'a>(
     }))
 }
 
-/// Accepts the user's confirmation, unless it names a single Backup for several clusters.
+/// Leaves the user's confirmation unchecked, but refutes a single Backup for several clusters.
 fn accept_confirmation(
     requirements: &[BackupRequirement<'_>],
     confirmed_backup: Option<&str>,
@@ -119,7 +121,8 @@ fn accept_confirmation(
         .count();
     match confirmed_backup {
         Some(name) if resuming > 1 => refuted(format!(
-            "Backup `{name}` belongs to one cluster, but {resuming} clusters resume: name one with `--cluster`, or give a verdict for each"
+            "Backup `{name}` belongs to one cluster, but {resuming} clusters resume: \
+             name one with `--cluster`, or give a verdict for each"
         )),
         _ => BackupProof::Unchecked,
     }

@@ -37,7 +37,8 @@ pub(crate) fn find_failed_storages<'a>(
         })
     };
 
-    // An incident that moved backups to a location after it failed has already proven that it works again.
+    // Note when each location last became an incident's target. If that was after its failure, the
+    // location has already been proven to work again. The times are RFC 3339, and sort as text.
     let mut last_moved_to: BTreeMap<BucketLocation, &str> = BTreeMap::new();
     for incident in &current.known {
         for location in incident
@@ -61,6 +62,8 @@ pub(crate) fn find_failed_storages<'a>(
     for incident in others.filter(|incident| incident.action.is_outage()) {
         for name in &incident.from.storages {
             let endpoint = incident.from.endpoint.clone();
+            // The incident records only the endpoint. Take the bucket from the cluster's storage,
+            // unless that storage points to another endpoint by now.
             let bucket = locate(incident, name)
                 .filter(|location| location.endpoint == endpoint)
                 .and_then(|location| location.bucket);
@@ -69,7 +72,11 @@ pub(crate) fn find_failed_storages<'a>(
             let is_used_again = last_moved_to
                 .get(&location)
                 .is_some_and(|last| **last > *incident.opened_at);
-            if !is_used_again && seen.insert(location.clone()) {
+            if is_used_again {
+                continue;
+            }
+            let is_new = seen.insert(location.clone());
+            if is_new {
                 let BucketLocation { endpoint, bucket } = location;
                 let storage = PriorStorageFailure {
                     endpoint,
@@ -106,27 +113,28 @@ pub(crate) fn find_repair_evidence(
             .is_some_and(|storage| failed.matches(storage))
     };
 
-    // The same endpoint may be a different server at another site.
+    // First try the saved reports of `verify`. Only those of the cluster's own root (deployed
+    // folder) count, because the same endpoint may be a different server elsewhere.
     let verdicts = state.request.verdicts.iter().map(|saved| &saved.report);
     for verdict in verdicts.filter(|verdict| verdict.cluster.root == cluster.id.root.as_str()) {
         let is_after_failure = verdict.at.parse::<Timestamp>().ok() > opened_at;
-        let backup = verdict
-            .backup
-            .as_ref()
-            .filter(|backup| backup.state == "Succeeded" && is_failed_storage(&backup.storage));
-        if let Some(backup) = backup.filter(|backup| {
-            is_after_failure && confirmed_backup.is_none_or(|name| *name == backup.name)
-        }) {
+        if is_after_failure
+            && let Some(backup) = &verdict.backup
+            && backup.state == "Succeeded"
+            && is_failed_storage(&backup.storage)
+            && confirmed_backup.is_none_or(|name| *name == backup.name)
+        {
             return Ok(StorageRecovery::Seen(backup.name.clone()));
         }
     }
 
-    let is_listed = cluster
+    // Then try the live Backups. If none are looked up, the user's word counts as a claim.
+    let cluster_has_storage = cluster
         .backup
         .storages
         .keys()
         .any(|name| is_failed_storage(name));
-    let lookup = if is_listed {
+    let lookup = if cluster_has_storage {
         live.find(&cluster.id)?
     } else {
         BackupLookup::NotRequested

@@ -36,7 +36,8 @@ pub(crate) struct LiveBackups<'a> {
 impl<'a> LiveBackups<'a> {
     pub(crate) fn new(state: &'a BaseState<'a>, ids: &BTreeSet<ClusterId>) -> Self {
         let request = state.request;
-        // A proof on the command line must keep working where no API server can be reached.
+        // With a proof on the command line, contexts from `leeward.yaml` are not contacted, so that
+        // the command also works where no API server can be reached.
         let has_proof = request.incident.confirmed_backup.is_some() || !request.verdicts.is_empty();
         let is_requested = |id: &&ClusterId| {
             request.access.is_some() || (!has_proof && state.config.context(id).is_some())
@@ -64,7 +65,8 @@ impl<'a> LiveBackups<'a> {
         }
     }
 
-    /// Records in each subject how many Backups need each storage, for the stages that leave a storage.
+    /// Records in each subject (the planner's input for one cluster) how many Backups are on each
+    /// storage. Only a failback and a cleanup need that, because they give up a storage.
     pub(crate) fn count_by_storage(
         &self,
         subjects: &mut [PlanSubject],
@@ -74,7 +76,7 @@ impl<'a> LiveBackups<'a> {
             let lookup = match stage {
                 Stage::Protect | Stage::Resume => BackupLookup::NotRequested,
                 Stage::Failback => self.find(&subject.current.id)?,
-                Stage::Cleanup => self.find_all(&subject.current)?,
+                Stage::Cleanup => self.find_complete_list(&subject.current)?,
             };
 
             match lookup {
@@ -87,12 +89,15 @@ impl<'a> LiveBackups<'a> {
         Ok(())
     }
 
-    /// Like [`Self::find`], but requires the cluster object: any other API server would also return an empty list.
-    fn find_all(&self, cluster: &Cluster) -> anyhow::Result<BackupLookup<'_>> {
+    /// Like [`Self::find`], but makes sure that no Backup is missed, as a cleanup removes storages
+    /// that have none. The wrong API server would also return an empty list, so the live cluster
+    /// has to exist and match Git.
+    fn find_complete_list(&self, cluster: &Cluster) -> anyhow::Result<BackupLookup<'_>> {
         let id = &cluster.id;
         let built = &self.state.root(&id.root)?.built;
-        if !find_instances(cluster, built, self.state.inventory.installations(&id.root)).is_empty()
-        {
+        let installations = self.state.inventory.installations(&id.root);
+        let is_deployed_several_times = !find_instances(cluster, built, installations).is_empty();
+        if is_deployed_several_times {
             let message = format!(
                 "`{}` is deployed several times, and leeward can read only one of these clusters",
                 id.root
@@ -162,7 +167,7 @@ fn unknown_or_error<'a>(
 ) -> anyhow::Result<BackupLookup<'a>> {
     if reason.is_fatal {
         let mut failure = reason.failure.clone();
-        // A verdict proves one backup, but does not list the others.
+        // `--verdict` cannot help a cleanup, which needs the list of all Backups.
         if state.request.incident.stage != Stage::Cleanup {
             failure
                 .hint

@@ -1,7 +1,10 @@
-//! Decides whether a saved verdict or a live Backup proves that a full backup succeeded on a storage.
+//! Decides whether a verdict (a saved report of `verify`) or a live Backup proves that a full backup
+//! succeeded on a storage.
 //!
 //! Point-in-time recovery stays off until there is such a proof. A verdict counts only if it matches the incident, the
-//! cluster, the storage and the current version of the overlay, and if the required checks of `verify` passed.
+//! cluster, the storage and the current version of the overlay (the incident's patch), and if the
+//! required checks of `verify` passed.
+//!
 //! Each `find_*` function returns the reason for a rejection as the end of a sentence.
 
 use jiff::{SignedDuration, Timestamp};
@@ -42,11 +45,11 @@ impl BackupRequirement<'_> {
         verdicts: &[SavedVerdict],
         confirmed_backup: Option<&str>,
     ) -> anyhow::Result<BackupProof> {
-        let name = &self.incident().cluster;
+        let recorded = &self.incident().cluster;
         let is_for_cluster = |saved: &&SavedVerdict| {
             let cluster = &saved.report.cluster;
-            cluster.root == name.root
-                && cluster.name == name.name
+            cluster.root == recorded.root
+                && cluster.name == recorded.name
                 && cluster.namespace == self.namespace()
         };
 
@@ -57,7 +60,7 @@ impl BackupRequirement<'_> {
         else {
             return Ok(refuted(format!(
                 "no verdict is for `{}`",
-                name.to_selector()
+                recorded.to_selector()
             )));
         };
 
@@ -130,11 +133,15 @@ impl BackupRequirement<'_> {
         }
 
         let opened_at: Timestamp = incident.opened_at.parse().ok()?;
-        (verified_at
-            < opened_at
-                .saturating_sub(MAX_CLOCK_SKEW)
-                .unwrap_or(opened_at))
-        .then(|| format!("is dated {verified_at}, before the incident was opened ({opened_at})"))
+        let earliest = opened_at
+            .saturating_sub(MAX_CLOCK_SKEW)
+            .unwrap_or(opened_at);
+        if verified_at < earliest {
+            return Some(format!(
+                "is dated {verified_at}, before the incident was opened ({opened_at})"
+            ));
+        }
+        None
     }
 
     /// Rejects a verdict from before the overlay's storages or keys changed. For a verdict without a digest, the digest
@@ -250,7 +257,9 @@ impl BackupRequirement<'_> {
             .storages
             .get(storage)
             .filter(|storage| Storage::kind(storage) == "s3");
-        if let Some(s3_storage) = s3_storage.filter(|_| destination.starts_with("s3://")) {
+        if let Some(s3_storage) = s3_storage
+            && destination.starts_with("s3://")
+        {
             return verify::location_mismatch(destination, None, s3_storage)
                 .map(|reason| sanitize_line(&reason));
         }
@@ -264,15 +273,16 @@ impl BackupRequirement<'_> {
     /// Rejects a backup that is too old for a planned move.
     ///
     /// The new storage starts with the binlogs that the nodes still have. A restore silently skips any gap between the
-    /// backup and those binlogs (docs/operator.md 12.4). Half of the binlog expiry is reserved for the merge.
+    /// backup and those binlogs (docs/operator.md 12.4). The backup may be at most half as old as
+    /// the binlog expiry, which leaves the other half for review and merge.
     fn find_age_problem(&self, taken_at: Option<Timestamp>) -> Option<String> {
         let moves_binlogs =
             self.incident().action == Action::Move && self.incident().moves_binlogs();
-        let expiry_seconds = self
-            .cluster
-            .binlog_expiry
-            .seconds
-            .filter(|_| moves_binlogs)?;
+        if !moves_binlogs {
+            return None;
+        }
+
+        let expiry_seconds = self.cluster.binlog_expiry.seconds?;
         let age = self.now.duration_since(taken_at?).as_secs();
         let expiry_seconds = expiry_seconds.cast_signed();
 
@@ -303,11 +313,12 @@ impl BackupRequirement<'_> {
     }
 
     fn namespace(&self) -> &str {
-        let recorded = Some(self.incident().cluster.namespace.as_str())
-            .filter(|namespace| !namespace.is_empty());
-        recorded
-            .or(self.cluster.id.namespace.as_deref())
-            .unwrap_or_default()
+        let recorded = self.incident().cluster.namespace.as_str();
+        if recorded.is_empty() {
+            self.cluster.id.namespace.as_deref().unwrap_or_default()
+        } else {
+            recorded
+        }
     }
 }
 

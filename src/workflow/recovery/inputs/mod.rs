@@ -76,11 +76,13 @@ fn build_subject(
     resolved: &ResolvedIncident,
     failed_storages: &[FailedStorage],
 ) -> anyhow::Result<PlanSubject> {
+    // The planner needs the cluster twice: as the base branch builds it, and without the overlay
+    // (patch) that an earlier stage of this incident has merged.
     let current = state
         .cluster(&selected_cluster.id)
         .cloned()
         .context("the cluster is gone from the base")?;
-    let earlier_incidents = without_incident
+    let underlying_incidents = without_incident
         .prerequisites(&selected_cluster.id)
         .map(|merged| merged.incident.clone())
         .collect();
@@ -93,7 +95,7 @@ fn build_subject(
 
     let BuiltRoot { root, built, .. } = state.root(&selected_cluster.id.root)?;
     let objects: Vec<&Object> = built.objects.iter().map(|built| &built.object).collect();
-    let entry = state.config.cluster(&current.id);
+    let cluster_config = state.config.cluster(&current.id);
     let merged = state.incidents_of(&selected_cluster.id);
     let incidents = || merged.iter().map(|merged| &merged.incident);
     let is_current = |incident: &&Incident| incident.id == resolved.id.as_str();
@@ -107,6 +109,8 @@ fn build_subject(
         .any(has_same_name);
 
     let target = resolve_target(state, resolved, &without_overlay, has_name_clash)?;
+    // An unknown target may be defined in a `leeward.yaml` that is not committed yet. The planner
+    // can then point the user to that file.
     let work_tree_config = match &target {
         Some(Target::Listed(name))
             if state.request.config.is_none()
@@ -117,11 +121,11 @@ fn build_subject(
         _ => None,
     };
 
-    let targets = state
-        .config
-        .targets
-        .keys()
-        .chain(entry.into_iter().flat_map(|entry| entry.targets.keys()));
+    let targets = state.config.targets.keys().chain(
+        cluster_config
+            .into_iter()
+            .flat_map(|entry| entry.targets.keys()),
+    );
     let renamed_secrets = find_renamed_secrets(&secrets, target.as_ref());
     let failed_storages = failed_storages
         .iter()
@@ -140,13 +144,15 @@ fn build_subject(
         foreign_secrets: secrets_in_other_namespaces(&objects, current.id.namespace.as_deref()),
         secrets,
         has_name_clash,
-        is_binlog_location_empty: entry.and_then(|entry| entry.binlogs_empty) == Some(true),
+        is_binlog_location_empty: cluster_config.and_then(|entry| entry.binlogs_empty)
+            == Some(true),
         incident_in_base: incidents().find(is_current).cloned(),
         history: incidents()
             .filter(|incident| !is_current(incident))
             .cloned()
             .collect(),
-        underlying_incidents: earlier_incidents,
+        underlying_incidents,
+        // `collect_subjects` fills in the next four fields.
         proof: BackupProof::Unchecked,
         backup_counts: None,
         backups_unknown: None,
@@ -175,22 +181,20 @@ pub fn resolve_operator_rules(
             .cluster(&cluster.id)
             .and_then(|entry| entry.operator_version.as_ref()),
     )?;
-    let from_api_version = || {
-        let version = cluster
-            .backup_source
-            .object
-            .version
-            .strip_prefix('v')?
-            .replace('-', ".");
-        Version::parse(&version)
-            .ok()
-            .filter(|_| requested.or(configured).is_none())
-    };
+    let operator_version = requested.or(configured);
 
-    VersionRules::new(
-        requested.or(configured),
-        parse(cluster.cr_version.as_ref())?.or_else(from_api_version),
-    )
+    let mut resource_version = parse(cluster.cr_version.as_ref())?;
+    if operator_version.is_none() && resource_version.is_none() {
+        resource_version = version_from_api_version(&cluster.backup_source.object.version);
+    }
+
+    VersionRules::new(operator_version, resource_version)
+}
+
+/// Reads `1.11.0` from the API version `v1-11-0`.
+fn version_from_api_version(api_version: &str) -> Option<Version> {
+    let dotted = api_version.strip_prefix('v')?.replace('-', ".");
+    Version::parse(&dotted).ok()
 }
 
 /// Returns the planner's settings that apply to all clusters.
@@ -221,12 +225,12 @@ pub(crate) fn planner_request(
         cause: incident.cause.clone(),
         scope: request.selection.scope,
         retention: request.target.retention,
-        confirmed_backup: confirmed.filter(|_| needs_backup),
-        new_secret: request
-            .target
-            .credentials_secret
-            .clone()
-            .filter(|_| is_rotation),
+        confirmed_backup: if needs_backup { confirmed } else { None },
+        new_secret: if is_rotation {
+            request.target.credentials_secret.clone()
+        } else {
+            None
+        },
         key_expires: request.target.key_expires,
     })
 }

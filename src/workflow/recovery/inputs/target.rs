@@ -1,4 +1,6 @@
-//! Resolves the name of the target into the storage settings for one cluster.
+//! Resolves the target, the new destination of backups, into the storage settings for one cluster.
+//!
+//! The target has to suit the action: a failover or a move needs S3, and a buffer needs volumes.
 
 use anyhow::Context as _;
 
@@ -22,11 +24,13 @@ pub(super) fn resolve_target(
     cluster: &Cluster,
     has_name_clash: bool,
 ) -> anyhow::Result<Option<Target>> {
+    // Only the first stage chooses a destination, and a key rotation keeps the current one.
     if resolved.action == Action::Rotate || resolved.stage != Stage::Protect {
         return Ok(None);
     }
 
     let find_configured = |name: &str| state.config.target(&cluster.id, name);
+    // An inline target is one that flags such as `--endpoint` or `--size` define.
     if let Some(inline) = &state.request.target.inline {
         let named = state
             .request
@@ -62,6 +66,7 @@ pub(super) fn resolve_target(
         .or_else(|| read_target_from_overlay(state, resolved, cluster, has_name_clash, name));
     let target = match definition {
         Some(definition) => definition.to_target(name, TargetSyntax::Fields)?,
+        // The name should then be one of the cluster's existing storages.
         None => Target::Listed(name.to_owned()),
     };
 
@@ -85,20 +90,18 @@ pub(super) fn resolve_target(
 
 /// Suggests a new incident if the unsuitable action comes from the open one, and otherwise dropping `--action`.
 fn action_mismatch_hint(state: &BaseState, resolved: &ResolvedIncident, target: &str) -> Hint {
-    let is_current = |incident: &&Incident| {
-        incident.id == resolved.id.as_str() && state.request.incident.action.is_none()
+    let is_action_inherited = state.request.incident.action.is_none();
+    let is_current =
+        |incident: &&Incident| is_action_inherited && incident.id == resolved.id.as_str();
+
+    // The new incident starts from where backups go now: the open incident's target if that
+    // incident is merged, and otherwise its original storage.
+    let storages = if let Some(merged) = state.incidents_in_base().find(is_current) {
+        Some(&merged.to.storages)
+    } else {
+        let proposed = resolved.known.iter().find(is_current);
+        proposed.map(|incident| &incident.from.storages)
     };
-    let merged = state
-        .incidents_in_base()
-        .find(is_current)
-        .map(|incident| &incident.to.storages);
-    let storages = merged.or_else(|| {
-        resolved
-            .known
-            .iter()
-            .find(is_current)
-            .map(|incident| &incident.from.storages)
-    });
 
     match storages.and_then(|storages| storages.first()) {
         Some(storage) => SuggestedCommand::leeward(Subcommand::Plan)
@@ -115,15 +118,17 @@ fn keep_buffer_name(state: &BaseState, resolved: &ResolvedIncident, mut inline: 
         .known
         .iter()
         .find(|incident| incident.id == resolved.id.as_str());
-    if let (Target::Filesystem(buffer), None, Some(open)) =
-        (&mut inline, &state.request.target.name, open)
+    if state.request.target.name.is_none()
+        && let Target::Filesystem(buffer) = &mut inline
+        && let Some(open) = open
     {
         buffer.name.clone_from(&open.to.target);
     }
     inline
 }
 
-/// Reads a target back from the merged overlay. A target that was defined with flags is stored nowhere else.
+/// Reads a target back from the incident's merged patch (overlay). A target that was defined with
+/// flags is stored nowhere else.
 fn read_target_from_overlay(
     state: &BaseState,
     resolved: &ResolvedIncident,
@@ -131,6 +136,10 @@ fn read_target_from_overlay(
     has_name_clash: bool,
     target: &str,
 ) -> Option<TargetEntry> {
+    // One of the cluster's own storages needs no definition.
+    if cluster.backup.storages.contains_key(target) {
+        return None;
+    }
     let merged = state
         .merged_overlay(&resolved.id, &cluster.id)
         .filter(|merged| merged.incident.to.target == target)?;
@@ -143,5 +152,4 @@ fn read_target_from_overlay(
         .pop()?;
 
     target_from_patch(&patch, &merged.incident, &cluster.id, has_name_clash)
-        .filter(|_| !cluster.backup.storages.contains_key(target))
 }

@@ -1,4 +1,6 @@
-//! Activates overlays by adding an entry to the kustomization of their root.
+//! Activates overlays (the patches of an incident, one per cluster) by adding an entry to the
+//! kustomization of their root (deployed folder). A "merged" overlay is an earlier version that the
+//! base branch already has.
 //!
 //! The entry can go into `components` or `patches`. Each method is tried in turn: the overlay is rendered, the root is
 //! built, and the first result that matches the plan is kept.
@@ -50,7 +52,8 @@ impl RootEditor<'_> {
     pub(crate) fn activate(&self) -> anyhow::Result<(Vec<ActivatedCluster>, FileChanges)> {
         let overlays = &self.root.overlays;
 
-        // If this fails, the loop below finds the overlay that needs another method, or reports the error.
+        // Try a shortcut with fewer builds first. If it fails, the loop below finds the overlay that
+        // needs another method, or reports the error.
         if overlays.len() > 1
             && let Ok(Some(result)) = self.activate_together()
         {
@@ -129,6 +132,7 @@ impl RootEditor<'_> {
             });
         }
 
+        // Why the previous method failed. The report shows it if a later method works.
         let mut fallback_reason: Option<String> = None;
         for (index, &candidate) in candidates.iter().enumerate() {
             let rejection = match self.try_candidate(overlays, candidate, changes)? {
@@ -138,6 +142,8 @@ impl RootEditor<'_> {
                         ..activated
                     });
                 }
+
+                // A method has failed only after its second candidate, with the entry at the end.
                 AttemptOutcome::Rejected(rejection) if !candidate.keeps_position => rejection,
                 AttemptOutcome::Rejected(_) | AttemptOutcome::NotApplicable => continue,
             };
@@ -186,6 +192,7 @@ impl RootEditor<'_> {
             Err(message) => return Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(message))),
         };
 
+        // Appending to the end of `patches` is the last resort, so its errors are final.
         let has_fallback =
             candidate.method == ActivationMethod::Component || candidate.keeps_position;
         let reject_or_fail = |error: anyhow::Error| {
@@ -239,7 +246,7 @@ impl RootEditor<'_> {
         let cluster_name = plan.cluster.id.namespaced_name();
         let spec_changes = self.restore_variables(plan, &patch_input.backup.value)?;
         let render_with = |target| {
-            let site = OverlayPlacement {
+            let placement = OverlayPlacement {
                 root: &plan.cluster.id.root,
                 folder,
                 cluster_name: &cluster_name,
@@ -247,7 +254,7 @@ impl RootEditor<'_> {
             };
 
             render_overlay(
-                &site,
+                &placement,
                 incident,
                 &spec_changes,
                 patch_input,
@@ -263,25 +270,31 @@ impl RootEditor<'_> {
         };
         let bytes = read_with_changes(self.files, kustomization, prior_changes)?;
 
-        // A merged overlay whose target has the plain namespace is not changed for that reason alone.
-        let is_merged = |overlay: &Overlay| match candidate.method {
+        // A merged overlay may select its cluster with the exact namespace, where `choose_target`
+        // would be more lenient. Keep that form, so that the `target` alone causes no change.
+        let is_in_base = |overlay: &Overlay| match candidate.method {
             ActivationMethod::Component => self.has_files(overlay),
             ActivationMethod::Append => {
                 yaml_edit::insert_item(&bytes, &overlay.item).is_ok_and(|edited| edited == bytes)
             }
         };
-        let exact = candidate
-            .keeps_position
-            .then(|| render_with(patch_target(&patch_input.backup_source.object)))
-            .transpose()?;
-        let overlay = match exact {
-            Some(overlay) if is_merged(&overlay) => overlay,
+        let with_exact_target = if candidate.keeps_position {
+            Some(render_with(patch_target(
+                &patch_input.backup_source.object,
+            ))?)
+        } else {
+            None
+        };
+        let overlay = match with_exact_target {
+            Some(overlay) if is_in_base(&overlay) => overlay,
             _ => render_with(self.choose_target(patch_input))?,
         };
 
         let edited = yaml_edit::insert_item(&bytes, &overlay.item)
             .with_context(|| format!("failed to edit `{kustomization}`"))?;
-        if candidate.keeps_position && edited != bytes {
+        // Inserting an entry that already exists changes nothing.
+        let is_new_entry = edited != bytes;
+        if candidate.keeps_position && is_new_entry {
             return Ok(None);
         }
 

@@ -1,4 +1,5 @@
-//! The state for editing one root. Adding an overlay and cleaning one up both use it to build and check their result.
+//! The state for editing one root (deployed folder). Adding an overlay (an incident's patch for one
+//! cluster) and cleaning one up both use it to build and check their result.
 
 use super::proof::prove_plans;
 use crate::builder::{BuildOutput, Builder, Extent};
@@ -25,6 +26,7 @@ pub(crate) struct RootEditor<'a> {
 /// A root with the overlays to add to it.
 pub(crate) struct PlannedRoot<'a> {
     /// The root in the base.
+    // RENAME: in_base
     pub built: &'a BuiltRoot,
     pub kustomization: RepoPath,
     /// The number of kustomizations that read this one, including itself.
@@ -62,13 +64,13 @@ impl RootEditor<'_> {
         method: Option<ActivationMethod>,
         built: &BuildOutput,
     ) -> ActivatedCluster {
-        let find_yaml_and_secrets = |built: &BuildOutput| {
-            let found = built
+        let find_yaml_and_secrets = |output: &BuildOutput| {
+            let cluster_id = &plan.cluster.backup_source.object;
+            output
                 .objects
                 .iter()
-                .find(|built| built.object.id == plan.cluster.backup_source.object);
-            found
-                .map(|built| (built.text.clone(), secret_values(&built.object.value)))
+                .find(|item| item.object.id == *cluster_id)
+                .map(|cluster| (cluster.text.clone(), secret_values(&cluster.object.value)))
                 .unwrap_or_default()
         };
 

@@ -1,5 +1,5 @@
-//! Handles a merged overlay that the build does not show: nothing includes it, its target does not match, or a later
-//! patch overrides it.
+//! Handles an overlay (an incident's patch for one cluster) that is merged but has no effect on the
+//! build: nothing includes it, its `target` does not match, or a later patch overrides it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,9 @@ use crate::workflow::recovery::selection::incident::ResolvedIncident;
 const FINDING_ID: &str = "overlay-without-effect";
 
 /// The overlays of this run's incident that have no effect, by cluster.
-pub(crate) struct IneffectiveOverlays(BTreeMap<ClusterId, IneffectiveOverlay>);
+pub(crate) struct IneffectiveOverlays {
+    by_cluster: BTreeMap<ClusterId, IneffectiveOverlay>,
+}
 
 struct IneffectiveOverlay {
     finding: Finding,
@@ -35,8 +37,9 @@ struct IneffectiveOverlay {
 }
 
 impl IneffectiveOverlays {
-    /// Finds the overlays, and gives the clusters of `state` their intended backup specs, so that the plan repairs them.
-    pub(crate) fn restore(
+    /// Finds the ineffective overlays, and changes the clusters in `state` as if the overlays
+    /// worked. A plan that starts from these clusters restores the effect.
+    pub(crate) fn assume_in_effect(
         state: &mut BaseState,
         requested: &ResolvedIncident,
         selected: &BTreeSet<ClusterId>,
@@ -59,15 +62,20 @@ impl IneffectiveOverlays {
                 cluster.backup.clone_from(intended);
             }
         }
-        Self(overlays)
+        Self {
+            by_cluster: overlays,
+        }
     }
 
     /// Adds the findings to the plan, and counts the repair as an effect of merging it.
     pub(crate) fn report(mut self, plan: &mut Plan) {
         for planned in &mut plan.clusters {
-            let Some(overlay) = self.0.remove(&planned.cluster.id) else {
+            let Some(overlay) = self.by_cluster.remove(&planned.cluster.id) else {
                 continue;
             };
+
+            // The planner assumed that the overlay works. If the real cluster has none of it, then
+            // every planned change takes effect with the merge.
             if overlay.intended.is_some() && overlay.actual == planned.cluster.backup {
                 planned.effect.clone_from(&planned.changes);
             }
@@ -93,7 +101,8 @@ pub(crate) fn find_proposed_repairs<'a>(
         return Ok(Vec::new());
     };
 
-    // After a squash merge, the base has the changes but not the commit.
+    // A file is pending if the branch changed it and it still differs from the base. The second
+    // test is needed because after a squash merge, the base has the changes but not the commit.
     let proposed = BTreeSet::from_iter(repository.changed_paths(&fork, tip)?);
     let unmerged = BTreeSet::from_iter(repository.changed_paths(&base.commit, tip)?);
     let is_pending = |path: &str| proposed.contains(path) && unmerged.contains(path);
@@ -110,11 +119,17 @@ pub(crate) fn find_proposed_repairs<'a>(
                 .is_ok_and(|file| is_pending(file.as_str()))
         };
 
-        branch == branch_name(&incident.id, incident.stage)
-            && !proposed.contains(&format!("{folder}/incident.yaml"))
-            && state
+        let is_for_merged_stage = branch == branch_name(&incident.id, incident.stage);
+        let keeps_incident_file = !proposed.contains(&format!("{folder}/incident.yaml"));
+        let lacks_effect = || {
+            state
                 .find_cluster(incident)
                 .is_none_or(|cluster| find_missing_change(incident, &cluster.backup).is_some())
+        };
+
+        is_for_merged_stage
+            && keeps_incident_file
+            && lacks_effect()
             && (changes_overlay() || changes_root())
     };
 
@@ -126,6 +141,7 @@ pub(crate) fn find_proposed_repairs<'a>(
         .collect())
 }
 
+/// Returns the cluster's overlay if it has no effect and this run has to report or repair that.
 fn inspect_overlay(
     state: &BaseState,
     requested: &ResolvedIncident,
@@ -140,6 +156,7 @@ fn inspect_overlay(
         .map(|other| other.incident.clone())
         .collect();
 
+    // A later incident that moved the backups again overrides this overlay on purpose.
     if history
         .iter()
         .any(|later| later.opened_at > incident.opened_at && later.affects_target_of(incident))
@@ -153,8 +170,8 @@ fn inspect_overlay(
     );
     let actual = cluster.backup.clone();
     if requested.stage == Stage::Cleanup {
-        let has_returned = find_returned_schedule(incident, &actual, &history).is_some();
-        let level = if has_returned {
+        let is_back_on_old_storage = find_returned_schedule(incident, &actual, &history).is_some();
+        let level = if is_back_on_old_storage {
             Level::Refuse
         } else {
             Level::Warn
@@ -173,7 +190,8 @@ fn inspect_overlay(
     }
 
     let needs_effect = match requested.stage {
-        // This stage starts from the manifests, but a target that was given by flags is only in the overlay.
+        // Protect, the first stage, is rendered from the manifests. It needs the old overlay only
+        // for new storages that the build lacks, since a target from flags is stored nowhere else.
         Stage::Protect => {
             incident.stage == Stage::Protect
                 && incident
@@ -182,6 +200,8 @@ fn inspect_overlay(
                     .iter()
                     .any(|name| !actual.storages.contains_key(name))
         }
+
+        // Repeating the merged stage and failing back both continue from the patched cluster.
         later => later == incident.stage || later == Stage::Failback,
     };
 
@@ -209,6 +229,7 @@ fn build_with_overlay(
 ) -> Option<BackupSpec> {
     let built = state.root(&id.root).ok()?;
     let kustomization = state.kustomization(&id.root).ok()?;
+    // The editor is used only to build, so it needs no overlays and no activation methods.
     let root = PlannedRoot {
         built,
         kustomization: kustomization.clone(),
@@ -225,10 +246,10 @@ fn build_with_overlay(
 
     let mut changes = FileChanges::new();
     deactivate_overlay(overlay, &kustomization, state.files, &mut changes).ok()?;
-    let patch_input = editor
-        .build_patch_input(ActivationMethod::Append, id, &changes)
-        .ok()?
-        .ok()?;
+    let Ok(Ok(patch_input)) = editor.build_patch_input(ActivationMethod::Append, id, &changes)
+    else {
+        return None;
+    };
 
     let file = overlay.folder.join("backup-patch.yaml").ok()?;
     if let Some(patch) = rebase_patch(
@@ -239,9 +260,9 @@ fn build_with_overlay(
         changes.insert(file, Some(patch));
     }
 
-    let [_, path] = overlay.activation_entries();
+    let [_component_path, patch_path] = overlay.activation_entries();
     let item = KustomizationItem {
-        path,
+        path: patch_path,
         target: Some(editor.choose_target(&patch_input)),
     };
     let edited = yaml_edit::insert_item(

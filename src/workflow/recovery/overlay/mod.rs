@@ -1,6 +1,7 @@
 //! Renders the overlays of a plan and proves that they take effect.
 //!
-//! An overlay is a folder `recovery/INCIDENT/` in a root, with a patch for the backup settings of one cluster.
+//! An overlay is a folder `recovery/INCIDENT/` in a root (deployed folder), with a patch for the
+//! backup settings of one cluster. The proof builds the root and compares the result with the plan.
 
 mod activation;
 pub(super) mod editor;
@@ -30,6 +31,7 @@ pub(crate) fn prove_overlays(
     plan: &Plan,
 ) -> anyhow::Result<Proven> {
     let roots = group_by_root(plan);
+    // Start with the kustomizations that were generated for planned roots without one.
     let mut changes = state.created.clone();
     changes.retain(|path, _| roots.contains_key(&path.parent()));
     if plan.stage == Stage::Failback {
@@ -66,15 +68,17 @@ pub(crate) fn prove_overlays(
         });
     }
 
-    // An included root has more readers than the roots that include it. It goes first, because they build on its
-    // result. The roots that nothing includes run in parallel at the end.
+    // A root's readers are itself and every kustomization that includes it. Sorting by their number
+    // puts an included root before the roots that build on its result.
     ordered.sort_by_key(|root| Reverse(root.reader_count));
     let (included, independent) =
         ordered.split_at(ordered.partition_point(|root| root.reader_count > 1));
     let methods = state.request.methods;
 
+    // Included roots run one at a time. All others then run in parallel, as one batch.
+    let batches = included.chunks(1).chain([independent]);
     let mut activated = Vec::new();
-    for batch in included.chunks(1).chain([independent]) {
+    for batch in batches {
         let results = map_in_parallel(
             state.repository,
             state.base,
@@ -104,6 +108,7 @@ pub(crate) fn prove_overlays(
         }
     }
 
+    // `activated` follows the order of `ordered`. Bring it back into the order of the plan.
     let positions = ordered.iter().flat_map(|root| {
         roots[&root.built.root.path]
             .iter()

@@ -1,5 +1,5 @@
-//! Explains why an overlay has no effect. It builds the root without each field of its kustomization in turn, to find
-//! the one that overrides the patch.
+//! Explains why an overlay (an incident's patch) has no effect. It builds the root (deployed folder)
+//! without each field of its kustomization in turn, to find the one that overrides the patch.
 
 use serde_json::Value;
 
@@ -12,7 +12,8 @@ use crate::render::proof::Mismatch;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
 
-/// The fields that run after the root's own patches, in the order of a build (docs/kustomize.md 1.1).
+/// The fields that can override an overlay: those that run after `patches`, in the order of a build
+/// (docs/kustomize.md 1.1), and finally `patches` itself, which runs after components.
 const LATE_FIELDS: [&str; 14] = [
     "namespace",
     "namePrefix",
@@ -90,13 +91,12 @@ fn find_overriding_field(
     let kustomization =
         Kustomization::parse(file, &read_with_changes(editor.files, file, changes)?)?;
 
-    // If the overlay is one of the patches, a build without them proves nothing about the others.
-    let contains_overlay =
-        |field: &str| field == "patches" && editor.methods != [ActivationMethod::Component];
-    for field in LATE_FIELDS
-        .into_iter()
-        .filter(|field| !contains_overlay(field))
-    {
+    let is_component = editor.methods == [ActivationMethod::Component];
+    for field in LATE_FIELDS {
+        // Unless the overlay is a component, removing `patches` would remove the overlay too.
+        if field == "patches" && !is_component {
+            continue;
+        }
         let Some(edited) = remove_field(&kustomization, field)? else {
             continue;
         };
@@ -119,7 +119,8 @@ fn find_overriding_field(
     Ok(None)
 }
 
-/// Returns whether `next` is another mismatch in the same object, which means that `before` is fixed.
+/// Returns whether `next` is at another field or condition of the same object. The proof stops at
+/// its first mismatch, so `before` then counts as fixed.
 fn is_next_mismatch(next: &Mismatch, before: &Mismatch) -> bool {
     next.object == before.object
         && !next.path.is_empty()

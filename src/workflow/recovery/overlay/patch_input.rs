@@ -1,4 +1,4 @@
-//! Finds the form that a cluster has when kustomize applies a patch to it.
+//! Finds the "patch input": the form that a cluster has when kustomize applies a patch to it.
 //!
 //! Name prefixes, namespaces and Flux variables are applied later, so a patch cannot be written from the final build.
 
@@ -46,7 +46,8 @@ impl RootEditor<'_> {
         }
     }
 
-    /// Returns the changes of a plan with the Flux variables of `spec`, the backup spec that they will be applied to.
+    /// Returns the changes of a plan with Flux variables (`${...}`) put back in place of their
+    /// values. `spec` is the backup spec before substitution, which the changes will be applied to.
     pub(crate) fn restore_variables(
         &self,
         plan: &ClusterPlan,
@@ -104,6 +105,7 @@ impl RootEditor<'_> {
             return Ok(Ok(only.clone()));
         }
 
+        // Predict the final name and namespace of each candidate, and compare them with `id`.
         let file = &self.root.kustomization;
         let kustomization =
             Kustomization::parse(file, &read_with_changes(self.files, file, changes)?)?;
@@ -137,14 +139,13 @@ impl RootEditor<'_> {
             owners.any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
         let keeps_namespace = namespace.is_empty() && !has_target_namespace;
         let becomes_cluster = |cluster: &&Cluster| {
-            let own_namespace = cluster
-                .id
-                .namespace
-                .as_deref()
-                .filter(|_| keeps_namespace)
-                .map(substitute);
-            substitute(&format!("{prefix}{}{suffix}", cluster.id.name)) == id.name
-                && (own_namespace.is_none() || own_namespace == id.namespace)
+            let final_name = substitute(&format!("{prefix}{}{suffix}", cluster.id.name));
+            let has_namespace = match cluster.id.namespace.as_deref() {
+                Some(declared) if keeps_namespace => Some(substitute(declared)) == id.namespace,
+                // The namespace is set later, so it cannot tell candidates apart.
+                _ => true,
+            };
+            final_name == id.name && has_namespace
         };
 
         let matching: Vec<&Cluster> = candidates.iter().filter(becomes_cluster).collect();
@@ -160,6 +161,7 @@ impl RootEditor<'_> {
 
 /// Reads a cluster whose Flux variables are not substituted yet, so that `pitr.enabled` may still be a string.
 fn read_unsubstituted(root: &RepoPath, object: &Object) -> Result<Cluster, Failure> {
+    // The parser expects a boolean there. Take the string out, and put it back after parsing.
     let mut object = object.clone();
     let variable = object
         .value

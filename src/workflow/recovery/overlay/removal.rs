@@ -1,4 +1,4 @@
-//! Removes a merged overlay from its root.
+//! Removes a merged overlay (an incident's patch folder) from its root (deployed folder).
 
 use anyhow::Context as _;
 
@@ -35,6 +35,7 @@ pub(crate) fn deactivate_overlay(
 ) -> anyhow::Result<bool> {
     let mut text = read_with_changes(files, kustomization, changes)?;
     let mut was_active = false;
+    // The entry is in either `components` or `patches`.
     for item in overlay.activation_entries() {
         let edited = yaml_edit::remove_item(&text, &item)
             .with_context(|| format!("failed to take `{item}` out of `{kustomization}`"))?;

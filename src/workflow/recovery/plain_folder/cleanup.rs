@@ -1,4 +1,7 @@
-//! Removes a kustomization that leeward created together with the last overlay, or reports why it stays.
+//! Removes a kustomization that leeward created, or reports why it stays.
+//!
+//! A plain folder (manifests without a kustomization) gets one so that it can include an overlay,
+//! the patch of an incident. When the last overlay is cleaned up, the folder can be plain again.
 
 use std::collections::BTreeSet;
 
@@ -72,7 +75,8 @@ fn find_created(state: &BaseState, plan: &Plan) -> anyhow::Result<Vec<RepoPath>>
     for (folder, plans) in group_by_root(plan) {
         let mut created = CreatedKustomization::read(state.files, folder)?;
 
-        // A formatter may have dropped leeward's comment during the incident.
+        // A created kustomization is recognized by leeward's comment. A formatter may have dropped
+        // that comment, so also look at the commit that merged the incident.
         if created.is_none()
             && let Some(overlay) = plans
                 .iter()
@@ -96,13 +100,13 @@ fn read_when_added(
     folder: &RepoPath,
     file: &RepoPath,
 ) -> anyhow::Result<Option<CreatedKustomization>> {
-    let landing = state.repository.change_status(
+    let status = state.repository.change_status(
         &state.base.commit,
         file.as_str(),
         plan.incident.as_str(),
         &|_| true,
     )?;
-    let ChangeStatus::Merged { commit, merge } = landing else {
+    let ChangeStatus::Merged { commit, merge } = status else {
         return Ok(None);
     };
     let Some(commit) = merge.or(commit) else {
@@ -146,12 +150,12 @@ fn check_removable(
 
     // These fields may activate the overlay of another incident or cluster.
     let settings = list_settings(&Kustomization::parse(file, &files.read(file.as_str())?)?);
-    let has_settings = || refused(format!("it has `{}`", settings.join("`, `")));
+    let settings_refusal = || refused(format!("it has `{}`", settings.join("`, `")));
     if settings
         .iter()
         .any(|field| field == "components" || field == "patches")
     {
-        return Err(has_settings().into());
+        return Err(settings_refusal().into());
     }
 
     if let Some(reason) = &root.manifests_ambiguity {
@@ -162,6 +166,7 @@ fn check_removable(
     }
     check_json_manifests(state, plan, &root, file)?;
 
+    // Any other settings are acceptable only if the build is the same without them.
     let objects = PlainObjects::read(files, &root, state.builder)?;
     let built = state
         .builder
@@ -169,7 +174,7 @@ fn check_removable(
     if !settings.is_empty()
         && built != build_manifests(files, &root, &root.manifests, state.builder)?
     {
-        return Err(has_settings().into());
+        return Err(settings_refusal().into());
     }
 
     match objects.compare(&built) {
@@ -191,7 +196,8 @@ fn list_settings(kustomization: &Kustomization) -> Vec<String> {
         .collect()
 }
 
-/// Refuses a JSON manifest that was listed later, if the controller is unknown: Flux would prune its objects.
+/// Refuses if the controller is unknown and a JSON manifest was added to the kustomization after
+/// its creation. Flux skips JSON files in a plain folder, so it would prune that file's objects.
 fn check_json_manifests(
     state: &BaseState,
     plan: &Plan,

@@ -1,4 +1,7 @@
-//! Builds plain folders, and creates a kustomization for one if that changes none of its objects.
+//! Builds plain roots: deployed folders that have manifests but no kustomization.
+//!
+//! A recovery needs a kustomization to include its patch. This module creates one ("converts" the
+//! root), provided that this changes none of the deployed objects.
 
 pub(super) mod cleanup;
 mod objects;
@@ -16,7 +19,8 @@ use crate::model::path::RepoPath;
 use crate::render::overlay::render_new_kustomization;
 use objects::PlainObjects;
 
-/// Builds some manifests of a plain root, for reading. The result is no basis for a proposal.
+/// Builds some manifests of a plain root through a temporary kustomization. Unlike `convert_root`,
+/// this does not check that the objects stay the same, so use the result only for reading.
 ///
 /// # Errors
 /// As [`Builder::build`].
@@ -47,15 +51,14 @@ pub(crate) fn build_branch_roots<'a>(
     builder: &Builder,
 ) -> anyhow::Result<Vec<BuildOutput>> {
     let is_plain = |root: &Root| matches!(find_in_folder(files, &root.path), Ok(None));
-    let paths = roots
-        .clone()
-        .any(is_plain)
-        .then(|| list_paths(files, &RepoPath::default()))
-        .transpose()?;
-    let discovered = paths
-        .as_ref()
-        .map(|paths| IndexedTree::read(files, paths, remotes))
-        .transpose()?;
+    // Indexing the whole tree is needed only to list the manifests of plain roots.
+    let paths;
+    let discovered = if roots.clone().any(is_plain) {
+        paths = list_paths(files, &RepoPath::default())?;
+        Some(IndexedTree::read(files, &paths, remotes)?)
+    } else {
+        None
+    };
 
     let build_root = |root: &Root| match &discovered {
         Some(discovered) if is_plain(root) => {
@@ -93,16 +96,15 @@ pub(crate) fn list_paths(
         }
     }
 
-    paths.sort_by(|a, b| a.0.cmp(&b.0));
+    paths.sort_by(|(left, _), (right, _)| left.cmp(right));
     Ok(paths)
 }
 
 fn render_kustomization(root: &Root, manifests: &[RepoPath]) -> anyhow::Result<FileChanges> {
     let bytes = render_new_kustomization(&root.to_resource_entries(manifests))?;
-    Ok(FileChanges::from([(
-        root.path.join(NAMES[0])?,
-        Some(bytes),
-    )]))
+    let [default_name, ..] = NAMES;
+    let file = root.path.join(default_name)?;
+    Ok(FileChanges::from([(file, Some(bytes))]))
 }
 
 /// A new kustomization that builds exactly the objects in the manifests of a plain root.
@@ -149,6 +151,7 @@ pub(crate) fn check_nested_incidents(files: &dyn Files, root: &Root) -> anyhow::
             .map(|entry| entry == Some(Entry::Folder))
     };
 
+    // Besides files, `manifests` lists the subfolders that have a kustomization.
     for subfolder in &root.manifests {
         let overlays = subfolder.join("recovery")?;
         if is_folder(subfolder)?

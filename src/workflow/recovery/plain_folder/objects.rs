@@ -1,4 +1,5 @@
-//! Reads the objects of a plain folder from its files, and compares them with the build of a kustomization.
+//! Reads the objects of a plain folder (manifests without a kustomization) from its files, and
+//! compares them with the build of a kustomization.
 //!
 //! No generated kustomization takes part in the reading, so the comparison shows every effect of adding or removing one.
 
@@ -66,13 +67,12 @@ impl PlainObjects {
                 }
 
                 let key = object.id.owned_key();
-                if let Some(first) = objects.insert(
-                    key,
-                    PlainObject {
-                        object,
-                        file: file.clone(),
-                    },
-                ) {
+                let plain = PlainObject {
+                    object,
+                    file: file.clone(),
+                };
+                let earlier_definition = objects.insert(key, plain);
+                if let Some(first) = earlier_definition {
                     let message = format!(
                         "`{}` is defined twice, in `{}` and `{file}`",
                         first.object.id, first.file
@@ -112,6 +112,7 @@ impl PlainObjects {
             }
         }
 
+        // Every built object was removed above, so any that remains is missing from the build.
         let (_, plain) = self.objects.pop_first()?;
         Some(Difference::OnlyInFolder {
             id: plain.object.id,
@@ -166,6 +167,7 @@ fn read_resource(
 
 fn is_local_config(object: &Object) -> bool {
     let annotation = object.value["metadata"]["annotations"].get(LOCAL_CONFIG);
+    // The value can be a string or, if it is unquoted, a boolean.
     annotation.is_some_and(|value| value != "false" && value != false)
 }
 

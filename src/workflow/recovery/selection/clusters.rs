@@ -1,4 +1,7 @@
 //! Selects the clusters to recover: the named ones, else those of the incident, else all that use the failed storage.
+//!
+//! Errors also mention "unmanaged" clusters, which leeward cannot change (such as those from a Helm
+//! chart), because the user may have meant one of them.
 
 use std::collections::BTreeSet;
 
@@ -116,7 +119,8 @@ fn all_excluded_error() -> Failure {
     refused("no cluster is left").hint("leave out --exclude")
 }
 
-/// Leaves out the clusters that cannot get an overlay. Refuses if the user named them, or if no cluster would remain.
+/// Leaves out the clusters whose folder has no kustomization to include the recovery's patch.
+/// Refuses instead if the user named them, or if no cluster would remain.
 fn skip_clusters_without_kustomization(
     state: &BaseState,
     clusters: Vec<SelectedCluster>,
@@ -160,11 +164,14 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
     let mut seen_ids = BTreeSet::new();
     for name in &options.clusters {
         let cluster = find_by_name(state, name)?;
-        if seen_ids.insert(&cluster.id) {
+        let is_new = seen_ids.insert(&cluster.id);
+        if is_new {
             named.push(cluster);
         }
     }
 
+    // Every stage after protect continues an incident, and by default keeps its clusters.
+    // `--all --storage` adds the other clusters on that storage instead.
     let incident = &state.request.incident;
     let selects_by_incident =
         incident.id.is_some() || (incident.stage != Stage::Protect && options.storage.is_none());
@@ -192,6 +199,7 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
 /// Finds a cluster in the base. If it is missing, the error explains why it may not have been discovered.
 fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Failure> {
     let found = select_one_cluster(&state.clusters, Some(name));
+    // With one match this is the cluster, and with several the error needs no further explanation.
     if state
         .clusters
         .iter()

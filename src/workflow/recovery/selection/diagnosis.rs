@@ -17,7 +17,9 @@ use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placehold
 use crate::workflow::recovery::base::BaseState;
 
 /// A diagnosis from a file, with secrets redacted.
-pub struct SavedDiagnosis(DiagnosisReport);
+pub struct SavedDiagnosis {
+    report: DiagnosisReport,
+}
 
 /// Redacts every string. The file is untrusted, and its text ends up in Git and in pull requests.
 fn redact_strings(value: &mut Value) {
@@ -53,25 +55,26 @@ impl SavedDiagnosis {
         }
 
         redact_strings(&mut value);
-        Ok(Self(serde_json::from_value(value).map_err(refusal)?))
+        let report = serde_json::from_value(value).map_err(refusal)?;
+        Ok(Self { report })
     }
 
-    /// Returns the name of the cause.
+    /// Returns the name of the leading (most likely) cause.
     pub(crate) fn cause(&self) -> &'static str {
-        self.0.leading.cause.name()
+        self.report.leading.cause.name()
     }
 
     /// Finds the diagnosed storage in `clusters`, by name or else by endpoint.
     pub(crate) fn outage(&self, clusters: &[&Cluster]) -> Option<Outage> {
         let all_storages = || clusters.iter().flat_map(|cluster| &cluster.backup.storages);
         let named = self
-            .0
+            .report
             .subject
             .storages
             .iter()
             .find_map(|name| all_storages().find(|(candidate, _)| *candidate == name));
         let on_endpoint = || {
-            let endpoint = self.0.leading.endpoint.as_ref()?;
+            let endpoint = self.report.leading.endpoint.as_ref()?;
             all_storages().find(|(_, storage)| is_host_of(endpoint, &storage.endpoint()))
         };
         let (name, storage) = named.or_else(on_endpoint)?;
@@ -84,12 +87,12 @@ impl SavedDiagnosis {
 
     /// Returns the deadlines, such as the expiry of binlogs, as of the time of the diagnosis.
     pub(crate) fn clock(&self) -> Vec<ClockReport> {
-        self.0.clock.clone()
+        self.report.clock.clone()
     }
 
     /// Returns one sentence with the cause, the confidence and the first line of evidence.
     pub(crate) fn summarize(&self) -> String {
-        let leading = &self.0.leading;
+        let leading = &self.report.leading;
         let line = leading
             .evidence
             .first()
@@ -104,11 +107,12 @@ impl SavedDiagnosis {
 
     /// Returns a finding if the diagnosis does not recommend `action`.
     pub(crate) fn check_action(&self, action: Action) -> Option<Finding> {
-        let cause = self.0.leading.cause;
-        let confidence = self.0.leading.confidence.as_str();
+        let cause = self.report.leading.cause;
+        let confidence = self.report.leading.confidence.as_str();
         let remedy = cause.remedy();
         let is_recommended = match remedy {
             Remedy::Failover => matches!(action, Action::Failover | Action::Buffer),
+            // Nothing is broken, so only a planned move makes sense.
             Remedy::Nothing => action == Action::Move,
             _ => remedy.action() == Some(action),
         };
@@ -149,7 +153,7 @@ pub(crate) fn check_diagnosis_subject(
     state: &BaseState,
     selected: &[SelectedCluster],
 ) -> Option<Finding> {
-    let subject = &diagnosis.0.subject;
+    let subject = &diagnosis.report.subject;
     let first = selected.first()?;
     let hint = SuggestedCommand::leeward(Subcommand::Diagnose)
         .flag("--cluster", state.display_name(&first.id))
@@ -185,19 +189,24 @@ pub(crate) fn check_diagnosis_subject(
             .cluster(&selected_cluster.id)
             .and_then(|cluster| storage_endpoint(cluster, storage))
     };
+
+    // A diagnosis that names no storage can only be compared by its host.
     if subject.storages.is_empty() {
-        let host = diagnosis.0.leading.endpoint.as_ref()?;
+        let host = diagnosis.report.leading.endpoint.as_ref()?;
         let endpoints: Vec<String> = matching
             .iter()
             .filter_map(|selected_cluster| {
                 find_endpoint(selected_cluster, &selected_cluster.storage)
             })
             .collect();
-        let is_other =
-            !endpoints.is_empty() && !endpoints.iter().any(|endpoint| is_host_of(host, endpoint));
-        return is_other.then(|| warn(&format!("`{host}`"), &format!("`{}`", endpoints[0])));
+        if endpoints.iter().any(|endpoint| is_host_of(host, endpoint)) {
+            return None;
+        }
+        let planned_endpoint = endpoints.first()?;
+        return Some(warn(&format!("`{host}`"), &format!("`{planned_endpoint}`")));
     }
 
+    // Another storage on the same endpoint counts as the failed one too.
     let is_failed_storage = |selected_cluster: &SelectedCluster, storage: &String| {
         let endpoint = find_endpoint(selected_cluster, storage);
         *storage == selected_cluster.storage

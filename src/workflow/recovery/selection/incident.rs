@@ -1,4 +1,7 @@
 //! Decides which incident a run belongs to: the requested one, else an open one for the same failure, else a new one.
+//!
+//! An incident has one action (failover, buffer on volumes, planned move, or key rotation) and goes
+//! through stages: protect, resume, failback and cleanup.
 
 use std::collections::BTreeSet;
 
@@ -60,7 +63,7 @@ pub(crate) fn resolve_incident(
         incident.stage == Stage::Failback && state.request.incident.stage == Stage::Protect
     };
     let is_candidate =
-        |incident: &&Incident| is_same_failure(incident, &storages) && !is_over(incident);
+        |incident: &&Incident| may_be_same_failure(incident, &storages) && !is_over(incident);
     let open = match &state.request.incident.id {
         Some(id) => known.iter().find(|incident| incident.id == *id),
         None => find_open_incident(known.iter().filter(is_candidate), action, &endpoint),
@@ -169,8 +172,9 @@ fn resolve_cause(request: &RecoveryRequest, open: Option<&Incident>) -> Incident
     }
 }
 
-/// Returns false for a rotation of the keys of other storages. For other actions, the endpoint identifies the failure.
-fn is_same_failure(incident: &Incident, failed: &BTreeSet<&String>) -> bool {
+/// A rotation matches only if it covers one of the `failed` storages. Any other incident passes,
+/// because the caller matches it by its endpoint.
+fn may_be_same_failure(incident: &Incident, failed: &BTreeSet<&String>) -> bool {
     incident.action != Action::Rotate
         || incident
             .from
@@ -279,8 +283,10 @@ pub(crate) fn known_action(state: &BaseState, selected: &[SelectedCluster]) -> O
     let IncidentOptions {
         action, id, stage, ..
     } = &state.request.incident;
+    // Without `--incident`, stage protect may open a new incident, so it inherits no action.
+    let is_later_stage = *stage != Stage::Protect;
     let is_candidate = |incident: &&Incident| {
-        id.is_some() || *stage != Stage::Protect && incident.cluster.matches_id(&selected[0].id)
+        id.is_some() || (is_later_stage && incident.cluster.matches_id(&selected[0].id))
     };
     let find_incident = || state.candidate_incidents().into_iter().find(is_candidate);
     action.or_else(|| find_incident().map(|incident| incident.action))
@@ -318,6 +324,7 @@ pub(crate) fn target_action(state: &BaseState, cluster: &Cluster) -> Option<Acti
 }
 
 /// Returns the endpoint of the failed storage. Ignores clusters without that storage, which the planner refuses later.
+/// The result is empty if no cluster has the storage.
 pub(crate) fn find_failed_endpoint(
     state: &BaseState,
     selected: &[SelectedCluster],

@@ -114,8 +114,8 @@ impl Outage {
         Ok((first.clone(), question))
     }
 
-    /// Returns the failed storage of a cluster: the one of that name, else the first in use on the endpoint, else the one
-    /// that an open incident moved away from. `None` if the cluster does not back up there.
+    /// Returns this cluster's name for the failed storage, or `None` if the outage has no endpoint
+    /// or does not affect the cluster.
     pub(crate) fn failed_storage_in(&self, state: &BaseState, cluster: &Cluster) -> Option<String> {
         let backup = &cluster.backup;
         let endpoint = self.endpoint.as_ref()?;
@@ -130,6 +130,7 @@ impl Outage {
             .keys()
             .filter(is_on_endpoint)
             .find(|name| **name == self.storage);
+        // Any storage in use on the endpoint makes the cluster affected. Prefer the outage's name.
         if let Some(used) = used {
             return Some(named.unwrap_or(used).clone());
         }
@@ -139,6 +140,7 @@ impl Outage {
             return named.cloned();
         }
 
+        // A merged incident may already have moved the backups away from the endpoint.
         let requested_id = state.request.incident.id.as_deref();
         let incident = state
             .incidents_of(&cluster.id)
@@ -154,6 +156,7 @@ impl Outage {
 impl EndpointUsage {
     /// Returns an outage of this endpoint, named after the storage with the most schedules.
     fn to_outage(&self) -> Outage {
+        // `max_by_key` returns the last maximum, so `rev` makes the first name win a tie.
         let busiest = self.schedules.iter().rev().max_by_key(|(_, count)| **count);
         Outage {
             storage: busiest.map(|(name, _)| name.clone()).unwrap_or_default(),
@@ -177,12 +180,15 @@ fn outage_of_open_incident(
     clusters: &[&Cluster],
 ) -> Result<Option<Outage>, Failure> {
     let IncidentOptions { id, action, .. } = &state.request.incident;
-    let expected_action = action
-        .or_else(|| target_action(state, clusters.first()?))
-        .filter(|_| id.is_none());
+    // An incident that the user names matches whatever its action is.
+    let expected_action = if id.is_some() {
+        None
+    } else {
+        action.or_else(|| target_action(state, clusters.first()?))
+    };
 
     let mut open = state.candidate_incidents();
-    // Moving backups on from volumes to S3 is another action, and so a new incident.
+    // A run with another action, such as a failover from volumes to S3, starts a new incident.
     open.retain(|incident| {
         expected_action.is_none_or(|expected_action| incident.action == expected_action)
     });
@@ -194,7 +200,9 @@ fn outage_of_open_incident(
     });
 
     let Some(first) = open.first() else {
-        let message = "no merged incident has point-in-time recovery to turn on again: merge stage protect first";
+        // Only the first stage, protect, can do without an open incident.
+        let message = "no merged incident has point-in-time recovery to turn on again: \
+                       merge stage protect first";
         return match state.request.incident.stage {
             Stage::Protect => Ok(None),
             _ if let Some(failure) = state.missing_cluster_error() => Err(failure),

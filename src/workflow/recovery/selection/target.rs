@@ -1,4 +1,5 @@
-//! Chooses the target if the request has none: that of the open incident, else the only suitable one in `leeward.yaml`.
+//! Chooses the target, the new destination of backups, if the request has none: that of the open
+//! incident, else the only suitable one in `leeward.yaml`.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +35,8 @@ pub(crate) fn infer_target_name(
 
     let s3 = suitable_targets(state, selected, TargetType::S3, &failed_endpoint);
     let volumes = suitable_targets(state, selected, TargetType::Filesystem, &failed_endpoint);
-    // Volumes are preferred only on request, or if there is no S3 target.
+    // Volumes are preferred only on request (action buffer), or if there is no S3 target. `others`
+    // are never chosen automatically, only offered in the question.
     let (preferred, others) = match action {
         Some(Action::Buffer) => (volumes, Vec::new()),
         Some(_) => (s3, Vec::new()),
@@ -91,9 +93,10 @@ fn target_of_open_incident(
 ) -> Option<String> {
     let requested_id = state.request.incident.id.as_deref();
     let is_continued = |incident: &&Incident| {
-        let is_same_outage = requested_id.map_or(incident.from.endpoint == failed_endpoint, |id| {
-            incident.id == id
-        });
+        let is_same_outage = match requested_id {
+            Some(id) => incident.id == id,
+            None => incident.from.endpoint == failed_endpoint,
+        };
         is_same_outage
             && incident.action != Action::Rotate
             && action.is_none_or(|action| incident.action == action)
@@ -106,6 +109,7 @@ fn target_of_open_incident(
 
     let name = &newest.to.target;
     let cluster = state.cluster(&selected.first()?.id)?;
+    // The target of a merged incident can be read back from its patch.
     let is_in_base = state
         .incidents_in_base()
         .any(|incident| incident.id == newest.id);
@@ -148,6 +152,7 @@ fn suitable_targets(
 
     let mut targets = Vec::new();
     for name in names {
+        // This is `None` as soon as one cluster has no suitable target of that name.
         let entries: Option<Vec<&TargetEntry>> = clusters
             .iter()
             .map(|cluster| find_configured_target(state, cluster, name).filter(is_suitable))
@@ -194,14 +199,12 @@ pub(crate) fn choose_target(
     selected: &[SelectedCluster],
     question: Option<Question>,
 ) -> anyhow::Result<Option<String>> {
-    let target = infer_target_name(state, selected);
-    let questions: Vec<Question> = question
-        .into_iter()
-        .chain(target.as_ref().err().cloned())
-        .collect();
-    if !questions.is_empty() {
-        return Err(Undecided::new(state.request, questions).into());
+    let mut questions = Vec::from_iter(question);
+    match infer_target_name(state, selected) {
+        Ok(name) if questions.is_empty() => return Ok(name),
+        Ok(_) => {}
+        Err(target_question) => questions.push(target_question),
     }
 
-    Ok(target.unwrap_or_default())
+    Err(Undecided::new(state.request, questions).into())
 }

@@ -1,11 +1,11 @@
-//! Messages about clusters that leeward cannot change. The advice follows the rules of leeward's own plans.
+//! Messages about "unmanaged" clusters, which leeward cannot change, such as those that a Helm chart
+//! renders. The advice describes the steps that leeward's own plan would take.
 
 use std::collections::BTreeSet;
 
 use crate::discovery::{ClusterOrigin, UnmanagedCluster};
 use crate::failure::{Failure, refused};
 use crate::model::incident::Action;
-use crate::model::path::RepoPath;
 use crate::redact;
 use crate::suggestion::quoted;
 use crate::workflow::recovery::base::BaseState;
@@ -59,16 +59,28 @@ pub(crate) fn manual_change_advice(clusters: &[&UnmanagedCluster], action: Actio
     for cluster in clusters {
         advice.insert(match &cluster.origin {
             ClusterOrigin::Component { field, root, .. } => format!(
-                "in one commit, move `{field}` from `{}` to `components` of the kustomization in `{root}`, then run this again",
+                "in one commit, move `{field}` from `{}` to `components` of the kustomization \
+                 in `{root}`, then run this again",
                 cluster.file
             ),
             ClusterOrigin::Manifest => {
-                let name = format!("{}:{}", cluster.file.parent(), cluster.name.as_deref().unwrap_or("NAME"));
-                format!("if `{}` is deployed, select it with --cluster {}", cluster.file, quoted(&name))
+                let name = format!(
+                    "{}:{}",
+                    cluster.file.parent(),
+                    cluster.name.as_deref().unwrap_or("NAME")
+                );
+                format!(
+                    "if `{}` is deployed, select it with --cluster {}",
+                    cluster.file,
+                    quoted(&name)
+                )
             }
             ClusterOrigin::Chart(_) | ClusterOrigin::Values | ClusterOrigin::Template(_) => {
-                let file: Option<&RepoPath> = cluster.settings_files.last().filter(|_| clusters.len() == 1);
-                let location = file.map_or_else(|| "the backup settings".to_owned(), |file| format!("`{file}`"));
+                // Several clusters share one sentence, which therefore names no file.
+                let location = match cluster.settings_files.last() {
+                    Some(file) if clusters.len() == 1 => format!("`{file}`"),
+                    _ => "the backup settings".to_owned(),
+                };
                 format!("in {location}, {}", manual_steps(action))
             }
         });
