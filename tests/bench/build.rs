@@ -6,7 +6,7 @@
 //! - `corpus`: 400 roots of public repositories.
 //! - `growth`: one root with 10 to 10,000 objects.
 //!
-//! A missing program or corpus is reported and left out.
+//! A root is a folder with a kustomization. A missing program or corpus is reported and left out.
 
 #![expect(clippy::print_stdout, reason = "a benchmark prints its results")]
 
@@ -17,6 +17,7 @@ mod data;
 #[expect(dead_code, reason = "the benchmark uses only a part of this module")]
 mod kustomize_input;
 
+use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -294,7 +295,7 @@ fn cpu_time() -> Duration {
     Duration::from_nanos(
         text.split(' ')
             .next()
-            .and_then(|arg| arg.parse().ok())
+            .and_then(|nanoseconds| nanoseconds.parse().ok())
             .unwrap_or(0),
     )
 }
@@ -355,6 +356,7 @@ fn bench_growth(builders: &[BuildProgram]) {
 fn generate_root(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
     let mut objects = String::new();
     let mut generators = String::new();
+    // Of every five objects, two are Deployments, two are Services and one is a generated ConfigMap.
     for index in 0..count / 5 * 2 {
         objects.extend([
             format!("apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: app{index}}}\nspec:\n  template:\n    spec:\n"),
@@ -364,9 +366,11 @@ fn generate_root(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
     }
 
     for index in 0..count / 5 {
-        generators.extend([format!(
-            "- {{name: map{index}, literals: [key=value{index}]}}\n"
-        )]);
+        writeln!(
+            generators,
+            "- {{name: map{index}, literals: [key=value{index}]}}"
+        )
+        .expect("writing to a String succeeds");
     }
 
     let kustomization = format!(

@@ -1,5 +1,5 @@
 //! Benchmarks an outage that affects many clusters: `plan --all` for 200 to 5,000 clusters, and `status` for 20 to 500
-//! merged incidents. Each cluster has its own root, and all roots share one base.
+//! merged incidents. Each cluster has its own root (deployed folder), and all roots share one base.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -13,6 +13,8 @@ use super::{Measurement, commit_all, git, measure, print_row, write};
 const SAMPLE: usize = 20;
 /// The number of unrelated commits after each incident.
 const UNRELATED_COMMITS: usize = 3;
+/// 2026-11-22T10:00:00Z as a Unix time. One incident is committed each minute from then on.
+const FIRST_COMMIT_TIME: usize = 1_795_341_600;
 const OUTAGE: [&str; 4] = ["--storage", "minio-a", "--to", "minio-b"];
 
 pub(super) fn bench_plan_all(program: &str) {
@@ -59,6 +61,7 @@ pub(super) fn bench_status(program: &str) {
         commit_incidents(&repo, &template, committed..count);
         committed = count;
         let measurement = measure(&repo, program, &["status"], 9);
+        // The first, smallest measurement is the baseline of the others.
         print_row(
             &format!("leeward status, {count} incidents"),
             measurement,
@@ -161,14 +164,16 @@ fn render_template(repo: &Path, program: &str) -> Vec<(String, String)> {
 fn commit_incidents(repo: &Path, template: &[(String, String)], clusters: std::ops::Range<usize>) {
     let mut commits = String::new();
     let mut add_commit = |second: usize, message: &str, files: &[(String, String)]| {
-        let time = 1_795_341_600 + second;
+        let is_first_commit = commits.is_empty();
+        let time = FIRST_COMMIT_TIME + second;
         let length = message.len();
         write!(
             commits,
             "commit refs/heads/main\ncommitter bench <bench@example.org> {time} +0000\ndata {length}\n{message}\n"
         )
         .unwrap();
-        if second == clusters.start * 60 {
+        if is_first_commit {
+            // Continue the existing branch. Later commits follow the previous one by default.
             commits += "from refs/heads/main^0\n";
         }
 
@@ -182,7 +187,7 @@ fn commit_incidents(repo: &Path, template: &[(String, String)], clusters: std::o
         }
     };
 
-    for number in clusters.clone() {
+    for number in clusters {
         let id = format!("minio-{number:03}-1122");
         let for_cluster = |text: &String| {
             let text = text

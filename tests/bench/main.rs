@@ -21,6 +21,7 @@ mod fleet;
 )]
 mod git;
 
+use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -83,6 +84,7 @@ fn main() {
 
 fn bench_one_cluster(program: &str) {
     let (_temp_dir, repo) = generate_repo();
+    // A root is a deployed folder. If `--cluster` does not name it, leeward has to search for it.
     let root = "apps/team0/app0";
     let target = ["--storage", "minio-a", "--to", "minio-b"];
     let with_root = [
@@ -105,6 +107,7 @@ fn bench_one_cluster(program: &str) {
         RUNS,
     );
 
+    // Each root also has a kustomization and a Flux object.
     println!(
         "{} files, {ROOTS} kustomizations; median of {RUNS} runs",
         ROOTS * (MANIFESTS + 2)
@@ -214,20 +217,16 @@ fn write_root(repo: &Path, number: usize) {
     let path = format!("apps/team{}/app{number}", number % 50);
     let mut resources = String::new();
     for manifest in 0..MANIFESTS {
-        let data: String = (0..20)
-            .flat_map(|key| {
-                [
-                    "  key".to_owned(),
-                    format!("{key}: \"value {number} {manifest} {key}\"\n"),
-                ]
-            })
-            .collect();
+        let mut data = String::new();
+        for key in 0..20 {
+            writeln!(data, "  key{key}: \"value {number} {manifest} {key}\"").unwrap();
+        }
 
         let text = format!(
             "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: app{number}-{manifest}\ndata:\n{data}"
         );
         write(&repo.join(format!("{path}/cm{manifest}.yaml")), &text);
-        resources.extend(["- cm", &manifest.to_string(), ".yaml\n"]);
+        writeln!(resources, "- cm{manifest}.yaml").unwrap();
     }
 
     if number.is_multiple_of(100) {

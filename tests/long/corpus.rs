@@ -161,6 +161,7 @@ fn builds_real_kustomizations_byte_for_byte() {
 #[test_with::path(../shared/data/kustomize-corpus)]
 #[test]
 fn builds_the_cases_of_kustomize_itself() {
+    // `krusty` is the package of kustomize that these tests come from.
     let folder = data::kustomize_corpus("krusty");
     let mut cases = Vec::new();
     find_cases(&folder, &mut cases);
@@ -211,18 +212,18 @@ fn matches_the_output_of_each_kustomize_version() {
             let expected =
                 std::fs::read_to_string(case.path().join(format!("expected-{number}.yaml.out")))
                     .ok();
-            if expected.is_none()
-                && !case
-                    .path()
-                    .join(format!("expected-{number}.refused"))
-                    .exists()
-            {
+            let must_fail = case
+                .path()
+                .join(format!("expected-{number}.refused"))
+                .exists();
+            let has_recorded_result = expected.is_some() || must_fail;
+            if !has_recorded_result {
                 continue;
             }
 
-            let result = build_as(version, &memory, "", &Options::default(), &Cache::new());
+            let (result, _) = build_as(version, &memory, "", &Options::default(), &Cache::new());
             let name = format!("{} {number}", case.file_name().display());
-            results.record(&name, expected.as_deref(), result.0.map(|built| built.text));
+            results.record(&name, expected.as_deref(), result.map(|built| built.text));
         }
     }
 
@@ -275,11 +276,13 @@ fn run_case(
         }
     }
 
-    let expected = std::fs::read_to_string(case.join("expected.yaml"))
-        .ok()
-        .filter(|_| metadata["expect"] == "ok");
-    let result = build_as(Version::V5_6, &patched, root, &options(restrictor), cache);
-    results.record(name, expected.as_deref(), result.0.map(|built| built.text));
+    let expected = if metadata["expect"] == "ok" {
+        std::fs::read_to_string(case.join("expected.yaml")).ok()
+    } else {
+        None
+    };
+    let (result, _) = build_as(Version::V5_6, &patched, root, &options(restrictor), cache);
+    results.record(name, expected.as_deref(), result.map(|built| built.text));
 }
 
 /// Collects the folders that contain a `case.json`.

@@ -96,10 +96,11 @@ fn assert_correct_edit(path: &Path, before: &[u8], after: &[u8], item: &Kustomiz
 
     // A last line without a line break gets one, which the diff counts as a deletion.
     // The same happens when the patch goes between the brackets of a flow-style list.
-    let is_flow_list =
-        item.target.is_some() && String::from_utf8_lossy(before).contains("patches: [");
+    let is_patch = item.target.is_some();
+    let is_flow_list = is_patch && String::from_utf8_lossy(before).contains("patches: [");
+    let may_change_one_line = is_flow_list || !before.ends_with(b"\n");
     assert!(
-        deleted_lines <= usize::from(is_flow_list || !before.ends_with(b"\n")),
+        deleted_lines <= usize::from(may_change_one_line),
         "{path}: changes a line"
     );
     assert!(after.len() > before.len(), "{path}: adds nothing");

@@ -117,6 +117,7 @@ fn arbitrary_bytes_give_a_result_or_an_error() {
             files.get_mut(chosen).expect("the key is there"),
         );
 
+        // Fixtures with an overlay are built from its folder, `over`.
         let root = if files.keys().any(|key| key.starts_with("over/")) {
             "over"
         } else {
@@ -244,31 +245,37 @@ fn oversized_input_is_stopped_by_a_limit() {
     );
 
     for (kustomization, file, expected) in [
+        // Aliases that expand in one document.
         (
             "resources: [f]".to_owned(),
             format!("apiVersion: v1\nkind: A\nmetadata: {{name: a}}\n{}", alias_bomb(11)),
             "Limit { file: \"f\", limit: \"500000 nodes from aliases\" }",
         ),
+        // Aliases that expand across many documents.
         (
             "resources: [f]".to_owned(),
             many_alias_bombs(200),
             "Limit { file: \"f\", limit: \"8000000 nodes in one build\" }",
         ),
+        // One such document, loaded through many overlays.
         (
             format!("resources: [{}]", folders.join(", ")),
             many_alias_bombs(1),
             "Limit { file: \"base/f\", limit: \"8000000 nodes in one build\" }",
         ),
+        // One such document as a patch for many objects.
         (
             format!("resources: [f]\n{inline}"),
             objects.join("---\n"),
             "Limit { file: \"kustomization.yaml\", limit: \"8000000 nodes in one build\" }",
         ),
+        // Many labels on many objects.
         (
             format!("resources: [f]\nlabels:\n- pairs:\n    {labels}"),
             objects.join("---\n"),
             "Limit { file: \"kustomization.yaml\", limit: \"8000000 nodes in one build\" }",
         ),
+        // Deep nesting in a resource, and then in the kustomization.
         (
             "resources: [f]".to_owned(),
             deep.clone(),
@@ -279,22 +286,31 @@ fn oversized_input_is_stopped_by_a_limit() {
             OBJECT.to_owned(),
             "Unsupported { file: \"kustomization.yaml\", field: \"YAML that does not parse: recursion limit exceeded at byte 307 line 4 column 265\" }",
         ),
+        // Each `copy` doubles the object.
         (
             patched(&format!("[{copies}]")),
             OBJECT.to_owned(),
             "Limit { file: \"kustomization.yaml\", limit: \"the size of a patched object\" }",
         ),
+        // Deep nesting in a JSON patch.
         (
             patched(&"[".repeat(20_000)),
             OBJECT.to_owned(),
             "Limit { file: \"kustomization.yaml\", limit: \"nested JSON levels\" }",
         ),
+        // One key, repeated many times.
         (
             "resources: [f, f, f, f]".to_owned(),
             "x: y\n".repeat(100),
             "Unsupported { file: \"f\", field: \"the duplicate key `x`\" }",
         ),
-        ("resources: [f]\nimages: [{name: '((((a*)*)*)*)*b', newTag: x}]".to_owned(), OBJECT.to_owned(), "1 objects"),
+        // A pattern that would make a backtracking regex engine hang.
+        (
+            "resources: [f]\nimages: [{name: '((((a*)*)*)*)*b', newTag: x}]".to_owned(),
+            OBJECT.to_owned(),
+            "1 objects",
+        ),
+        // Each replacement doubles a string.
         (
             format!(
                 "resources: [f]\nreplacements: [{}]",
@@ -308,6 +324,7 @@ fn oversized_input_is_stopped_by_a_limit() {
             OBJECT.replace("b: 1", "b: y"),
             "Limit { file: \"kustomization.yaml\", limit: \"33554432 bytes in one text\" }",
         ),
+        // Very many field specs.
         (
             "configurations: [f]".to_owned(),
             format!(
@@ -316,6 +333,7 @@ fn oversized_input_is_stopped_by_a_limit() {
             ),
             "Limit { file: \"f\", limit: \"8000000 nodes in one build\" }",
         ),
+        // A path outside the repository.
         (
             "resources: [../../..]".to_owned(),
             OBJECT.to_owned(),

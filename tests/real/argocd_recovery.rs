@@ -1,7 +1,11 @@
 //! Runs a failover with Argo CD instead of Flux: stage `protect`, a test backup, stage `resume`, and a restore.
+//!
+//! `protect` moves the schedules to the new storage, `minio-b`. `resume` enables point-in-time
+//! recovery there. The test backups of `verify` are numbered from 1.
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
 use crate::testbed::operator::START_TIMEOUT;
 use crate::testbed::pxc_cluster::object_name;
@@ -27,17 +31,20 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
 
     // Argo CD has not refreshed yet, so it reports the previous commit as Synced.
     let early = env.verify(&["--timeout", "0"]);
-    early.assert_check(1, "applied", "waiting", "which does not have the change");
+    early.assert_check(
+        FOUND,
+        "applied",
+        "waiting",
+        "which does not have the change",
+    );
 
     let run = env.spawn_verify(&TEST_BACKUP);
     env.complete_test_backup(1);
     let verdict = run.wait();
     verdict.assert_passed();
+    let (_, applied_message) = verdict.check("applied");
     assert!(
-        verdict
-            .check("applied")
-            .1
-            .starts_with("Argo CD `Application argocd/"),
+        applied_message.starts_with("Argo CD `Application argocd/"),
         "{verdict:?}"
     );
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
@@ -47,7 +54,8 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
     env.complete_test_backup(2);
     let verdict = run.wait();
     verdict.assert_passed();
-    assert_eq!(verdict.check("collector").0, "passed", "{verdict:?}");
+    let (collector_outcome, _) = verdict.check("collector");
+    assert_eq!(collector_outcome, "passed", "{verdict:?}");
 
     assert_restore_starts(&env);
     let live = env
@@ -120,6 +128,7 @@ fn assert_restore_starts(env: &FailoverEnv<'_>) {
             .clone()
     };
 
+    // The bucket on the new storage is named after the namespace.
     assert!(
         value("S3_BUCKET_URL")
             .as_str()

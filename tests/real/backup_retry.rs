@@ -25,16 +25,11 @@ pub(crate) fn a_backup_is_retried_once_and_then_fails(testbed: &Testbed) {
             other => Err(format!("{other:?}")),
         }
     });
-
     logs.unwrap();
 
     operator.terminate_pod(&first, PodExit::Failed).unwrap();
-    operator
-        .terminate_pod(
-            &operator.wait_for_backup_pod(namespace, "one").unwrap(),
-            PodExit::Failed,
-        )
-        .unwrap();
+    let retry = operator.wait_for_backup_pod(namespace, "one").unwrap();
+    operator.terminate_pod(&retry, PodExit::Failed).unwrap();
     let failed = operator
         .wait_for_backup(namespace, "one", "Failed")
         .unwrap();

@@ -90,6 +90,7 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
     let argo = testbed.argo();
     let repository = testbed.gitea().create_repository("argo").unwrap();
     let folders = ["argo-client", "argo-server", "argo-healed"];
+    let [client_side, server_side, self_healed] = folders;
     for folder in folders {
         cluster.create_namespace(folder).unwrap();
     }
@@ -102,14 +103,14 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
 
     argo.deploy_folders(
         &repository,
-        &folders[..1],
+        &[client_side],
         ArgoApplyMode::ClientSide,
         ArgoSyncPolicy::Manual,
     )
     .unwrap();
     argo.deploy_folders(
         &repository,
-        &folders[1..2],
+        &[server_side],
         ArgoApplyMode::ServerSide,
         ArgoSyncPolicy::Manual,
     )
@@ -117,7 +118,7 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
 
     argo.deploy_folders(
         &repository,
-        &folders[2..],
+        &[self_healed],
         ArgoApplyMode::ClientSide,
         ArgoSyncPolicy::SelfHealed,
     )
@@ -140,7 +141,7 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
     assert_eq!(values, ["one", "two", "one"]);
 
     // Only the Application with self-healing undoes a manual edit.
-    for folder in [folders[0], folders[2]] {
+    for folder in [client_side, self_healed] {
         cluster
             .kubectl(&[
                 "patch",
@@ -155,16 +156,14 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
     }
 
     let healed = wait_until(Duration::from_secs(30), || {
-        match live_value(testbed, folders[2]).as_str() {
+        match live_value(testbed, self_healed).as_str() {
             "one" => Ok(()),
             other => Err(other.to_owned()),
         }
     });
 
-    assert_eq!(
-        (healed, live_value(testbed, folders[0]).as_str()),
-        (Ok(()), "hand")
-    );
+    assert_eq!(healed, Ok(()));
+    assert_eq!(live_value(testbed, client_side), "hand");
 }
 
 pub(crate) fn argo_cd_diffs_a_local_checkout(testbed: &Testbed) {
@@ -215,6 +214,7 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
 
     let repository = testbed.gitea().create_repository("added").unwrap();
     let folders = ["added-flux", "added-client", "added-server"];
+    let [flux, argo_client_side, argo_server_side] = folders;
     let files = |size: u8| -> FileTree {
         let folder_files = |folder: &str| {
             let mut sample = pxc_objects::sample_cluster(folder);
@@ -233,13 +233,13 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
     let before = repository.push(&files(3), "before").unwrap();
     testbed
         .flux()
-        .deploy_folders(&repository, &folders[..1], &json!({}))
+        .deploy_folders(&repository, &[flux], &json!({}))
         .unwrap();
     testbed
         .argo()
         .deploy_folders(
             &repository,
-            &folders[1..2],
+            &[argo_client_side],
             ArgoApplyMode::ClientSide,
             ArgoSyncPolicy::Manual,
         )
@@ -249,7 +249,7 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
         .argo()
         .deploy_folders(
             &repository,
-            &folders[2..],
+            &[argo_server_side],
             ArgoApplyMode::ServerSide,
             ArgoSyncPolicy::Manual,
         )
@@ -275,14 +275,16 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
             .unwrap();
     }
 
+    // An unrelated change, the cluster's size, makes each controller apply the object again.
     let after = repository.push(&files(5), "after").unwrap();
     testbed.flux().reconcile(&repository, &after).unwrap();
     testbed.argo().sync(&repository, &after).unwrap();
-    let is_kept = folders.map(|folder| {
+    let keeps_added_storage = |folder: &str| {
         let live = cluster.get(&["pxc", "db", "-n", folder]).unwrap();
         assert_eq!(live["spec"]["pxc"]["size"], 5);
         live["spec"]["backup"]["storages"].get("second").is_some()
-    });
-
-    assert_eq!(is_kept, [false, true, true]);
+    };
+    assert!(!keeps_added_storage(flux));
+    assert!(keeps_added_storage(argo_client_side));
+    assert!(keeps_added_storage(argo_server_side));
 }

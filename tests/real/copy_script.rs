@@ -1,5 +1,8 @@
 //! Runs the script of `leeward backups --copy-to` with the real rclone and kubectl, from MinIO (with a private CA) to
 //! `VersityGW`. The `.md5` object marks a backup as complete, so an incomplete copy must not have one.
+//!
+//! There are three backups, named after their day. Day 20 can be copied, day 21 has a chunk that
+//! is unreadable at first, and day 22 is being deleted.
 
 use std::path::Path;
 use std::process::Output;
@@ -90,6 +93,7 @@ fn upload_backups(old: &S3Server) {
     }
 
     old.create_bucket("pxc-a").unwrap();
+    // `it` is the alias under which `mc` knows the server.
     old.mc(&["mirror", &folder.display().to_string(), "it/pxc-a/c1"])
         .unwrap();
     old.put(
@@ -208,11 +212,8 @@ fn assert_copies_match(old: &S3Server, new: &S3Server, copies: &str, name: &str)
     keys.len()
 }
 
-pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
-    pxc_objects::install_crds(cluster);
-
-    let folder = testbed.folder("copied");
+/// Starts the old storage, with the backups, and the empty new one.
+fn start_storages(testbed: &Testbed) -> (S3Server, S3Server) {
     let authority = TestCa::new(&testbed.folder("copied-pki"));
     let certificate = Some(authority.issue_server_certificate(&["127.0.0.1"], Validity::Current));
     let old = testbed.start_s3(
@@ -232,6 +233,28 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
     );
     upload_backups(&old);
     new.create_bucket("pxc-b").unwrap();
+    (old, new)
+}
+
+/// Saves the script that leeward prints as `copy.sh` in `folder`.
+fn write_copy_script(testbed: &Testbed, folder: &Path) {
+    let kubeconfig = testbed.kubernetes().kubeconfig().display().to_string();
+    let printed = testbed
+        .leeward(folder)
+        .args(["backups", "--cluster", "copied/c1"])
+        .args(["--kubeconfig", &kubeconfig])
+        .args(["--copy-to", "new"])
+        .output()
+        .unwrap();
+    assert_eq!(printed.status.code(), Some(0), "{printed:?}");
+    std::fs::write(folder.join("copy.sh"), &printed.stdout).unwrap();
+}
+
+pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbed) {
+    let cluster = testbed.kubernetes();
+    pxc_objects::install_crds(cluster);
+    let folder = testbed.folder("copied");
+    let (old, new) = start_storages(testbed);
 
     let unreadable = format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21"));
     allow_all_except(&old, &unreadable);
@@ -254,20 +277,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         .unwrap();
 
     let copies = format!("c1/copies/copied/c1/{uid}/old");
-    let kubeconfig = cluster.kubeconfig().display().to_string();
-    let flags = [
-        "backups",
-        "--cluster",
-        "copied/c1",
-        "--kubeconfig",
-        &kubeconfig,
-        "--copy-to",
-        "new",
-    ];
-
-    let printed = testbed.leeward(&folder).args(flags).output().unwrap();
-    assert_eq!(printed.status.code(), Some(0), "{printed:?}");
-    std::fs::write(folder.join("copy.sh"), &printed.stdout).unwrap();
+    write_copy_script(testbed, &folder);
 
     // The backup of day 21 has an unreadable chunk, and that of day 22 is being deleted. Neither may get its `.md5`.
     cluster
@@ -308,10 +318,10 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         "{second:?}"
     );
 
-    for (day, count) in [("20", 5), ("21", 6)] {
+    for (day, object_count) in [("20", 5), ("21", 6)] {
         assert_eq!(
             assert_copies_match(&old, &new, &copies, &backup_prefix(day)),
-            count
+            object_count
         );
 
         let restore = folder
@@ -339,6 +349,11 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         "the collector's location"
     );
 
+    finish_deleting_day_22(cluster);
+}
+
+/// Removes the Backup's finalizer, because no operator runs here to do so.
+fn finish_deleting_day_22(cluster: &ControlPlane) {
     cluster
         .kubectl(&[
             "patch",

@@ -1,4 +1,6 @@
 //! Copies the backups of two sites to one storage. Their clusters and backups have the same names, and must not mix.
+//!
+//! A site (`eu` or `us`) is a Kubernetes cluster. Here one API server plays both in turn.
 
 use std::path::{Path, PathBuf};
 
@@ -59,6 +61,7 @@ fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> 
     write_backup(minio, site, site);
     pxc_objects::create_backup(kubernetes, &succeeded_backup(&cluster, "old"));
 
+    // `bed` is the context in the testbed's kubeconfig.
     let line =
         format!("backups --cluster {NAMESPACE}/db --context bed --storage old --copy-to new");
     let printed = testbed
@@ -105,6 +108,8 @@ pub(crate) fn each_restore_reads_the_data_of_its_own_cluster(testbed: &Testbed) 
     let minio = testbed.start_s3("copied-sites-minio", S3Options::default());
     minio.create_bucket("pxc").unwrap();
     create_prefix_key(testbed, &minio);
+
+    // An earlier release has already copied the backup of `us`. Only `us` may reuse that copy.
     write_backup(&minio, LEGACY_FOLDER, "us");
 
     let restores = SITES.map(|site| copy_site(testbed, &minio, site, &testbed.folder(NAMESPACE)));
@@ -122,7 +127,12 @@ pub(crate) fn each_restore_reads_the_data_of_its_own_cluster(testbed: &Testbed) 
             format!("it/{binlogs}/binlog_1"),
         ] {
             assert_eq!(minio.mc(&["cat", &object]).unwrap(), site);
-            assert_eq!(object.contains(LEGACY_FOLDER), site == "us", "{object}");
+            let should_reuse_legacy_copy = site == "us";
+            assert_eq!(
+                object.contains(LEGACY_FOLDER),
+                should_reuse_legacy_copy,
+                "{object}"
+            );
         }
     }
 }

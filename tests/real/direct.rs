@@ -1,6 +1,9 @@
 //! Runs the script of `plan --direct`, which suspends the GitOps controller and patches the live cluster.
 //!
 //! Here a parent `Kustomization` or `Application` deploys the suspended object, and must not undo the suspension.
+//!
+//! A cluster starts with 3 nodes, and the merged proposal sets 5. So its size shows whether the
+//! controller has resumed.
 
 use std::process::Output;
 use std::time::Duration;
@@ -127,6 +130,7 @@ fn assert_clusters(testbed: &Testbed, namespaces: &[&str], storage: &str, size: 
     }
 }
 
+/// Prints the script. `bed` is the context in the testbed's kubeconfig.
 const PLAN: &str = "leeward plan --storage minio --to new --direct --context bed";
 
 pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(testbed: &Testbed) {
@@ -166,14 +170,14 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
     };
 
     // Control: the parent undoes a plain `kubectl patch`.
-    let plain = r#"kubectl patch ks direct.direct-unset direct.direct-false -n flux-system --type merge -p '{"spec":{"suspend":true}}'"#;
-    run_successfully(testbed, &repository, plain);
+    let plain_suspend = r#"kubectl patch ks direct.direct-unset direct.direct-false -n flux-system --type merge -p '{"spec":{"suspend":true}}'"#;
+    run_successfully(testbed, &repository, plain_suspend);
     reconcile(&first);
     assert_eq!(suspended(), [false, false]);
     reconcile(&first);
 
     // A script for a site that deploys another folder changes nothing here.
-    let single = run_successfully(
+    let single_cluster_script = run_successfully(
         testbed,
         &repository,
         &format!("{PLAN} --cluster direct-unset/db"),
@@ -182,7 +186,7 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
         !run_script(
             testbed,
             &repository,
-            &single.replace("=./direct-unset", "=./other-site")
+            &single_cluster_script.replace("=./direct-unset", "=./other-site")
         )
         .status
         .success()
@@ -191,6 +195,7 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
 
     let script = run_successfully(testbed, &repository, PLAN);
     run_successfully(testbed, &repository, &script);
+    // The suspension and the patch must survive repeated reconciliations of the parent.
     for _ in 0..2 {
         reconcile(&first);
         assert_eq!(suspended(), [true, true]);
@@ -206,7 +211,7 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
     assert_clusters(testbed, &namespaces, "new", 5);
 
     // The parent manages its children again.
-    run_successfully(testbed, &repository, plain);
+    run_successfully(testbed, &repository, plain_suspend);
     reconcile(&merged);
     assert_eq!(suspended(), [false, false]);
 }
@@ -227,6 +232,7 @@ pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(
         )
     };
 
+    // The script must suspend the second parent too, because it would reset its child's annotation.
     let parents = ["running", "suspended"].map(create);
     let [mut unset, mut explicit] = namespaces.map(create);
     explicit["metadata"]["annotations"][skip] = "false".into();

@@ -79,20 +79,22 @@ fn create_trials(
     let mut trials = Vec::new();
 
     for test in tests {
+        // A test that will not run must not take a place in a start queue.
         let placeholder = ignored_trial(test, "needs tests/real/run".to_owned());
         if network_mode().is_none() || args.is_filtered_out(&placeholder) {
             trials.push(placeholder);
             continue;
         }
 
-        let trial = match test
+        let requirements_met = test
             .requirements
             .iter()
-            .try_for_each(|requirement| requirement.check())
-        {
+            .try_for_each(|requirement| requirement.check());
+        let trial = match requirements_met {
             Err(missing) if args.include_ignored => Trial::test(test.name, || Err(missing.into())),
             Err(missing) => ignored_trial(test, missing),
             Ok(()) if test.requirements.contains(&OPERATOR) => {
+                // Bind now, before a connection of another test can take one of the ports.
                 // If this fails, the test reports the error when it starts the operator.
                 operator::bind_mysql_ports();
                 queued_trial(test, &mut operator_queue, Arc::clone(testbed))

@@ -167,6 +167,35 @@ fn wait_for_key(cluster: &ControlPlane, access_key: &str) {
     }
 }
 
+/// Stores the Secret with the old key in each of the three ways.
+fn store_old_keys(testbed: &Testbed, work_tree: &Path) {
+    let encrypt =
+        format!("sops encrypt --filename-override {SOPS}/keys.yaml --output {SOPS}/keys.yaml");
+    let seal =
+        format!("kubeseal --format yaml --cert {SEALED}/sealed-secrets.pem > {SEALED}/keys.yaml");
+    let apply = "kubectl apply -f -".to_owned();
+    let keys =
+        "--from-literal=AWS_ACCESS_KEY_ID=old --from-literal=AWS_SECRET_ACCESS_KEY=old-secret";
+
+    for (namespace, store) in [(SOPS, encrypt), (SEALED, seal), (UNMANAGED, apply)] {
+        let create = format!(
+            "kubectl create secret generic keys {keys} -n {namespace} --dry-run=client -o yaml"
+        );
+        run_shell(testbed, work_tree, &format!("{create} | {store}"));
+    }
+}
+
+/// Creates an age key, gives Flux its private half, and returns its public half.
+fn create_age_key_for_flux(testbed: &Testbed, folder: &Path) -> String {
+    let printed = run_shell(testbed, folder, "age-keygen -o age.agekey");
+    run_shell(
+        testbed,
+        folder,
+        "kubectl create secret generic sops-age -n flux-system --from-file=age.agekey",
+    );
+    printed.split_whitespace().last().unwrap().to_owned()
+}
+
 pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Testbed) {
     let cluster = testbed.kubernetes();
     let flux = testbed.flux();
@@ -177,43 +206,17 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
     let (_controller, certificate) = start_sealed_secrets(testbed, cluster).unwrap();
 
     let folder = testbed.folder("published-keys");
-    let printed = run_shell(testbed, &folder, "age-keygen -o age.agekey");
-    let recipient = printed.split_whitespace().last().unwrap();
-    run_shell(
-        testbed,
-        &folder,
-        "kubectl create secret generic sops-age -n flux-system --from-file=age.agekey",
-    );
+    let recipient = create_age_key_for_flux(testbed, &folder);
 
     let repository = testbed.gitea().create_repository("published").unwrap();
     let work_tree = repository.folder();
     repository
         .push(
-            &prepare_repository(testbed, &minio.endpoint(), recipient, certificate),
+            &prepare_repository(testbed, &minio.endpoint(), &recipient, certificate),
             "three clusters",
         )
         .unwrap();
-
-    for (namespace, store) in [
-        (
-            SOPS,
-            format!("sops encrypt --filename-override {SOPS}/keys.yaml --output {SOPS}/keys.yaml"),
-        ),
-        (
-            SEALED,
-            format!(
-                "kubeseal --format yaml --cert {SEALED}/sealed-secrets.pem > {SEALED}/keys.yaml"
-            ),
-        ),
-        (UNMANAGED, "kubectl apply -f -".to_owned()),
-    ] {
-        let keys =
-            "--from-literal=AWS_ACCESS_KEY_ID=old --from-literal=AWS_SECRET_ACCESS_KEY=old-secret";
-        let create = format!(
-            "kubectl create secret generic keys {keys} -n {namespace} --dry-run=client -o yaml"
-        );
-        run_shell(testbed, work_tree, &format!("{create} | {store}"));
-    }
+    store_old_keys(testbed, work_tree);
 
     let push_and_reconcile = |message: &str| {
         let commit = repository.push(&FileTree::new(), message).unwrap();
@@ -290,7 +293,7 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
     );
 }
 
-/// A site whose Secret is encrypted in its own way, for its own recipient.
+/// A folder that deploys one cluster. Its Secret is encrypted in its own way, with its own age key.
 struct SopsSite {
     name: &'static str,
     file: &'static str,
@@ -336,21 +339,9 @@ fn list_sops_sites(access_key: &str, secret_key: &str) -> Vec<SopsSite> {
     ]
 }
 
-pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed: &Testbed) {
-    let access_key = "0123456789";
-    let secret_key = "only/on+loopback=";
-    let minio = testbed.start_s3("sops", S3Options::default());
-    minio.create_bucket("backups").unwrap();
-    minio
-        .create_user(access_key, secret_key, "readwrite")
-        .unwrap();
-
-    let work_tree = testbed.folder("sops-sites/repo");
+/// Writes the folder of each site with the old key, and the site's age key next to the work tree.
+fn write_encrypted_sites(testbed: &Testbed, work_tree: &Path, endpoint: &str) {
     let write = |path: &str, text: &str| std::fs::write(work_tree.join(path), text).unwrap();
-    write(
-        "../new.env",
-        &format!("AWS_ACCESS_KEY_ID={access_key}\nAWS_SECRET_ACCESS_KEY={secret_key}\n"),
-    );
 
     for SopsSite {
         name,
@@ -360,8 +351,7 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
     } in list_sops_sites("old", "old-secret")
     {
         let mut cluster = pxc_objects::sample_cluster("shop");
-        cluster["spec"]["backup"]["storages"] =
-            json!({"minio": pxc_objects::storage(&minio.endpoint())});
+        cluster["spec"]["backup"]["storages"] = json!({"minio": pxc_objects::storage(endpoint)});
         cluster["spec"]["backup"]["storages"]["minio"]["s3"]["bucket"] =
             format!("backups/{name}").into();
         let sources = match file {
@@ -373,7 +363,7 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
 
         run_shell(
             testbed,
-            &work_tree,
+            work_tree,
             &format!("mkdir {name} && age-keygen -o ../{name}.age"),
         );
         write(&format!("{name}/cluster.yaml"), &cluster.to_string());
@@ -387,12 +377,28 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
 
         run_shell(
             testbed,
-            &work_tree,
+            work_tree,
             &format!("sops encrypt {rules} --input-type json --in-place {name}/{file}"),
         );
     }
+}
 
-    // This rule would encrypt `kind` and `metadata`, and for one site only.
+pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed: &Testbed) {
+    let access_key = "0123456789";
+    let secret_key = "only/on+loopback=";
+    let minio = testbed.start_s3("sops", S3Options::default());
+    minio.create_bucket("backups").unwrap();
+    minio
+        .create_user(access_key, secret_key, "readwrite")
+        .unwrap();
+
+    let work_tree = testbed.folder("sops-sites/repo");
+    let new_key = format!("AWS_ACCESS_KEY_ID={access_key}\nAWS_SECRET_ACCESS_KEY={secret_key}\n");
+    std::fs::write(work_tree.join("../new.env"), new_key).unwrap();
+    write_encrypted_sites(testbed, &work_tree, &minio.endpoint());
+
+    // The printed commands must ignore this rule. It would encrypt `kind` and `metadata` too, and
+    // only the site `strings` could decrypt the result.
     run_shell(
         testbed,
         &work_tree,
@@ -434,6 +440,7 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
         let private_key = format!("export SOPS_AGE_KEY_FILE=../{name}.age;");
 
         for command in delivery["commands"].as_array().unwrap() {
+            // The Secret of `bare` holds nothing but the key, so replacing it needs no decryption.
             let setup = if name == "bare" { "" } else { &private_key };
             run_shell(
                 testbed,

@@ -1,6 +1,7 @@
 //! Tests `leeward key` on a real MinIO: creating a key, checking it, and revoking the old one once no Secret has it.
 //!
 //! Every run also checks that leeward prints no secret key.
+//! In the arguments of MinIO's client `mc`, `it` is the alias of the server.
 
 use std::collections::BTreeSet;
 use std::io::Write as _;
@@ -9,6 +10,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::git;
 use crate::testbed::Testbed;
 use crate::testbed::crashing_proxy::{CrashPlan, CrashingProxy};
@@ -118,6 +120,16 @@ impl KeyEnv {
         (output.status.code(), printed)
     }
 
+    /// Like [`Self::run_key`], with access to the Kubernetes cluster.
+    fn run_key_live(&self, testbed: &Testbed, file: &str, flag: &str) -> (Option<i32>, String) {
+        let kubeconfig = testbed.kubernetes().kubeconfig().display().to_string();
+        self.run_key(
+            testbed.leeward(&self.folder),
+            file,
+            &[flag, "--kubeconfig", &kubeconfig],
+        )
+    }
+
     /// Reads the secret key from a credentials file.
     fn read_secret_key(&self, file: &str) -> Option<String> {
         let text = std::fs::read_to_string(self.folder.join(file)).ok()?;
@@ -190,6 +202,17 @@ fn assert_key_can_back_up(minio: &S3Server, access: &str, secret: &str) {
     );
 }
 
+/// Puts a key into the Secret that the cluster backs up with.
+fn apply_secret(testbed: &Testbed, access_key: &str, secret_key: &str) {
+    let secret = json!({
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": "keys", "namespace": NAMESPACE},
+        "stringData": {"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key},
+    });
+    testbed.kubernetes().apply(&secret.to_string()).unwrap();
+}
+
 pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Testbed) {
     let cluster = testbed.kubernetes();
     pxc_objects::install_crds(cluster);
@@ -199,24 +222,34 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
     minio
         .create_user(OLD_KEY[0], OLD_KEY[1], "readwrite")
         .unwrap();
-    let apply_secret = |access: &str, secret: &str| {
-        let data = json!({"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret});
-        let object = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys", "namespace": NAMESPACE}, "stringData": data});
-        cluster.apply(&object.to_string()).unwrap();
-    };
     cluster.create_namespace(NAMESPACE).unwrap();
-    apply_secret(OLD_KEY[0], OLD_KEY[1]);
+    apply_secret(testbed, OLD_KEY[0], OLD_KEY[1]);
     cluster.apply(&env.cluster_manifest().to_string()).unwrap();
-    let kubeconfig = cluster.kubeconfig().display().to_string();
-    let run = |file: &str, extra_args: &str| {
-        env.run_key(
-            testbed.leeward(&env.folder),
-            file,
-            &[extra_args, "--kubeconfig", &kubeconfig],
-        )
-    };
 
-    let run_live = |extra_args: &str| run("../new.env", extra_args);
+    assert_diagnose_suggests_a_new_key(testbed, &env);
+    create_and_check_new_key(testbed, &env);
+    let new_access_key = env.created_keys().pop_first().unwrap();
+    let new_secret = env.read_secret_key("../new.env").unwrap();
+
+    // The old key cannot be revoked until the Secret has the new one.
+    let (code, printed) = env.run_key_live(testbed, "../new.env", "--revoke");
+    assert!(
+        code == Some(REFUSED) && printed.contains("Secret `keyed/keys` still has the old key"),
+        "{printed}"
+    );
+    apply_secret(testbed, &new_access_key, &new_secret);
+    assert_key_can_back_up(minio, &new_access_key, &new_secret);
+    revoke_old_key_twice(testbed, &env);
+
+    let next_access_key = replace_created_key(testbed, &env, &new_access_key);
+    replace_with_manual_key(testbed, &env, &next_access_key);
+    assert_secret_is_only_in_its_file(testbed, &env, &new_secret);
+}
+
+/// Disables the old key for one run of `diagnose`, which must suggest `leeward key`.
+fn assert_diagnose_suggests_a_new_key(testbed: &Testbed, env: &KeyEnv) {
+    let minio = &env.minio;
+    let kubeconfig = testbed.kubernetes().kubeconfig().display().to_string();
 
     minio
         .mc(&["admin", "user", "disable", "it", OLD_KEY[0]])
@@ -246,8 +279,11 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
     minio
         .mc(&["admin", "user", "enable", "it", OLD_KEY[0]])
         .unwrap();
+}
 
-    let (code, printed) = run_live("--read-secrets");
+/// Creates a key in `new.env`. A second run only checks that key.
+fn create_and_check_new_key(testbed: &Testbed, env: &KeyEnv) {
+    let (code, printed) = env.run_key_live(testbed, "../new.env", "--read-secrets");
     assert!(
         code == Some(0) && printed.contains("Made a key and wrote it to ../new.env"),
         "{printed}"
@@ -263,34 +299,28 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
         "{printed}"
     );
 
-    let allowed = printed
+    let allowed_requests = printed
         .lines()
         .filter(|line| line.ends_with("  allowed"))
         .count();
     assert!(
-        allowed == 9 && printed.contains("ListObjectsV2 elsewhere  refused, as it should be"),
+        allowed_requests == 9
+            && printed.contains("ListObjectsV2 elsewhere  refused, as it should be"),
         "{printed}"
     );
     assert_eq!(env.created_keys().len(), 1);
     assert_eq!(
-        minio.objects("pxc-a", "").unwrap(),
+        env.minio.objects("pxc-a", "").unwrap(),
         [],
         "the test removes what it writes"
     );
+}
 
-    let (code, printed) = run_live("--revoke");
-    assert!(
-        code == Some(3) && printed.contains("Secret `keyed/keys` still has the old key"),
-        "{printed}"
-    );
-
-    let access = env.created_keys().pop_first().unwrap();
-    let new_secret = env.read_secret_key("../new.env").unwrap();
-    apply_secret(&access, &new_secret);
-    assert_key_can_back_up(minio, &access, &new_secret);
-
+/// Revokes the old key. The second run finds nothing left to do.
+fn revoke_old_key_twice(testbed: &Testbed, env: &KeyEnv) {
+    let revoke = || env.run_key_live(testbed, "../new.env", "--revoke");
     let old_key_works = || {
-        minio
+        env.minio
             .client(OLD_KEY[0], OLD_KEY[1])
             .unwrap()
             .args(["ls", "it/pxc-a"])
@@ -301,7 +331,7 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
     };
 
     assert!(old_key_works(), "nothing was disabled yet");
-    let (code, printed) = run_live("--revoke");
+    let (code, printed) = revoke();
     assert!(
         code == Some(0)
             && printed.contains("Disabled the old key: minio-a. No Secret of 1 cluster has it"),
@@ -309,52 +339,63 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
     );
     assert!(!old_key_works());
 
-    let (code, printed) = run_live("--revoke");
+    let (code, printed) = revoke();
     assert!(
         code == Some(0) && printed.contains("The old key was disabled already"),
         "{printed}"
     );
+}
 
-    // Replace leeward's own key. It is disabled and keeps its policy.
-    assert_eq!(run("../next.env", "--read-secrets").0, Some(0));
+/// Replaces a key that leeward created, and returns the access key of the replacement. The
+/// replaced key is disabled and keeps its policy.
+fn replace_created_key(testbed: &Testbed, env: &KeyEnv, replaced: &str) -> String {
+    let (code, printed) = env.run_key_live(testbed, "../next.env", "--read-secrets");
+    assert_eq!(code, Some(0), "{printed}");
     let next = env
         .created_keys()
         .into_iter()
-        .find(|key| *key != access)
+        .find(|key| key != replaced)
         .unwrap();
-    apply_secret(&next, &env.read_secret_key("../next.env").unwrap());
-    let (code, printed) = run("../next.env", "--revoke");
+    apply_secret(testbed, &next, &env.read_secret_key("../next.env").unwrap());
 
+    let (code, printed) = env.run_key_live(testbed, "../next.env", "--revoke");
     assert!(
         code == Some(0) && printed.contains("Disabled the old key"),
         "{printed}"
     );
 
-    let account = minio
-        .mc(&["admin", "user", "svcacct", "info", "it", &access, "--json"])
+    let account = env
+        .minio
+        .mc(&["admin", "user", "svcacct", "info", "it", replaced, "--json"])
         .unwrap();
     assert!(
         account.contains("\"off\"") && account.contains("pxc-a/c1/*"),
         "{account}"
     );
 
-    // A key that a user created can be the replacement too.
+    next
+}
+
+/// Switches to a key that a user created, then tries to revoke leeward's key, another user's key
+/// and the root user's key.
+fn replace_with_manual_key(testbed: &Testbed, env: &KeyEnv, created_key: &str) {
+    let minio = &env.minio;
     minio
         .create_user("by-hand", "made-by-hand-1", "readwrite")
         .unwrap();
-    apply_secret("by-hand", "made-by-hand-1");
+    apply_secret(testbed, "by-hand", "made-by-hand-1");
     let revoke_with_manual_key = |old: &str| {
         let text = format!(
             "AWS_ACCESS_KEY_ID=by-hand\nAWS_SECRET_ACCESS_KEY=made-by-hand-1\nOLD_ACCESS_KEY_ID={old}\n"
         );
         std::fs::write(env.sibling_path("by-hand.env"), text).unwrap();
-        run("../by-hand.env", "--revoke")
+        env.run_key_live(testbed, "../by-hand.env", "--revoke")
     };
 
     minio
         .create_user("older", "made-by-hand-2", "readwrite")
         .unwrap();
-    for old in [&next, "older"] {
+    for old in [created_key, "older"] {
         let (code, printed) = revoke_with_manual_key(old);
         assert!(
             code == Some(0) && printed.contains("Disabled the old key"),
@@ -365,19 +406,21 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
     // The root user cannot be disabled.
     let (code, printed) = revoke_with_manual_key(ROOT_USER);
     assert!(
-        code == Some(4) && printed.contains("the old key is that of the storage's root user"),
+        code == Some(EXTERNAL)
+            && printed.contains("the old key is that of the storage's root user"),
         "{printed}"
     );
+}
 
-    // The secret key is only in its credentials file, and not in a temporary file or a Git object.
+/// Asserts that a secret key is in `new.env`, and not in a temporary file or a Git object.
+fn assert_secret_is_only_in_its_file(testbed: &Testbed, env: &KeyEnv, secret: &str) {
     assert_eq!(
-        files_containing(env.folder.parent().unwrap(), &new_secret),
+        files_containing(env.folder.parent().unwrap(), secret),
         [env.sibling_path("new.env")]
     );
-    assert!(files_containing(&testbed.folder("tmp"), &new_secret).is_empty());
+    assert!(files_containing(&testbed.folder("tmp"), secret).is_empty());
     assert!(
-        !git::run(&env.folder, &["cat-file", "--batch-all-objects", "--batch"])
-            .contains(&new_secret)
+        !git::run(&env.folder, &["cat-file", "--batch-all-objects", "--batch"]).contains(secret)
     );
 }
 
@@ -410,6 +453,7 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
             .success()
     };
 
+    // A second key of the old key's user. It stops working when that user is disabled.
     let child = ["child", "child-on-loopback"];
     let earlier = "it/earlier/2025/db-full.md5";
     let copy = "it/pxc-a/copies/spared/db/eu/old/db-full.md5";
@@ -448,13 +492,8 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
     cluster.apply(&manifest).unwrap();
     pxc_objects::create_backup(cluster, &orphaned_backup(namespace, minio));
 
-    let kubeconfig = cluster.kubeconfig().display().to_string();
     let expect = |flag: &str, code: i32, message: &str| {
-        let (actual, output) = env.run_key(
-            testbed.leeward(&env.folder),
-            "../new.env",
-            &[flag, "--kubeconfig", &kubeconfig],
-        );
+        let (actual, output) = env.run_key_live(testbed, "../new.env", flag);
         assert!(actual == Some(code) && output.contains(message), "{output}");
     };
 
@@ -480,12 +519,20 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
         .unwrap();
     writeln!(file, "OLD_ACCESS_KEY_ID={}", OLD_KEY[0]).unwrap();
 
-    expect("--revoke", 3, "is not known to work in `earlier/2025`");
+    expect(
+        "--revoke",
+        REFUSED,
+        "is not known to work in `earlier/2025`",
+    );
     expect("--read-secrets", 0, "added `earlier/2025` to the policy");
     assert!(succeeds(new, &["cat", earlier]) && succeeds(new, &["cat", copy]));
     assert!(!succeeds(new, &["pipe", "it/earlier/other/object"]));
 
-    expect("--revoke", 3, "1 of its access keys would stop with it");
+    expect(
+        "--revoke",
+        REFUSED,
+        "1 of its access keys would stop with it",
+    );
     assert!(succeeds(child, &["cat", earlier]) && succeeds(OLD_KEY, &["cat", earlier]));
 
     minio
@@ -503,6 +550,7 @@ pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testb
     let mut runs = 0;
     let mut reported = String::new();
 
+    // Crash the server one connection later each time, until leeward finishes before the crash.
     for delivers_last_request in [false, true] {
         for step in 1.. {
             *proxy.plan.lock().unwrap() = CrashPlan {
@@ -517,8 +565,8 @@ pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testb
             );
             reported += &printed;
 
-            let (again, printed) = env.run_key(leeward(), &file, &[]);
-            assert_eq!(again, Some(0), "{file}: {printed}");
+            let (rerun_code, printed) = env.run_key(leeward(), &file, &[]);
+            assert_eq!(rerun_code, Some(0), "{file}: {printed}");
             runs += 1;
             assert_eq!(
                 env.created_keys().len(),

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
 use crate::testbed::flux::{deployer_name, kustomization};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
@@ -28,6 +29,13 @@ const CASES: [(&str, [&str; 2]); 6] = [
     ("whole", ["unchanged", "change"]),
 ];
 
+/// The state of the repository, relative to the commit that moves the object.
+#[derive(Clone, Copy, PartialEq)]
+enum Phase {
+    Before,
+    After,
+}
+
 fn namespace(case: &str) -> String {
     format!("moved-{case}")
 }
@@ -45,7 +53,7 @@ fn folder_files(case: &str, side: &str, moved: Option<&str>) -> FileTree {
 }
 
 /// Returns the `Kustomizations` of a case, before or after the move.
-fn owners(repository: &GiteaRepo<'_>, case: &str, is_after: bool) -> Vec<Value> {
+fn owners(repository: &GiteaRepo<'_>, case: &str, phase: Phase) -> Vec<Value> {
     let [from, to] = ["from", "to"].map(|side| format!("{case}/{side}"));
     let mut source = kustomization(repository, &from);
     let mut destination = kustomization(repository, &to);
@@ -55,7 +63,7 @@ fn owners(repository: &GiteaRepo<'_>, case: &str, is_after: bool) -> Vec<Value> 
         "first" => source["spec"]["dependsOn"] = depends_on(&to),
         "second" => destination["spec"]["dependsOn"] = depends_on(&from),
         "half" | "whole" => {
-            let folder = if is_after { &to } else { &from };
+            let folder = if phase == Phase::After { &to } else { &from };
             source["spec"]["path"] = format!("./{folder}").into();
             return vec![source];
         }
@@ -66,10 +74,10 @@ fn owners(repository: &GiteaRepo<'_>, case: &str, is_after: bool) -> Vec<Value> 
 }
 
 /// Returns the files of all cases, before or after the move.
-fn tree(repository: &GiteaRepo<'_>, is_after: bool) -> FileTree {
+fn tree(repository: &GiteaRepo<'_>, phase: Phase) -> FileTree {
     let mut tree = FileTree::new();
     for (case, _) in CASES {
-        let (with_object, without_object, value) = if is_after {
+        let (with_object, without_object, value) = if phase == Phase::After {
             ("to", "from", "new")
         } else {
             ("from", "to", "old")
@@ -79,7 +87,7 @@ fn tree(repository: &GiteaRepo<'_>, is_after: bool) -> FileTree {
             tree.extend(folder_files(case, without_object, None));
         }
 
-        for (index, owner) in owners(repository, case, is_after).iter().enumerate() {
+        for (index, owner) in owners(repository, case, phase).iter().enumerate() {
             tree.insert(format!("owners/{case}-{index}.json"), owner.to_string());
         }
     }
@@ -101,7 +109,7 @@ fn predicted_actions(
     let report: Value = serde_json::from_str(&text)
         .map_err(|error| format!("{error}: {output:?}"))
         .unwrap();
-    assert_eq!(output.status.code(), Some(1), "{text}");
+    assert_eq!(output.status.code(), Some(FOUND), "{text}");
 
     let mut by_case: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for root in report["roots"].as_array().unwrap() {
@@ -153,16 +161,17 @@ pub(crate) fn predicts_whether_flux_keeps_or_recreates_a_moved_object(testbed: &
     }
 
     let repository = testbed.gitea().create_repository("moved").unwrap();
-    let kustomizations = |is_after| {
+    let kustomizations = |phase| {
         CASES
             .iter()
-            .flat_map(|(case, _)| owners(&repository, case, is_after))
+            .flat_map(|(case, _)| owners(&repository, case, phase))
             .collect::<Vec<_>>()
     };
     let first = repository
-        .push(&tree(&repository, false), "before")
+        .push(&tree(&repository, Phase::Before), "before")
         .unwrap();
-    flux.deploy(&repository, &kustomizations(false)).unwrap();
+    flux.deploy(&repository, &kustomizations(Phase::Before))
+        .unwrap();
     reconcile_all(testbed, &repository, &first);
     let before: Vec<_> = CASES
         .iter()
@@ -175,7 +184,9 @@ pub(crate) fn predicts_whether_flux_keeps_or_recreates_a_moved_object(testbed: &
         .unwrap();
     repository.git(&["checkout", "-q", "-b", "change"]).unwrap();
     repository.git(&["rm", "-q", "-r", "whole/from"]).unwrap();
-    repository.push(&tree(&repository, true), "after").unwrap();
+    repository
+        .push(&tree(&repository, Phase::After), "after")
+        .unwrap();
 
     // The folder that loses the object sorts before the one that gets it.
     let expected: BTreeMap<String, Vec<String>> = CASES
@@ -185,7 +196,8 @@ pub(crate) fn predicts_whether_flux_keeps_or_recreates_a_moved_object(testbed: &
 
     repository.merge("change", "after").unwrap();
     repository.git(&["fetch", "-q", "origin"]).unwrap();
-    flux.deploy(&repository, &kustomizations(true)).unwrap();
+    flux.deploy(&repository, &kustomizations(Phase::After))
+        .unwrap();
     reconcile_all(
         testbed,
         &repository,
@@ -196,8 +208,8 @@ pub(crate) fn predicts_whether_flux_keeps_or_recreates_a_moved_object(testbed: &
         let (new_uid, value) = read_moved_object(testbed, case);
         assert_eq!(value, "new", "{case}");
         match actions {
-            ["delete", _] => assert_ne!(new_uid, uid, "{case}: it was handed over"),
-            ["unchanged", _] => assert_eq!(new_uid, uid, "{case}: it was recreated"),
+            ["delete", _] => assert_ne!(new_uid, uid, "{case}: must be recreated"),
+            ["unchanged", _] => assert_eq!(new_uid, uid, "{case}: must be kept"),
             _ => {}
         }
     }

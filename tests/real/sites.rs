@@ -1,5 +1,8 @@
 //! A whole incident on two API servers that each run Flux and a cluster `shop/db`. No operator runs: the test writes the
 //! status of each Backup.
+//!
+//! Each API server is a site, `eu` or `us`, with a folder and a kubeconfig context of that name.
+//! `us:shop/db` is the cluster in the folder `us`. Backups move from storage `old` to `new` and back.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -7,6 +10,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::{FOUND, REFUSED};
 use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup};
 use crate::testbed::Testbed;
 use crate::testbed::flux::FluxControllers;
@@ -67,6 +71,7 @@ struct TwoSiteIncident<'a> {
 }
 
 impl TwoSiteIncident<'_> {
+    /// Runs leeward, asserts its exit code, and returns its JSON report.
     #[track_caller]
     fn run(&self, code: i32, line: &str) -> Value {
         let mut leeward = self.testbed.leeward(self.repository.folder());
@@ -80,6 +85,7 @@ impl TwoSiteIncident<'_> {
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
+    /// Proposes a stage, merges it, and waits until both sites have applied it.
     #[track_caller]
     fn merge(&self, stage: &str, flags: &str) {
         self.run(
@@ -142,8 +148,12 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
         );
     }
 
-    incident.run(3, "verify --cluster us:shop/db --context eu --test-backup");
-    let verdict = incident.run(1, "verify --cluster us:shop/db --timeout 0");
+    // The context of the other site is refused. Without `--context`, leeward picks the right one.
+    incident.run(
+        REFUSED,
+        "verify --cluster us:shop/db --context eu --test-backup",
+    );
+    let verdict = incident.run(FOUND, "verify --cluster us:shop/db --timeout 0");
     assert_eq!(
         [
             &verdict["checks"][2]["name"],
@@ -161,7 +171,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
             &format!("plan --stage {stage} --context eu --cluster eu:shop/db"),
         );
         incident.run(
-            3,
+            REFUSED,
             &format!("plan --stage {stage} --context eu --cluster us:shop/db"),
         );
 
@@ -184,7 +194,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
             &format!("plan --stage cleanup --context eu --config {config} --cluster eu:shop/db"),
         );
         incident.run(
-            3,
+            REFUSED,
             &format!("propose --stage cleanup --context eu --config {config}"),
         );
     }

@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::controllers::config_map;
 use crate::testbed::Testbed;
 use crate::testbed::pxc_objects;
-use crate::testbed::s3_server::{Drives, S3Options, wait_for_quorum};
+use crate::testbed::s3_server::{Drives, S3Options, wait_for_quorum_loss};
 use crate::testbed::wait::wait_until;
 
 pub(crate) fn api_server_accepts_the_crds_and_a_cluster(testbed: &Testbed) {
@@ -112,6 +112,7 @@ pub(crate) fn minio_enforces_policies_and_keeps_objects_across_a_restart(testbed
             .success()
     };
 
+    // `it` is the alias under which `mc` knows the server.
     assert!(put("writer", "it/pxc/c1/second"));
     assert!(!put("writer", "it/pxc/c2/third"));
     assert!(!put("nobody", "it/pxc/c1/x"));
@@ -138,12 +139,13 @@ pub(crate) fn minio_rejects_writes_without_quorum_or_space(testbed: &Testbed) {
     let four_drives = testbed.start_s3("smoke-four", with_drives(Drives::Four));
     four_drives.create_bucket("pxc").unwrap();
     (1..=3).for_each(|number| std::fs::remove_dir_all(four_drives.drive(number)).unwrap());
-    wait_for_quorum(&four_drives, false).unwrap();
+    wait_for_quorum_loss(&four_drives).unwrap();
     assert!(four_drives.put("pxc", "x", b"one").is_err());
 
     let waiting = testbed.start_s3("smoke-waiting", with_drives(Drives::Missing));
-    assert!(wait_for_quorum(&waiting, false).is_ok() && waiting.create_bucket("pxc").is_err());
+    assert!(wait_for_quorum_loss(&waiting).is_ok() && waiting.create_bucket("pxc").is_err());
 
+    // 96 MiB do not fit on the small drive of 64 MiB.
     let small = testbed.start_s3("smoke-small", with_drives(Drives::Small));
     small.create_bucket("pxc").unwrap();
     let error = small.put("pxc", "large", &vec![0; 96 << 20]).unwrap_err();

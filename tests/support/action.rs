@@ -34,7 +34,10 @@ pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Co
         let input = expression
             .strip_prefix("${{ inputs.")
             .and_then(|rest| rest.strip_suffix(" }}"));
-        bash.env(variable, input.map_or(expression, input_value));
+        match input {
+            Some(name) => bash.env(variable, input_value(name)),
+            None => bash.env(variable, expression),
+        };
     }
 
     bash

@@ -52,6 +52,7 @@ pub(crate) fn serve(root: &Path, request: &Request) -> Response {
     for header in cgi_headers {
         let value = String::from_utf8_lossy(header.value).into_owned();
         if header.name == "Status" {
+            // CGI gives the status as a header, such as `Status: 404 Not Found`.
             status = value[..3].parse().unwrap();
         } else {
             headers.push((header.name.to_ascii_lowercase(), value));
@@ -79,6 +80,7 @@ pub(crate) fn error(status: u16) -> Response {
 
 /// Rejects the push of a single branch with the given reason, as described in `gitprotocol-pack(5)`.
 pub(crate) fn reject_push(request: &Request, reason: &str) -> Response {
+    // A packet starts with its length as four hex digits, which count towards that length.
     let packet = |text: &str| format!("{:04x}{text}", text.len() + 4);
 
     // The request starts with `OLD_ID NEW_ID REF\0`.

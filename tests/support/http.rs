@@ -162,6 +162,7 @@ impl Response {
             panic!("{self:?} has no headers")
         };
 
+        // Clients ignore the reason phrase, so `X` serves for every status.
         let mut lines = vec![format!("HTTP/1.1 {status} X")];
         lines.extend(
             headers
@@ -319,6 +320,7 @@ pub(crate) fn closed_port() -> u16 {
 /// Reads the next request. Returns `None` if the client disconnects or does not speak HTTP.
 fn read_request(reader: &mut impl BufRead) -> Option<Request> {
     let mut head = Vec::new();
+    // Read line by line until the headers are complete, so that the body stays in the reader.
     let mut request = loop {
         if reader.read_until(b'\n', &mut head).ok()? == 0 {
             return None;
@@ -394,6 +396,7 @@ fn write_response(
         Response::Raw(bytes) => stream.write_all(bytes)?,
         Response::Disconnect => {}
         Response::Stall => {
+            // Reading blocks until the client closes the connection.
             io::copy(stream, &mut io::sink())?;
         }
         Response::Streamed { parts, pause } => {

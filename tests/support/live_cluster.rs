@@ -134,6 +134,7 @@ fn storage(host: &str, bucket: &str) -> Value {
 pub(crate) fn scheduled_backup(name: &str, storage: &str, created: &str, state: &str) -> Value {
     let mut status = json!({"state": state, "destination": format!("s3://pxc-a/{name}-full"), "storage_type": "s3"});
     if state == "Succeeded" {
+        // Replace the minutes: `03:00:00` becomes `03:07:00`.
         status["completed"] = created.replace(":00:", ":07:").into();
         status["latestRestorableTime"] = created.replace(":00:", ":30:").into();
     }
@@ -162,9 +163,9 @@ pub(crate) fn backup_pod(
     backup_name: &str,
     created: &str,
     phase: &str,
-    state: &Value,
+    container_status: &Value,
 ) -> Value {
-    let mut status = state.clone();
+    let mut status = container_status.clone();
     status["name"] = "xtrabackup".into();
     json!({
         "apiVersion": "v1",
@@ -193,8 +194,8 @@ pub(crate) fn failed_container(finished_at: &str) -> Value {
     })
 }
 
-pub(crate) fn backup_job(backup_name: &str, failure: Option<&str>) -> Value {
-    let conditions: Vec<Value> = failure
+pub(crate) fn backup_job(backup_name: &str, failure_reason: Option<&str>) -> Value {
+    let conditions: Vec<Value> = failure_reason
         .iter()
         .map(|reason| json!({"type": "Failed", "status": "True", "reason": reason}))
         .collect();
@@ -213,14 +214,14 @@ pub(crate) fn backup_job(backup_name: &str, failure: Option<&str>) -> Value {
 }
 
 /// Returns the pod of the binlog collector, with this container status.
-pub(crate) fn collector_pod(state: &Value) -> Value {
-    let mut status = state.clone();
+pub(crate) fn collector_pod(container_status: &Value) -> Value {
+    let mut status = container_status.clone();
     status["name"] = "pitr".into();
     json!({
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {
-            "name": "cluster1-pitr-7d9c-abcde",
+            "name": COLLECTOR_POD,
             "namespace": "pxc",
             "creationTimestamp": "2026-11-01T00:00:00Z",
         },

@@ -261,7 +261,8 @@ impl TestRepo {
         self.leeward_with_env(args, &[])
     }
 
-    /// Runs leeward with the output of `--details`. Uses the variable, so that suggested commands lack the flag.
+    /// Runs leeward with the output of `--details`. Sets `LEEWARD_DETAILS` instead of the flag,
+    /// which leeward would repeat in the commands that it suggests.
     pub(crate) fn leeward_details(&self, args: &[&str]) -> Run {
         self.leeward_with_env(args, &[("LEEWARD_DETAILS", "1")])
     }

@@ -60,6 +60,7 @@ impl S3State {
         if request.path.starts_with("/minio/health/") {
             Response::new(200, "")
         } else if request.query.starts_with("uploads=") {
+            // The start of a multipart upload.
             Response::new(200, "<X><UploadId>u</UploadId></X>")
         } else if reads_marker(request) {
             Response::new(200, self.last_upload.clone())

@@ -47,6 +47,7 @@ pub(crate) fn first_schema_difference(
         ));
     }
 
+    // Compare the children: named fields, list items (`[]`) and map values (`{}`).
     let fields = left
         .fields()
         .map(|(name, field)| (format!("{path}.{name}"), Some(field), right.child(name)));
@@ -60,6 +61,7 @@ pub(crate) fn first_schema_difference(
         .find_map(|(path, left, right)| match (left, right) {
             (Some(left), Some(right)) => first_schema_difference(&path, left, right, node_count),
             (None, None) => None,
+            // Only one side has this child.
             _ => Some(path),
         })
 }

@@ -1,4 +1,7 @@
-//! A repository in which the roots `eu` and `us` deploy a cluster `shop/db` from one base, with identical storages.
+//! A repository for two sites (Kubernetes clusters), `eu` and `us`.
+//!
+//! Each site deploys the folder of the same name, called its root. Both roots include the folder
+//! `base`, so both get a database cluster `shop/db` with identical storages.
 
 use std::collections::BTreeMap;
 
@@ -119,15 +122,12 @@ impl TwoSites {
         let args: Vec<&str> = line.split_whitespace().skip(1).collect();
         let run = self.repo.leeward_details(&args).success();
 
-        for branch in self
-            .repo
-            .git(&[
-                "for-each-ref",
-                "--format=%(refname:short)",
-                "refs/heads/leeward",
-            ])
-            .lines()
-        {
+        let branches = self.repo.git(&[
+            "for-each-ref",
+            "--format=%(refname:short)",
+            "refs/heads/leeward",
+        ]);
+        for branch in branches.lines() {
             self.repo.fast_forward(branch);
             self.repo.git(&["branch", "-q", "-d", branch]);
         }
@@ -197,6 +197,7 @@ pub(crate) fn succeeded_backup(cluster: &Value, storage: &str) -> Value {
 /// Merges one kubeconfig for each of [`SITES`] into one with a context for each site. The current context is `eu`.
 pub(crate) fn merge_kubeconfigs(texts: [String; 2]) -> String {
     let configs = texts.map(|text| serde_yaml::from_str::<Value>(&text).unwrap());
+    // Takes the first entry of `list` from each kubeconfig, and names it after the site.
     let entries = |list: &str, field: &str| -> Value {
         SITES
             .iter()

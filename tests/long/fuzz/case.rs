@@ -31,6 +31,7 @@ pub(crate) fn generate_case(seed: u64) -> CaseFiles {
     if random.one_in(3) {
         base.push_str(&transformers(&mut random, &mut objects, &mut files, "base"));
     }
+    // If `transformers` chose `vars`, it also wrote a Deployment that uses them.
     if files.contains_key("base/vars.yaml") {
         base = base.replacen("resources:\n", "resources:\n- vars.yaml\n", 1);
     }
@@ -184,6 +185,7 @@ fn transformers(
         out.push_str(&features::advanced_fields(random, objects, files, folder));
     }
 
+    // kustomize rejects an empty kustomization, which a component would otherwise be.
     if out.is_empty() {
         "namePrefix: q-\n".to_owned()
     } else {
@@ -242,8 +244,8 @@ fn patch_entry(
     files: &mut CaseFiles,
     file: &str,
 ) -> String {
-    let is_json = random.one_in(3);
-    let text = if is_json {
+    let is_json_patch = random.one_in(3);
+    let text = if is_json_patch {
         json_patch(random)
     } else {
         strategic_merge_patch(random, objects)
@@ -264,7 +266,8 @@ fn patch_entry(
         _ => format!("- patch: {}\n", double_quoted(&text)),
     };
 
-    if is_json || random.one_in(3) {
+    // A JSON patch always needs a target. A strategic merge patch can name its object itself.
+    if is_json_patch || random.one_in(3) {
         let object = &objects[random.below(objects.len())];
         let target = match random.below(6) {
             0 => format!("kind: {}", object.kind),
@@ -282,7 +285,7 @@ fn patch_entry(
         out.push_str(&format!("  target: {{{target}}}\n"));
     }
 
-    if !is_json && random.one_in(6) {
+    if !is_json_patch && random.one_in(6) {
         out.push_str(random.pick(&[
             "  options: {allowNameChange: true}\n",
             "  options: {allowKindChange: true}\n",
@@ -420,9 +423,9 @@ fn json_patch(random: &mut Random) -> String {
 
         let from = "/metadata/labels/last";
         if is_json {
-            let comma = if index == 0 { "[" } else { "," };
+            let separator = if index == 0 { "[" } else { "," };
             out.push_str(&format!(
-                "{comma}{{\"op\": \"{operation}\", \"path\": \"{path}\", \"from\": \"{from}\", \"value\": {value}}}\n"
+                "{separator}{{\"op\": \"{operation}\", \"path\": \"{path}\", \"from\": \"{from}\", \"value\": {value}}}\n"
             ));
         } else {
             out.push_str(&format!("- op: {operation}\n  path: {path}\n"));

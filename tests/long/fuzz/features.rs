@@ -2,6 +2,8 @@
 //! and `transformers`.
 //!
 //! Each function returns YAML for the kustomization in `folder`, and adds any file that this YAML needs to `files`.
+//! `folder` is `base`, `part` (a component) or `over` (the overlay). Its first letter keeps generated
+//! names apart. A choice that is listed several times is picked more often.
 #![expect(
     clippy::format_push_string,
     reason = "text is built piece by piece, speed does not matter"
@@ -9,7 +11,7 @@
 
 use crate::fuzz::case::CaseFiles;
 use crate::fuzz::objects::{GeneratedObject, NAMES};
-use crate::fuzz::yaml::{YamlGenerator, double_quoted};
+use crate::fuzz::yaml::double_quoted;
 use crate::support::random::Random;
 
 /// Values that need quoting, escaping or folding in YAML.
@@ -178,6 +180,7 @@ fn sources(random: &mut Random, stem: &str, files: &mut CaseFiles, folder: &str)
             .map(|_| TEXTS[random.below(TEXTS.len())])
             .collect();
         files.insert(format!("{folder}/{file}"), text);
+        // `F` stands for the file's name.
         out.push_str(&format!(
             "  files: [{}]\n",
             random
@@ -355,8 +358,6 @@ fn name_references(random: &mut Random) -> String {
 fn selector(random: &mut Random, objects: &[GeneratedObject]) -> String {
     let object = &objects[random.below(objects.len())];
     match random.below(10) {
-        8 => format!("name: '{}.*'", &object.name[..1]),
-        9 => format!("kind: '{}|Foo', name: '.*-.*'", object.kind),
         0 => format!("kind: {}", object.kind),
         1 => format!("name: {}", object.name),
         2 => format!(
@@ -364,6 +365,8 @@ fn selector(random: &mut Random, objects: &[GeneratedObject]) -> String {
             object.kind,
             object.namespace.unwrap_or("default")
         ),
+        8 => format!("name: '{}.*'", &object.name[..1]),
+        9 => format!("kind: '{}|Foo', name: '.*-.*'", object.kind),
         _ => format!("kind: {}, name: {}", object.kind, object.name),
     }
 }
@@ -503,11 +506,10 @@ fn variables(
     let mut out = "vars:\n".to_owned();
     for name in ["A", "B"].iter().take(1 + random.below(2)) {
         let object = objects[random.below(objects.len())].clone();
-        let namespace = object
-            .namespace
-            .filter(|_| random.one_in(2))
-            .map(|text| format!(", namespace: {text}"))
-            .unwrap_or_default();
+        let namespace = match object.namespace {
+            Some(namespace) if random.one_in(2) => format!(", namespace: {namespace}"),
+            _ => String::new(),
+        };
         out.push_str(&format!(
             "- name: {}{name}\n  objref: {{apiVersion: {}, kind: {}, name: {}{namespace}}}\n",
             &folder[..1],
@@ -524,28 +526,24 @@ fn variables(
         }
     }
 
-    let yaml = YamlGenerator {
-        random,
-        anchors: Vec::new(),
-    };
     let mut text = format!(
         "apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: vars-{folder}\nspec:\n  template:\n    spec:\n      containers:\n      - name: c\n        args:\n"
     );
 
-    for _ in 0..=yaml.random.below(3) {
+    for _ in 0..=random.below(3) {
+        // `$(oA)` is the variable `A` of the folder `over`. Other pieces are escapes or plain text.
         let pieces = [
             "$(oA)", "$(bA)", "$(pA)", "$$", "$(bB)x", "-", "$", "$(", ")", "on", "1",
         ];
-        let value: String = (0..=yaml.random.below(3))
-            .map(|_| yaml.random.pick(&pieces))
+        let value: String = (0..=random.below(3))
+            .map(|_| random.pick(&pieces))
             .collect();
         text.push_str(&format!("        - {}\n", double_quoted(&value)));
     }
 
     text.push_str(&format!(
         "        env:\n        - {{name: E, value: {}}}\n",
-        yaml.random
-            .pick(&["$(oA)", "\"$(bA)\"", "$(bB)-x", "1", "null"])
+        random.pick(&["$(oA)", "\"$(bA)\"", "$(bB)-x", "1", "null"])
     ));
     files.insert(format!("{folder}/vars.yaml"), text);
 
@@ -586,7 +584,9 @@ fn plugins(
             _ => "kind: NamespaceTransformer".to_owned(),
         };
 
+        // A plugin selects what it changes either with a target or with field specs.
         let needs_field_specs = !body.contains("target");
+        // The namespace transformer takes its value from its own `metadata.namespace`.
         let name = if body.contains("Namespace") {
             "t, namespace: ns"
         } else {

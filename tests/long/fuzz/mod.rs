@@ -101,7 +101,8 @@ fn run_case(oracle: &mut Oracle, version: Version, seed: u64) -> FuzzOutcome {
 
     let folder = tempfile::tempdir().unwrap();
     write_files(folder.path(), &files);
-    let theirs = oracle.build(&folder.path().join("over"));
+    // `over` is the overlay at the top of each generated case.
+    let kustomize_result = oracle.build(&folder.path().join("over"));
 
     let memory = Memory(
         files
@@ -109,25 +110,29 @@ fn run_case(oracle: &mut Oracle, version: Version, seed: u64) -> FuzzOutcome {
             .map(|(path, text)| (path.clone(), text.clone().into_bytes()))
             .collect(),
     );
-    let (ours, _) = build_as(version, &memory, "over", &Options::default(), &Cache::new());
-    let ours = ours.map(|built| built.text);
+    let (built_in_result, _) =
+        build_as(version, &memory, "over", &Options::default(), &Cache::new());
+    let built_in_result = built_in_result.map(|built| built.text);
 
-    let outcome = compare(&ours, &theirs);
+    let outcome = compare(&built_in_result, &kustomize_result);
     if matches!(outcome, FuzzOutcome::Mismatch(_)) {
-        let (Ok(theirs) | Err(theirs)) = theirs;
+        let (Ok(kustomize_result) | Err(kustomize_result)) = kustomize_result;
         save_mismatch(
             seed,
             &files,
-            &ours.unwrap_or_else(|error| error.to_string()),
-            &theirs,
+            &built_in_result.unwrap_or_else(|error| error.to_string()),
+            &kustomize_result,
         );
     }
 
     outcome
 }
 
-fn compare(ours: &Result<String, BuildError>, theirs: &Result<String, String>) -> FuzzOutcome {
-    match (ours, theirs) {
+fn compare(
+    built_in_result: &Result<String, BuildError>,
+    kustomize_result: &Result<String, String>,
+) -> FuzzOutcome {
+    match (built_in_result, kustomize_result) {
         (Err(BuildError::Limit { .. }), Ok(_)) => {
             FuzzOutcome::Mismatch("valid input exceeds a limit")
         }
@@ -135,14 +140,14 @@ fn compare(ours: &Result<String, BuildError>, theirs: &Result<String, String>) -
         (
             Err(BuildError::Unsupported { field, .. } | BuildError::Limit { limit: field, .. }),
             _,
-        ) => FuzzOutcome::Unsupported(
-            field
-                .split(" at byte")
-                .next()
-                .unwrap_or_default()
-                .to_owned(),
-        ),
-        (Ok(ours), Ok(theirs)) if ours == theirs => FuzzOutcome::Identical,
+        ) => {
+            // Drop the position, so that equal reasons are counted together.
+            let reason = field.split(" at byte").next().unwrap_or_default();
+            FuzzOutcome::Unsupported(reason.to_owned())
+        }
+        (Ok(built_in_result), Ok(kustomize_result)) if built_in_result == kustomize_result => {
+            FuzzOutcome::Identical
+        }
         (Err(_), Err(message)) => FuzzOutcome::BothFail(
             message
                 .split(": ")
@@ -160,6 +165,7 @@ fn compare(ours: &Result<String, BuildError>, theirs: &Result<String, String>) -
 
 /// Deletes, replaces or inserts a few characters in one file.
 fn mutate(seed: u64, files: &mut case::CaseFiles) {
+    // Any constant will do. It keeps these choices apart from those that generated the case.
     let mut random = Random::new(seed ^ 0xABCD);
     let names: Vec<String> = files
         .iter()
@@ -172,7 +178,10 @@ fn mutate(seed: u64, files: &mut case::CaseFiles) {
     let index = random.below(characters.len());
 
     match random.below(3) {
-        0 => drop(characters.drain(index..(index + 1 + random.below(4)).min(characters.len()))),
+        0 => {
+            let end = (index + 1 + random.below(4)).min(characters.len());
+            characters.drain(index..end);
+        }
         1 => characters[index] = characters[random.below(characters.len())],
         _ => {
             let piece = random.pick(&[
@@ -196,11 +205,16 @@ fn write_files(root: &Path, files: &case::CaseFiles) {
     }
 }
 
-fn save_mismatch(seed: u64, files: &case::CaseFiles, ours: &str, theirs: &str) {
+fn save_mismatch(
+    seed: u64,
+    files: &case::CaseFiles,
+    built_in_result: &str,
+    kustomize_result: &str,
+) {
     let folder: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("target/fuzz-misses")
         .join(seed.to_string());
     write_files(&folder.join("input"), files);
-    std::fs::write(folder.join("ours"), ours).expect("the result can be written");
-    std::fs::write(folder.join("theirs"), theirs).expect("the result can be written");
+    std::fs::write(folder.join("ours"), built_in_result).expect("the result can be written");
+    std::fs::write(folder.join("theirs"), kustomize_result).expect("the result can be written");
 }

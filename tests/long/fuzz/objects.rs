@@ -118,6 +118,7 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
     let pad = " ".repeat(indent);
     let mut out = format!("{pad}containers:\n");
     for index in 0..=random.below(3) {
+        // Sometimes repeat a container name, which is the merge key of this list.
         let name = if random.one_in(12) {
             "c0".to_owned()
         } else {
@@ -186,7 +187,13 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
 
     if random.one_in(4) {
         out.push_str(&format!(
-            "{pad}affinity:\n{pad}  podAntiAffinity:\n{pad}    requiredDuringSchedulingIgnoredDuringExecution:\n{pad}    - labelSelector:\n{pad}        matchLabels:\n{pad}          app: l1\n{pad}      topologyKey: k\n"
+            "{pad}affinity:\n\
+             {pad}  podAntiAffinity:\n\
+             {pad}    requiredDuringSchedulingIgnoredDuringExecution:\n\
+             {pad}    - labelSelector:\n\
+             {pad}        matchLabels:\n\
+             {pad}          app: l1\n\
+             {pad}      topologyKey: k\n"
         ));
     }
 
@@ -195,35 +202,76 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
 
 /// Returns the fields that follow `metadata`, such as `spec` or `data`.
 fn body(random: &mut Random, kind: &str) -> String {
+    // The object that this one refers to, if its kind has a reference.
     let name = random.pick(&NAMES);
     match kind {
-        "Deployment" | "StatefulSet" | "DaemonSet" => {
-            let replicas = if random.one_in(2) { format!("  replicas: {}\n", random.pick(&["1", "\"2\"", "null", "3"])) } else { String::new() };
-            let selector = if random.one_in(3) { "  selector: {matchLabels: {app: l1}}\n" } else { "" };
-            let labels = if random.one_in(2) { "    metadata:\n      labels: {app: l1}\n" } else { "" };
-            format!("spec:\n{replicas}{selector}  template:\n{labels}    spec:\n{}", pod(random, 6))
-        }
-        "CronJob" => format!("spec:\n  schedule: \"* * * * *\"\n  jobTemplate:\n    spec:\n      template:\n        spec:\n{}", pod(random, 10)),
+        "Deployment" | "StatefulSet" | "DaemonSet" => workload_body(random),
+        "CronJob" => format!(
+            "spec:
+  schedule: \"* * * * *\"
+  jobTemplate:
+    spec:
+      template:
+        spec:
+{}",
+            pod(random, 10)
+        ),
         "Pod" => format!("spec:\n{}", pod(random, 2)),
-        "Service" => {
-            let protocol = if random.one_in(2) { ", protocol: UDP" } else { "" };
-            format!("spec:\n  selector: {{app: l1}}\n  ports:\n  - {{port: 80, targetPort: 8080{protocol}}}\n  - port: 443\n    name: https\n")
+        "Service" => service_body(random),
+        "RoleBinding" | "ClusterRoleBinding" => binding_body(random, name),
+        "Role" | "ClusterRole" => format!(
+            "rules:
+- apiGroups: ['']
+  resources: [configmaps]
+  resourceNames: [{name}, other]
+  verbs: [get]
+"
+        ),
+        "Ingress" => format!(
+            "spec:
+  tls:
+  - secretName: {name}
+  rules:
+  - http:
+      paths:
+      - path: /
+        backend: {{service: {{name: {name}, port: {{number: 80}}}}}}
+"
+        ),
+        "HorizontalPodAutoscaler" => format!(
+            "spec:
+  scaleTargetRef: {{apiVersion: apps/v1, kind: Deployment, name: {name}}}
+  maxReplicas: 3
+"
+        ),
+        "PersistentVolumeClaim" => {
+            format!("spec:\n  accessModes: [ReadWriteOnce]\n  storageClassName: {name}\n")
         }
-        "RoleBinding" | "ClusterRoleBinding" => {
-            let namespace = random.pick(&["", "  namespace: ns-a\n", "  namespace: default\n"]);
-            let role = random.pick(&["Role", "ClusterRole"]);
-            format!("roleRef:\n  apiGroup: rbac.authorization.k8s.io\n  kind: {role}\n  name: {name}\nsubjects:\n- kind: ServiceAccount\n  name: {}\n{namespace}", random.pick(&NAMES))
-        }
-        "Role" | "ClusterRole" => format!("rules:\n- apiGroups: ['']\n  resources: [configmaps]\n  resourceNames: [{name}, other]\n  verbs: [get]\n"),
-        "Ingress" => format!("spec:\n  tls:\n  - secretName: {name}\n  rules:\n  - http:\n      paths:\n      - path: /\n        backend: {{service: {{name: {name}, port: {{number: 80}}}}}}\n"),
-        "HorizontalPodAutoscaler" => format!("spec:\n  scaleTargetRef: {{apiVersion: apps/v1, kind: Deployment, name: {name}}}\n  maxReplicas: 3\n"),
-        "PersistentVolumeClaim" => format!("spec:\n  accessModes: [ReadWriteOnce]\n  storageClassName: {name}\n"),
-        "NetworkPolicy" => "spec:\n  podSelector: {matchLabels: {app: l1}}\n  ingress:\n  - from:\n    - podSelector: {}\n".to_owned(),
-        "ValidatingWebhookConfiguration" => format!("webhooks:\n- name: w.example.com\n  clientConfig:\n    service: {{name: {name}, namespace: default}}\n"),
-        "CustomResourceDefinition" => "spec:\n  group: example.com\n  conversion: {webhook: {clientConfig: {service: {name: web, namespace: n}}}}\n".to_owned(),
+        "NetworkPolicy" => "spec:
+  podSelector: {matchLabels: {app: l1}}
+  ingress:
+  - from:
+    - podSelector: {}
+"
+        .to_owned(),
+        "ValidatingWebhookConfiguration" => format!(
+            "webhooks:
+- name: w.example.com
+  clientConfig:
+    service: {{name: {name}, namespace: default}}
+"
+        ),
+        "CustomResourceDefinition" => "spec:
+  group: example.com
+  conversion: {webhook: {clientConfig: {service: {name: web, namespace: n}}}}
+"
+        .to_owned(),
         "Namespace" | "ServiceAccount" => String::new(),
         "ConfigMap" | "Secret" => {
-            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
+            let mut yaml = YamlGenerator {
+                random,
+                anchors: Vec::new(),
+            };
             let mut out = "data:\n".to_owned();
             for index in 0..=yaml.random.below(4) {
                 out.push_str(&format!("  k{index}:{}", yaml.value(2, 0)));
@@ -231,8 +279,69 @@ fn body(random: &mut Random, kind: &str) -> String {
             out
         }
         _ => {
-            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
+            let mut yaml = YamlGenerator {
+                random,
+                anchors: Vec::new(),
+            };
             format!("spec:{}", yaml.block_map(2, 4, false))
         }
     }
+}
+
+fn workload_body(random: &mut Random) -> String {
+    let replicas = if random.one_in(2) {
+        format!(
+            "  replicas: {}\n",
+            random.pick(&["1", "\"2\"", "null", "3"])
+        )
+    } else {
+        String::new()
+    };
+    let selector = if random.one_in(3) {
+        "  selector: {matchLabels: {app: l1}}\n"
+    } else {
+        ""
+    };
+    let labels = if random.one_in(2) {
+        "    metadata:\n      labels: {app: l1}\n"
+    } else {
+        ""
+    };
+    format!(
+        "spec:\n{replicas}{selector}  template:\n{labels}    spec:\n{}",
+        pod(random, 6)
+    )
+}
+
+fn service_body(random: &mut Random) -> String {
+    let protocol = if random.one_in(2) {
+        ", protocol: UDP"
+    } else {
+        ""
+    };
+    format!(
+        "spec:
+  selector: {{app: l1}}
+  ports:
+  - {{port: 80, targetPort: 8080{protocol}}}
+  - port: 443
+    name: https
+"
+    )
+}
+
+fn binding_body(random: &mut Random, name: &str) -> String {
+    let namespace = random.pick(&["", "  namespace: ns-a\n", "  namespace: default\n"]);
+    let role = random.pick(&["Role", "ClusterRole"]);
+    format!(
+        "roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: {role}
+  name: {name}
+subjects:
+- kind: ServiceAccount
+  name: {}
+{namespace}",
+        random.pick(&NAMES)
+    )
 }

@@ -61,6 +61,7 @@ impl Oracle {
         }
     }
 
+    /// Sends one folder and reads the response. Returns `None` if the oracle has died.
     fn request(&mut self, folder: &Path) -> Option<Value> {
         writeln!(
             self.child.stdin.as_mut().unwrap(),

@@ -124,6 +124,7 @@ impl YamlGenerator<'_> {
         match roll {
             0..=2 if depth > 0 => self.block_map(indent + 2, depth - 1, true),
             3..=4 if depth > 0 => {
+                // A list may be indented below its key, or level with it.
                 let deeper = 2 * self.random.below(2);
                 self.block_list(indent + deeper, depth - 1)
             }
@@ -133,6 +134,7 @@ impl YamlGenerator<'_> {
                 format!(" *{}\n", self.anchors[index])
             }
             7 | 8 => self.block_scalar(indent + 2),
+            // No value, which means null.
             9 => "\n".to_owned(),
             _ => format!(" {}\n", self.scalar()),
         }
@@ -141,6 +143,7 @@ impl YamlGenerator<'_> {
     /// Returns a scalar of one line.
     pub(crate) fn scalar(&mut self) -> String {
         match self.random.below(6) {
+            // `x y: z` would be a mapping here, not a scalar.
             0..=2 => self.random.pick(&PLAIN).to_owned().replace("x y: z", "x y"),
             3 => format!("'{}'", self.one_line().replace('\'', "''")),
             4 => double_quoted(self.random.pick(&TEXTS)),
@@ -160,6 +163,7 @@ impl YamlGenerator<'_> {
     /// A literal or folded block.
     fn block_scalar(&mut self, indent: usize) -> String {
         let text = self.random.pick(&TEXTS);
+        // Leading whitespace would need an explicit indentation indicator.
         let text = if text.trim().is_empty() || text.starts_with([' ', '\n']) {
             "plain start\nsecond"
         } else {
@@ -212,6 +216,7 @@ impl YamlGenerator<'_> {
             used.push(key);
         }
 
+        // The anchor is recorded last, so that the mapping cannot refer to itself.
         self.anchors.extend(anchor);
         out
     }
@@ -241,6 +246,7 @@ impl YamlGenerator<'_> {
                 0 if depth > 0 => {
                     let map = self.block_map(indent + 2, depth - 1, false);
                     let map = map.trim_start_matches('\n');
+                    // The first key goes on the line of the dash, so skip a mapping that starts with a comment.
                     if !map.trim_start().starts_with('#') {
                         out.push_str(&format!("{pad}- {}", map.trim_start()));
                     }

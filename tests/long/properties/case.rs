@@ -2,6 +2,7 @@
 //!
 //! The repository has a base with one or two clusters, sometimes a layer on top of it, and one to three roots.
 //! A root is a folder that Flux or Argo CD deploys.
+//! leeward adds an overlay to it: a folder with a patch that changes the backup settings.
 
 use std::collections::BTreeMap;
 
@@ -99,6 +100,7 @@ pub(crate) fn generate_case(seed: u64, kind: CaseKind) -> GeneratedCase {
     let selects_one = (folders.len() == 1 && draft.clusters.len() == 1) || random.one_in(2);
     let selected = selects_one.then(|| roots[0].clone());
 
+    // `archive` is a storage that the clusters already have. The other targets are in `CONFIG`.
     let has_archive = draft
         .clusters
         .iter()
@@ -234,6 +236,7 @@ fn add_root(
         fields.push(field);
         if let Some((name, text)) = file {
             draft.files.insert(in_root(name), text.as_bytes().to_vec());
+            // `replacements` reads from this ConfigMap, so it must be part of the build.
             if name == "settings.yaml" {
                 resources.push(vec![name.to_owned()]);
             }

@@ -39,10 +39,12 @@ pub(crate) fn generate_cluster(
     namespace: Option<&'static str>,
 ) -> GeneratedCluster {
     let optional_storages = ["minio-a-binlogs", "archive", "local", "azure"];
-    let mut storages: Vec<&'static str> = optional_storages
-        .into_iter()
-        .filter(|_| random.one_in(2))
-        .collect();
+    let mut storages = Vec::new();
+    for storage in optional_storages {
+        if random.one_in(2) {
+            storages.push(storage);
+        }
+    }
     storages.push("minio-a");
     random.shuffle(&mut storages);
     let version = random.pick(&["1.17.0", "1.18.0", "1.19.0", "1.19.1", "1.20.0"]);
@@ -108,6 +110,7 @@ fn render_storage(random: &mut Random, storage: &str, cluster: &str) -> String {
         }
     }
 
+    // Optional fields, some with strings that YAML would read as another type without their quotes.
     text.push_str(random.pick(&[
         "",
         "",

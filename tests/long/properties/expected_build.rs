@@ -1,4 +1,4 @@
-//! Compares the builds of a root before and after a recovery.
+//! Compares the kustomize output of a deployed folder before and after a recovery.
 //!
 //! The rules come from docs/operator.md 0. They share no code with leeward's planner, so they cannot share its bugs.
 
@@ -138,18 +138,19 @@ fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
     };
 
     assert_eq!(new_count, expected_count, "retention count: {old} {new}");
+
+    // A `retention` that leeward has rewritten must be complete.
     if let Some(retention) = new["retention"].as_object()
         && old["retention"] != new["retention"]
     {
         let fields: Vec<&str> = retention.keys().map(String::as_str).collect();
         assert_eq!(fields, ["count", "deleteFromStorage", "type"]);
-        let old_setting = old["retention"]
-            .get("deleteFromStorage")
-            .filter(|_| !expected.is_buffer);
-        assert_eq!(
-            &retention["deleteFromStorage"],
-            old_setting.unwrap_or(&Value::Bool(true))
-        );
+        // A buffer always deletes expired backups. Otherwise the old setting or its default applies.
+        let expected_deletion = match old["retention"].get("deleteFromStorage") {
+            Some(old_setting) if !expected.is_buffer => old_setting.clone(),
+            _ => json!(true),
+        };
+        assert_eq!(retention["deleteFromStorage"], expected_deletion);
     }
 
     let other_fields = |schedule: &Value| {

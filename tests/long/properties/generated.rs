@@ -5,6 +5,8 @@
 //! - Proven: the real kustomize builds the intended backup settings from it.
 //!
 //! leeward may refuse a case only for a reason that the generator put into it, and must then write nothing.
+//!
+//! A root is a deployed folder, and an overlay is the folder `recovery/INCIDENT` that leeward adds.
 
 use serde_json::Value;
 
@@ -19,6 +21,7 @@ use crate::properties::verdict::write_verdicts;
 use crate::properties::{case_count, for_each_seed, run_hint};
 use crate::reference_build::build_root;
 use crate::run_without_suggestion_check;
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::Run;
 
 const TWO_DAYS_LATER: &str = "2026-11-24T10:00:00Z";
@@ -61,7 +64,7 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
         "the work tree, the index or a ref of the user changed"
     );
 
-    if run.code == 3 && is_justified_refusal(case, &run) {
+    if run.code == REFUSED && is_justified_refusal(case, &run) {
         assert_eq!(leeward_branches(&repo), []);
         counts.refused += 1;
         return;
@@ -98,12 +101,14 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
 
     assert_repeatable(case, &proposal, &branch);
 
-    let activations = check_commit(case, &proposal, false);
+    let is_resumed = false;
+    let activations = check_commit(case, &proposal, is_resumed);
     counts.accepted += 1;
     counts.by_component += u64::from(activations.contains(&ActivatedBy::Component));
     counts.by_patch += u64::from(activations.contains(&ActivatedBy::Patch));
 
-    if run.stdout.contains("1 of 2") {
+    let has_resume_stage = run.stdout.contains("1 of 2");
+    if has_resume_stage {
         check_resume(case, &proposal, &branch);
         counts.resumed += 1;
     }
@@ -119,11 +124,12 @@ fn is_justified_refusal(case: &GeneratedCase, run: &Run) -> bool {
         !text.ends_with('\n') && text.contains("patch: |")
     };
 
-    (has_binlogs_on_target(case) && reports("is refused: place-shared: "))
-        || (case.is_buffer && reports("is refused: backup-name-shared: "))
-        || (case.roots.iter().any(has_unterminated_scalar)
-            && reports("cannot add a line to `patches`")
-            && reports("hint: end the last line of the file with a line break"))
+    let shares_location = has_binlogs_on_target(case) && reports("is refused: place-shared: ");
+    let shares_backup_name = case.is_buffer && reports("is refused: backup-name-shared: ");
+    let cannot_append = case.roots.iter().any(has_unterminated_scalar)
+        && reports("cannot add a line to `patches`")
+        && reports("hint: end the last line of the file with a line break");
+    shares_location || shares_backup_name || cannot_append
 }
 
 fn has_binlogs_on_target(case: &GeneratedCase) -> bool {
@@ -135,7 +141,7 @@ fn has_binlogs_on_target(case: &GeneratedCase) -> bool {
 fn assert_refusal_names_override(case: &GeneratedCase, run: &Run) {
     assert_eq!(
         run.code,
-        3,
+        REFUSED,
         "{:?}\n{}\n{}",
         case.args(),
         run.stdout,
@@ -237,6 +243,7 @@ fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
     let mut args = vec!["propose", "--stage", "resume", "--incident", incident];
     let verdict_flags;
     if case.selected.is_some() {
+        // The value of `--cluster` has the form `ROOT:NAME`.
         let cluster = case
             .args()
             .into_iter()
@@ -250,7 +257,7 @@ fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
     }
 
     let mut run = repo.leeward(&args);
-    if run.code == 3 && run.stdout.contains("stage-unknown") {
+    if run.code == REFUSED && run.stdout.contains("stage-unknown") {
         // One of the clusters has no binlog collection to resume. The hint selects the others.
         let hint = run
             .stderr
@@ -272,14 +279,12 @@ fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
     repo.git(&["rm", "-q", "docs/unrelated.md"]);
     repo.git(&["commit", "-q", "-m", "Remove the unrelated file"]);
 
-    check_commit(
-        case,
-        &ProposedCommit {
-            tip: "HEAD",
-            ..*protect
-        },
-        true,
-    );
+    let resume = ProposedCommit {
+        tip: "HEAD",
+        ..*protect
+    };
+    let is_resumed = true;
+    check_commit(case, &resume, is_resumed);
 }
 
 /// Checks the first generated case that has a combination too rare for a short run.

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use crate::env_number;
 use crate::properties::proposal::{leeward_branches, snapshot_user_state};
 use crate::run_without_suggestion_check;
+use crate::support::exit_code::EXTERNAL;
 use crate::support::random::Random;
 use crate::support::repo::{Run, TestRepo, copy_dir};
 
@@ -168,11 +169,10 @@ fn spawn_propose(repo: &TestRepo) -> Child {
 
 fn pick_kill_point(random: &mut Random, baseline: &Baseline) -> KillPoint {
     match random.below(3) {
-        0 => KillPoint::AfterStart(
-            baseline
-                .duration
-                .mul_f64(f64::from(u32::try_from(random.below(1000)).unwrap()) / 1000.0),
-        ),
+        0 => {
+            let thousandths = u32::try_from(random.below(1000)).unwrap();
+            KillPoint::AfterStart(baseline.duration.mul_f64(f64::from(thousandths) / 1000.0))
+        }
         1 => KillPoint::AfterFirstWrite(Duration::from_micros(
             u64::try_from(random.below(12_000)).unwrap(),
         )),
@@ -191,8 +191,9 @@ fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo
         let is_reached = match kill_point {
             KillPoint::AfterStart(time) => start.elapsed() >= time,
             KillPoint::AfterFirstWrite(delay) => {
-                first_write =
-                    first_write.or_else(|| (count_objects(repo) > before).then(Instant::now));
+                if first_write.is_none() && count_objects(repo) > before {
+                    first_write = Some(Instant::now());
+                }
                 first_write.is_some_and(|first_write| first_write.elapsed() >= delay)
             }
             KillPoint::WhileLocked => lock.exists(),
@@ -202,6 +203,7 @@ fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo
             return true;
         }
 
+        // Check for an exit only now and then, to keep the loop fast.
         polls += 1;
         if polls.is_multiple_of(64) && child.try_wait().unwrap().is_some() {
             return false;
@@ -215,6 +217,7 @@ fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo
 fn count_objects(repo: &TestRepo) -> usize {
     let folders = std::fs::read_dir(repo.path().join(".git/objects")).unwrap();
     let folders: Vec<PathBuf> = folders.map(|entry| entry.unwrap().path()).collect();
+    // An entry that is not a directory is a single file.
     folders
         .iter()
         .map(|path| std::fs::read_dir(path).map_or(1, Iterator::count))
@@ -258,7 +261,7 @@ fn collect_locks(folder: &Path, locks: &mut Vec<PathBuf>) {
 /// Checks that the next run reports the stale lock file, and runs the `rm` command from its hint.
 fn remove_lock_as_hinted(repo: &TestRepo, lock: &Path) {
     let Run { code, stderr, .. } = repo.leeward(&PROPOSE);
-    assert_eq!(code, 4, "{stderr}");
+    assert_eq!(code, EXTERNAL, "{stderr}");
     assert!(
         stderr.contains(&format!(
             "is locked by `{}`",
@@ -291,11 +294,9 @@ fn a_killed_run_leaves_nothing_behind_and_the_next_one_converges() {
     let mut counts = KillCounts::default();
     while counts.killed < rounds {
         println!("{counts:?}");
-        kill_and_rerun(
-            &mut random,
-            &baselines[usize::try_from(counts.converged % 2).unwrap()],
-            &mut counts,
-        );
+        // Alternate between the baselines. `converged` counts the completed rounds.
+        let baseline = &baselines[usize::try_from(counts.converged % 2).unwrap()];
+        kill_and_rerun(&mut random, baseline, &mut counts);
         assert!(
             counts.finished <= 2 * rounds,
             "too few runs can be killed: {counts:?}"

@@ -15,6 +15,7 @@ use crate::properties::expected_build::{
 };
 use crate::properties::{case_count, for_each_seed};
 use crate::reference_build::{BuiltObjects, build_root, object_key};
+use crate::support::exit_code::REFUSED;
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::random::Random;
 use crate::support::repo::TestRepo;
@@ -25,6 +26,7 @@ targets:
   minio-b: {type: s3, endpoint: 'https://minio.b.example:9000', bucket: dr, credentialsSecret: minio-b-keys}
 ";
 
+/// In a plain folder, Flux ignores `.json` files, and Argo CD ignores subfolders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Controller {
     Flux,
@@ -60,11 +62,12 @@ impl PlainSite {
         let name = folder.replace('/', "-");
         repo.write(&format!("deploy/{name}.yaml"), &site.render_owner(&name));
 
+        // Bucket names end with the cluster's name. Give each site its own buckets.
         let database = generate_cluster(random, "db", Some("shop"))
             .text
             .replace("-db\n", &format!("-{name}\n"));
-        site.add_file(repo, random.pick(&["db.yaml", "cr.yml"]), &database, true);
-        site.add_file(
+        site.add_deployed_file(repo, random.pick(&["db.yaml", "cr.yml"]), &database);
+        site.add_deployed_file(
             repo,
             "bundle.yaml",
             &format!(
@@ -72,10 +75,9 @@ impl PlainSite {
                 config_map("crd"),
                 config_map("operator")
             ),
-            true,
         );
 
-        site.add_file(repo, "README.md", "Not a manifest.\n", false);
+        site.add_ignored_file(repo, "README.md", "Not a manifest.\n");
         site.add_optional_files(repo, random);
         site
     }
@@ -109,34 +111,34 @@ impl PlainSite {
 
         let is_unknown = self.controller == Controller::Unknown;
         if random.one_in(if is_unknown { 5 } else { 2 }) {
+            let reads_subfolders = self.controller != Controller::ArgoCd;
             self.add_file(
                 repo,
                 "apps/deep/app.yaml",
                 &config_map("app"),
-                self.controller != Controller::ArgoCd,
+                reads_subfolders,
             );
-            self.add_file(
-                repo,
-                "web/web.yaml",
-                &config_map("web"),
-                self.controller != Controller::ArgoCd,
-            );
+            self.add_file(repo, "web/web.yaml", &config_map("web"), reads_subfolders);
 
-            self.add_file(repo, "web/unused.yaml", &config_map("unused"), false);
-            self.add_file(
-                repo,
-                "web/kustomization.yaml",
-                "resources: [web.yaml]\n",
-                false,
-            );
+            // A subfolder with a kustomization deploys only what that lists.
+            self.add_ignored_file(repo, "web/unused.yaml", &config_map("unused"));
+            self.add_ignored_file(repo, "web/kustomization.yaml", "resources: [web.yaml]\n");
 
             self.is_ambiguous = is_unknown;
         }
 
         if !is_flux && random.one_in(5) {
-            self.add_file(repo, "values.yaml", "replicas: 3\n", false);
+            self.add_ignored_file(repo, "values.yaml", "replicas: 3\n");
             self.is_ambiguous = is_unknown;
         }
+    }
+
+    fn add_deployed_file(&mut self, repo: &TestRepo, name: &str, text: &str) {
+        self.add_file(repo, name, text, true);
+    }
+
+    fn add_ignored_file(&mut self, repo: &TestRepo, name: &str, text: &str) {
+        self.add_file(repo, name, text, false);
     }
 
     fn add_file(&mut self, repo: &TestRepo, name: &str, text: &str, is_deployed: bool) {
@@ -146,6 +148,7 @@ impl PlainSite {
         }
     }
 
+    /// Returns the Flux Kustomization or Argo CD Application that deploys the folder.
     fn render_owner(&self, name: &str) -> String {
         let folder = self.folder;
         match self.controller {
@@ -208,14 +211,9 @@ impl PlainSite {
         assert_eq!(run.code, 0, "{run:?}");
 
         let branch = format!("leeward/out/{stage}");
+        let outside_this_site = format!(":!{}/", self.folder);
         assert_eq!(
-            repo.git(&[
-                "diff",
-                "main",
-                &branch,
-                "--",
-                &format!(":!{}/", self.folder)
-            ]),
+            repo.git(&["diff", "main", &branch, "--", &outside_this_site]),
             ""
         );
 
@@ -269,13 +267,15 @@ fn finish_incident(repo: &TestRepo, site: &PlainSite, fails_back: bool) {
     let pitr =
         |objects: &BuiltObjects| objects[CLUSTER_KEY]["spec"]["backup"]["pitr"]["enabled"].clone();
     let mut deployed = site.read_deployed(repo);
-    if pitr(&deployed) != pitr(&site.objects) {
+    let binlogs_are_paused = pitr(&deployed) != pitr(&site.objects);
+    if binlogs_are_paused {
         deployed = site.merge_stage(repo, "resume", &["--confirmed-backup", "full-1"]);
     }
     if fails_back {
         deployed = site.merge_stage(repo, "failback", &["--confirmed-backup", "full-2"]);
     }
 
+    // Only a failback returns the backups to the endpoint that failed.
     assert_eq!(
         writes_to_failed_endpoint(&deployed[CLUSTER_KEY]),
         fails_back
@@ -327,7 +327,7 @@ fn run_incident(seed: u64) {
             let cluster = format!("{}:shop/db", site.folder);
             let run = repo.leeward(&[&["propose", "--cluster", &cluster], &flags[..]].concat());
             assert!(
-                run.code == 3 && run.stderr.contains("cannot tell what is applied"),
+                run.code == REFUSED && run.stderr.contains("cannot tell what is applied"),
                 "{run:?}"
             );
             assert!(repo.snapshot() == before);

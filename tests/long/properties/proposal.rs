@@ -1,6 +1,7 @@
 //! Checks that leeward leaves the user's files and refs alone.
 //!
 //! A proposal may only insert lines into a kustomization, and removing them must restore the file byte for byte.
+//! Those lines activate an overlay: a folder `recovery/INCIDENT` in the deployed folder, the root.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -50,6 +51,7 @@ impl ProposedCommit<'_> {
         let files = self
             .repo
             .git(&["ls-tree", "-r", "--name-only", self.tip, "--", &folder]);
+        // Each overlay has an `incident.yaml`. Find those of this incident, relative to the root.
         let overlays = files
             .lines()
             .filter_map(|path| path.strip_suffix("/incident.yaml"));
@@ -72,6 +74,7 @@ impl ProposedCommit<'_> {
                 String::from_utf8_lossy(&before),
                 "{kustomization} was not restored"
             );
+            // The comparison above gives a readable failure, but only this one is exact.
             assert!(restored == before);
         }
 
@@ -93,6 +96,7 @@ fn remove_overlays<'a>(
     let mut file = file.to_vec();
     let mut activations = Vec::new();
     for item in items {
+        // A component entry names the overlay's folder, and a patch entry names a file in it.
         let (restored, activation) = match remove_item(&file, item).unwrap() {
             Some(restored) => (restored, ActivatedBy::Component),
             None => (

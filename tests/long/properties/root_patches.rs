@@ -1,4 +1,5 @@
 //! Parts of a root's kustomization that can undo leeward's overlay.
+//! The root is the deployed folder, and the overlay is the component or patch that leeward adds.
 //!
 //! kustomize applies `components` first, then `patches`, then `patchesJson6902`, `replacements` and `transformers`.
 //! leeward can append its patch after a [`RootPatch`], but cannot add anything after a [`FinalOverride`].
@@ -81,12 +82,10 @@ fn replace_schedules_patch() -> Vec<String> {
         .replace("10 1", "50 2");
 
     for schedule in [ROOT_SCHEDULE, &other] {
-        let mut prefixes = std::iter::once("- ").chain(std::iter::repeat("  "));
-        item.extend(
-            schedule
-                .lines()
-                .map(|line| format!("      {}{line}", prefixes.next().unwrap())),
-        );
+        for (index, line) in schedule.lines().enumerate() {
+            let prefix = if index == 0 { "- " } else { "  " };
+            item.push(format!("      {prefix}{line}"));
+        }
     }
 
     item

@@ -1,4 +1,4 @@
-//! Runs `leeward propose` on generated repositories whose roots share files.
+//! Runs `leeward propose` on generated repositories whose roots (deployed folders) share files.
 //!
 //! They have bases that are also deployed, components used twice, roots that include other roots, broken roots, and
 //! Flux objects for another repository. Every root that built before must still build, and only the clusters in the
@@ -12,6 +12,7 @@ use serde_json::Value;
 use crate::properties::proposal::leeward_branches;
 use crate::properties::{case_count, for_each_seed, run_hint};
 use crate::reference_build::{BuildResult, try_build_root};
+use crate::support::exit_code::REFUSED;
 use crate::support::random::Random;
 use crate::support::repo::{Run, TestRepo};
 
@@ -78,12 +79,13 @@ fn generate_case(seed: u64) -> SharedRootsCase {
         ),
     ]);
 
-    let has_owners = !random.one_in(4);
+    let has_flux_objects = !random.one_in(4);
     let mut folders: Vec<String> = Vec::new();
     let mut included: Vec<String> = Vec::new();
     for number in 0..2 + random.below(3) {
         let folder = format!("{}/r{number}", random.pick(&["apps", "clusters"]));
         let mut text = String::new();
+        // A folder gets its cluster from the previous folder, the component, its own file or the base.
         match (random.below(5), folders.last().cloned()) {
             (0, Some(other)) => {
                 writeln!(text, "resources:\n- ../../{other}").unwrap();
@@ -108,10 +110,12 @@ fn generate_case(seed: u64) -> SharedRootsCase {
         folders.push(folder);
     }
 
+    // The base can be deployed itself. If nothing includes it, it always is.
     if random.one_in(2) || !included.contains(&"base".to_owned()) {
         folders.push("base".to_owned());
     }
 
+    // A root that does not build.
     if random.one_in(3) {
         let base = random.pick(&["", "- ../../base\n"]);
         files.insert(
@@ -140,7 +144,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
         .filter(|folder| !included.contains(folder))
         .cloned()
         .collect();
-    if has_owners {
+    if has_flux_objects {
         for folder in &folders {
             let name = folder.replace('/', "-");
             files.insert(
@@ -258,13 +262,11 @@ fn assert_only_listed_clusters_changed(
         for (key, object) in old_objects {
             let text = |field: &str| object["metadata"][field].as_str().unwrap_or("-").to_owned();
             let id = format!("{root}:{}/{}", text("namespace"), text("name"));
-            assert_eq!(
-                *object != new_objects[key],
-                listed.contains(&id.as_str()),
-                "{id} of {listed:?}"
-            );
+            let has_changed = *object != new_objects[key];
+            let is_listed = listed.contains(&id.as_str());
+            assert_eq!(has_changed, is_listed, "{id} of {listed:?}");
 
-            if *object != new_objects[key] {
+            if has_changed {
                 let other = buckets.insert(target_bucket(&new_objects[key]), id.clone());
                 assert_eq!(other, None, "{id} shares its location");
             }
@@ -295,7 +297,7 @@ fn suggested_retry(run: &Run) -> Option<String> {
         .stderr
         .lines()
         .find_map(|line| line.strip_prefix("hint: "))?;
-    (run.code == 3 && hint.starts_with("leeward propose ")).then(|| hint.to_owned())
+    (run.code == REFUSED && hint.starts_with("leeward propose ")).then(|| hint.to_owned())
 }
 
 /// Returns the bucket path of the first schedule, and asserts that it is on the target endpoint.
@@ -318,6 +320,7 @@ fn only_listed_clusters_change_when_roots_share_files() {
         accepted += u64::from(check_case(&generate_case(seed)));
     });
 
+    // Most cases must have been checked, unless a single seed is being reproduced.
     assert!(
         total == 1 || accepted * 2 > total,
         "{accepted} of {total} accepted"

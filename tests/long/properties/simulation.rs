@@ -139,9 +139,10 @@ fn simulate_operator(objects: &mut Objects, state: &mut OperatorState) {
     };
 
     let pitr = &backup_spec["pitr"];
+    let available_replicas = 1;
     let deployment = collector_deployment(
         &backup_spec["storages"][pitr["storageName"].as_str().unwrap()]["s3"],
-        1,
+        available_replicas,
     );
     let path = object_path(&deployment);
     if pitr["enabled"] == true {
@@ -151,13 +152,13 @@ fn simulate_operator(objects: &mut Objects, state: &mut OperatorState) {
     }
 
     objects.retain(|path, object| {
-        !path.contains(BACKUP_PATH)
-            || !state
-                .storages_to_empty
-                .contains(object["spec"]["storageName"].as_str().unwrap_or_default())
+        let storage = object["spec"]["storageName"].as_str().unwrap_or_default();
+        let is_deleted = path.contains(BACKUP_PATH) && state.storages_to_empty.contains(storage);
+        !is_deleted
     });
     state.storages_to_empty.clear();
 
+    // A Backup without a status is new.
     for (path, object) in objects
         .iter_mut()
         .filter(|(path, _)| path.contains(BACKUP_PATH))

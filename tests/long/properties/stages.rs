@@ -1,10 +1,15 @@
 //! Tests sequences of proposals in one repository: later stages, a second failover on top of the first, a base branch
 //! that changes meanwhile, and the removal of overlays. The real kustomize builds each result.
+//!
+//! An overlay is the folder `recovery/INCIDENT` that leeward adds. Stage `protect` moves and renames
+//! the schedules and pauses binlog collection, and `resume` turns collection on again. At first,
+//! `daily` and `weekly` write to `minio-a`, and `monthly` writes to `archive`.
 
 use leeward::render::yaml_edit::remove_item;
 use serde_json::{Value, json};
 
 use crate::reference_build::build_root;
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::{Run, TestRepo};
 
 const ROOT: &str = "clusters/prod-a/pxc";
@@ -88,7 +93,7 @@ fn resume_is_refused_until_protect_is_merged() {
         .concat(),
     );
 
-    assert_eq!(early.code, 3);
+    assert_eq!(early.code, REFUSED);
     assert!(
         early
             .stderr
@@ -203,6 +208,7 @@ fn the_branch_is_rendered_again_when_the_base_changes_its_input() {
     repo.commit("an hourly schedule");
 
     assert_success(&repo.leeward(&FAILOVER));
+    // The new tip builds on both the old tip and `main`. Otherwise these commands fail.
     repo.git(&["merge-base", "--is-ancestor", &old, PROTECT_BRANCH]);
     repo.git(&["merge-base", "--is-ancestor", "main", PROTECT_BRANCH]);
     assert!(
@@ -262,7 +268,7 @@ fn an_incident_cannot_change_while_another_builds_on_it() {
     let before = repo.git(&["for-each-ref"]);
 
     let run = repo.leeward(&[&RESUME[..], &["--incident", "minio-a-1122"]].concat());
-    assert_eq!(run.code, 3, "{}", run.stdout);
+    assert_eq!(run.code, REFUSED, "{}", run.stdout);
     assert!(
         run.stderr
             .contains("incident `b-1125` builds on incident `minio-a-1122`"),
@@ -369,15 +375,13 @@ fn two_overlays_can_be_removed_in_either_order() {
         ["archive-1122", "minio-a-1122"],
     ] {
         let (repo, before) = merge_two_incidents();
-        let base = repo
-            .git(&["rev-list", "--first-parent", "main"])
-            .lines()
-            .nth(2)
-            .unwrap()
-            .to_owned();
+        let before_both_merges = repo.rev_parse("main~2");
         remove_overlays(&repo, &order);
         assert_eq!(backup_spec(&repo, "HEAD"), before);
-        assert_eq!(repo.git(&["diff", "--name-only", &base, "HEAD"]), "");
+        assert_eq!(
+            repo.git(&["diff", "--name-only", &before_both_merges, "HEAD"]),
+            ""
+        );
     }
 }
 
@@ -466,6 +470,7 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
         "--to",
     ];
 
+    // The endpoint that failed first, under another name.
     let inline_target = [
         "again",
         "--endpoint",
@@ -478,7 +483,7 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
 
     for target in [&["minio-a"][..], &inline_target] {
         let run = repo.leeward(&[&command[..], target].concat());
-        assert_eq!(run.code, 3, "{run:?}");
+        assert_eq!(run.code, REFUSED, "{run:?}");
         assert!(
             run.stderr.contains("is refused: target-failed-before: "),
             "{run:?}"

@@ -1,7 +1,8 @@
 //! Tests that leeward's suggestions close every incident, whichever state the repository starts in.
 //!
 //! A simulated user runs only the commands that leeward prints, fills in their placeholders, and merges every proposal.
-//! In the end no overlay may remain, and the backup settings must be the permanent ones again.
+//! In the end no overlay (leeward's folder `recovery/INCIDENT`) may remain, and the backup settings
+//! must be the permanent ones again.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -21,6 +22,8 @@ const ALL_STATES: u64 = 36;
 const PAIRWISE_STATES: u64 = 9;
 /// A user who needs more commands than this is going in circles.
 const MAX_COMMANDS: usize = 60;
+/// Without arguments, leeward shows the status and the next step.
+const SHOW_STATUS: &str = "leeward";
 const ROOT: &str = "clusters/prod-a/pxc";
 const ORIGINAL_ENDPOINT: &str = "https://minio.a.example:9000";
 
@@ -76,9 +79,18 @@ impl StartState {
         let first = index % 3;
         let second = index / 3 % 3;
 
-        // Each block of nine seeds has every combination of `first` and `second`. The two sums vary the flags within a
-        // block, and each of the four blocks inverts a different subset of the flags.
-        let block = index / 9;
+        // Each block of nine seeds has every combination of `first` and `second`. Within a block, these
+        // sums make each flag both true and false for every value of `first` and of `second`.
+        let merged = (first + second).is_multiple_of(3);
+        let pitr = (first + 2 * second).is_multiple_of(3);
+
+        // The four blocks invert the flags in all four ways, so together they reach every state.
+        let (is_merged, has_pitr) = match index / 9 {
+            0 => (!merged, !pitr),
+            1 => (!merged, pitr),
+            2 => (merged, !pitr),
+            _ => (merged, pitr),
+        };
         Self {
             first: FIRST_RECOVERIES[first],
             second: [
@@ -86,8 +98,8 @@ impl StartState {
                 SecondOutage::Proposed,
                 SecondOutage::CleanedUp,
             ][second],
-            is_merged: (first + second).is_multiple_of(3) ^ matches!(block, 0 | 1),
-            has_pitr: (first + 2 * second).is_multiple_of(3) ^ matches!(block, 0 | 2),
+            is_merged,
+            has_pitr,
         }
     }
 }
@@ -134,12 +146,11 @@ impl SimulatedUser {
 
         if state.second != SecondOutage::None {
             user.simulation.stop_endpoint(state.first.endpoint);
-            if !state.is_merged {
-                user.run_successfully("leeward withdraw minio-a-1122");
-            }
             let failed_storage = if state.is_merged {
                 state.first.storage
             } else {
+                // The first recovery never took effect, so the backups are still on `minio-a`.
+                user.run_successfully("leeward withdraw minio-a-1122");
                 "minio-a"
             };
             user.run_successfully(&format!("{propose} {failed_storage} --to minio-c"));
@@ -160,6 +171,7 @@ impl SimulatedUser {
             "--format=%(refname:short)",
             "refs/heads/leeward",
         ]);
+        // The branch is named `leeward/INCIDENT/STAGE`.
         let id = branch.split('/').nth(1).unwrap();
         self.merge_proposals();
 
@@ -242,7 +254,7 @@ impl SimulatedUser {
         let first = if random.one_in(2) {
             "leeward withdraw minio-a-1122"
         } else {
-            "leeward"
+            SHOW_STATUS
         };
         let mut next = Some(first.to_owned());
         for _ in 0..MAX_COMMANDS {
@@ -261,24 +273,27 @@ impl SimulatedUser {
             let args = parse_leeward_args(line).unwrap();
             let flag = args.iter().position(|arg| arg == "--storage").unwrap();
             self.simulation.delete_backups(&args[flag + 1]);
-        } else if !self.merge_proposals() {
-            let status = self
-                .simulation
-                .run_shell("leeward status --format json")
-                .stdout;
-            let status: Value = serde_json::from_str(&status).unwrap();
-            if status["incidents"].as_array().unwrap().is_empty() {
-                return None;
-            }
-
-            let suggestions = suggested_commands(line, &run);
-            if !suggestions.is_empty() {
-                return Some(suggestions[random.below(suggestions.len())].clone());
-            }
+            return Some(SHOW_STATUS.to_owned());
         }
 
-        // Without arguments, leeward shows the status and the next step.
-        Some("leeward".to_owned())
+        let has_merged = self.merge_proposals();
+        if has_merged {
+            return Some(SHOW_STATUS.to_owned());
+        }
+
+        let status = self
+            .simulation
+            .run_shell("leeward status --format json")
+            .json();
+        if status["incidents"].as_array().unwrap().is_empty() {
+            return None;
+        }
+
+        let suggestions = suggested_commands(line, &run);
+        if suggestions.is_empty() {
+            return Some(SHOW_STATUS.to_owned());
+        }
+        Some(suggestions[random.below(suggestions.len())].clone())
     }
 }
 

@@ -38,7 +38,8 @@ fn backup_destination(cluster: &Value, built: &BuiltObjects, storage: &Value) ->
     let is_cluster = |object: &&Value| {
         let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
         let live_namespace = cluster["namespace"].as_str().unwrap_or_default();
-        // This is the generated `targetNamespace`, which Flux applies only after the build.
+        // Generated Flux Kustomizations may set this `targetNamespace`. Flux applies it after the build,
+        // so the built manifest can have any namespace.
         let is_set_by_flux = live_namespace == "from-the-owner";
         object["kind"] == "PerconaXtraDBCluster"
             && object["metadata"]["name"] == cluster["name"]
@@ -69,6 +70,7 @@ fn backup_destination(cluster: &Value, built: &BuiltObjects, storage: &Value) ->
 fn passed_verdict(record: &Value, built: &BuiltObjects, commit: &str) -> Value {
     let target = &record["to"];
     let cluster = &record["cluster"];
+    // The backup is on the first new storage, or on the binlog storage if no schedule moved.
     let storage = target["storages"].get(0).unwrap_or(&target["binlogs"]);
     let checks = CHECKS
         .map(|name| json!({"name": name, "outcome": "passed", "fact": "it did", "hint": null}));

@@ -61,7 +61,7 @@ pub(crate) fn render_kustomization(random: &mut Random, mut fields: Vec<Field>) 
 }
 
 fn write_field(random: &mut Random, field: &Field, text: &mut String) {
-    let is_plain = field
+    let has_only_scalars = field
         .items
         .iter()
         .all(|item| item.len() == 1 && !item[0].contains(": "));
@@ -74,10 +74,12 @@ fn write_field(random: &mut Random, field: &Field, text: &mut String) {
             trailing_comment(random)
         )
         .unwrap();
-    } else if is_plain && field.name == "resources" && random.one_in(6) {
+    } else if has_only_scalars && field.name == "resources" && random.one_in(6) {
+        // A flow list: `resources: [a, b]`.
         let items: Vec<&str> = field.items.iter().map(|item| item[0].as_str()).collect();
         writeln!(text, "{}: [{}]", field.name, items.join(", ")).unwrap();
     } else {
+        // A block list, with one dash for each item.
         let indent = random.pick(&["", "", "  ", "    ", "      "]);
         let dash = random.pick(&["- ", "- ", "-   "]);
         writeln!(text, "{}:{}", field.name, trailing_comment(random)).unwrap();
@@ -86,7 +88,7 @@ fn write_field(random: &mut Random, field: &Field, text: &mut String) {
                 writeln!(text, "{indent}# because").unwrap();
             }
 
-            let first = if is_plain {
+            let first = if has_only_scalars {
                 quote_randomly(random, &item[0]) + trailing_comment(random)
             } else {
                 item[0].clone()

@@ -9,16 +9,20 @@ use crate::support::repo::TestRepo;
 use crate::versions::repository::ROOT;
 
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct BuiltRoot(pub(crate) Vec<Value>);
+pub(crate) struct BuiltRoot {
+    pub(crate) objects: Vec<Value>,
+}
 
 impl BuiltRoot {
     /// Builds the branch `main` with the real kustomize.
     pub(crate) fn from_main(repo: &TestRepo) -> Self {
-        Self(build_root(repo, "main", ROOT).into_values().collect())
+        Self {
+            objects: build_root(repo, "main", ROOT).into_values().collect(),
+        }
     }
 
     pub(crate) fn cluster(&self) -> &Value {
-        self.0
+        self.objects
             .iter()
             .find(|object| object["kind"] == "PerconaXtraDBCluster")
             .unwrap()
@@ -31,7 +35,7 @@ impl BuiltRoot {
 
     pub(crate) fn backup_mut(&mut self) -> &mut Value {
         let cluster = self
-            .0
+            .objects
             .iter_mut()
             .find(|object| object["kind"] == "PerconaXtraDBCluster")
             .unwrap();
@@ -54,9 +58,11 @@ impl BuiltRoot {
     /// Returns the name of the binlog storage, or `None` if point-in-time recovery is off.
     pub(crate) fn binlog_storage(&self) -> Option<&str> {
         let pitr = &self.backup()["pitr"];
-        pitr["storageName"]
-            .as_str()
-            .filter(|_| pitr["enabled"] == true)
+        if pitr["enabled"] == true {
+            pitr["storageName"].as_str()
+        } else {
+            None
+        }
     }
 
     /// Returns all objects by kind and name, with `spec.backup` removed from the cluster.
@@ -77,7 +83,7 @@ impl BuiltRoot {
             )
         };
 
-        self.0.iter().map(entry).collect()
+        self.objects.iter().map(entry).collect()
     }
 }
 

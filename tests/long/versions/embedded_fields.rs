@@ -15,16 +15,19 @@ use crate::versions::tables::read_crds;
 
 /// Reads the operator's custom resources from `folder` and its subfolder `backup`.
 fn read_custom_resources(folder: &Path) -> Vec<Object> {
-    let files = [folder.to_owned(), folder.join("backup")].map(std::fs::read_dir);
-    let paths = files
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.unwrap().path());
-    let texts = paths.filter(|path| path.is_file() && !path.ends_with("crd.yaml"));
-    let texts: Vec<String> = texts
-        .map(|path| std::fs::read_to_string(path).unwrap())
-        .collect();
+    let mut texts = Vec::new();
+    for directory in [folder.to_owned(), folder.join("backup")] {
+        let Ok(entries) = std::fs::read_dir(directory) else {
+            continue;
+        };
+        for entry in entries {
+            let path = entry.unwrap().path();
+            if path.is_file() && !path.ends_with("crd.yaml") {
+                texts.push(std::fs::read_to_string(path).unwrap());
+            }
+        }
+    }
+
     let documents = texts.iter().flat_map(|text| text.split("\n---"));
     let values = documents.map(|document| serde_yaml::from_str::<Value>(document).unwrap());
 
@@ -79,10 +82,10 @@ fn collect_parsed_defaults(path: &str, node: &SchemaNode, defaults: &mut BTreeMa
         defaults.insert(path.to_owned(), default.clone());
     }
 
-    for (name, field) in node
-        .fields()
-        .filter(|(name, _)| !(path.is_empty() && *name == "metadata"))
-    {
+    for (name, field) in node.fields() {
+        if path.is_empty() && name == "metadata" {
+            continue;
+        }
         collect_parsed_defaults(&format!("{path}.{name}"), field, defaults);
     }
 
@@ -111,11 +114,11 @@ fn the_embedded_schemas_know_every_field_of_the_samples() {
             // Applying defaults must not change a value that the sample sets.
             let mut defaulted = value.clone();
             schema.apply_defaults(&mut defaulted);
-            assert!(
-                schema.root.are_equivalent(value, value)
-                    && changed_fields("", &defaulted, value) == [""; 0],
-                "{version} {id}"
-            );
+            let overwritten = changed_fields("", &defaulted, value);
+            assert!(overwritten.is_empty(), "{version} {id}: {overwritten:?}");
+
+            // The schema-aware comparison must find each sample equal to itself.
+            assert!(schema.root.are_equivalent(value, value), "{version} {id}");
         }
 
         eprintln!("{version}: {} objects, no field unknown", objects.len());

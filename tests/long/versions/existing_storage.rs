@@ -72,6 +72,7 @@ fn new_storages_copy_the_existing_one_except_for_the_path() {
                 );
             }
 
+            // Binlog collection is off until `resume`.
             assert_eq!(
                 built.binlog_storage(),
                 (stage == "resume").then_some("archive-binlogs")
@@ -85,6 +86,7 @@ fn new_storages_copy_the_existing_one_except_for_the_path() {
     }
 }
 
+/// With an IAM role, the storage has no Secret, but the binlog collector needs one.
 #[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
@@ -101,12 +103,7 @@ fn moves_backups_but_not_binlogs_to_a_storage_that_takes_keys_from_a_role() {
         finding_ids(&serde_json::from_str(&report).unwrap(), "warn"),
         ["retention-frozen", "pitr-without-secret"]
     );
-    assert_eq!(
-        (
-            built.binlog_storage(),
-            built.schedules()[0]["storageName"].as_str()
-        ),
-        (None, Some("archive-daily"))
-    );
+    assert_eq!(built.binlog_storage(), None);
+    assert_eq!(built.schedules()[0]["storageName"], "archive-daily");
     assert_refused(&repo.leeward(&RESUME), "pitr-without-secret", "role");
 }

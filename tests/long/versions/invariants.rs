@@ -67,6 +67,15 @@ pub(crate) fn ensure(condition: bool, message: impl Into<String>) -> Result<(), 
 }
 
 impl MergedStage {
+    /// Returns whether the recovery must point binlog collection at another storage.
+    fn moves_binlogs(&self) -> bool {
+        let moves_to_s3 = matches!(
+            self.kind,
+            RecoveryKind::Failover | RecoveryKind::ExistingStorage
+        );
+        moves_to_s3 && self.pitr == PitrState::On
+    }
+
     /// Returns the storages that the incident added.
     pub(crate) fn new_storages(&self) -> BTreeMap<&str, &Value> {
         let before = self.before.storages();
@@ -86,7 +95,7 @@ impl MergedStage {
 
 /// The operator cannot use an existing PVC. A volume must come from a claim template inside the storage.
 fn no_standalone_volume(case: &MergedStage) -> Result<(), String> {
-    for object in &case.after.0 {
+    for object in &case.after.objects {
         ensure(
             object["kind"] != "PersistentVolumeClaim",
             format!("stand-alone {}", object["metadata"]["name"]),
@@ -126,13 +135,14 @@ fn no_standalone_volume(case: &MergedStage) -> Result<(), String> {
         .filter(|(_, new)| uses_volumes(new))
         .count();
 
+    // Only a buffer, which stores backups on volumes during the outage, moves schedules there.
+    let expected_on_volumes = if case.kind == RecoveryKind::Buffer {
+        AFFECTED_SCHEDULES.len()
+    } else {
+        0
+    };
     ensure(
-        on_volumes
-            == if case.kind == RecoveryKind::Buffer {
-                AFFECTED_SCHEDULES.len()
-            } else {
-                0
-            },
+        on_volumes == expected_on_volumes,
         format!("{on_volumes} on volumes"),
     )
 }
@@ -143,6 +153,7 @@ fn old_storages_are_unchanged(case: &MergedStage) -> Result<(), String> {
     for (name, old) in case.before.storages() {
         let mut new = (*after.get(name).ok_or(format!("{name} is gone"))?).clone();
         let has_failed = FAILED_STORAGES.contains(&name);
+        // Check and undo the one permitted change. The rest must then equal the old storage.
         match case.kind {
             RecoveryKind::NewSecret if has_failed => {
                 ensure(
@@ -206,12 +217,8 @@ fn new_storages_are_used(case: &MergedStage) -> Result<(), String> {
         )?;
     }
 
-    let may_add = matches!(
-        case.kind,
-        RecoveryKind::Failover | RecoveryKind::ExistingStorage | RecoveryKind::Buffer
-    );
     ensure(
-        may_add || case.new_storages().is_empty(),
+        case.kind.moves_schedules() || case.new_storages().is_empty(),
         "a rotation added a storage",
     )
 }
@@ -262,6 +269,7 @@ fn only_overlay_files_change(case: &MergedStage) -> Result<(), String> {
     let kustomization = format!("{ROOT}/kustomization.yaml");
     for (path, (before, after)) in &case.files {
         if *path == kustomization {
+            // The old lines must all appear in order. Each `any` continues where the last one stopped.
             let mut lines = after.lines();
             ensure(
                 before.lines().all(|line| lines.any(|kept| kept == line)),
@@ -322,18 +330,13 @@ fn risks_are_reported(case: &MergedStage) -> Result<(), String> {
 fn binlogs_pause_until_resume(case: &MergedStage) -> Result<(), String> {
     let is_on = case.after.binlog_storage().is_some();
     let may_run = case.kind == RecoveryKind::SameSecret || case.stage == ScenarioStage::Resume;
-    ensure(
-        is_on == (may_run && case.pitr == PitrState::On),
-        format!("collector is on: {is_on}"),
-    )?;
+    let must_be_on = may_run && case.pitr == PitrState::On;
+    ensure(is_on == must_be_on, format!("collector is on: {is_on}"))?;
 
     let storage = text(&case.after.backup()["pitr"]["storageName"]);
-    let binlogs_move = matches!(
-        case.kind,
-        RecoveryKind::Failover | RecoveryKind::ExistingStorage
-    ) && case.pitr == PitrState::On;
+    let has_moved = !FAILED_STORAGES.contains(&storage);
     ensure(
-        FAILED_STORAGES.contains(&storage) != binlogs_move,
+        has_moved == case.moves_binlogs(),
         format!("binlogs point at {storage}"),
     )?;
 

@@ -10,13 +10,15 @@ use std::path::PathBuf;
 use serde_json::Value;
 
 use crate::run_without_suggestion_check;
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::{Run, TestRepo};
 use crate::versions::built_root::BuiltRoot;
 use crate::versions::invariants::{INVARIANTS, MergedStage};
 use crate::versions::repository::{PitrState, ROOT, RepoSpec, WeeklyStart};
 use crate::versions::samples::{ClusterCrd, SAMPLES, minor_version};
 use crate::versions::scenario::{
-    ExpectedOutcome, PROTECT, RESUME, SCENARIOS, Scenario, ScenarioStage, ScenarioStep,
+    ExpectedOutcome, FAILOVER_SCENARIO, PROTECT, RESUME, SCENARIOS, Scenario, ScenarioStage,
+    ScenarioStep,
 };
 use crate::versions::validator::validate;
 
@@ -114,13 +116,9 @@ impl ScenarioRunner<'_> {
             .repo
             .show(&branch, &format!("{ROOT}/kustomization.yaml"))
             .contains("components:");
-
-        assert_eq!(
-            is_component,
-            self.spec.activation == "auto",
-            "{}",
-            self.scenario.name
-        );
+        // With `auto`, leeward lists its folder under `components`. With `append`, it adds a patch.
+        let expects_component = self.spec.activation == "auto";
+        assert_eq!(is_component, expects_component, "{}", self.scenario.name);
 
         self.repo
             .git(&["merge", "-q", "--no-ff", "-m", stage, &branch]);
@@ -201,7 +199,7 @@ impl ScenarioRunner<'_> {
 
 /// Asserts that `id` is the only refusing finding, that stderr names it too, and that nothing was proposed.
 pub(crate) fn assert_refused(run: &Run, id: &str, name: &str) {
-    assert_eq!(run.code, 3, "{name}: {run:?}");
+    assert_eq!(run.code, REFUSED, "{name}: {run:?}");
     let report: Value = serde_json::from_str(&run.stdout).unwrap();
     let refusing: Vec<&str> = finding_ids(&report, "refuse");
     assert_eq!(refusing, [id], "{name}: {}", run.stdout);
@@ -270,6 +268,7 @@ fn run_all_scenarios(sample: &'static str) {
         "{sample}: {} runs, {counts:?}",
         counts.commits + counts.refusals
     );
+    // Fixed totals show that no scenario or step was skipped.
     assert_eq!(
         counts,
         RunCounts {
@@ -285,7 +284,7 @@ fn run_all_scenarios(sample: &'static str) {
 fn fails_over_on_every_operator_version() {
     let failover = Scenario {
         steps: &[PROTECT, RESUME],
-        ..SCENARIOS[0]
+        ..FAILOVER_SCENARIO
     };
     for sample in ["1.10.0", "1.11.0"]
         .into_iter()

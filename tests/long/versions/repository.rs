@@ -139,29 +139,24 @@ impl RepoSpec {
             ArchiveKind::Role => "",
         };
 
-        let text = BACKUP
+        let weekly_cron = match self.weekly_start {
+            WeeklyStart::SameMinute => "0 0 * * 6",
+            WeeklyStart::HalfHourLater => "30 0 * * 6",
+        };
+        let pitr_enabled = match self.pitr {
+            PitrState::On => "true",
+            PitrState::Off => "false",
+        };
+
+        // Fill in the template's upper-case placeholders.
+        BACKUP
             .replace("ARCHIVE, ", archive)
             .replace("API", self.api_version)
             .replace("  CR_VERSION\n", &cr_version)
             .replace("FAILED", FAILED_ENDPOINT)
-            .replace(
-                "WEEKLY",
-                if self.weekly_start == WeeklyStart::SameMinute {
-                    "0 0 * * 6"
-                } else {
-                    "30 0 * * 6"
-                },
-            )
-            .replace(
-                "ENABLED",
-                if self.pitr == PitrState::On {
-                    "true"
-                } else {
-                    "false"
-                },
-            );
-
-        text.replace("KEEPS_7", &retention(7, true))
+            .replace("WEEKLY", weekly_cron)
+            .replace("ENABLED", pitr_enabled)
+            .replace("KEEPS_7", &retention(7, true))
             .replace("KEEPS_4", &retention(4, false))
             .replace("KEEPS_12", &retention(12, true))
     }

@@ -35,7 +35,8 @@ fn missing_fields(version: &str) -> Option<&'static [&'static str]> {
 }
 
 pub(crate) fn read_sample(version: &str) -> String {
-    if missing_fields(version).is_some() {
+    let predates_schemas = missing_fields(version).is_some();
+    if predates_schemas {
         return read_sample(OLDEST_WITH_SCHEMA).replace(
             &format!("crVersion: {OLDEST_WITH_SCHEMA}"),
             &format!("crVersion: {version}"),
@@ -92,14 +93,8 @@ impl ClusterCrd {
 
         for path in &pruned {
             let (parent, field) = path.rsplit_once('/').unwrap();
-            drop(
-                object
-                    .pointer_mut(parent)
-                    .unwrap()
-                    .as_object_mut()
-                    .unwrap()
-                    .remove(field),
-            );
+            let parent = object.pointer_mut(parent).unwrap();
+            parent.as_object_mut().unwrap().remove(field);
         }
 
         if pruned.is_empty() {

@@ -94,15 +94,17 @@ const BUFFER: &[&str] = &["--to", "nas"];
 const ROTATE: &[&str] = &["--action", "rotate"];
 const ROTATE_TO_NEW_SECRET: &[&str] = &["--action", "rotate", "--credentials-secret", "minio-a-r2"];
 
+pub(crate) const FAILOVER_SCENARIO: Scenario = scenario(
+    "failover",
+    RecoveryKind::Failover,
+    PitrState::On,
+    FAILOVER,
+    &[TOO_EARLY, PROTECT, UNCONFIRMED, RESUME],
+);
+
 /// Every kind of recovery, with and without point-in-time recovery.
 pub(crate) const SCENARIOS: [Scenario; 10] = [
-    scenario(
-        "failover",
-        RecoveryKind::Failover,
-        PitrState::On,
-        FAILOVER,
-        &[TOO_EARLY, PROTECT, UNCONFIRMED, RESUME],
-    ),
+    FAILOVER_SCENARIO,
     scenario(
         "failover without binlogs",
         RecoveryKind::Failover,
@@ -194,18 +196,21 @@ impl Scenario {
     /// Returns the full command line of a step.
     pub(crate) fn arguments(&self, step: &ScenarioStep) -> Vec<&'static str> {
         let start = ["propose", "--format", "json", "--storage", "minio-a"];
-        let action: &[&str] = match self.kind {
-            _ if step.stage == ScenarioStage::Protect => self.args,
-            RecoveryKind::SameSecret | RecoveryKind::NewSecret => ROTATE,
-            RecoveryKind::Failover | RecoveryKind::ExistingStorage => &["--action", "failover"],
-            RecoveryKind::Buffer => &["--action", "buffer"],
-        };
-        let stage: &[&str] = if step.stage == ScenarioStage::Protect {
-            &[]
-        } else {
-            &["--stage", "resume"]
-        };
+        if step.stage == ScenarioStage::Protect {
+            return [&start[..], self.args, step.args].concat();
+        }
 
-        [&start, action, stage, step.args].concat()
+        // `resume` names only the action, and not its target or Secret.
+        let action = match self.kind {
+            RecoveryKind::SameSecret | RecoveryKind::NewSecret => "rotate",
+            RecoveryKind::Failover | RecoveryKind::ExistingStorage => "failover",
+            RecoveryKind::Buffer => "buffer",
+        };
+        [
+            &start[..],
+            &["--action", action, "--stage", "resume"],
+            step.args,
+        ]
+        .concat()
     }
 }

@@ -2,9 +2,14 @@
 //!
 //! If the binlog storage is affected, the second incident must take over resuming it. Otherwise collection would stay off
 //! forever, or resume on a failed storage, which stops every backup (docs/operator.md 9).
+//!
+//! At first, the schedules `daily` and `weekly` and the binlogs use the endpoint of `minio-a`, and
+//! `monthly` uses `archive`. The target `nas` is a buffer: volumes, which cannot store binlogs.
+//! `stage_number` in a report is `[this stage, all stages]`. A second stage resumes the binlogs.
 
 use serde_json::Value;
 
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::TestRepo;
 use crate::versions::built_root::BuiltRoot;
 use crate::versions::repository::{PitrState, RepoSpec};
@@ -25,13 +30,21 @@ fn propose_and_merge(repo: &TestRepo, args: &[&str]) -> (Value, BuiltRoot) {
     (report, BuiltRoot::from_main(repo))
 }
 
-/// Returns `pitr.enabled` and `pitr.storageName`.
-fn pitr_settings(built: &BuiltRoot) -> (bool, &str) {
+/// The state of binlog collection, with the name of its storage.
+#[derive(Debug, PartialEq)]
+enum Pitr<'a> {
+    On(&'a str),
+    Off(&'a str),
+}
+
+fn pitr_settings(built: &BuiltRoot) -> Pitr<'_> {
     let pitr = &built.backup()["pitr"];
-    (
-        pitr["enabled"].as_bool().unwrap(),
-        pitr["storageName"].as_str().unwrap(),
-    )
+    let storage = pitr["storageName"].as_str().unwrap();
+    if pitr["enabled"].as_bool().unwrap() {
+        Pitr::On(storage)
+    } else {
+        Pitr::Off(storage)
+    }
 }
 
 fn schedule_names(built: &BuiltRoot) -> Vec<&str> {
@@ -56,10 +69,8 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
         "one",
     ];
 
-    assert_eq!(
-        pitr_settings(&propose_and_merge(&repo, &first).1),
-        (false, "minio-b-binlogs")
-    );
+    let (_, built) = propose_and_merge(&repo, &first);
+    assert_eq!(pitr_settings(&built), Pitr::Off("minio-b-binlogs"));
 
     let second = [
         "--storage",
@@ -75,7 +86,7 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
         report["clusters"][0]["stage_number"],
         serde_json::json!([1, 2])
     );
-    assert_eq!(pitr_settings(&built), (false, "archive-binlogs"));
+    assert_eq!(pitr_settings(&built), Pitr::Off("archive-binlogs"));
     assert_eq!(
         schedule_names(&built),
         ["daily-two", "weekly-two", "monthly"]
@@ -100,12 +111,10 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
     let message = "incident `two` builds on incident `one`, which therefore cannot change";
     assert_eq!(
         (resume_first.code, resume_first.stderr),
-        (3, format!("error: {message}\nhint: --incident two\n"))
+        (REFUSED, format!("error: {message}\nhint: --incident two\n"))
     );
-    assert_eq!(
-        pitr_settings(&propose_and_merge(&repo, &[resume.as_slice(), &["two"]].concat()).1),
-        (true, "archive-binlogs")
-    );
+    let (_, built) = propose_and_merge(&repo, &[resume.as_slice(), &["two"]].concat());
+    assert_eq!(pitr_settings(&built), Pitr::On("archive-binlogs"));
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
@@ -114,14 +123,12 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
 fn takes_binlogs_along_from_a_buffer_to_s3() {
     let repo = RepoSpec::new("1.19.0").create();
     let first = ["--storage", "minio-a", "--to", "nas", "--incident", "one"];
-    assert_eq!(
-        pitr_settings(&propose_and_merge(&repo, &first).1),
-        (false, "minio-a-binlogs")
-    );
+    let (_, built) = propose_and_merge(&repo, &first);
+    assert_eq!(pitr_settings(&built), Pitr::Off("minio-a-binlogs"));
 
     let second = ["--storage", "nas", "--to", "minio-b", "--incident", "two"];
     let (_, built) = propose_and_merge(&repo, &second);
-    assert_eq!(pitr_settings(&built), (false, "minio-b-binlogs"));
+    assert_eq!(pitr_settings(&built), Pitr::Off("minio-b-binlogs"));
     assert_eq!(
         schedule_names(&built),
         ["daily-two", "weekly-two", "monthly"]
@@ -136,10 +143,8 @@ fn takes_binlogs_along_from_a_buffer_to_s3() {
         "two",
     ];
 
-    assert_eq!(
-        pitr_settings(&propose_and_merge(&repo, &resume).1),
-        (true, "minio-b-binlogs")
-    );
+    let (_, built) = propose_and_merge(&repo, &resume);
+    assert_eq!(pitr_settings(&built), Pitr::On("minio-b-binlogs"));
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
@@ -175,7 +180,7 @@ fn leaves_paused_binlogs_on_a_healthy_storage_to_the_first_incident() {
         report["clusters"][0]["stage_number"],
         serde_json::json!([1, 1])
     );
-    assert_eq!(pitr_settings(&built), (false, "minio-b-binlogs"));
+    assert_eq!(pitr_settings(&built), Pitr::Off("minio-b-binlogs"));
 
     let resume = [
         "--stage",
@@ -186,10 +191,8 @@ fn leaves_paused_binlogs_on_a_healthy_storage_to_the_first_incident() {
         "one",
     ];
 
-    assert_eq!(
-        pitr_settings(&propose_and_merge(&repo, &resume).1),
-        (true, "minio-b-binlogs")
-    );
+    let (_, built) = propose_and_merge(&repo, &resume);
+    assert_eq!(pitr_settings(&built), Pitr::On("minio-b-binlogs"));
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
@@ -229,5 +232,5 @@ fn leaves_binlogs_off_that_were_off_before() {
         report["clusters"][0]["stage_number"],
         serde_json::json!([1, 1])
     );
-    assert_eq!(pitr_settings(&built), (false, "minio-a-binlogs"));
+    assert_eq!(pitr_settings(&built), Pitr::Off("minio-a-binlogs"));
 }

@@ -101,6 +101,7 @@ fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
 
 /// Returns the definitions for the table of one operator version.
 fn operator_definitions(served: &[(ObjectId, Value)]) -> Map<String, Value> {
+    // Returns the definition name, `KIND.VERSION`, and the top-level schema of one served kind.
     let root = |(id, crd): &(ObjectId, Value)| {
         let versions = crd["spec"]["versions"].as_array().unwrap();
         let version = versions
@@ -149,16 +150,13 @@ fn read_built_in_kinds(folder: &Path) -> (Vec<(ObjectId, KindSchema)>, Map<Strin
             let is_kind = |name: &&String| {
                 name.starts_with("io.k8s.api.") && name.ends_with(&format!(".{kind}"))
             };
-            write::add_with_references(
-                definitions,
-                definitions
-                    .as_object()
-                    .unwrap()
-                    .keys()
-                    .find(is_kind)
-                    .unwrap(),
-                &mut written,
-            );
+            let name = definitions
+                .as_object()
+                .unwrap()
+                .keys()
+                .find(is_kind)
+                .unwrap();
+            write::add_with_references(definitions, name, &mut written);
 
             schemas.push((
                 id.clone(),

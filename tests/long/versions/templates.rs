@@ -1,6 +1,6 @@
 //! The files of the test repository. [`crate::versions::repository`] fills in the upper-case placeholders.
 
-/// The root's kustomization.
+/// The kustomization of the root, which is the folder that gets deployed.
 pub(crate) const KUSTOMIZATION: &str = "\
 # Production.
 apiVersion: kustomize.config.k8s.io/v1beta1

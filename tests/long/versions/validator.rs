@@ -101,11 +101,10 @@ fn validate_field(
     let property = schema
         .get("properties")
         .and_then(|properties| properties.get(name));
-    match property.or_else(|| {
-        schema
-            .get("additionalProperties")
-            .filter(|schema| schema.is_object())
-    }) {
+    let map_value = schema
+        .get("additionalProperties")
+        .filter(|additional| additional.is_object());
+    match property.or(map_value) {
         Some(schema) => validate_value(schema, value, &field_path, errors),
         None if schema.get("additionalProperties") == Some(&Value::Bool(true)) => {}
         None if schema.get("x-kubernetes-preserve-unknown-fields") == Some(&Value::Bool(true)) => {}
@@ -134,11 +133,15 @@ fn check_keyword(
         "maximum" => number <= constraint.as_f64().unwrap(),
         "minLength" => length() >= constraint.as_u64().unwrap(),
         "maxLength" => length() <= constraint.as_u64().unwrap(),
-        "pattern" => matches_quantity(constraint.as_str().unwrap(), value)?,
+        "pattern" => matches_pattern(constraint.as_str().unwrap(), value),
         _ => return Some(format!("keyword `{keyword}` is not implemented")),
     };
 
-    (!is_valid).then(|| format!("{value} against {keyword} {constraint}"))
+    if is_valid {
+        None
+    } else {
+        Some(format!("{value} against {keyword} {constraint}"))
+    }
 }
 
 /// Returns the first required field that is absent and has no default.
@@ -167,14 +170,21 @@ fn matches_format(format: &str, value: &Value) -> bool {
     }
 }
 
-/// Returns whether `value` is a Kubernetes quantity, or `None` if it is not a string or `pattern` is for something else.
-fn matches_quantity(pattern: &str, value: &Value) -> Option<bool> {
-    let text = value.as_str().filter(|_| pattern.contains("[KMGTPE]i"))?;
+/// Checks only the pattern of a Kubernetes quantity, such as `1Gi`. Other patterns always pass.
+fn matches_pattern(pattern: &str, value: &Value) -> bool {
+    let is_quantity_pattern = pattern.contains("[KMGTPE]i");
+    match value.as_str() {
+        Some(text) if is_quantity_pattern => is_quantity(text),
+        _ => true,
+    }
+}
+
+fn is_quantity(text: &str) -> bool {
     let digits = text.trim_start_matches(['+', '-']);
     let suffix = digits.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
     let is_suffix = [
         "", "n", "u", "m", "k", "K", "M", "G", "T", "P", "E", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei",
     ]
     .contains(&suffix);
-    Some(is_suffix && digits.starts_with(|c: char| c.is_ascii_digit()))
+    is_suffix && digits.starts_with(|c: char| c.is_ascii_digit())
 }

@@ -4,13 +4,14 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::REFUSED;
 use crate::support::repo::Run;
 use crate::versions::built_root::BuiltRoot;
 use crate::versions::matrix::{RunCounts, assert_refused, finding_ids, run_scenario};
 use crate::versions::repository::{CrVersion, RepoSpec, RetentionField};
 use crate::versions::samples::ClusterCrd;
 use crate::versions::scenario::{
-    ExpectedOutcome, PROTECT, RESUME, SCENARIOS, Scenario, ScenarioStep,
+    ExpectedOutcome, FAILOVER_SCENARIO, PROTECT, RESUME, Scenario, ScenarioStep,
 };
 use crate::versions::validator::validate;
 
@@ -55,68 +56,110 @@ fn version_findings(report: &Value) -> String {
     lines.join(", ")
 }
 
+struct VersionCase {
+    /// The operator version whose sample cluster is the input.
+    sample: &'static str,
+    cr_version: CrVersion,
+    /// `operatorVersion` in `leeward.yaml`.
+    operator: Option<&'static str>,
+    /// The version of the CRD that must accept the output.
+    crd_version: &'static str,
+    expected_finding: &'static str,
+}
+
+const NO_FINDING: &str = "";
+const TOO_NEW: &str =
+    "warn: operator 1.21.0 is newer than leeward knows: the rules of 1.20 were used";
+
+const VERSION_CASES: [VersionCase; 11] = [
+    VersionCase {
+        sample: "1.18.0",
+        cr_version: CrVersion::Sample,
+        operator: None,
+        crd_version: "1.18.0",
+        expected_finding: "note: assuming operator 1.18.0, because of `crVersion`",
+    },
+    VersionCase {
+        sample: "1.18.0",
+        cr_version: CrVersion::Sample,
+        operator: Some("1.18.0"),
+        crd_version: "1.18.0",
+        expected_finding: NO_FINDING,
+    },
+    VersionCase {
+        sample: "1.18.0",
+        cr_version: CrVersion::Sample,
+        operator: Some("1.19.0"),
+        crd_version: "1.19.0",
+        expected_finding: NO_FINDING,
+    },
+    VersionCase {
+        sample: "1.17.0",
+        cr_version: CrVersion::Sample,
+        operator: Some("1.18.0"),
+        crd_version: "1.18.0",
+        expected_finding: NO_FINDING,
+    },
+    VersionCase {
+        sample: "1.17.0",
+        cr_version: CrVersion::Sample,
+        operator: Some("1.20.0"),
+        crd_version: "1.20.0-dev",
+        expected_finding: NO_FINDING,
+    },
+    VersionCase {
+        sample: "1.19.0",
+        cr_version: CrVersion::Is("1.19.1"),
+        operator: Some("1.19.1"),
+        crd_version: "1.19.0",
+        expected_finding: NO_FINDING,
+    },
+    VersionCase {
+        sample: "1.20.0-dev",
+        cr_version: CrVersion::Sample,
+        operator: Some("1.20.3"),
+        crd_version: "1.20.0-dev",
+        expected_finding: NO_FINDING,
+    },
+    VersionCase {
+        sample: "1.20.0-dev",
+        cr_version: CrVersion::Sample,
+        operator: Some("1.21.0"),
+        crd_version: "1.20.0-dev",
+        expected_finding: TOO_NEW,
+    },
+    VersionCase {
+        sample: "1.20.0-dev",
+        cr_version: CrVersion::Is("1.21.0"),
+        operator: None,
+        crd_version: "1.20.0-dev",
+        expected_finding: TOO_NEW,
+    },
+    VersionCase {
+        sample: "1.19.0",
+        cr_version: CrVersion::Unset,
+        operator: Some("1.19.1"),
+        crd_version: "1.19.0",
+        expected_finding: "note: `crVersion` is not set: assuming 1.19.1, the operator's version",
+    },
+    VersionCase {
+        sample: "1.20.0-dev",
+        cr_version: CrVersion::Unset,
+        operator: None,
+        crd_version: "1.20.0-dev",
+        expected_finding: "warn: the operator's version is not known: the rules of 1.20.0 were used",
+    },
+];
+
 #[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn output_fits_the_operator_and_assumed_versions_are_reported() {
-    let too_new = "warn: operator 1.21.0 is newer than leeward knows: the rules of 1.20 were used";
-    let no_operator = "note: assuming operator 1.18.0, because of `crVersion`";
-    let no_cr_version = "note: `crVersion` is not set: assuming 1.19.1, the operator's version";
-    let neither = "warn: the operator's version is not known: the rules of 1.20.0 were used";
-
-    for (sample, cr_version, operator, crd_version, expected_finding) in [
-        ("1.18.0", CrVersion::Sample, None, "1.18.0", no_operator),
-        ("1.18.0", CrVersion::Sample, Some("1.18.0"), "1.18.0", ""),
-        ("1.18.0", CrVersion::Sample, Some("1.19.0"), "1.19.0", ""),
-        ("1.17.0", CrVersion::Sample, Some("1.18.0"), "1.18.0", ""),
-        (
-            "1.17.0",
-            CrVersion::Sample,
-            Some("1.20.0"),
-            "1.20.0-dev",
-            "",
-        ),
-        (
-            "1.19.0",
-            CrVersion::Is("1.19.1"),
-            Some("1.19.1"),
-            "1.19.0",
-            "",
-        ),
-        (
-            "1.20.0-dev",
-            CrVersion::Sample,
-            Some("1.20.3"),
-            "1.20.0-dev",
-            "",
-        ),
-        (
-            "1.20.0-dev",
-            CrVersion::Sample,
-            Some("1.21.0"),
-            "1.20.0-dev",
-            too_new,
-        ),
-        (
-            "1.20.0-dev",
-            CrVersion::Is("1.21.0"),
-            None,
-            "1.20.0-dev",
-            too_new,
-        ),
-        (
-            "1.19.0",
-            CrVersion::Unset,
-            Some("1.19.1"),
-            "1.19.0",
-            no_cr_version,
-        ),
-        ("1.20.0-dev", CrVersion::Unset, None, "1.20.0-dev", neither),
-    ] {
+    for case in VERSION_CASES {
         let spec = RepoSpec {
-            cr_version,
-            operator,
-            ..RepoSpec::new(sample)
+            cr_version: case.cr_version,
+            operator: case.operator,
+            ..RepoSpec::new(case.sample)
         };
 
         let (run, built) = fail_over(&spec);
@@ -127,10 +170,14 @@ fn output_fits_the_operator_and_assumed_versions_are_reported() {
             "{spec:?}: {}",
             run.stdout
         );
-        assert_eq!(version_findings(&run.json()), expected_finding, "{spec:?}");
+        assert_eq!(
+            version_findings(&run.json()),
+            case.expected_finding,
+            "{spec:?}"
+        );
 
         let errors = validate(
-            ClusterCrd::load(crd_version).schema("v1"),
+            ClusterCrd::load(case.crd_version).schema("v1"),
             built.unwrap().cluster(),
         );
         assert!(errors.is_empty(), "{spec:?}: {errors:?}");
@@ -147,8 +194,8 @@ fn the_operator_version_decides_between_keep_and_retention() {
             retention_field: RetentionField::Keep,
             ..RepoSpec::new(sample)
         };
-        let built = fail_over(&spec).1.unwrap();
-        let mut schedule = built.schedules()[0].clone();
+        let (_, built) = fail_over(&spec);
+        let mut schedule = built.unwrap().schedules()[0].clone();
         schedule
             .as_object_mut()
             .unwrap()
@@ -157,6 +204,7 @@ fn the_operator_version_decides_between_keep_and_retention() {
         schedule
     };
 
+    // `retention` exists since operator 1.18. Without an operator version, the sample's counts.
     let retention = json!({"retention": {"type": "count", "count": 7, "deleteFromStorage": true}});
     assert_eq!(retention_fields("1.17.0", None), json!({"keep": 7}));
     assert_eq!(
@@ -170,6 +218,7 @@ fn the_operator_version_decides_between_keep_and_retention() {
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn refuses_a_ca_that_the_operator_would_drop() {
+    // Sample, configured operator, the version that the error names, and what to upgrade.
     let cases = [
         ("1.16.1", None, "operator 1.16.1", "the operator"),
         ("1.17.0", Some("1.18.2"), "operator 1.18.2", "the operator"),
@@ -191,7 +240,7 @@ fn refuses_a_ca_that_the_operator_would_drop() {
 
 /// Asserts that the error names the version that ignores `caBundle`, and that the hint says what to upgrade.
 fn assert_ca_refused(run: &Run, old_version: &str, component: &str) {
-    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
     let report: Value = serde_json::from_str(&run.stdout).unwrap();
     assert!(
         finding_ids(&report, "refuse")
@@ -222,7 +271,8 @@ fn renders_a_ca_that_both_versions_know() {
             has_ca: true,
             ..RepoSpec::new(sample)
         };
-        let built = fail_over(&spec).1.unwrap();
+        let (_, built) = fail_over(&spec);
+        let built = built.unwrap();
         let storages = built.storages();
 
         for name in ["minio-b-daily", "minio-b-weekly", "minio-b-binlogs"] {
@@ -274,7 +324,7 @@ fn refuses_an_operator_whose_rules_are_not_known() {
         assert_eq!(
             run,
             Run {
-                code: 3,
+                code: REFUSED,
                 stdout: String::new(),
                 stderr
             }
@@ -299,7 +349,7 @@ const NO_COLLECTOR: [ScenarioStep; 2] = [
 fn refuses_to_resume_where_no_collector_can_start() {
     let scenario = Scenario {
         steps: &NO_COLLECTOR,
-        ..SCENARIOS[0]
+        ..FAILOVER_SCENARIO
     };
     let spec = RepoSpec {
         operator: Some("1.18.0"),
@@ -320,6 +370,8 @@ fn refuses_to_resume_where_no_collector_can_start() {
     );
 }
 
+/// A buffer keeps backups on volumes. Two schedules with 9 volumes of 200 GiB each exceed the 3 TiB
+/// quota of the target `nas`.
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn refuses_the_buffer_that_a_quota_cannot_hold_on_every_version() {

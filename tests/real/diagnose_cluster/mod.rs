@@ -27,6 +27,7 @@ const CAUSES: [(&str, &str); 8] = [
 ];
 
 pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
+    // Cause number N gets the Backup `bN` on the storage `sN`, which has its own address.
     let address = |number: usize| format!("127.0.0.1:{}", number + 1);
     let storages: serde_json::Map<_, _> = (0..CAUSES.len())
         .map(|number| (format!("s{number}"), storage_at(&address(number))))
@@ -64,13 +65,12 @@ pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
             "{source}"
         );
 
-        let since = [
-            output.json("/site/since/failed"),
-            output.json("/site/storages/0"),
-        ];
-        assert_eq!((since, output.code), ([json!(1), json!(storage)], 0));
+        assert_eq!(output.json("/site/since/failed"), 1, "failed Backups");
+        assert_eq!(output.json("/site/storages/0"), json!(storage));
+        assert_eq!(output.code, 0);
     }
 
+    // Without `--storage`, the report is about one storage and lists the others as `elsewhere`.
     let output = pxc.diagnose(&[]);
     let elsewhere = output.json("/elsewhere");
     assert_eq!(
@@ -85,7 +85,7 @@ pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
     let output = pxc.diagnose(&["--storage", "s0"]);
     assert_eq!(
         (output.json("/cause"), output.json("/over/0/cause")),
-        (json!("Healthy"), json!(CAUSES[0].0)),
+        (json!("Healthy"), json!("EndpointUnreachable")),
         "{output:?}"
     );
 }

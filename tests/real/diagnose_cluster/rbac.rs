@@ -6,6 +6,7 @@ use leeward::model::yaml;
 use serde_json::{Value, json};
 
 use super::fixture::{DiagnoseOutput, read_log_fixture};
+use crate::support::exit_code::EXTERNAL;
 use crate::testbed::Testbed;
 use crate::testbed::pxc_cluster::PxcCluster;
 use crate::testbed::wait::wait_until;
@@ -85,6 +86,8 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
     });
 
     assert_eq!(complete.unwrap().json("/cause"), "AccessKeyUnknown");
+
+    // Remove one permission at a time.
     for (verb, resource, description) in PERMISSIONS {
         cluster
             .apply(&without_rule(&shipped, verb, resource))
@@ -116,7 +119,7 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
         let output = reported.unwrap();
         // Without the pods or their logs, `diagnose` must not guess a cause.
         let expected = if resource.starts_with("pods") {
-            ("CannotTell", 4)
+            ("CannotTell", EXTERNAL)
         } else {
             ("AccessKeyUnknown", 0)
         };
@@ -163,7 +166,10 @@ fn without_rule(shipped: &str, verb: &str, resource: &str) -> String {
         assert_eq!(rules.len(), before - 1, "{verb} {resource}");
     }
 
-    documents.retain(|document| resource != "pods" || document["kind"] != "ClusterRoleBinding");
+    if resource == "pods" {
+        // The ClusterRoleBinding would grant the permission again.
+        documents.retain(|document| document["kind"] != "ClusterRoleBinding");
+    }
     documents.iter().fold(String::new(), |stream, document| {
         format!("{stream}{document}\n---\n")
     })

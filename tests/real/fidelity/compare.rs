@@ -1,6 +1,7 @@
 //! Compares the preview of an object with the live object after the merge.
 //!
 //! Applying the preview's `effective` changes to the old object must give the new one, apart from server-managed fields.
+//! Each change has a JSON `pointer` and, unless it removes the field, the new value `after`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -130,13 +131,13 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
         return Accuracy::Equal;
     }
 
-    let unsure: Vec<&str> = prediction["unsure"]
+    let unsure_pointers: Vec<&str> = prediction["unsure"]
         .as_array()
         .into_iter()
         .flatten()
         .filter_map(|part| part["pointer"].as_str())
         .collect();
-    let mut paths = Vec::new();
+    let mut differences = Vec::new();
     let findings = prediction["findings"].as_array().into_iter().flatten();
     let is_new = action == "create"
         || findings
@@ -149,19 +150,23 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
     ) {
         (None, None) => {}
         (Some(predicted), Some(actual)) => {
-            collect_differences("", &predicted, &actual, is_new, &mut paths);
+            collect_differences("", &predicted, &actual, is_new, &mut differences);
         }
-        (Some(_), None) => paths.push("the object is gone".to_owned()),
-        (None, Some(_)) => paths.push("the object is there".to_owned()),
+        (Some(_), None) => differences.push("the object is gone".to_owned()),
+        (None, Some(_)) => differences.push("the object is there".to_owned()),
     }
 
-    paths.extend(unchanged_masks(prediction, old, actual));
+    differences.extend(unchanged_masked_fields(prediction, old, actual));
 
     // A difference does not count as wrong if the preview marked its field as unsure.
     let is_within =
         |path: &String, pointer: &str| path == pointer || path.starts_with(&format!("{pointer}/"));
-    let is_sure = |path: &String| !unsure.iter().any(|pointer| is_within(path, pointer));
-    let (wrong, excused): (Vec<String>, Vec<String>) = paths.into_iter().partition(is_sure);
+    let is_sure = |path: &String| {
+        !unsure_pointers
+            .iter()
+            .any(|pointer| is_within(path, pointer))
+    };
+    let (wrong, excused): (Vec<String>, Vec<String>) = differences.into_iter().partition(is_sure);
     if !wrong.is_empty() {
         Accuracy::Differs(wrong)
     } else if !excused.is_empty() {
@@ -171,8 +176,12 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
     }
 }
 
-/// Returns the masked fields that were predicted to change but did not.
-fn unchanged_masks(prediction: &Value, old: Option<&Value>, actual: Option<&Value>) -> Vec<String> {
+/// Returns the secret fields, shown as `***`, that were predicted to change but did not.
+fn unchanged_masked_fields(
+    prediction: &Value,
+    old: Option<&Value>,
+    actual: Option<&Value>,
+) -> Vec<String> {
     let (Some(old), Some(actual)) = (old, actual) else {
         return Vec::new();
     };
@@ -274,7 +283,7 @@ fn collect_differences(
     predicted: &Value,
     actual: &Value,
     is_new: bool,
-    paths: &mut Vec<String>,
+    differences: &mut Vec<String>,
 ) {
     match (predicted, actual) {
         (Value::Object(left), Value::Object(right)) => {
@@ -283,22 +292,28 @@ fn collect_differences(
                 let path = format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
                 match (left.get(key), right.get(key)) {
                     (Some(left), Some(right)) => {
-                        collect_differences(&path, left, right, is_new, paths);
+                        collect_differences(&path, left, right, is_new, differences);
                     }
                     (None, Some(_)) if is_new => {}
-                    (left, right) => paths.push(format_difference(&path, left, right)),
+                    (left, right) => differences.push(format_difference(&path, left, right)),
                 }
             }
         }
         (Value::Array(left), Value::Array(right)) if left.len() == right.len() && is_new => {
             for (number, (left, right)) in left.iter().zip(right).enumerate() {
-                collect_differences(&format!("{pointer}/{number}"), left, right, is_new, paths);
+                collect_differences(
+                    &format!("{pointer}/{number}"),
+                    left,
+                    right,
+                    is_new,
+                    differences,
+                );
             }
         }
         // The preview masks possible secrets, so their values cannot be compared.
         (Value::String(text), _) if text.starts_with("***") => {}
         (left, right) if left == right => {}
-        (left, right) => paths.push(format_difference(pointer, Some(left), Some(right))),
+        (left, right) => differences.push(format_difference(pointer, Some(left), Some(right))),
     }
 }
 

@@ -82,7 +82,7 @@ impl<'a> DeployedScenarios<'a> {
         deployment
     }
 
-    /// Returns the `Kustomization` or `Application` of a scenario.
+    /// Returns the owner of a scenario's folder: the `Kustomization` or `Application` that deploys it.
     fn owner(&self, scenario: &FidelityScenario) -> Value {
         let folder = scenario.folder.as_str();
         let mut owner = match self.controller {
@@ -107,7 +107,7 @@ impl<'a> DeployedScenarios<'a> {
             ),
         };
 
-        let options = owner
+        let apply_mode_options = owner
             .pointer("/spec/syncPolicy/syncOptions")
             .cloned()
             .unwrap_or_default();
@@ -116,12 +116,12 @@ impl<'a> DeployedScenarios<'a> {
         }
 
         // The patch replaces lists, so add the option that selects the apply mode again.
-        let list = owner
+        let patched_options = owner
             .pointer_mut("/spec/syncPolicy/syncOptions")
             .and_then(Value::as_array_mut);
-        if let Some(list) = list {
-            list.extend(options.as_array().into_iter().flatten().cloned());
-            list.dedup();
+        if let Some(patched_options) = patched_options {
+            patched_options.extend(apply_mode_options.as_array().into_iter().flatten().cloned());
+            patched_options.dedup();
         }
         owner
     }

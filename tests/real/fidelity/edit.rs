@@ -1,4 +1,6 @@
 //! Performs the `live` edits of a scenario with `kubectl`, under the field manager that each edit names.
+//!
+//! An edit in `scenarios.yaml` has the form `{do: merge, on: OBJECT, as: MANAGER, body: PATCH}`.
 
 use serde_json::{Value, json};
 
@@ -30,15 +32,15 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
             object["metadata"]["name"].as_str().unwrap()
         )
     });
-
+    // `create` has no existing target, and does not use the name.
     let name = name.unwrap_or_default();
-    let manager = format!("--field-manager={}", text("as"));
+    let manager_flag = format!("--field-manager={}", text("as"));
     let namespace_args = ["-n", scenario.namespace.as_str()];
     match text("do") {
         "merge" | "json" | "strategic" => {
             let body = edit["body"].to_string();
             let patch_type = format!("--type={}", text("do"));
-            let mut args = vec!["patch", &name, &patch_type, &manager, "-p", &body];
+            let mut args = vec!["patch", &name, &patch_type, &manager_flag, "-p", &body];
             let subresource = format!("--subresource={}", text("subresource"));
             if edit.get("subresource").is_some() {
                 args.push(&subresource);
@@ -61,7 +63,7 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
                         "apply",
                         "--server-side",
                         "--force-conflicts",
-                        &manager,
+                        &manager_flag,
                         "-f",
                         "-",
                     ],
@@ -73,13 +75,13 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
             let mut body = edit["body"].clone();
             body["metadata"]["namespace"] = json!(scenario.namespace);
             cluster
-                .kubectl_with_input(&["create", &manager, "-f", "-"], &body.to_string())
+                .kubectl_with_input(&["create", &manager_flag, "-f", "-"], &body.to_string())
                 .map(drop)
         }
         "delete" => cluster
             .kubectl(&[&["delete", &name][..], &namespace_args].concat())
             .map(drop),
-        "own" => set_owner(testbed, scenario, &name, &manager, text("owner")),
+        "own" => set_owner(testbed, scenario, &name, &manager_flag, text("owner")),
         other => Err(format!("unknown operation `{other}`")),
     }
 }
@@ -89,7 +91,7 @@ fn set_owner(
     testbed: &Testbed,
     scenario: &FidelityScenario,
     name: &str,
-    manager: &str,
+    manager_flag: &str,
     owner: &str,
 ) -> Result<(), String> {
     let cluster = testbed.kubernetes();
@@ -111,7 +113,7 @@ fn set_owner(
             "patch",
             name,
             "--type=merge",
-            manager,
+            manager_flag,
             "-p",
             &body,
             "-n",

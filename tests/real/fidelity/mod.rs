@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_objects;
 use compare::{LiveObjectMap, ObjectComparison};
@@ -107,7 +108,7 @@ fn run(testbed: &Testbed, controller: ControllerMode) {
     table::assert_accurate(&comparisons);
 }
 
-/// Runs `leeward preview` and returns the report of each root, by path.
+/// Runs `leeward preview` and returns the report of each root (deployed folder), by path.
 fn preview(
     testbed: &Testbed,
     deployment: &DeployedScenarios<'_>,
@@ -130,10 +131,11 @@ fn preview(
     let stdout = String::from_utf8_lossy(&output.stdout);
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(
-        matches!(output.status.code(), Some(1 | 4)),
+        matches!(output.status.code(), Some(FOUND | EXTERNAL)),
         "{}\n{stdout}\n{stderr}",
         output.status
     );
+    // The secret values in the scenarios contain "canary".
     assert!(
         !stdout.contains("canary") && !stderr.contains("canary"),
         "a secret is shown"

@@ -51,17 +51,17 @@ pub(crate) fn scenarios(controller: ControllerMode) -> Vec<FidelityScenario> {
     let bases = yaml::parse_documents(BASES).unwrap().remove(0);
     let entries = yaml::parse_documents(SCENARIOS).unwrap().remove(0);
     let entries = entries.as_array().unwrap().iter().enumerate();
-    let applies = |(_, value): &(usize, &Value)| match value.get("only").and_then(Value::as_array) {
-        Some(only) => only
-            .iter()
-            .any(|engine| engine == controller.controller_id()),
+    // `only` limits a scenario to the listed controllers.
+    let applies = |(_, entry): &(usize, &Value)| match entry.get("only").and_then(Value::as_array) {
+        Some(only) => only.iter().any(|id| id == controller.controller_id()),
         None => true,
     };
     let entries: Vec<(usize, &Value)> = entries.filter(applies).collect();
 
+    // Only the scenario that represents a class in the default run has the field `class`.
     let mut classes: Vec<&str> = entries
         .iter()
-        .filter_map(|(_, value)| value.get("class")?.as_str())
+        .filter_map(|(_, entry)| entry.get("class")?.as_str())
         .collect();
     classes.sort_unstable();
     assert_eq!(
@@ -71,10 +71,10 @@ pub(crate) fn scenarios(controller: ControllerMode) -> Vec<FidelityScenario> {
         controller.name()
     );
 
-    let is_selected = |value: &Value| is_full_run() || value.get("class").is_some();
-    let selected = entries.into_iter().filter(|(_, value)| is_selected(value));
+    let is_selected = |entry: &Value| is_full_run() || entry.get("class").is_some();
+    let selected = entries.into_iter().filter(|(_, entry)| is_selected(entry));
     selected
-        .map(|(number, value)| parse_scenario(controller, number, value, &bases))
+        .map(|(number, entry)| parse_scenario(controller, number, entry, &bases))
         .collect()
 }
 
@@ -84,13 +84,13 @@ pub(crate) fn scenarios(controller: ControllerMode) -> Vec<FidelityScenario> {
     reason = "the environment selects a long run"
 )]
 pub(crate) fn is_full_run() -> bool {
-    std::env::var_os("LEEWARD_FIDELITY").is_some_and(|value| value == "all")
+    std::env::var_os("LEEWARD_FIDELITY").is_some_and(|entry| entry == "all")
 }
 
 fn parse_scenario(
     controller: ControllerMode,
     number: usize,
-    value: &Value,
+    entry: &Value,
     bases: &Value,
 ) -> FidelityScenario {
     let namespace = format!("{}-{number:02}", controller.name());
@@ -98,7 +98,7 @@ fn parse_scenario(
         object["metadata"]["namespace"] = json!(namespace);
         object
     };
-    let names = value["objects"]
+    let names = entry["objects"]
         .as_array()
         .unwrap()
         .iter()
@@ -108,7 +108,8 @@ fn parse_scenario(
         .collect();
     let mut after = before.clone();
 
-    for (name, change) in value["git"].as_object().unwrap() {
+    // `git` is the change: null deletes an object, a known name patches one, a new name adds one.
+    for (name, change) in entry["git"].as_object().unwrap() {
         match (after.get_mut(name), change) {
             (_, Value::Null) => drop(after.remove(name)),
             (Some(object), change) => merge_patch(object, change),
@@ -122,12 +123,12 @@ fn parse_scenario(
         "argocd"
     };
     FidelityScenario {
-        name: value["name"].as_str().unwrap().to_owned(),
+        name: entry["name"].as_str().unwrap().to_owned(),
         folder: format!("s{number:02}"),
         namespace,
         before,
         after,
-        edits: value["live"].as_array().cloned().unwrap_or_default(),
-        spec: value[patch_key].clone(),
+        edits: entry["live"].as_array().cloned().unwrap_or_default(),
+        spec: entry[patch_key].clone(),
     }
 }

@@ -22,8 +22,8 @@ pub(crate) fn print(
             .filter(|comparison| matches(&comparison.predicted))
             .count()
     };
-    let equal = count(&|verdict| *verdict == Accuracy::Equal);
-    let unknown = count(&|verdict| matches!(verdict, Accuracy::CannotTell(_)));
+    let equal = count(&|accuracy| *accuracy == Accuracy::Equal);
+    let unknown = count(&|accuracy| matches!(accuracy, Accuracy::CannotTell(_)));
     let name = controller.name();
     println!(
         "{name}: {} scenarios, {} objects: {equal} as predicted, {unknown} not predictable, {} wrong",
@@ -69,7 +69,7 @@ fn describe_outcome(outcomes: &ApplyResults, scenario: &FidelityScenario) -> Str
 }
 
 fn format_comparison(comparison: &ObjectComparison) -> String {
-    let describe = |verdict: &Accuracy| match verdict {
+    let describe = |accuracy: &Accuracy| match accuracy {
         Accuracy::Equal => "equal".to_owned(),
         Accuracy::CannotTell(reason) => format!("cannot tell ({reason})"),
         Accuracy::Differs(paths) => format!("DIFFERS at {}", paths.join(", ")),
@@ -96,7 +96,7 @@ fn print_argocd_disagreements(
     argocd_diffs: &BTreeMap<String, bool>,
 ) {
     for scenario in scenarios {
-        let Some(argocd_predicts) = argocd_diffs.get(&scenario.folder) else {
+        let Some(argocd_predicts_change) = argocd_diffs.get(&scenario.folder) else {
             continue;
         };
 
@@ -106,12 +106,11 @@ fn print_argocd_disagreements(
                 .filter(|comparison| comparison.folder == scenario.folder)
         };
         let changed = objects().any(|comparison| comparison.changed);
-        let leeward_predicts =
-            objects().any(|comparison| !matches!(comparison.action.as_str(), "unchanged"));
+        let leeward_predicts_change = objects().any(|comparison| comparison.action != "unchanged");
 
-        if *argocd_predicts != changed || leeward_predicts != changed {
+        if *argocd_predicts_change != changed || leeward_predicts_change != changed {
             println!(
-                "{name} {} {}: changed {changed}, `argocd app diff` says {argocd_predicts}, leeward says {leeward_predicts}",
+                "{name} {} {}: changed {changed}, `argocd app diff` says {argocd_predicts_change}, leeward says {leeward_predicts_change}",
                 scenario.folder, scenario.name
             );
         }
@@ -125,7 +124,7 @@ pub(crate) fn assert_accurate(comparisons: &[ObjectComparison]) {
         .filter(|comparison| {
             [&comparison.predicted, &comparison.with_dry_run]
                 .iter()
-                .any(|verdict| matches!(verdict, Accuracy::Differs(_)))
+                .any(|accuracy| matches!(accuracy, Accuracy::Differs(_)))
         })
         .map(|comparison| format!("{} {}", comparison.folder, format_comparison(comparison)))
         .collect();
@@ -142,6 +141,7 @@ pub(crate) fn assert_accurate(comparisons: &[ObjectComparison]) {
         .iter()
         .filter(|comparison| matches!(comparison.predicted, Accuracy::CannotTell(_)))
         .count();
+    // Fewer than 1 in 20. A run with at most 20 objects allows none.
     assert!(
         unknown * 20 < comparisons.len().max(20),
         "{unknown} of {} objects were not predictable",

@@ -1,4 +1,7 @@
 //! Bad settings for point-in-time recovery. Several of them stop all backups, even those to healthy storages.
+//!
+//! The binlog collector is the pod that uploads binlogs. Each case asserts the finding of
+//! `leeward plan`, and then shows the failure on a live cluster.
 
 use serde_json::json;
 
@@ -36,6 +39,7 @@ pub(super) fn filesystem_storage(testbed: &Testbed) {
     assert_cluster_error(&pxc, "nas storage has unsupported type filesystem");
     assert_backups_blocked(&pxc);
 
+    // The blocked Backup starts once point-in-time recovery is off.
     pxc.patch_backup_spec(&json!({"pitr": {"enabled": false}}));
     pxc.operator
         .wait_for_backup_pod(&pxc.namespace, "one")

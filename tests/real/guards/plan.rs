@@ -5,6 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
+use crate::support::exit_code::REFUSED;
 use crate::support::git;
 use crate::testbed::Testbed;
 use crate::testbed::merge_patch::merge_patch;
@@ -40,7 +41,7 @@ impl PxcCluster<'_> {
         let plan = self.run_plan(backup_patch, args);
         assert_eq!(
             (plan.code, plan.level(finding)),
-            (Some(3), Some("refuse")),
+            (Some(REFUSED), Some("refuse")),
             "{finding}: {}",
             plan.report
         );

@@ -31,18 +31,19 @@ pub(super) fn same_name(testbed: &Testbed) {
         .filter(|change| change["kind"] == "move-schedule")
         .collect();
 
+    // leeward's own plan renames both schedules.
     assert!(
         moves.len() == 2 && moves.iter().all(|change| change["now"] != change["was"]),
         "{moves:?}"
     );
 
-    let old_backups = ["kept", "moved"].map(|schedule| {
-        let backup = pxc.wait_for_scheduled_backup(
-            schedule,
-            if schedule == "kept" { "minio" } else { "third" },
-        );
-        object_name(&pxc.complete_backup(object_name(&backup))).to_owned()
-    });
+    let [backup_of_kept, backup_of_moved] =
+        [("kept", "minio"), ("moved", "third")].map(|(schedule, storage)| {
+            let backup = pxc.wait_for_scheduled_backup(schedule, storage);
+            object_name(&pxc.complete_backup(object_name(&backup))).to_owned()
+        });
+
+    // Move both by hand, and rename only `moved`. Each schedule retains one backup.
     pxc.patch_backup_spec(
         &json!({"schedule": [schedule("kept", every_minute, "one"), schedule("moved-inc", every_minute, "other")]}),
     );
@@ -56,20 +57,20 @@ pub(super) fn same_name(testbed: &Testbed) {
     let is_old_backup_deleted = |backups: &[Value]| {
         backups
             .iter()
-            .any(|backup| object_name(backup) == old_backups[0] && is_terminating(backup))
+            .any(|backup| object_name(backup) == backup_of_kept && is_terminating(backup))
             .then_some(())
     };
     pxc.poll_backups(SCHEDULE_TIMEOUT, is_old_backup_deleted);
 
     // That deletion completes once the old storage is back. The renamed schedule keeps its old backup.
     let backups = pxc.backups();
-    let kept = backups
+    let survivor = backups
         .iter()
-        .find(|backup| object_name(backup) == old_backups[1])
+        .find(|backup| object_name(backup) == backup_of_moved)
         .unwrap();
     assert!(
-        is_from_schedule(kept, "moved") && !is_terminating(kept),
-        "{kept}"
+        is_from_schedule(survivor, "moved") && !is_terminating(survivor),
+        "{survivor}"
     );
 }
 

@@ -56,6 +56,7 @@ pub(super) fn same_backup_name(testbed: &Testbed) {
         &json!({"pitr": {"enabled": false}, "storages": storages}),
     );
 
+    // leeward refuses a failover that would give these schedules the storages `first` and `second`.
     let schedules = [
         schedule("a", every_minute, "minio"),
         schedule("b", every_minute, "third"),
@@ -67,6 +68,7 @@ pub(super) fn same_backup_name(testbed: &Testbed) {
         "backup-name-shared",
     );
 
+    // Apply that failover by hand.
     let bad_settings = [
         schedule("a-inc", every_minute, &first),
         schedule("b-inc", every_minute, &second),
@@ -82,6 +84,7 @@ pub(super) fn same_backup_name(testbed: &Testbed) {
 /// A schedule whose name is too long for a label is accepted, but never creates a Backup.
 pub(super) fn name_too_long(testbed: &Testbed) {
     let pxc = PxcCluster::create_ready(testbed, &json!({"pitr": {"enabled": false}}));
+    // A label value has at most 63 characters, and the operator adds a prefix of 6.
     let fits = "a".repeat(57);
     let long = "b".repeat(58);
     let in_git = json!({"schedule": [schedule(&long, "* * * * *", "minio")]});
@@ -132,5 +135,8 @@ pub(super) fn every_syntax(testbed: &Testbed) {
     let mut registered = log
         .lines()
         .filter(|line| line.contains("updating backup job") && line.contains(&pxc.log_marker()));
-    assert!(registered.all(|line| !line.contains("-next\"")));
+    assert!(
+        !registered.any(|line| line.contains("-next\"")),
+        "the schedule `next` was registered"
+    );
 }

@@ -150,6 +150,7 @@ pub(super) fn lease_held(testbed: &Testbed) {
         &pxc.log_marker(),
     ]);
 
+    // The hint ends with a command, in which `BACKUP` stands for the stuck Backup.
     let (_, command) = plan.hint("backup-lease").unwrap().split_once("; ").unwrap();
     pxc.run_shell(&command.replace("BACKUP", "one"));
     pxc.operator
@@ -249,6 +250,7 @@ pub(super) fn mishandled_settings(testbed: &Testbed) {
             &["--storage", "minio", "--to", storage],
             finding,
         );
+        // Each Backup is named after its storage.
         pxc.create_backup(storage, storage);
     }
 

@@ -1,4 +1,6 @@
 //! Simulates the backups of an incident (uploads, pod logs, exit codes), and runs `diagnose` and `verify` on them.
+//!
+//! A is the original storage, and B is the one that the backups move to.
 
 use std::process::Stdio;
 
@@ -103,7 +105,7 @@ impl IncidentEnv<'_> {
             "json",
         ];
 
-        let before = self.pxc.backups();
+        let earlier_backups = self.pxc.backups();
         let mut verify = self.leeward(
             &[
                 &args[..],
@@ -124,9 +126,11 @@ impl IncidentEnv<'_> {
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
+
+        // `verify` creates a Backup named `leeward-…` and waits for it. Do the work of its pod.
         let name = self.pxc.poll_backups(START_TIMEOUT, |backups| {
             let is_new = |backup: &&Value| {
-                !before
+                !earlier_backups
                     .iter()
                     .any(|known| known["metadata"]["name"] == backup["metadata"]["name"])
             };
@@ -151,6 +155,7 @@ impl IncidentEnv<'_> {
         );
 
         assert_eq!(output.status.code(), Some(0), "{printed}");
+        // "sesame" is part of the secret key.
         assert!(!printed.contains("sesame"), "{printed}");
         assert!(
             std::fs::read_to_string(restores).unwrap().contains(&name),
@@ -185,7 +190,7 @@ impl IncidentEnv<'_> {
             "the Job goes where the test uploads"
         );
 
-        let keys = if value("ENDPOINT") == self.storage_b.endpoint() {
+        let expected_secret = if value("ENDPOINT") == self.storage_b.endpoint() {
             "minio-b-keys"
         } else {
             "minio-a-keys"
@@ -197,7 +202,7 @@ impl IncidentEnv<'_> {
                 .unwrap();
             assert_eq!(
                 variable["valueFrom"]["secretKeyRef"]["name"],
-                json!(keys),
+                json!(expected_secret),
                 "{key}"
             );
         }
@@ -224,10 +229,7 @@ impl IncidentEnv<'_> {
                 .unwrap();
         }
 
-        assert_eq!(
-            json!(minio.objects(BUCKET, path).unwrap().len()),
-            json!(OBJECTS.len())
-        );
+        assert_eq!(minio.objects(BUCKET, path).unwrap().len(), OBJECTS.len());
 
         destination
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
 use crate::testbed::flux::kustomization;
 use crate::testbed::gitea::{FileTree, GiteaRepo};
@@ -24,6 +25,14 @@ pub(super) type ScheduleSpec = (&'static str, &'static str, u8);
 /// The schedule for tests that create only on-demand backups.
 pub(super) const DAILY: [ScheduleSpec; 1] = [("daily", "0 3 * * *", 2)];
 
+/// What exists at one moment of an incident. A complete backup has three objects.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Counts {
+    pub(super) backups: usize,
+    pub(super) objects_on_a: usize,
+    pub(super) objects_on_b: usize,
+}
+
 pub(super) struct IncidentEnv<'a> {
     pub(super) testbed: &'a Testbed,
     /// The original storage.
@@ -42,6 +51,7 @@ impl<'a> IncidentEnv<'a> {
         options_b: S3Options,
         schedules: &[ScheduleSpec],
     ) -> Self {
+        // `start_storage` creates a user only on MinIO.
         let key_b = if options_b.software == S3Software::Versity {
             [ROOT_USER, ROOT_SECRET]
         } else {
@@ -87,11 +97,9 @@ impl<'a> IncidentEnv<'a> {
             .remove("minio");
 
         for (name, keys) in [("minio-a-keys", KEY), ("minio-b-keys", key_b)] {
-            let [key, secret] = [
-                ("AWS_ACCESS_KEY_ID", keys[0]),
-                ("AWS_SECRET_ACCESS_KEY", keys[1]),
-            ]
-            .map(|(name, value)| format!("--from-literal={name}={value}"));
+            let [access_key, secret_key] = keys;
+            let key = format!("--from-literal=AWS_ACCESS_KEY_ID={access_key}");
+            let secret = format!("--from-literal=AWS_SECRET_ACCESS_KEY={secret_key}");
             let create = [
                 "create",
                 "secret",
@@ -119,7 +127,7 @@ impl<'a> IncidentEnv<'a> {
                 "flux/pxc.yaml".to_owned(),
                 format!("{}\n---\n{source}\n", kustomization(&repository, "pxc")),
             ),
-            ("leeward.yaml".to_owned(), targets(&storage_b)),
+            ("leeward.yaml".to_owned(), leeward_config(&storage_b)),
             (
                 "pxc/kustomization.yaml".to_owned(),
                 "resources: [cluster.yaml]\n".to_owned(),
@@ -156,15 +164,15 @@ impl<'a> IncidentEnv<'a> {
         format!("{}/{CLUSTER}", self.pxc.namespace)
     }
 
-    /// Returns the number of Backups, of objects on A, and of objects on B. A stopped storage counts as empty.
-    pub(super) fn counts(&self) -> (usize, usize, usize) {
+    /// Counts the Backups and the stored objects. A stopped storage counts as empty.
+    pub(super) fn counts(&self) -> Counts {
         let count_objects =
             |minio: &S3Server| minio.objects(BUCKET, "").map_or(0, |objects| objects.len());
-        (
-            self.pxc.backups().len(),
-            count_objects(&self.storage_a),
-            count_objects(&self.storage_b),
-        )
+        Counts {
+            backups: self.pxc.backups().len(),
+            objects_on_a: count_objects(&self.storage_a),
+            objects_on_b: count_objects(&self.storage_b),
+        }
     }
 
     /// Returns a `leeward` command that runs in the work tree, with access to Gitea and the cluster.
@@ -200,6 +208,7 @@ impl<'a> IncidentEnv<'a> {
             Some(code),
             "leeward {args:?}: {printed}"
         );
+        // "sesame" is part of the secret key in `KEY`.
         assert!(!printed.contains("sesame"), "leeward {args:?}: {printed}");
 
         serde_json::from_slice(&output.stdout).unwrap()
@@ -222,7 +231,7 @@ impl<'a> IncidentEnv<'a> {
     /// Asserts that the preview of a stage's branch changes one object and deletes none.
     pub(super) fn assert_preview(&self, stage: &str) -> Value {
         let branch = format!("{}/{stage}", self.branch_prefix());
-        let report = self.run_json(&["preview", "--head", &branch], 1);
+        let report = self.run_json(&["preview", "--head", &branch], FOUND);
         assert_eq!(
             (&report["summary"]["change"], &report["summary"]["delete"]),
             (&json!(1), &json!(0)),
@@ -239,6 +248,7 @@ impl<'a> IncidentEnv<'a> {
             .collect();
         assert!(!lines.is_empty(), "{script}");
         for line in lines {
+            // Each line runs alone, without the `&&` or `||` that joins it to the next.
             self.pxc.run_shell(line.trim_end_matches(['&', '|']));
         }
     }
@@ -285,13 +295,9 @@ impl<'a> IncidentEnv<'a> {
             .repository
             .git(&["branch", "--list", "leeward/*", "--format=%(refname:short)"])
             .unwrap();
-        list.lines()
-            .next()
-            .unwrap()
-            .rsplit_once('/')
-            .unwrap()
-            .0
-            .to_owned()
+        let branch = list.lines().next().unwrap();
+        let (prefix, _stage) = branch.rsplit_once('/').unwrap();
+        prefix.to_owned()
     }
 
     fn fetch(&self) {
@@ -311,9 +317,9 @@ impl<'a> IncidentEnv<'a> {
 }
 
 /// Starts a storage with its bucket and key.
-fn start_storage(testbed: &Testbed, name: &'static str, setup: S3Options) -> S3Server {
-    let has_users = setup.software == S3Software::Minio;
-    let minio = testbed.start_s3(name, setup);
+fn start_storage(testbed: &Testbed, name: &'static str, options: S3Options) -> S3Server {
+    let has_users = options.software == S3Software::Minio;
+    let minio = testbed.start_s3(name, options);
     minio.create_bucket(BUCKET).unwrap();
     if has_users {
         minio.create_user(KEY[0], KEY[1], "readwrite").unwrap();
@@ -331,7 +337,7 @@ fn s3(minio: &S3Server, prefix: &str) -> Value {
 }
 
 /// Returns a `leeward.yaml` with B as the failover target.
-fn targets(minio: &S3Server) -> String {
+fn leeward_config(minio: &S3Server) -> String {
     let target = json!({
         "type": "s3", "endpoint": minio.endpoint(), "bucket": BUCKET, "prefix": "dr", "region": "us-east-1",
         "credentialsSecret": "minio-b-keys",

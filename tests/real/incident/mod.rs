@@ -3,6 +3,7 @@
 //!
 //! The storages, Kubernetes, the operator, Flux and Gitea are real. Nodes, pods and the database are simulated, so the
 //! test uploads the objects of each backup itself.
+//! A successful backup has three objects.
 
 mod backups;
 mod environment;
@@ -11,9 +12,10 @@ pub(crate) mod retention;
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::S3Options;
-use environment::{DAILY, IncidentEnv};
+use environment::{Counts, DAILY, IncidentEnv};
 
 pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
     let mut env = IncidentEnv::start(
@@ -26,8 +28,11 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
 
     assert_eq!(
         env.counts(),
-        (1, 3, 0),
-        "Backups, objects on A, objects on B"
+        Counts {
+            backups: 1,
+            objects_on_a: 3,
+            objects_on_b: 0
+        },
     );
 
     // A fails.
@@ -67,19 +72,33 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
     assert_eq!(live["spec"]["backup"]["pitr"]["enabled"], json!(false));
     assert_eq!(
         env.counts(),
-        (2, 0, 0),
+        Counts {
+            backups: 2,
+            objects_on_a: 0,
+            objects_on_b: 0
+        },
         "A is down, and nothing went to B yet"
     );
     assert_eq!(env.stage(), json!("protect"), "status, from Git alone");
 
     let (verdict, test_backup) = env.verify_new_storage();
+
     assert_eq!(
         (&verdict["verdict"], &verdict["stage"]),
         (&json!("passed"), &json!("protect")),
         "{verdict:#}"
     );
-    assert_eq!(env.counts(), (3, 0, 3), "the test backup is on B");
+    assert_eq!(
+        env.counts(),
+        Counts {
+            backups: 3,
+            objects_on_a: 0,
+            objects_on_b: 3
+        },
+        "the test backup is on B"
+    );
 
+    // A second `verify` reuses the test backup.
     let again = env.run_json(
         &[
             "verify",
@@ -94,15 +113,30 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
 
     assert_eq!(
         (&again["verdict"], env.counts()),
-        (&json!("passed"), (3, 0, 3)),
+        (
+            &json!("passed"),
+            Counts {
+                backups: 3,
+                objects_on_a: 0,
+                objects_on_b: 3
+            }
+        ),
         "it is never made twice: {again:#}"
     );
 
     resume_pitr(&env, &test_backup);
 
-    // A returns.
+    // A returns. Only the old logs still show the failure, and the probe contradicts them.
     env.storage_a.restart().unwrap();
-    assert_eq!(env.counts(), (3, 3, 3), "nothing is lost");
+    assert_eq!(
+        env.counts(),
+        Counts {
+            backups: 3,
+            objects_on_a: 3,
+            objects_on_b: 3
+        },
+        "nothing is lost"
+    );
     let healed = env.run_json(
         &[
             "diagnose",
@@ -175,7 +209,7 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
             "--timeout",
             "20",
         ],
-        1,
+        FOUND,
     );
 
     let check = early["checks"]
@@ -229,7 +263,14 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
 
     assert_eq!(
         (&verdict["verdict"], env.counts()),
-        (&json!("passed"), (4, 6, 3)),
+        (
+            &json!("passed"),
+            Counts {
+                backups: 4,
+                objects_on_a: 6,
+                objects_on_b: 3
+            }
+        ),
         "{verdict:#}"
     );
 
@@ -250,6 +291,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
 
     let pull = env.open_pull_request(&["--stage", "failback", "--kubeconfig", &kubeconfig]);
     env.merge(pull);
+    // The script has the steps for after the merge as comments.
     env.run_kubectl_lines(&later_steps.replace("# kubectl ", "kubectl "));
     env.reconcile(&env.repository.git(&["rev-parse", "origin/main"]).unwrap());
     let live = env.pxc.wait_until_reconciled();
@@ -264,7 +306,15 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
     }
 
     assert_eq!(env.stage(), json!("failback"), "status, from Git alone");
-    assert_eq!(env.counts(), (4, 6, 3), "the failback loses nothing");
+    assert_eq!(
+        env.counts(),
+        Counts {
+            backups: 4,
+            objects_on_a: 6,
+            objects_on_b: 3
+        },
+        "the failback loses nothing"
+    );
 
     // Cleanup is refused while a Backup still needs the storage B.
     let early = env

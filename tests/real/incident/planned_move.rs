@@ -6,7 +6,8 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::environment::{BUCKET, DAILY, IncidentEnv};
+use super::environment::{BUCKET, Counts, DAILY, IncidentEnv};
+use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options};
 use crate::testbed::s3_software::S3Software;
@@ -44,7 +45,14 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
     let (verdict, test_backup) = env.verify_new_storage();
     assert_eq!(
         (&verdict["verdict"], env.counts()),
-        (&json!("passed"), (3, 6, 3)),
+        (
+            &json!("passed"),
+            Counts {
+                backups: 3,
+                objects_on_a: 6,
+                objects_on_b: 3
+            }
+        ),
         "{verdict:#}"
     );
 
@@ -56,6 +64,20 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
         json!(["daily", "minio-b", true, "minio-b-binlogs"])
     );
 
+    assert_verify_detects_a_binlog_gap(&env, &test_backup);
+    assert_eq!(env.stage(), json!("resume"), "status, from Git alone");
+    assert_eq!(
+        env.storage_a.objects(BUCKET, "").unwrap().len(),
+        6,
+        "nothing is lost on the old storage"
+    );
+
+    clean_up_move(&env);
+}
+
+/// Asserts that the check `collector` fails until the new storage has a binlog that begins before
+/// the test backup.
+fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>, test_backup: &str) {
     let collector = env
         .pxc
         .operator
@@ -68,7 +90,7 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
     let backup = env
         .pxc
         .operator
-        .wait_for_backup(&env.pxc.namespace, &test_backup, "Succeeded")
+        .wait_for_backup(&env.pxc.namespace, test_backup, "Succeeded")
         .unwrap();
     let created: Timestamp = backup["metadata"]["creationTimestamp"]
         .as_str()
@@ -77,7 +99,7 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
         .unwrap();
 
     // If the first binlog is newer than the backup, a restore silently skips the transactions in between.
-    let verify = |offset_seconds: i64, code: i32| {
+    let upload_binlog_and_verify = |seconds_after_backup: i64, expected_code: i32| {
         let bucket = &env.pxc.wait_until_reconciled()["spec"]["backup"]["storages"]["minio-b-binlogs"]
             ["s3"]["bucket"];
         let folder = bucket
@@ -89,7 +111,7 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
 
         let key = format!(
             "{folder}/binlog_{}_000007_0a1b",
-            created.as_second() + offset_seconds
+            created.as_second() + seconds_after_backup
         );
         env.storage_b.put(BUCKET, &key, b"binlog").unwrap();
         let report = env.run_json(
@@ -102,7 +124,7 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
                 "--timeout",
                 "60",
             ],
-            code,
+            expected_code,
         );
 
         let checks = report["checks"].as_array().unwrap();
@@ -114,19 +136,11 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
     };
 
     assert_eq!(
-        verify(60, 1),
+        upload_binlog_and_verify(60, FOUND),
         json!("failed"),
-        "they begin a minute after the backup"
+        "the binlogs begin a minute after the backup"
     );
-    assert_eq!(verify(-60, 0), json!("passed"));
-    assert_eq!(env.stage(), json!("resume"), "status, from Git alone");
-    assert_eq!(
-        env.storage_a.objects(BUCKET, "").unwrap().len(),
-        6,
-        "nothing is lost on the old storage"
-    );
-
-    clean_up_move(&env);
+    assert_eq!(upload_binlog_and_verify(-60, 0), json!("passed"));
 }
 
 /// Runs stage `cleanup`, which moves the overlay's settings into the manifest. The old storage stays until its last

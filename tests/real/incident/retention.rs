@@ -21,41 +21,85 @@ struct RetentionStep {
     stage: &'static str,
     /// How often both schedules fire in this stage.
     runs: usize,
-    /// The remaining backups of `daily` on A, `daily` on B, `weekly` on A and `weekly` on B.
-    /// Each backup is written as the stage in which it was created.
-    remaining: [&'static str; 4],
+    remaining: RemainingBackups,
+}
+
+/// The backups that remain of each schedule on the original storage A and the new storage B.
+/// Each backup is written as the stage in which it was created.
+#[derive(Clone, Copy)]
+struct RemainingBackups {
+    daily_on_a: &'static str,
+    daily_on_b: &'static str,
+    weekly_on_a: &'static str,
+    weekly_on_b: &'static str,
+}
+
+impl RemainingBackups {
+    fn columns(self) -> [&'static str; 4] {
+        [
+            self.daily_on_a,
+            self.daily_on_b,
+            self.weekly_on_a,
+            self.weekly_on_b,
+        ]
+    }
 }
 
 const BEFORE: RetentionStep = RetentionStep {
     stage: "before",
     runs: 2,
-    remaining: ["before", "", "before before", ""],
+    remaining: RemainingBackups {
+        daily_on_a: "before",
+        daily_on_b: "",
+        weekly_on_a: "before before",
+        weekly_on_b: "",
+    },
 };
 const PROTECT: RetentionStep = RetentionStep {
     stage: "protect",
     runs: 2,
-    remaining: ["before", "protect", "before before", "protect protect"],
+    remaining: RemainingBackups {
+        daily_on_a: "before",
+        daily_on_b: "protect",
+        weekly_on_a: "before before",
+        weekly_on_b: "protect protect",
+    },
 };
 const RESUME: RetentionStep = RetentionStep {
     stage: "resume",
     runs: 1,
-    remaining: ["before", "resume", "before before", "protect resume"],
+    remaining: RemainingBackups {
+        daily_on_a: "before",
+        daily_on_b: "resume",
+        weekly_on_a: "before before",
+        weekly_on_b: "protect resume",
+    },
 };
 const FAILBACK: RetentionStep = RetentionStep {
     stage: "failback",
     runs: 1,
-    remaining: ["failback", "resume", "before failback", "protect resume"],
+    remaining: RemainingBackups {
+        daily_on_a: "failback",
+        daily_on_b: "resume",
+        weekly_on_a: "before failback",
+        weekly_on_b: "protect resume",
+    },
 };
 const CLEANUP: RetentionStep = RetentionStep {
     stage: "cleanup",
     runs: 1,
-    remaining: ["cleanup", "", "failback cleanup", ""],
+    remaining: RemainingBackups {
+        daily_on_a: "cleanup",
+        daily_on_b: "",
+        weekly_on_a: "failback cleanup",
+        weekly_on_b: "",
+    },
 };
 
 /// A successful backup that a schedule created.
 struct ScheduledBackup {
     stage: &'static str,
-    /// The index into [`RetentionStep::remaining`].
+    /// The index into [`RemainingBackups::columns`]. Each schedule has two: on A, then on B.
     column: usize,
     backup: Value,
     /// The key prefix of its objects.
@@ -120,6 +164,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
         runs,
         remaining,
     } = *step;
+    let remaining = remaining.columns();
     let live = env.pxc.wait_until_reconciled();
     let schedules = live["spec"]["backup"]["schedule"].as_array().unwrap();
 
@@ -131,8 +176,8 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
             .max()
             .unwrap_or_default()
             .to_owned();
-        let complete_next = |index: usize| {
-            let schedule = schedules[index]["name"].as_str().unwrap();
+        let complete_next = |schedule_index: usize| {
+            let schedule = schedules[schedule_index]["name"].as_str().unwrap();
             let backup = env.pxc.poll_backups(SCHEDULE_TIMEOUT, |items| {
                 let new = items.iter().filter(|item| {
                     is_from_schedule(item, schedule) && creation_time(item) > last.as_str()
@@ -142,7 +187,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
 
             ScheduledBackup {
                 stage,
-                column: 2 * index + usize::from(is_on_b(&backup)),
+                column: 2 * schedule_index + usize::from(is_on_b(&backup)),
                 path: complete_backup(env, &backup),
                 backup,
             }
@@ -150,7 +195,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
 
         let both = std::thread::scope(|scope| {
             [0, 1]
-                .map(|index| scope.spawn(move || complete_next(index)))
+                .map(|schedule_index| scope.spawn(move || complete_next(schedule_index)))
                 .map(ScopedJoinHandle::join)
         });
         history.extend(both.map(Result::unwrap));
@@ -184,6 +229,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
             summarize(history, has_backup),
             summarize(history, has_all_objects),
         ];
+        // The Backups and the stored data must both match, with no stray objects.
         let is_expected = actual.iter().all(|row| *row == remaining)
             && objects.len() == succeeded.len() * OBJECTS.len();
 
@@ -201,7 +247,7 @@ fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step
     assert_eq!(settled, Ok(()), "{stage}: {remaining:?}");
 }
 
-/// Lists the backups that match `is_left`, in the format of [`RetentionStep::remaining`].
+/// Lists the backups that match `is_left`, in the format of [`RemainingBackups::columns`].
 fn summarize(
     history: &[ScheduledBackup],
     is_left: impl Fn(&ScheduledBackup) -> bool,

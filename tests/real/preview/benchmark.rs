@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::environment::PreviewEnv;
 use super::repository::{ChangeRepo, kustomization_files};
+use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
 use crate::testbed::pxc_objects;
 
@@ -88,15 +89,18 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
         commands.iter_mut().for_each(TimedPreview::run);
     }
 
+    // Run the two main commands once more, untimed, to check their output and count their requests.
+    let (preview, kubectl_diff) = (&commands[0], &commands[1]);
     let report: Value =
-        serde_json::from_slice(&(commands[0].command)().output().unwrap().stdout).unwrap();
+        serde_json::from_slice(&(preview.command)().output().unwrap().stdout).unwrap();
     assert_eq!(
         report["summary"]["change"], clusters,
         "{}",
         report["summary"]
     );
 
-    let kubectl_output = env.run((commands[1].command)().arg("-v=6"));
+    // With `-v=6`, kubectl logs each response.
+    let kubectl_output = env.run((kubectl_diff.command)().arg("-v=6"));
     assert!(
         kubectl_output.stdout.matches("+    ").count() >= clusters,
         "{}",
@@ -110,11 +114,11 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
         "{clusters} clusters, {} objects, {runs} runs in turns",
         clusters * 3
     );
-    let baseline = commands[1].min_and_median();
+    let (kubectl_min, kubectl_median) = kubectl_diff.min_and_median();
     for timed in &commands {
         let (min, median) = timed.min_and_median();
-        let min_speedup = baseline.0 / min;
-        let median_speedup = baseline.1 / median;
+        let min_speedup = kubectl_min / min;
+        let median_speedup = kubectl_median / median;
         println!(
             "  {:<34} min {min:>8.1} ms, median {median:>8.1} ms; kubectl {min_speedup:>5.1} x, {median_speedup:>5.1} x",
             timed.name
@@ -218,7 +222,8 @@ fn commands(
         name,
         command,
         runs: Vec::new(),
-        code: 1,
+        // `kubectl diff` has the same exit code for a difference.
+        code: FOUND,
     };
 
     vec![

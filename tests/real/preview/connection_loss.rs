@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::environment::{PreviewEnv, PreviewOutput};
 use super::repository::{ChangeRepo, controller_objects, deployed_files};
 use super::tcp_proxy::{AtLimit, LimitedProxy};
+use crate::support::exit_code::EXTERNAL;
 use crate::testbed::Testbed;
 
 const NAMESPACE: &str = "ending-server";
@@ -114,6 +115,7 @@ fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -
         );
 
         // If only the dry run failed, the object was read and still has a prediction.
+        // All objects have the same action, so `m0` stands for any of them.
         let expected = if object["basis"] == "predicted" {
             &baseline.objects["m0"]["action"]
         } else {
@@ -122,17 +124,14 @@ fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -
         assert_eq!(object["action"], *expected, "{object}");
     }
 
-    let is_owner_unread = !report["roots"][0]["trouble"].is_null();
-    assert_eq!(
-        output.code,
-        if failed.is_empty() && !is_owner_unread {
-            baseline.code
-        } else {
-            4
-        },
-        "{}",
-        output.transcript()
-    );
+    // The cut can also hit the request for the Flux objects that deploy the folder.
+    let flux_objects_were_read = report["roots"][0]["trouble"].is_null();
+    let expected_code = if failed.is_empty() && flux_objects_were_read {
+        baseline.code
+    } else {
+        EXTERNAL
+    };
+    assert_eq!(output.code, expected_code, "{}", output.transcript());
 
     failed.len()
 }
@@ -179,7 +178,7 @@ fn assert_cuts_are_reported(
     let error_counts: Vec<usize> = (0..PARTS).map(cut_after).collect();
 
     let text = preview_through(env, &proxy(PARTS / 2), change, "text", dry_run);
-    assert_eq!(text.code, 4, "{}", text.transcript());
+    assert_eq!(text.code, EXTERNAL, "{}", text.transcript());
     assert!(
         !text.stdout.contains("no difference"),
         "{}",

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::environment::{PreviewEnv, PreviewOutput};
 use super::repository::{ChangeRepo, controller_objects, deployed_files};
+use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
 use crate::testbed::wait::wait_until;
 
@@ -167,7 +168,7 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
     // Pod admission sees the LimitRange and the ServiceAccount a moment later.
     let settled = wait_until(SETTLE_TIMEOUT, || {
         let output = preview(env, &change, "server", "json");
-        if output.code == 1 && output.stdout.contains("limit-ranger") {
+        if output.code == FOUND && output.stdout.contains("limit-ranger") {
             Ok(output)
         } else {
             Err(output.transcript())
@@ -184,6 +185,7 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
         preview(env, &change, "server", "text").transcript()
     );
 
+    // Really apply the change. Every field must get the value that the dry run showed.
     env.deploy(&after);
     for object in reported_objects(&dry_run) {
         let kind = object["id"]["kind"].as_str().unwrap();
@@ -191,7 +193,9 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
         let differs = object["findings"]
             .to_string()
             .contains("prediction-differs");
-        assert_eq!(differs, kind != "HorizontalPodAutoscaler", "{object}");
+        // Only for the autoscaler does the dry run agree with leeward's own prediction.
+        let should_differ = kind != "HorizontalPodAutoscaler";
+        assert_eq!(differs, should_differ, "{object}");
 
         let live = env.kubernetes.get(&[kind, name, "-n", NAMESPACE]).unwrap();
         for change in object["effective"].as_array().unwrap() {

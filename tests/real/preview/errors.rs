@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::environment::{PreviewEnv, PreviewOutput, assert_eventually};
 use super::repository::{ChangeRepo, kustomization_files};
+use crate::support::exit_code::EXTERNAL;
 use crate::testbed::Testbed;
 use crate::testbed::sandbox::free_port;
 
@@ -75,6 +76,8 @@ pub(crate) fn reports_an_inaccessible_server_for_each_object(testbed: &Testbed) 
     let other_ca = rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()]).unwrap();
     let authority = env.folder("unasked-pki").join("other.crt");
     std::fs::write(&authority, other_ca.cert.pem()).unwrap();
+
+    // Each case breaks one field of the kubeconfig: snapshot name, JSON pointer, new value.
     let cases = [
         (
             "garbage_token",
@@ -105,7 +108,7 @@ pub(crate) fn reports_an_inaccessible_server_for_each_object(testbed: &Testbed) 
             name,
             output.transcript().replace(&format!(":{port}"), ":PORT")
         );
-        assert_eq!(output.code, 4);
+        assert_eq!(output.code, EXTERNAL);
     }
 }
 
@@ -146,8 +149,11 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
         let in_namespace = |name: &str| config_map(NAMESPACE, name, value);
         let config_maps = vec![
             in_namespace("fine"),
+            // The admission policy rejects this one.
             in_namespace("refused"),
+            // This namespace does not exist.
             config_map("nowhere", "lost", value),
+            // This namespace is being deleted.
             config_map("ending", "late", value),
         ];
 
@@ -177,7 +183,7 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
     );
     let output = preview(env, None, &change, &["--dry-run", "server"]);
     insta::assert_snapshot!("each_its_own_dry_run", mask_deletion_time(&output));
-    assert_eq!(output.code, 4);
+    assert_eq!(output.code, EXTERNAL);
 }
 
 fn mask_deletion_time(output: &PreviewOutput) -> String {

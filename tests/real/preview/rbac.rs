@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::environment::{PreviewEnv, PreviewOutput, assert_eventually};
 use super::repository::{ChangeRepo, kustomization_files};
+use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_objects;
 use crate::testbed::wait::wait_until;
@@ -40,6 +41,9 @@ const OWNERS: [(&str, &str); 2] = [
     ("applications.argoproj.io", "Application argocd/argo"),
 ];
 
+/// How many of [`objects`] Flux deploys.
+const FLUX_OBJECT_COUNT: usize = 4;
+
 #[derive(Clone, Copy, PartialEq)]
 enum ObjectForm {
     /// As written in Git.
@@ -49,7 +53,7 @@ enum ObjectForm {
 }
 
 /// Returns six objects that contain `value`. Flux deploys the first four, and Argo CD the other two.
-fn objects(value: &str, side: ObjectForm) -> Vec<Value> {
+fn objects(value: &str, form: ObjectForm) -> Vec<Value> {
     let mut cluster = pxc_objects::sample_cluster("pxc");
     cluster["spec"]["backup"]["storages"]["minio"] =
         pxc_objects::storage(&format!("http://minio-{value}"));
@@ -93,12 +97,12 @@ fn objects(value: &str, side: ObjectForm) -> Vec<Value> {
         ),
     ];
 
-    if side == ObjectForm::Git {
+    if form == ObjectForm::Git {
         return objects;
     }
 
     for (index, object) in objects.iter_mut().enumerate() {
-        if index < 4 {
+        if index < FLUX_OBJECT_COUNT {
             object["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "flux", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
         } else {
             let kind = object["kind"].as_str().unwrap();
@@ -152,8 +156,8 @@ fn change(env: &PreviewEnv, name: &str) -> ChangeRepo {
     let [flux, argo, _, _] = controller_objects();
     let tree = |value: &str| {
         let objects = objects(value, ObjectForm::Git);
-        let mut tree = kustomization_files("flux", &objects[..4]);
-        tree.extend(kustomization_files("argo", &objects[4..]));
+        let mut tree = kustomization_files("flux", &objects[..FLUX_OBJECT_COUNT]);
+        tree.extend(kustomization_files("argo", &objects[FLUX_OBJECT_COUNT..]));
         tree.insert("owners/flux.json".to_owned(), flux.to_string());
         tree.insert("owners/argo.json".to_owned(), argo.to_string());
         tree
@@ -202,6 +206,7 @@ fn without_permission(text: &str, verb: &str, resource: &str) -> String {
                 rule[list].as_array().unwrap().contains(&json!(value))
             };
             if lists(&rule, "resources", resource) && lists(&rule, "verbs", verb) {
+                // Split the rule: this resource loses the verb, and the others keep all verbs.
                 let mut reduced = rule.clone();
                 reduced["resources"] = json!([resource]);
                 reduced["verbs"]
@@ -285,6 +290,7 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
         let run_preview = || {
             let output = env.preview_as(account, change, &["--format", "json"]);
             assert!(!output.stdout.contains("no difference"), "{output:?}");
+            // The shipped roles never allow reading Secrets.
             let errors = reported_errors(&output)
                 .into_iter()
                 .filter(|error| error.kind != "Secret")
@@ -293,7 +299,7 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
         };
 
         assert_eventually(
-            &(4, vec![forbidden(kind, "get", resource, "pxc")]),
+            &(EXTERNAL, vec![forbidden(kind, "get", resource, "pxc")]),
             run_preview,
         );
     }
@@ -309,7 +315,7 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
         let expected = format!("`{owner}` was not read (");
         let result = wait_until(Duration::from_secs(10), || {
             let output = env.preview_as(account, change, &["--format", "json"]);
-            if output.code == 4 && output.stdout.contains(&expected) {
+            if output.code == EXTERNAL && output.stdout.contains(&expected) {
                 Ok(())
             } else {
                 Err(output.transcript())
@@ -332,7 +338,7 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
         env.kubernetes
             .apply(&without_permission(READ_ONLY_RBAC, "get", resource))
             .unwrap();
-        assert_eventually(&(4, true), || {
+        assert_eventually(&(EXTERNAL, true), || {
             let output = env.preview_as(account, change, &["--format", "json"]);
             (output.code, output.stdout.contains(message))
         });
@@ -342,7 +348,7 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
     env.kubernetes
         .apply(&without_permission(READ_ONLY_RBAC, "get", "namespaces"))
         .unwrap();
-    assert_eventually(&1, || env.preview_as(account, change, &[]).code);
+    assert_eventually(&FOUND, || env.preview_as(account, change, &[]).code);
 
     env.kubernetes.apply(READ_ONLY_RBAC).unwrap();
 }
@@ -350,7 +356,7 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
 /// Checks `--secrets`, which the shipped roles do not permit.
 fn check_secret_permission(env: &PreviewEnv, account: &Path, change: &ChangeRepo) {
     for mode in ["metadata", "keyed-digest"] {
-        let expected = (4, vec![forbidden("Secret", "get", "secrets", "pxc")]);
+        let expected = (EXTERNAL, vec![forbidden("Secret", "get", "secrets", "pxc")]);
         assert_eventually(&expected, || {
             let output = env.preview_as(account, change, &["--format", "json", "--secrets", mode]);
             (output.code, reported_errors(&output))
@@ -379,7 +385,7 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
 
     assert_eventually(
         &(
-            4,
+            EXTERNAL,
             KINDS
                 .map(|(kind, resource)| forbidden(kind, "patch", resource, "pxc"))
                 .to_vec(),
@@ -388,7 +394,7 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
     );
 
     env.kubernetes.apply(DRY_RUN_RBAC).unwrap();
-    assert_eventually(&(1, Vec::new()), run_preview);
+    assert_eventually(&(FOUND, Vec::new()), run_preview);
     insta::assert_snapshot!(
         "dry_run",
         env.preview_as(account, change, &["--dry-run", "server"])
@@ -405,14 +411,19 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
             .unwrap();
 
         assert_eventually(
-            &(4, vec![forbidden(kind, "patch", resource, "pxc")]),
+            &(EXTERNAL, vec![forbidden(kind, "patch", resource, "pxc")]),
             run_preview,
         );
     }
 
     env.kubernetes.apply(DRY_RUN_RBAC).unwrap();
-    assert_eventually(&(1, Vec::new()), run_preview);
+    assert_eventually(&(FOUND, Vec::new()), run_preview);
 
+    assert_only_dry_runs_are_allowed(env, account);
+}
+
+/// Asserts that the account's `patch` permission cannot be used for a real write.
+fn assert_only_dry_runs_are_allowed(env: &PreviewEnv, account: &Path) {
     let account = account.display().to_string();
     let annotate = |value: &str, extra_args: &[&str]| {
         let args = [

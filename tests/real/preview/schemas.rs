@@ -17,7 +17,7 @@ use crate::testbed::wait::wait_until;
 const SETTLE_TIMEOUT: Duration = Duration::from_mins(1);
 const GROUP: &str = "pxc.percona.com";
 /// The operator version whose CRDs are installed.
-const OPERATOR: Option<&str> = Some("1.20.0");
+const OPERATOR_VERSION: Option<&str> = Some("1.20.0");
 /// The Kubernetes version that the embedded schemas come from.
 pub(crate) const KUBERNETES_VERSION: &str = "1.34";
 /// The group and kind of built-in types that have an embedded schema.
@@ -87,7 +87,7 @@ fn fetch_schema(cluster: &ControlPlane, id: &ObjectId) -> KindSchema {
 
 fn assert_schema_matches(cluster: &ControlPlane, id: &ObjectId) {
     let served = fetch_schema(cluster, id);
-    let embedded = KindSchema::embedded(id, OPERATOR).unwrap();
+    let embedded = KindSchema::embedded(id, OPERATOR_VERSION).unwrap();
 
     let mut compared = 0;
     assert_eq!(
@@ -122,7 +122,7 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
     env.kubernetes.create_namespace("tables").unwrap();
     for sample in samples() {
         let id = id(GROUP, "v1", sample["kind"].as_str().unwrap());
-        let schema = KindSchema::embedded(&id, OPERATOR).unwrap();
+        let schema = KindSchema::embedded(&id, OPERATOR_VERSION).unwrap();
         let mut predicted = sample.clone();
         schema
             .undeclared_fields(&sample)
@@ -152,6 +152,7 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
         .unwrap();
         let mut stored: Value = serde_json::from_str(&stored).unwrap();
         let metadata = stored["metadata"].as_object_mut().unwrap();
+        // Drop the metadata that the server generates, such as `uid`.
         metadata.retain(|name, _| {
             ["name", "namespace", "finalizers", "annotations", "labels"].contains(&name.as_str())
         });

@@ -6,36 +6,43 @@ use serde_json::{Value, json};
 
 use super::environment::{PreviewEnv, assert_eventually};
 use super::repository::{ChangeRepo, kustomization_files};
+use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_objects;
 
 const NAMESPACE: &str = "masked";
-/// An old and a new secret for each kind of field. They are short, so that line wrapping does not split them.
-const SECRETS: [&str; 8] = [
-    "S3cr3t/stringData+\"old\"",
-    "S3cr3t/stringData+\"new\"",
-    "S3cr3t/data+&<old>",
-    "S3cr3t/data+&<new>",
-    "S3cr3t/template=old",
-    "S3cr3t/template=new",
-    "S3cr3tEnvironmentOld",
-    "S3cr3tEnvironmentNew",
+/// The old secrets and the new ones. They are short, so that line wrapping does not split them.
+const SECRETS: [[&str; 4]; 2] = [
+    [
+        "S3cr3t/stringData+\"old\"",
+        "S3cr3t/data+&<old>",
+        "S3cr3t/template=old",
+        "S3cr3tEnvironmentOld",
+    ],
+    [
+        "S3cr3t/stringData+\"new\"",
+        "S3cr3t/data+&<new>",
+        "S3cr3t/template=new",
+        "S3cr3tEnvironmentNew",
+    ],
 ];
+const OLD: usize = 0;
+const NEW: usize = 1;
 
-/// Returns objects that contain the old secrets (`side` 0) or the new ones (`side` 1).
+/// Returns objects that contain the secrets of one side of the change, [`OLD`] or [`NEW`].
 fn objects(side: usize) -> Vec<Value> {
-    let secret = |index: usize| SECRETS[index * 2 + side];
+    let [in_string_data, in_data, in_template, in_environment] = SECRETS[side];
     let meta = |name: &str| json!({"name": name, "namespace": NAMESPACE});
     let mut cluster = pxc_objects::sample_cluster(NAMESPACE);
     cluster["spec"]["backup"]["storages"]["minio"]["containerOptions"] =
-        json!({"env": [{"name": "AWS_SECRET_ACCESS_KEY", "value": secret(3)}]});
-    let template = json!({"data": {"password": secret(2)}, "type": "Opaque"});
+        json!({"env": [{"name": "AWS_SECRET_ACCESS_KEY", "value": in_environment}]});
+    let template = json!({"data": {"password": in_template}, "type": "Opaque"});
 
     vec![
         cluster,
         json!({
-            "apiVersion": "v1", "kind": "Secret", "metadata": meta("keys"), "type": "Opaque", "stringData": {"AWS_SECRET_ACCESS_KEY": secret(0)},
-            "data": {"CA": STANDARD.encode(secret(1))},
+            "apiVersion": "v1", "kind": "Secret", "metadata": meta("keys"), "type": "Opaque", "stringData": {"AWS_SECRET_ACCESS_KEY": in_string_data},
+            "data": {"CA": STANDARD.encode(in_data)},
         }),
         json!({
             "apiVersion": "external-secrets.io/v1", "kind": "ExternalSecret", "metadata": meta("keys"),
@@ -47,7 +54,7 @@ fn objects(side: usize) -> Vec<Value> {
         }),
         json!({
             "apiVersion": "v1", "kind": "ConfigMap", "metadata": meta("settings"),
-            "data": {"password": secret(3), "token": secret(2)},
+            "data": {"password": in_environment, "token": in_template},
         }),
     ]
 }
@@ -89,12 +96,13 @@ fn encodings(secret: &str) -> Vec<String> {
         percent_encode(|byte| byte.is_ascii_alphanumeric() || byte == b'/'),
     ]);
 
+    // Base64 encodes 3 bytes as 4 characters, so a secret in a longer text has three alignments.
     for offset in 0..3 {
         let padded = [&b"xxx"[..offset], secret.as_bytes()].concat();
         let complete_length = padded.len() / 3 * 4;
         // Drop the first and last base64 group, which depend on the surrounding bytes.
-        let text = STANDARD.encode(&padded)[..complete_length][if offset == 0 { 0 } else { 4 }..]
-            .to_owned();
+        let start = if offset == 0 { 0 } else { 4 };
+        let text = STANDARD.encode(&padded)[start..complete_length].to_owned();
         encodings.push(text.replace('+', "-").replace('/', "_"));
         encodings.push(text);
     }
@@ -107,7 +115,7 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
     pxc_objects::install_crds(&env.kubernetes);
 
     env.kubernetes.create_namespace(NAMESPACE).unwrap();
-    let stream: Vec<String> = objects(0).iter().map(Value::to_string).collect();
+    let stream: Vec<String> = objects(OLD).iter().map(Value::to_string).collect();
     // Client-side apply also copies the secrets into the last-applied annotation.
     env.kubernetes
         .kubectl_with_input(&["apply", "-f", "-"], &stream.join("\n---\n"))
@@ -116,8 +124,8 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
 
     let change = ChangeRepo::new(
         env.folder("masked"),
-        &kustomization_files("masked", &objects(0)),
-        &kustomization_files("masked", &objects(1)),
+        &kustomization_files("masked", &objects(OLD)),
+        &kustomization_files("masked", &objects(NEW)),
     );
     let refused = [
         "--format",
@@ -127,7 +135,7 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
         "--controller",
         "flux",
     ];
-
+    // Wait until the admission policy is active.
     assert_eventually(&true, || {
         env.preview(&change, &refused)
             .stdout
@@ -185,11 +193,11 @@ spec: {policyName: repeats, validationActions: [Deny]}
 fn assert_no_secret(env: &PreviewEnv, change: &ChangeRepo, args: &[&str]) {
     let output = env.preview(change, args);
     let text = output.transcript();
-    assert!([1, 4].contains(&output.code), "{args:?}: {text}");
+    assert!([FOUND, EXTERNAL].contains(&output.code), "{args:?}: {text}");
 
     // Also search without whitespace, in case line wrapping splits an encoded secret.
     let joined: String = text.split_whitespace().collect();
-    for secret in SECRETS {
+    for secret in SECRETS.into_iter().flatten() {
         for encoding in encodings(secret) {
             assert!(
                 !text.contains(&encoding) && !joined.contains(&encoding),

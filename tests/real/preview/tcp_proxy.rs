@@ -105,8 +105,10 @@ impl ProxyShared {
             return false;
         };
 
-        let pair = || Some((client.try_clone().ok()?, server.try_clone().ok()?));
-        let (Some((from_client, to_server)), Some(sockets)) = (pair(), pair()) else {
+        // One pair of handles forwards the requests. The other lets `cut` close the connection.
+        let clone_sockets = || Some((client.try_clone().ok()?, server.try_clone().ok()?));
+        let (Some((from_client, to_server)), Some(sockets)) = (clone_sockets(), clone_sockets())
+        else {
             return false;
         };
 
@@ -118,6 +120,7 @@ impl ProxyShared {
             state.sockets.extend([sockets.0, sockets.1]);
         }
         let shared = Arc::clone(self);
+        // Requests pass in full. Only responses count towards the limit.
         thread::spawn(move || forward(from_client, to_server, <[u8]>::len));
         thread::spawn(move || forward(server, client, |bytes| shared.allowed_bytes(bytes.len())));
 

@@ -8,21 +8,22 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-action");
     let files = testbed.folder("pull-action-files");
     let live = format!("{}/overlays/live/prod-a.yaml", env!("CARGO_MANIFEST_DIR"));
+    // Returns the exit code, stderr and the text of `GITHUB_OUTPUT`.
     let run_action =
-        |action: &str, inputs: &[(&str, &str)], folder: &std::path::Path, reference: &str| {
+        |action: &str, inputs: &[(&str, &str)], folder: &std::path::Path, git_ref: &str| {
             let origin = testbed.gitea().origin();
             // As on a stock runner, no Git identity is set.
             let mut bash = testbed.command("bash");
             bash.current_dir(folder)
                 .env("LEEWARD_NOW", "2026-11-22T10:00:00Z");
-            let program = std::path::Path::new(env!("CARGO_BIN_EXE_leeward"))
+            let leeward_folder = std::path::Path::new(env!("CARGO_BIN_EXE_leeward"))
                 .parent()
                 .unwrap();
             bash.env(
                 "PATH",
                 format!(
                     "{}:{}",
-                    program.display(),
+                    leeward_folder.display(),
                     crate::testbed::process::search_path()
                 ),
             );
@@ -33,7 +34,7 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
                     "GITHUB_REPOSITORY",
                     repository.api_path().trim_start_matches("/repos/"),
                 )
-                .env("GITHUB_REF", reference);
+                .env("GITHUB_REF", git_ref);
             let outputs = files.join("outputs");
             std::fs::write(&outputs, "").unwrap();
             bash.env("GITHUB_OUTPUT", &outputs)
@@ -48,14 +49,19 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
             )
         };
 
-    let alert = [
+    let propose_inputs = [
         ("storage", "minio-a"),
         ("to", "minio-b"),
         ("reason", "minio-a refuses connections"),
     ];
+    // The first run opens the pull request, and the second changes nothing.
     for operation in ["created", "none"] {
-        let (code, stderr, outputs) =
-            run_action("propose", &alert, repository.folder(), "refs/heads/main");
+        let (code, stderr, outputs) = run_action(
+            "propose",
+            &propose_inputs,
+            repository.folder(),
+            "refs/heads/main",
+        );
         assert_eq!(code, Some(0), "{stderr}");
         let values = ["operation", "branch", "pull-request-number", "exit-meaning"]
             .map(|name| action_output(&outputs, name).unwrap());
@@ -79,9 +85,10 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
         ])
         .unwrap();
 
-    let preview = [("live", live.as_str()), ("cluster", "pxc-a/cluster1")];
+    let preview_inputs = [("live", live.as_str()), ("cluster", "pxc-a/cluster1")];
     for operation in ["created", "none"] {
-        let (code, stderr, outputs) = run_action("preview", &preview, &clone, "refs/pull/1/merge");
+        let (code, stderr, outputs) =
+            run_action("preview", &preview_inputs, &clone, "refs/pull/1/merge");
         assert_eq!(code, Some(0), "{stderr}");
         let values = ["operation", "pull-request-number", "exit-meaning"]
             .map(|name| action_output(&outputs, name).unwrap());

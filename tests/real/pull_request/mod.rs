@@ -13,9 +13,12 @@ use std::process::Output;
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::EXTERNAL;
 use crate::testbed::Testbed;
 use crate::testbed::gitea::{FileTree, GiteaRepo, GiteaServer};
 
+/// The branch of [`FAILOVER`]: `leeward/INCIDENT/STAGE`. The incident is named after the failed
+/// storage and the date in `LEEWARD_NOW`.
 const BRANCH: &str = "leeward/minio-a-1122/protect";
 const FAILOVER: [&str; 9] = [
     "propose",
@@ -110,7 +113,7 @@ fn parse_output(output: &Output) -> ForgeRun {
 }
 
 /// Asserts that the run succeeded. Returns what it did to the pull request, and the pull request's state.
-fn operation(run: &ForgeRun) -> (&str, &str) {
+fn operation_and_state(run: &ForgeRun) -> (&str, &str) {
     assert_eq!(run.code, Some(0), "{run:?}");
     let pull = &run.report["proposal"]["pull_request"];
     (
@@ -156,11 +159,11 @@ fn list_pulls(testbed: &Testbed, repository: &GiteaRepo<'_>) -> Vec<Value> {
 pub(crate) fn a_rerun_leaves_the_pull_request_unchanged(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-once");
     let first = propose(testbed, &repository, &[]);
-    assert_eq!(operation(&first), ("created", "open"));
+    assert_eq!(operation_and_state(&first), ("created", "open"));
 
     let before = list_pulls(testbed, &repository);
     let again = propose(testbed, &repository, &[]);
-    assert_eq!(operation(&again), ("none", "open"));
+    assert_eq!(operation_and_state(&again), ("none", "open"));
     assert_eq!(
         again.report["proposal"]["commit"],
         first.report["proposal"]["commit"]
@@ -191,13 +194,13 @@ pub(crate) fn a_closed_pull_request_stays_closed_without_reopen(testbed: &Testbe
         .unwrap();
 
     let closed = propose(testbed, &repository, &[]);
-    assert_eq!(operation(&closed), ("none", "closed"));
+    assert_eq!(operation_and_state(&closed), ("none", "closed"));
     assert_eq!(
         closed.stderr,
         "note: pull request 1 was closed; --reopen opens it again\n"
     );
     assert_eq!(
-        operation(&propose(testbed, &repository, &["--reopen"])),
+        operation_and_state(&propose(testbed, &repository, &["--reopen"])),
         ("reopened", "open")
     );
 }
@@ -206,6 +209,7 @@ pub(crate) fn keeps_user_commits_and_merges_a_moved_base(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-people");
     propose(testbed, &repository, &[]);
 
+    // A user commits to the branch. A rerun keeps that commit as the tip.
     repository
         .git(&["switch", "-q", "--detach", BRANCH])
         .unwrap();
@@ -224,6 +228,7 @@ pub(crate) fn keeps_user_commits_and_merges_a_moved_base(testbed: &Testbed) {
         json!(their_commit)
     );
 
+    // `main` changes a file that leeward edits too. A rerun merges `main` into the branch.
     repository.git(&["switch", "-q", "main"]).unwrap();
     let path = "clusters/prod-a/pxc/kustomization.yaml";
     let text = std::fs::read_to_string(repository.folder().join(path)).unwrap();
@@ -257,7 +262,7 @@ pub(crate) fn a_merged_pull_request_names_the_next_stage(testbed: &Testbed) {
     .unwrap();
 
     let after = propose(testbed, &repository, &[]);
-    assert_eq!(operation(&after), ("none", "merged"));
+    assert_eq!(operation_and_state(&after), ("none", "merged"));
     let verify = "leeward verify --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup";
     assert_eq!(after.report["next"], verify);
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
@@ -275,7 +280,7 @@ pub(crate) fn a_wrong_token_still_pushes_and_prints_the_compare_url(testbed: &Te
 
     assert_eq!(
         (run.code, &run.report["proposal"]["pushed"]),
-        (Some(4), &json!(true)),
+        (Some(EXTERNAL), &json!(true)),
         "{run:?}"
     );
 
@@ -316,6 +321,7 @@ pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
             .unwrap();
     }
 
+    // Two runs share each clone, so they race locally as well as on the server.
     let runs: Vec<Output> = std::thread::scope(|scope| {
         let start = |index: usize| {
             let args = [&FAILOVER[..], &["--format=json"]].concat();
@@ -338,7 +344,7 @@ pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
     // A run either created the pull request or reports that it changed nothing.
     let operations: Vec<String> = runs
         .iter()
-        .map(|run| operation(&parse_output(run)).0.to_owned())
+        .map(|run| operation_and_state(&parse_output(run)).0.to_owned())
         .collect();
     assert!(
         operations.iter().any(|action| action == "created"),

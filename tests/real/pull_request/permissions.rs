@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::ForgeRun;
 use super::{BRANCH, FAILOVER, create_repository, leeward, list_pulls, parse_output, propose};
+use crate::support::exit_code::EXTERNAL;
 use crate::testbed::Testbed;
 
 pub(crate) fn suggests_an_alternative_to_a_protected_branch(testbed: &Testbed) {
@@ -16,7 +17,7 @@ pub(crate) fn suggests_an_alternative_to_a_protected_branch(testbed: &Testbed) {
     protect("main");
     let to_main = propose_without_pr(testbed, repository.folder(), &["--push-to", "main"]);
 
-    assert_eq!(to_main.code, Some(4), "{to_main:?}");
+    assert_eq!(to_main.code, Some(EXTERNAL), "{to_main:?}");
     assert!(
         to_main.stderr.contains("protected branch")
             && to_main.stderr.ends_with("\nhint: --push --pr\n"),
@@ -26,7 +27,7 @@ pub(crate) fn suggests_an_alternative_to_a_protected_branch(testbed: &Testbed) {
 
     protect("leeward/*/*");
     let to_branch = propose(testbed, &repository, &[]);
-    assert_eq!(to_branch.code, Some(4), "{to_branch:?}");
+    assert_eq!(to_branch.code, Some(EXTERNAL), "{to_branch:?}");
     assert!(
         to_branch.stderr.contains("protected branch")
             && to_branch.stderr.ends_with("\nhint: --push-to BRANCH\n"),
@@ -78,6 +79,7 @@ pub(crate) fn distinguishes_read_only_foreign_and_invalid_tokens(testbed: &Testb
     let stranger = forge.create_token("eve", "stranger", &["all"]).unwrap();
     let args = [&FAILOVER[..], &["--format=json"]].concat();
 
+    // The push works in each case, because the remote's URL has its own credentials.
     for (token, status) in [
         (read_only.as_str(), "403"),
         (&stranger, "404"),
@@ -90,7 +92,7 @@ pub(crate) fn distinguishes_read_only_foreign_and_invalid_tokens(testbed: &Testb
         );
         assert_eq!(
             (run.code, &run.report["proposal"]["pushed"]),
-            (Some(4), &json!(true)),
+            (Some(EXTERNAL), &json!(true)),
             "{}",
             run.stderr
         );

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use super::{
-    BRANCH, FAILOVER, create_repository, leeward, list_pulls, operation, parse_output, propose,
+    BRANCH, FAILOVER, create_repository, leeward, list_pulls, operation_and_state, parse_output,
+    propose,
 };
+use crate::support::exit_code::EXTERNAL;
 use crate::testbed::Testbed;
 use crate::testbed::wait::wait_until;
 
@@ -30,10 +32,15 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
         .stdout;
 
     let text = format!(
-        "'{}/git' \"$@\"; code=$?\ncase \" $* \" in *' push '*) touch '{1}'\n\
-         while [ -e '{1}' ]; do sleep 0.05; done;; esac\nexit $code",
-        String::from_utf8(exec_path).unwrap().trim(),
-        pushed.display()
+        r#"'{git_folder}/git' "$@"
+code=$?
+case " $* " in *' push '*)
+    touch '{marker}'
+    while [ -e '{marker}' ]; do sleep 0.05; done;;
+esac
+exit $code"#,
+        git_folder = String::from_utf8(exec_path).unwrap().trim(),
+        marker = pushed.display()
     );
     crate::support::script::write_script(&shims.join("git"), &text);
 
@@ -68,10 +75,9 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
     // Depending on the timing, the run either opened the pull request, or kept the branch and reported the error.
     let code = first.code;
     let pushed = &first.report["proposal"]["pushed"];
-    assert!(
-        code == Some(0) || code == Some(4) && pushed == true && first.stderr.contains("hint: "),
-        "{first:?}"
-    );
+    let failed_after_push =
+        code == Some(EXTERNAL) && pushed == true && first.stderr.contains("hint: ");
+    assert!(code == Some(0) || failed_after_push, "{first:?}");
 
     let again = parse_output(
         &leeward(testbed, &folder, Some(&token), &args)
@@ -80,7 +86,7 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
     );
     let expected = if code == Some(0) { "none" } else { "created" };
 
-    assert_eq!(operation(&again), (expected, "open"));
+    assert_eq!(operation_and_state(&again), (expected, "open"));
     assert_eq!(
         again.report["proposal"]["commit"],
         first.report["proposal"]["commit"]
@@ -106,26 +112,16 @@ pub(crate) fn uses_the_selected_remote(testbed: &Testbed) {
         &first,
         &["--remote", "second", "--base", "second/main"],
     );
-    assert_eq!(operation(&to_second), ("created", "open"));
-    assert_eq!(
-        (
-            list_pulls(testbed, &first).len(),
-            list_pulls(testbed, &second).len()
-        ),
-        (0, 1)
-    );
+    assert_eq!(operation_and_state(&to_second), ("created", "open"));
+    assert_eq!(list_pulls(testbed, &first).len(), 0);
+    assert_eq!(list_pulls(testbed, &second).len(), 1);
     assert_eq!(first.git(&["ls-remote", "origin", BRANCH]).unwrap(), "");
 
     // Without `--remote`, leeward uses the branch's upstream, or else `origin`.
     assert_eq!(
-        operation(&propose(testbed, &first, &[])),
+        operation_and_state(&propose(testbed, &first, &[])),
         ("created", "open")
     );
-    assert_eq!(
-        (
-            list_pulls(testbed, &first).len(),
-            list_pulls(testbed, &second).len()
-        ),
-        (1, 1)
-    );
+    assert_eq!(list_pulls(testbed, &first).len(), 1);
+    assert_eq!(list_pulls(testbed, &second).len(), 1);
 }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{BRANCH, create_repository, list_pulls, operation, propose};
+use super::{BRANCH, create_repository, list_pulls, operation_and_state, propose};
+use crate::support::exit_code::REFUSED;
 use crate::testbed::Testbed;
 use crate::testbed::gitea::GiteaRepo;
 use crate::testbed::wait::wait_until;
@@ -44,6 +45,7 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
             .unwrap()
     };
 
+    // A user reviews the pull request, comments on it, and edits its title and body.
     let path = "clusters/prod-a/pxc/recovery/minio-a-1122/backup-patch.yaml";
     let comment = json!({"path": path, "body": "why this bucket?", "new_position": 1});
     api(
@@ -64,7 +66,7 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
     api("PATCH", "/pulls/1", Some(&edit));
 
     let changed = propose(testbed, &repository, &["--reason", "it burns"]);
-    assert_eq!(operation(&changed), ("updated", "open"));
+    assert_eq!(operation_and_state(&changed), ("updated", "open"));
     let pull = &list_pulls(testbed, &repository)[0];
     let body = pull["body"].as_str().unwrap();
     assert_eq!(pull["title"], "by a person");
@@ -88,7 +90,7 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
 
     let before = list_pulls(testbed, &repository);
     assert_eq!(
-        operation(&propose(testbed, &repository, &["--reason", "it burns"])),
+        operation_and_state(&propose(testbed, &repository, &["--reason", "it burns"])),
         ("none", "open")
     );
     assert_eq!(list_pulls(testbed, &repository), before);
@@ -96,17 +98,18 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
 
 pub(crate) fn adds_new_labels_and_reviewers_only_once(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-later");
+    // Creating a token also creates the user, who is the reviewer below.
     testbed
         .gitea()
         .create_token("ann", "later", &["read:user"])
         .unwrap();
     assert_eq!(
-        operation(&propose(testbed, &repository, &["--draft"])),
+        operation_and_state(&propose(testbed, &repository, &["--draft"])),
         ("created", "draft")
     );
 
     let labelled = propose(testbed, &repository, &["--label", "urgent/a b"]);
-    assert_eq!(operation(&labelled), ("updated", "draft"));
+    assert_eq!(operation_and_state(&labelled), ("updated", "draft"));
     let with_reviewer = propose(
         testbed,
         &repository,
@@ -114,7 +117,10 @@ pub(crate) fn adds_new_labels_and_reviewers_only_once(testbed: &Testbed) {
     );
 
     assert_eq!(
-        (operation(&with_reviewer), with_reviewer.stderr.as_str()),
+        (
+            operation_and_state(&with_reviewer),
+            with_reviewer.stderr.as_str()
+        ),
         (("updated", "draft"), "")
     );
 
@@ -143,7 +149,10 @@ pub(crate) fn adds_new_labels_and_reviewers_only_once(testbed: &Testbed) {
         &["--label", "urgent/a b", "--reviewer", "ann"],
     );
     assert_eq!(
-        (operation(&again), list_pulls(testbed, &repository)),
+        (
+            operation_and_state(&again),
+            list_pulls(testbed, &repository)
+        ),
         (("none", "draft"), before)
     );
 
@@ -160,7 +169,7 @@ pub(crate) fn adds_new_labels_and_reviewers_only_once(testbed: &Testbed) {
         &["--draft", "--label", "urgent/a b", "--reviewer", "ann"],
     );
 
-    assert_eq!(operation(&ready), ("none", "open"));
+    assert_eq!(operation_and_state(&ready), ("none", "open"));
 }
 
 pub(crate) fn restores_a_deleted_branch_without_reopening(testbed: &Testbed) {
@@ -180,7 +189,7 @@ pub(crate) fn restores_a_deleted_branch_without_reopening(testbed: &Testbed) {
     .unwrap();
     let again = propose(testbed, &repository, &[]);
 
-    assert_eq!(operation(&again), ("none", "closed"));
+    assert_eq!(operation_and_state(&again), ("none", "closed"));
     assert_eq!(
         again.stderr,
         "note: pull request 1 was closed; --reopen opens it again\n"
@@ -195,7 +204,7 @@ pub(crate) fn restores_a_deleted_branch_without_reopening(testbed: &Testbed) {
     );
 
     assert_eq!(
-        operation(&propose(testbed, &repository, &["--reopen"])),
+        operation_and_state(&propose(testbed, &repository, &["--reopen"])),
         ("reopened", "open")
     );
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
@@ -214,7 +223,7 @@ pub(crate) fn refuses_to_resolve_a_conflict_between_user_commits(testbed: &Testb
 
     let before = list_pulls(testbed, &repository);
     let refused = propose(testbed, &repository, &[]);
-    assert_eq!(refused.code, Some(3), "{refused:?}");
+    assert_eq!(refused.code, Some(REFUSED), "{refused:?}");
     assert!(refused.stderr.contains("`NOTE.md`"), "{refused:?}");
     let tip = repository
         .git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")])

@@ -1,7 +1,10 @@
 //! Tests `withdraw`, which closes the pull request and deletes its branch unless a user has committed to it.
 
 use super::user_edits::commit_as_user;
-use super::{BRANCH, create_repository, leeward, list_pulls, operation, parse_output, propose};
+use super::{
+    BRANCH, create_repository, leeward, list_pulls, operation_and_state, parse_output, propose,
+};
+use crate::support::exit_code::REFUSED;
 use crate::testbed::Testbed;
 use crate::testbed::gitea::GiteaRepo;
 
@@ -32,6 +35,7 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
     propose(testbed, &repository, &[]);
     let commit = remote_tip(&repository);
 
+    // The first run closes the pull request, and deletes the remote and the local branch.
     let first = withdraw();
     assert_eq!(
         (first.code, first.stderr.as_str(), &first.report["commit"]),
@@ -53,6 +57,7 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
         ""
     );
 
+    // A second run finds nothing to do.
     let before = list_pulls(testbed, &repository);
     let again = withdraw();
     assert_eq!(
@@ -62,15 +67,16 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
     );
     assert_eq!(list_pulls(testbed, &repository), before);
 
+    // Once a user has committed to the branch, leeward refuses and changes nothing.
     assert_eq!(
-        operation(&propose(testbed, &repository, &["--reopen"])),
+        operation_and_state(&propose(testbed, &repository, &["--reopen"])),
         ("reopened", "open")
     );
 
     let their_commit = commit_as_user(&repository, BRANCH, "NOTE.md", "by a person\n");
     let before = list_pulls(testbed, &repository);
     let refused = withdraw();
-    assert_eq!(refused.code, Some(3), "{refused:?}");
+    assert_eq!(refused.code, Some(REFUSED), "{refused:?}");
     assert!(
         refused.stderr.contains(&format!(
             "somebody else made commit {} ",

@@ -1,9 +1,12 @@
 //! A reachable server that rejects requests, because of the key, the policy, the clock, the bucket or the region.
+//!
+//! `assert_diagnosis` takes the expected cause and the recommended action. `--write-probe` writes,
+//! reads and deletes a marker object. `it` is the alias under which `mc` knows the server.
 
 use serde_json::{Value, json};
 
 use super::StorageCase;
-use super::case::{BUCKET, KEY};
+use super::case::{ACCESS_KEY, BUCKET, SECRET_KEY};
 use super::start_minio;
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::{S3Options, S3Server};
@@ -38,19 +41,19 @@ pub(crate) fn recommends_rotation_for_a_rejected_key(testbed: &Testbed) {
         .keys(&["nobody", "sesame-nobody"])
         .assert_diagnosis("AccessKeyUnknown", "rotate");
     case("a wrong secret key")
-        .keys(&[KEY[0], "sesame-wrong"])
+        .keys(&[ACCESS_KEY, "sesame-wrong"])
         .assert_diagnosis("SecretKeyWrong", "rotate");
     // A token that really expires would take 15 minutes, MinIO's minimum lifetime.
     case("an invalid session token")
-        .keys(&[KEY[0], KEY[1], "sesame-token"])
+        .keys(&[ACCESS_KEY, SECRET_KEY, "sesame-token"])
         .assert_diagnosis("TokenExpired", "rotate");
 
     minio
-        .mc(&["admin", "user", "disable", "it", KEY[0]])
+        .mc(&["admin", "user", "disable", "it", ACCESS_KEY])
         .unwrap();
     case("a disabled user").assert_diagnosis("AccessKeyUnknown", "rotate");
     minio
-        .mc(&["admin", "user", "enable", "it", KEY[0]])
+        .mc(&["admin", "user", "enable", "it", ACCESS_KEY])
         .unwrap();
     case("the re-enabled user").assert_diagnosis("Healthy", "nothing");
 }
@@ -79,18 +82,19 @@ pub(crate) fn names_the_operation_that_a_policy_denies(testbed: &Testbed) {
         ("no-delete", "s3:DeleteObject", &["DeleteObject"]),
     ] {
         minio.set_policy(user, &policy_without(denied)).unwrap();
-        minio.create_user(user, KEY[1], user).unwrap();
+        minio.create_user(user, SECRET_KEY, user).unwrap();
         let description = format!("a policy without {denied}");
         let case = StorageCase::new(testbed, &description, &minio.endpoint())
-            .keys(&[user, KEY[1]])
+            .keys(&[user, SECRET_KEY])
             .args(&["--write-probe"]);
         let result = case.assert_diagnosis("AccessDenied", "fix-policy");
         assert_eq!(result.operations(), operations, "{user}");
 
         let objects = leftover_markers(&minio);
+        let cannot_delete_marker = user == "no-delete";
         assert_eq!(
             objects.len(),
-            usize::from(user == "no-delete"),
+            usize::from(cannot_delete_marker),
             "{user}: {objects:?}"
         );
 

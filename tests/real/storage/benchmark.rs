@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::StorageCase;
-use super::case::{BUCKET, KEY};
+use super::case::{ACCESS_KEY, BUCKET, SECRET_KEY};
 use super::start_minio;
 use crate::preview::benchmark::release_binary;
 use crate::testbed::Testbed;
@@ -64,15 +64,12 @@ pub(crate) fn times_diagnose_against_the_runbook(testbed: &Testbed) {
     }
     print_timings(&commands, runs);
 
-    let check_health = commands
+    let healthy_storage = commands
         .iter()
         .find(|timed| timed.expected_output.contains("Healthy"))
         .unwrap();
-    assert!(
-        check_health.min_and_median().0 < HEALTHY_LIMIT,
-        "{:?}",
-        check_health.runs
-    );
+    let (fastest, _) = healthy_storage.min_and_median();
+    assert!(fastest < HEALTHY_LIMIT, "{:?}", healthy_storage.runs);
 }
 
 /// Simulates a backup that fails because of a wrong secret key, and returns the name of its last pod.
@@ -81,12 +78,13 @@ fn fail_backup(pxc: &PxcCluster<'_>) -> String {
     let namespace = &pxc.namespace;
     let keys = json!({
         "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys", "namespace": namespace},
-        "stringData": {"AWS_ACCESS_KEY_ID": KEY[0], "AWS_SECRET_ACCESS_KEY": WRONG_SECRET_KEY},
+        "stringData": {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": WRONG_SECRET_KEY},
     });
     operator.kubernetes.apply(&keys.to_string()).unwrap();
 
     pxc.create_backup("during", "minio");
     let mut name = String::new();
+    // The Job retries once, so two pods must fail.
     for _ in 0..2 {
         let pod = operator.wait_for_backup_pod(namespace, "during").unwrap();
         pod["metadata"]["name"]
@@ -128,13 +126,14 @@ fn commands(
             .keys(keys)
             .prepare_folder()
     };
-    let wrong_key_folder = folder(&[KEY[0], WRONG_SECRET_KEY]);
-    let valid_key_folder = folder(&KEY);
+    let wrong_key_folder = folder(&[ACCESS_KEY, WRONG_SECRET_KEY]);
+    let valid_key_folder = folder(&[ACCESS_KEY, SECRET_KEY]);
     write_large_log(&valid_key_folder.join("large.log"));
 
-    let host = minio
-        .endpoint()
-        .replace("http://", &format!("http://{}:{WRONG_SECRET_KEY}@", KEY[0]));
+    let host = minio.endpoint().replace(
+        "http://",
+        &format!("http://{ACCESS_KEY}:{WRONG_SECRET_KEY}@"),
+    );
     let home = testbed.folder("storage-bench-home");
     let path = crate::testbed::process::search_path();
     let kubeconfig = pxc.operator.kubernetes.kubeconfig().to_owned();
@@ -258,10 +257,10 @@ impl TimedDiagnosis {
 #[expect(clippy::print_stdout, reason = "the report of a benchmark")]
 fn print_timings(commands: &[TimedDiagnosis], runs: usize) {
     println!("a diagnosis, {runs} runs in turns");
-    let baseline = commands[0].min_and_median();
+    let (_, runbook_median) = commands[0].min_and_median();
     for timed in commands {
         let (min, median) = timed.min_and_median();
-        let speedup = baseline.1.as_secs_f64() / median.as_secs_f64();
+        let speedup = runbook_median.as_secs_f64() / median.as_secs_f64();
         println!(
             "  {:<50} min {:>7.1} ms, median {:>7.1} ms; the runbook {speedup:>5.2} x",
             timed.name,

@@ -10,10 +10,14 @@ use crate::testbed::Testbed;
 use crate::testbed::sandbox::unique_number;
 
 pub(crate) const BUCKET: &str = "pxc-a";
-/// The access key and secret key of a user with full access. All secrets here contain `sesame`, to detect leaks.
-pub(crate) const KEY: [&str; 2] = ["backups", "sesame-only-on-loopback"];
+/// The access key of a user with full access.
+pub(crate) const ACCESS_KEY: &str = "backups";
+/// All secrets here contain `sesame`, to detect leaks.
+pub(crate) const SECRET_KEY: &str = "sesame-only-on-loopback";
 /// How far a run may exceed its `--timeout` on a busy machine.
 const SLACK: Duration = Duration::from_secs(8);
+/// Stands for a field that is missing or null in the report.
+const ABSENT: &str = "-";
 
 pub(crate) struct StorageCase<'a> {
     testbed: &'a Testbed,
@@ -35,7 +39,7 @@ pub(crate) struct DiagnoseResult {
 }
 
 impl<'a> StorageCase<'a> {
-    /// Returns a case with a storage at `endpoint` and the valid [`KEY`].
+    /// Returns a case with a storage at `endpoint` and a valid key.
     pub(crate) fn new(testbed: &'a Testbed, description: &'a str, endpoint: &str) -> Self {
         let s3 = json!({
             "bucket": format!("{BUCKET}/c1"), "endpointUrl": endpoint, "credentialsSecret": "keys", "region": "us-east-1",
@@ -51,7 +55,7 @@ impl<'a> StorageCase<'a> {
             timeout: Duration::from_secs(10),
         };
 
-        case.keys(&KEY)
+        case.keys(&[ACCESS_KEY, SECRET_KEY])
     }
 
     /// Sets a field of the storage's `s3`.
@@ -111,9 +115,9 @@ impl<'a> StorageCase<'a> {
         clippy::print_stdout,
         reason = "the run lists each failure with its diagnosis"
     )]
-    pub(crate) fn assert_diagnosis(self, cause: &str, calls_for: &str) -> DiagnoseResult {
+    pub(crate) fn assert_diagnosis(self, cause: &str, action: &str) -> DiagnoseResult {
         let result = self.run();
-        let text = |field: &str| result.json[field].as_str().unwrap_or("-").to_owned();
+        let text = |field: &str| result.json[field].as_str().unwrap_or(ABSENT).to_owned();
         let elapsed = result.elapsed.as_millis();
         let description = self.description;
         println!(
@@ -125,14 +129,14 @@ impl<'a> StorageCase<'a> {
 
         assert_eq!(
             (text("cause").as_str(), text("calls_for").as_str()),
-            (cause, calls_for),
+            (cause, action),
             "{description}: {}",
             result.log
         );
 
         let next = text("next");
         let plan = "leeward plan --cluster pxc/db --storage minio-a";
-        match calls_for {
+        match action {
             "failover" => assert_eq!(next, format!("{plan} --to TARGET"), "{description}"),
             "rotate" => assert_eq!(next, format!("{plan} --action rotate"), "{description}"),
             // A read-only probe cannot detect a full storage, so leeward suggests a write probe.
@@ -144,9 +148,12 @@ impl<'a> StorageCase<'a> {
                     "{description}: {next}"
                 );
             }
-            "nothing" => assert_eq!(next, "-", "{description}"),
+            "nothing" => assert_eq!(next, ABSENT, "{description}"),
+            // Any other action needs a next step, but not one that changes the manifests through leeward.
             _ => assert!(
-                next != "-" && !next.contains("leeward plan") && !next.contains("leeward propose"),
+                next != ABSENT
+                    && !next.contains("leeward plan")
+                    && !next.contains("leeward propose"),
                 "{description}: {next}"
             ),
         }

@@ -12,12 +12,14 @@ pub(crate) mod tls;
 
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::{S3Options, S3Server};
-use case::{BUCKET, KEY, StorageCase};
+use case::{ACCESS_KEY, BUCKET, SECRET_KEY, StorageCase};
 
 /// Starts MinIO with the bucket and the key that a [`StorageCase`] uses by default.
 fn start_minio(testbed: &Testbed, name: &'static str, options: S3Options) -> S3Server {
     let minio = testbed.start_s3(name, options);
     minio.create_bucket(BUCKET).unwrap();
-    minio.create_user(KEY[0], KEY[1], "readwrite").unwrap();
+    minio
+        .create_user(ACCESS_KEY, SECRET_KEY, "readwrite")
+        .unwrap();
     minio
 }

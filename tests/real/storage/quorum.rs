@@ -3,7 +3,7 @@
 use super::StorageCase;
 use super::start_minio;
 use crate::testbed::Testbed;
-use crate::testbed::s3_server::{Drives, S3Options, wait_for_quorum};
+use crate::testbed::s3_server::{Drives, S3Options, wait_for_quorum_loss};
 
 pub(crate) fn distinguishes_a_lost_quorum_from_a_starting_server(testbed: &Testbed) {
     let with_drives = |drives| S3Options {
@@ -24,7 +24,7 @@ pub(crate) fn distinguishes_a_lost_quorum_from_a_starting_server(testbed: &Testb
     for number in 1..=2 {
         std::fs::remove_dir_all(four_drives.drive(number)).unwrap();
     }
-    wait_for_quorum(&four_drives, false).unwrap();
+    wait_for_quorum_loss(&four_drives).unwrap();
     StorageCase::new(testbed, "two drives of four", &four_drives.endpoint())
         .assert_diagnosis("QuorumLost", "failover");
 

@@ -52,6 +52,7 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
     StorageCase::new(testbed, "an unknown CA", &valid.endpoint())
         .assert_diagnosis("TlsUnknownCa", "fix-wiring");
 
+    // The storage names a CA bundle in a Secret, but leeward is not given its content.
     let without_ca_file = StorageCase::new(
         testbed,
         "an authority whose certificate was not read",
@@ -90,7 +91,7 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
         &expired.endpoint(),
     )
     .s3("caBundle", &bundle);
-
+    // The expiry date is readable even without the CA.
     without_ca_file.assert_diagnosis("TlsExpired", "fix-wiring");
     StorageCase::new(testbed, "an expired one, unverified", &expired.endpoint())
         .skip_tls_verification()

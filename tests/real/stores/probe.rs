@@ -47,6 +47,8 @@ impl StoreCapabilities {
         };
         let default_region = recommended_region(None);
         let signed_region = recommended_region(Some(AWS_DEFAULT_REGION));
+        // A server that enforces its region gets the same recommendation whatever the probe signs for.
+        // For any other server, leeward recommends the region that the probe used.
         let region = if default_region == signed_region {
             "its own"
         } else {

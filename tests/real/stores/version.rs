@@ -15,6 +15,7 @@ pub(super) fn detect_version(testbed: &Testbed, software: S3Software) -> String 
     } else {
         "--version"
     };
+    // Search the binary as text, and print only the matches in the first matching line.
     let module = testbed
         .command("grep")
         .args(["-aoEm1", MODULE])
@@ -31,10 +32,11 @@ pub(super) fn detect_version(testbed: &Testbed, software: S3Software) -> String 
     let text = [module.stdout, printed.stdout]
         .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
         .join(" ");
-    let mut args = text
+    // The version is the first word that, from its first digit on, contains a dot or a dash.
+    let version = text
         .split_whitespace()
-        .map(|version_arg| version_arg.trim_start_matches(|first: char| !first.is_ascii_digit()));
-    let version = args.find(|version_arg| version_arg.contains(['.', '-']));
+        .map(|word| word.trim_start_matches(|c: char| !c.is_ascii_digit()))
+        .find(|word| word.contains(['.', '-']));
     let version =
         version.unwrap_or_else(|| panic!("{software:?} does not say its release: {text}"));
 

@@ -71,8 +71,9 @@ impl ArgoCd {
         repository: &GiteaRepo<'_>,
         revision: &str,
     ) -> Result<ApplyResults, String> {
-        let request = format!("{revision}-{}", unique_number());
+        let request_id = format!("{revision}-{}", unique_number());
         let list = self.list(repository)?;
+        // A refresh starts the automated syncs. The other Applications need an explicit operation.
         if list.iter().any(is_automated) {
             self.refresh(repository)?;
         }
@@ -83,7 +84,7 @@ impl ArgoCd {
             let options: Value = serde_json::from_str(&options).expect("it was written as JSON");
             let sync = json!({"revision": revision, "prune": true, "syncOptions": options});
             let patch =
-                json!({"operation": {"sync": sync, "info": [{"name": "request", "value": request}]}}).to_string();
+                json!({"operation": {"sync": sync, "info": [{"name": "request", "value": request_id}]}}).to_string();
             let mut args = vec![
                 "patch",
                 "-n",
@@ -101,7 +102,7 @@ impl ArgoCd {
         wait_until(SETTLE_TIMEOUT, || {
             let list = self.list(repository)?;
             list.iter()
-                .map(|item| sync_result(item, &repository.name, revision, &request))
+                .map(|item| sync_result(item, &repository.name, revision, &request_id))
                 .collect()
         })
     }
@@ -157,6 +158,7 @@ impl ArgoCd {
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
 
         match output.status.code() {
+            // `argocd` exits with 1 if it finds a difference.
             Some(0 | 1) => Ok(text),
             code => Err(format!(
                 "{code:?}: {text}{}",
@@ -281,7 +283,7 @@ fn sync_result(
     item: &Value,
     repository: &str,
     revision: &str,
-    request: &str,
+    request_id: &str,
 ) -> Result<(String, Result<(), String>), String> {
     let name = item["metadata"]["name"].as_str().unwrap_or_default();
     let status = &item["status"];
@@ -295,7 +297,7 @@ fn sync_result(
     let is_expected_sync = if is_automated(item) {
         state["syncResult"]["revision"] == revision
     } else {
-        infos.any(|info| info["value"] == request)
+        infos.any(|info| info["value"] == request_id)
     };
 
     // The controller starts no sync where the new revision changes nothing, or only asks for pruning that is off.
@@ -315,10 +317,12 @@ fn sync_result(
         return Ok((folder, Err(refusal)));
     }
 
-    match state["phase"]
-        .as_str()
-        .filter(|_| item.get("operation").is_none())
-    {
+    // Argo CD removes `operation` when it has finished. Until then, the phase may be an old one.
+    if item.get("operation").is_some() {
+        return Err(format!("{name}: {status}"));
+    }
+
+    match state["phase"].as_str() {
         Some("Succeeded") if is_expected_sync || needs_no_sync => Ok((folder, Ok(()))),
         Some("Failed" | "Error") if is_expected_sync => Ok((
             folder,

@@ -35,13 +35,11 @@ impl ArgoCd {
         cluster: &Arc<ControlPlane>,
     ) -> Result<Self, String> {
         configure(cluster)?;
-        let [
-            cache_port,
-            repo_server_port,
-            metrics_port,
-            port,
-            health_port,
-        ] = [(); 5].map(|()| free_port());
+        let cache_port = free_port();
+        let repo_server_port = free_port();
+        let controller_metrics_port = free_port();
+        let port = free_port();
+        let repo_server_metrics_port = free_port();
 
         let mut cache = program_command(sandbox, "redis")?;
         cache.arg(format!("127.0.0.1:{cache_port}"));
@@ -58,14 +56,14 @@ impl ArgoCd {
             "--loglevel=warn",
             &redis,
         ]);
-
         repo_server.args([
             format!("--port={repo_server_port}"),
-            format!("--metrics-port={health_port}"),
+            format!("--metrics-port={repo_server_metrics_port}"),
         ]);
         let mut repo_server = ServerProcess::start(sandbox, "argocd-repo-server", repo_server)?;
+        // The repo-server and the controller serve their health checks on the metrics port.
         repo_server.wait_until_ready(START_TIMEOUT, || {
-            check_health(health_port, "/healthz?full=true")
+            check_health(repo_server_metrics_port, "/healthz?full=true")
         })?;
         let client_args = [
             redis,
@@ -82,7 +80,7 @@ impl ArgoCd {
             "--self-heal-timeout-seconds=1",
             "--loglevel=info",
         ]);
-        controller.arg(format!("--metrics-port={metrics_port}"));
+        controller.arg(format!("--metrics-port={controller_metrics_port}"));
         let mut controller =
             ServerProcess::start(sandbox, "argocd-application-controller", controller)?;
 
@@ -100,7 +98,9 @@ impl ArgoCd {
         ]);
         let mut server = ServerProcess::start(sandbox, "argocd-server", server)?;
 
-        controller.wait_until_ready(START_TIMEOUT, || check_health(metrics_port, "/healthz"))?;
+        controller.wait_until_ready(START_TIMEOUT, || {
+            check_health(controller_metrics_port, "/healthz")
+        })?;
         server.wait_until_ready(START_TIMEOUT, || check_health(port, "/healthz"))?;
         Ok(Self {
             server,

@@ -34,6 +34,7 @@ impl CrashingProxy {
                 let is_last = plan.connections_left == 1;
                 plan.connections_left = plan.connections_left.saturating_sub(1);
 
+                // Otherwise the connection is dropped at once, as after the crash.
                 if delivers_response || (is_last && plan.delivers_last_request) {
                     thread::spawn(move || forward(&client, server_port, delivers_response));
                 }
@@ -47,11 +48,11 @@ impl CrashingProxy {
 /// Forwards a connection to the server. The response is dropped unless `delivers_response` is set.
 fn forward(client: &TcpStream, port: u16, delivers_response: bool) {
     let server = TcpStream::connect(("127.0.0.1", port)).unwrap();
-    let mut from = client.try_clone().unwrap();
-    let mut to = server.try_clone().unwrap();
+    let mut from_client = client.try_clone().unwrap();
+    let mut to_server = server.try_clone().unwrap();
     thread::spawn(move || {
-        drop(std::io::copy(&mut from, &mut to));
-        drop(to.shutdown(Shutdown::Write));
+        drop(std::io::copy(&mut from_client, &mut to_server));
+        drop(to_server.shutdown(Shutdown::Write));
     });
     let mut server = server;
     let mut client = client;

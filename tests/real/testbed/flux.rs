@@ -134,6 +134,8 @@ impl FluxControllers {
         revision: &str,
     ) -> Result<ApplyResults, String> {
         let label = format!("{REPOSITORY_LABEL}={}", repository.name);
+        // Annotates the selected objects and returns the annotation. Flux copies its unique value to
+        // `status.lastHandledReconcileAt` when it has handled the request.
         let request_reconcile = |selector: &[&str]| {
             let request = format!(
                 "reconcile.fluxcd.io/requestedAt={revision}-{}",
@@ -151,6 +153,7 @@ impl FluxControllers {
                 .map(|_| request)
         };
 
+        // The source must have fetched the revision before the Kustomizations can apply it.
         let source = format!("gitrepository/{}", repository.name);
         request_reconcile(&[&source])?;
         let path = format!(
@@ -169,8 +172,8 @@ impl FluxControllers {
             }
         })?;
 
-        let request = request_reconcile(&["kustomization", "-l", &label])?;
-        let request = request.split_once('=').expect("it is an annotation").1;
+        let annotation = request_reconcile(&["kustomization", "-l", &label])?;
+        let (_, request) = annotation.split_once('=').expect("it is an annotation");
         let applied = wait_until(SETTLE_TIMEOUT, || {
             let items =
                 self.cluster

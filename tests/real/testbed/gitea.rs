@@ -84,7 +84,6 @@ impl GiteaServer {
             "--admin",
             "--must-change-password=false",
         ]);
-
         create.args([
             "--access-token",
             "--access-token-scopes",
@@ -94,6 +93,7 @@ impl GiteaServer {
         ]);
         let stdout = capture_stdout(&mut create)?;
 
+        // Gitea prints the token, 40 hex digits, inside a sentence.
         let is_token =
             |word: &&str| word.len() == 40 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
         let token = stdout

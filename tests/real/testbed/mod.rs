@@ -171,7 +171,7 @@ impl Testbed {
             .unwrap_or_default();
         usage.extend(
             if_running(&self.preview_env)
-                .map(|stage| stage.kubernetes.memory_usage())
+                .map(|env| env.kubernetes.memory_usage())
                 .unwrap_or_default(),
         );
         usage.extend(

@@ -115,6 +115,7 @@ impl ServerProcess {
         let result = wait_until(timeout, || {
             exit_status = child.try_wait().map_err(|error| error.to_string())?;
             if exit_status.is_some() {
+                // Stop waiting. The exit is reported as an error below.
                 Ok(())
             } else {
                 probe()
@@ -150,12 +151,8 @@ impl ServerProcess {
             log.read_to_end(&mut bytes).map(|_| bytes)
         };
         let mut bytes = read().map_err(|error| format!("{}: {error}", self.log.display()))?;
-        bytes.truncate(
-            bytes
-                .iter()
-                .rposition(|byte| *byte == b'\n')
-                .map_or(0, |newline| newline + 1),
-        );
+        let last_newline = bytes.iter().rposition(|byte| *byte == b'\n');
+        bytes.truncate(last_newline.map_or(0, |index| index + 1));
 
         *offset += bytes.len() as u64;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
@@ -182,7 +179,7 @@ impl Drop for ServerProcess {
         let group = Pid::from_child(&self.child);
         let _ignored = kill_process_group(group, Signal::TERM);
         let signalled_at = Instant::now();
-        while signalled_at.elapsed() < GRACE_PERIOD && matches!(self.child.try_wait(), Ok(None)) {
+        while signalled_at.elapsed() < GRACE_PERIOD && !self.has_exited() {
             std::thread::sleep(Duration::from_millis(10));
         }
         // Kill the whole group, to include children such as `git` and `kustomize`.

@@ -23,6 +23,7 @@ pub(crate) fn path(name: &str) -> Option<PathBuf> {
 }
 
 /// Returns the folder with the CRDs or templates that `tools/build.sh` copied from a program's source.
+/// That folder is named `beside` and is next to the program.
 pub(crate) fn assets(name: &str) -> Option<PathBuf> {
     let programs = [path(name), find_installed(name)].into_iter().flatten();
     programs
@@ -37,10 +38,12 @@ fn find_installed(name: &str) -> Option<PathBuf> {
     let run_script = || {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/tools/install.sh");
         let output = Command::new(script).args(["--find", name]).output().ok()?;
-        output
-            .status
-            .success()
-            .then(|| PathBuf::from(String::from_utf8_lossy(&output.stdout).trim()))
+        if !output.status.success() {
+            return None;
+        }
+        Some(PathBuf::from(
+            String::from_utf8_lossy(&output.stdout).trim(),
+        ))
     };
 
     CACHE

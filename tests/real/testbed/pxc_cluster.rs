@@ -24,6 +24,7 @@ pub(crate) struct PxcCluster<'a> {
     pub(crate) operator: &'a RunningOperator,
     pub(crate) namespace: String,
     pub(crate) manifest: Value,
+    /// Keeps other tests from restarting the API server. `None` after [`Self::lock_exclusively`].
     access: Option<SharedAccess<'a>>,
 }
 
@@ -77,6 +78,7 @@ impl<'a> PxcCluster<'a> {
 
     /// Waits until no other test uses the operator, and blocks new ones while the guard is held.
     pub(crate) fn lock_exclusively(&mut self) -> RwLockWriteGuard<'a, ()> {
+        // Release our own shared lock first, or the exclusive one would wait for it forever.
         self.access = None;
         self.operator.lock_exclusively()
     }

@@ -83,23 +83,23 @@ impl S3Server {
     pub(crate) fn restart(&mut self) -> Result<(), String> {
         self.stop();
         let mut process = ServerProcess::start(&self.sandbox, self.name, self.server_command()?)?;
-        let port = self.port;
-        match (&self.options.certificate, self.options.drives) {
-            _ if self.options.software != S3Software::Minio => {
-                process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?;
-            }
-            (_, Drives::Missing) => process
-                .wait_until_ready(START_TIMEOUT, || check_health(port, "/minio/health/live"))?,
-            (None, _) => process.wait_until_ready(START_TIMEOUT, || {
-                check_health(port, "/minio/health/cluster")
-            })?,
-            (Some(_), _) => {
-                process.wait_until_ready(START_TIMEOUT, || self.mc(&["ls", "it"]).map(drop))?;
-            }
-        }
+        process.wait_until_ready(START_TIMEOUT, || self.check_ready())?;
 
         self.process = Some(process);
         Ok(())
+    }
+
+    fn check_ready(&self) -> Result<(), String> {
+        let is_minio = self.options.software == S3Software::Minio;
+        if is_minio && self.options.drives == Drives::Missing {
+            // This server never gets a quorum.
+            check_health(self.port, "/minio/health/live")
+        } else if is_minio && self.options.certificate.is_none() {
+            check_health(self.port, "/minio/health/cluster")
+        } else {
+            // Only MinIO has these endpoints, and `check_health` does not support TLS.
+            self.mc(&["ls", "it"]).map(drop)
+        }
     }
 
     /// Stops the server and keeps its data.
@@ -330,12 +330,12 @@ impl S3Server {
     }
 }
 
-/// Waits until MinIO's health check reports that the write quorum is present (`true`) or lost (`false`).
-pub(crate) fn wait_for_quorum(minio: &S3Server, wanted: bool) -> Result<(), String> {
+/// Waits until MinIO's health check fails, which means that it has no write quorum.
+pub(crate) fn wait_for_quorum_loss(minio: &S3Server) -> Result<(), String> {
     wait_until(START_TIMEOUT, || {
-        match (check_health(minio.port(), "/minio/health/cluster"), wanted) {
-            (Ok(()), true) | (Err(_), false) => Ok(()),
-            (other, _) => Err(format!("{other:?}")),
+        match check_health(minio.port(), "/minio/health/cluster") {
+            Ok(()) => Err("the server still has a quorum".to_owned()),
+            Err(_) => Ok(()),
         }
     })
 }

@@ -100,6 +100,7 @@ impl Sandbox {
 
 impl Drop for Sandbox {
     fn drop(&mut self) {
+        // Closing the pipe tells the watchdog to clean up.
         self.pipe.lock().unwrap().take();
         let _status = self.watchdog.lock().unwrap().wait();
     }

@@ -1,6 +1,7 @@
 //! Tests the `applied` check with Argo CD: old revisions, and syncs that are partial, running, rejected or never start.
 //!
 //! Each folder of the repository has its own `Application`, which the test brings into one of these states.
+//! "Our commit" is the one that `verify` looks for. It changes the size of each cluster.
 
 use leeward::verify::{ArgoApplication, ControllerState, Outcome};
 use serde_json::{Value, json};
@@ -23,14 +24,22 @@ const SKIP_RECONCILE: &str = "argocd.argoproj.io/skip-reconcile";
 const GENERATE_PATHS: &str = "argocd.argoproj.io/manifest-generate-paths";
 const FOLDERS: [&str; 10] = [
     "normal",
+    // Uses server-side apply.
     "server",
+    // Has the annotation `GENERATE_PATHS`.
     "paths",
+    // These two sync only one of their objects.
     "only-cluster",
     "only-configmap",
+    // Has a hook that never finishes.
     "running",
+    // Has an invalid cluster size, which the API server rejects.
     "refused",
+    // Syncs only a commit after ours.
     "later",
+    // Never syncs our commit.
     "unsynced",
+    // Has the annotation `SKIP_RECONCILE`.
     "skipped",
 ];
 /// The folder of a multi-source `Application`, whose first source is another repository.
@@ -85,8 +94,9 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
         .push(&repository_files(NEW_SIZE), "ours")
         .unwrap();
     let expect = |case: ExpectedCheck<'_>| {
+        let (folder, _, _) = case;
         expect_result(case, || {
-            check_folder(testbed, &repository, &our_commit, case.0)
+            check_folder(testbed, &repository, &our_commit, folder)
         });
     };
     expect(BEFORE_REFRESH);
@@ -147,13 +157,13 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
 fn repository_files(size: u8) -> FileTree {
     let folder_files = |folder: &str| {
         let namespace = format!("{NAME}-{folder}");
-        let is_ours = size == NEW_SIZE;
-        let size = if folder == "refused" && is_ours {
+        let is_our_commit = size == NEW_SIZE;
+        let size = if folder == "refused" && is_our_commit {
             json!("many")
         } else {
             json!(size)
         };
-        let hook = (folder == "running" && is_ours).then(|| endless_hook(&namespace));
+        let hook = (folder == "running" && is_our_commit).then(|| endless_hook(&namespace));
 
         files(
             folder,

@@ -1,6 +1,7 @@
 //! Tests the `applied` check with Flux: old revisions, suspended objects, and failed builds and health checks.
 //!
 //! Each folder of the repository has its own `Kustomization`, which the test brings into one of these states.
+//! "Our commit" is the one that `verify` looks for. It changes the size of each cluster.
 
 use leeward::verify::{Check, ControllerState, FluxKustomization, Outcome};
 use serde_json::{Value, json};
@@ -72,8 +73,9 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
         .push(&repository_files(NEW_SIZE), "ours")
         .unwrap();
     let expect = |case: ExpectedCheck<'_>| {
+        let (folder, _, _) = case;
         expect_result(case, || {
-            check_folder(testbed, &repository, &our_commit, case.0)
+            check_folder(testbed, &repository, &our_commit, folder)
         });
     };
     expect(BEFORE_FETCH);
@@ -106,13 +108,14 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
 fn repository_files(size: u8) -> FileTree {
     let folder_files = |folder: &str| {
         let namespace = format!("{NAME}-{folder}");
-        let is_ours = size == NEW_SIZE;
-        let size = if folder == "refused" && is_ours {
+        let is_our_commit = size == NEW_SIZE;
+        let size = if folder == "refused" && is_our_commit {
+            // The API server rejects a size that is not a number.
             json!("many")
         } else {
             json!(size)
         };
-        let unhealthy = (folder == "unhealthy" && is_ours).then(|| deployment(&namespace));
+        let unhealthy = (folder == "unhealthy" && is_our_commit).then(|| deployment(&namespace));
         let mut files = files(
             folder,
             &namespace,
@@ -120,7 +123,7 @@ fn repository_files(size: u8) -> FileTree {
             &unhealthy.into_iter().collect::<Vec<_>>(),
         );
 
-        if folder == "broken" && is_ours {
+        if folder == "broken" && is_our_commit {
             files.insert(
                 "broken/kustomization.yaml".to_owned(),
                 "resources: [gone.yaml]\n".to_owned(),

@@ -73,12 +73,13 @@ fn find_ancestry(
 ) -> BTreeMap<String, ContainsChange> {
     let classify = |id: String| {
         let is_known = repository.git(&["cat-file", "-e", &id]).is_ok();
-        let carries = match repository.git(&["merge-base", "--is-ancestor", our_commit, &id]) {
-            Ok(_) => ContainsChange::Yes,
-            Err(_) if is_known => ContainsChange::No,
-            Err(_) => ContainsChange::Unknown,
-        };
-        (id, carries)
+        let contains_change =
+            match repository.git(&["merge-base", "--is-ancestor", our_commit, &id]) {
+                Ok(_) => ContainsChange::Yes,
+                Err(_) if is_known => ContainsChange::No,
+                Err(_) => ContainsChange::Unknown,
+            };
+        (id, contains_change)
     };
     commits.into_iter().map(classify).collect()
 }
@@ -88,10 +89,9 @@ fn expect_result(expected: ExpectedCheck<'_>, run_check: impl Fn() -> Result<Che
     let (folder, outcome, message) = expected;
     let result = wait_until(STATUS_TIMEOUT, || {
         let check = run_check()?;
-        assert!(
-            outcome == Outcome::Passed || check.outcome != Outcome::Passed,
-            "{folder}: {check:?}"
-        );
+        if outcome != Outcome::Passed {
+            assert_ne!(check.outcome, Outcome::Passed, "{folder}: {check:?}");
+        }
 
         let is_expected = check.outcome == outcome && check.message.contains(message);
         if is_expected {
@@ -110,10 +110,10 @@ fn expect_result(expected: ExpectedCheck<'_>, run_check: impl Fn() -> Result<Che
 fn check_commit_applied(
     repository: &GiteaRepo<'_>,
     our_commit: &str,
-    applier: &ControllerState<'_>,
+    controller: &ControllerState<'_>,
 ) -> Check {
     check_applied(
-        applier,
-        &find_ancestry(repository, our_commit, applier.commits()),
+        controller,
+        &find_ancestry(repository, our_commit, controller.commits()),
     )
 }

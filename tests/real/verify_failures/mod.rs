@@ -3,12 +3,14 @@
 //!
 //! Each case checks the verdict and the exit code, and that a rerun creates no unnecessary test backup. The cases run in
 //! parallel, each with its own cluster, repository and bucket.
+//! Test backups are numbered from 1. `merge_protect` merges the failover that `verify` checks.
 
 pub(crate) mod recovery;
 
 use serde_json::json;
 
 use crate::parallel::run_cases;
+use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
 use crate::testbed::operator::{MISSING_SECRET, PodExit};
 use crate::testbed::s3_server::{S3Options, S3Server};
@@ -47,7 +49,7 @@ fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
     env.wait_for_test_pod(1);
     second.kill();
     env.verify(&[&TEST_BACKUP[..], &["--timeout", "2"]].concat())
-        .assert_check(1, "backup", "waiting", &test_backup_name(1));
+        .assert_check(FOUND, "backup", "waiting", &test_backup_name(1));
 
     let third = env.spawn_verify(&TEST_BACKUP);
     let their_commit = env
@@ -65,10 +67,8 @@ fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
     env.spawn_verify(&TEST_BACKUP).kill();
     let again = env.verify(&TEST_BACKUP);
     again.assert_passed();
-    assert!(
-        again.check("applied").1.contains(&their_commit[..7]),
-        "{again:?}"
-    );
+    let (_, applied_message) = again.check("applied");
+    assert!(applied_message.contains(&their_commit[..7]), "{again:?}");
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
 }
 
@@ -78,7 +78,7 @@ fn flux_is_suspended(testbed: &Testbed, minio: &S3Server) {
     env.patch_kustomization(&json!({"suspend": true}));
     let merged = env.merge_protect();
     env.verify(&TEST_BACKUP)
-        .assert_check(1, "applied", "failed", "is suspended");
+        .assert_check(FOUND, "applied", "failed", "is suspended");
     assert_eq!(env.test_backups(), [""; 0]);
 
     env.patch_kustomization(&json!({"suspend": false}));
@@ -107,14 +107,15 @@ fn merge_is_reverted(testbed: &Testbed, minio: &S3Server) {
 
     // `-m 1` is needed to revert a merge commit.
     revert(&["-m", "1"]);
-    run.wait().assert_check(1, "merged", "failed", "removed it");
+    run.wait()
+        .assert_check(FOUND, "merged", "failed", "removed it");
     // The operator fails a running Backup whose storage was removed.
     env.pxc
         .operator
         .wait_for_backup(&env.pxc.namespace, &test_backup_name(1), "Failed")
         .unwrap();
     env.verify(&TEST_BACKUP)
-        .assert_check(1, "merged", "failed", "removed it");
+        .assert_check(FOUND, "merged", "failed", "removed it");
 
     // Revert the revert.
     revert(&[]);
@@ -131,12 +132,16 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
 
     // With access to Secrets, `verify` fails before it creates a Backup.
     env.verify(&TEST_BACKUP)
-        .assert_check(1, "secret", "failed", MISSING_SECRET);
+        .assert_check(FOUND, "secret", "failed", MISSING_SECRET);
     assert_eq!(env.test_backups(), [""; 0]);
 
     let without_secrets = ["--test-backup", "--fetch", "--timeout", "45"];
-    env.verify(&without_secrets)
-        .assert_check(1, "backup", "waiting", "CreateContainerConfigError");
+    env.verify(&without_secrets).assert_check(
+        FOUND,
+        "backup",
+        "waiting",
+        "CreateContainerConfigError",
+    );
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
 
     // A manual Backup exceeds the operator's own deadline.
@@ -152,7 +157,7 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
         .unwrap();
 
     env.verify(&["--backup", "late", "--fetch"]).assert_check(
-        1,
+        FOUND,
         "backup",
         "failed",
         "running deadline seconds exceeded",
@@ -182,8 +187,9 @@ fn job_fails(testbed: &Testbed, minio: &S3Server) {
             .operator
             .terminate_pod(&first, PodExit::Failed)
             .unwrap();
-        run.wait().assert_check(1, "backup", "failed", cause);
+        run.wait().assert_check(FOUND, "backup", "failed", cause);
 
+        // The Job retries once before the Backup fails.
         let last = env.wait_for_test_pod(number);
         env.pxc.operator.set_pod_log(&last, log).unwrap();
         env.pxc

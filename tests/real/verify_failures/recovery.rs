@@ -127,12 +127,14 @@ impl<'a> FailoverEnv<'a> {
         env
     }
 
-    /// Proposes and merges stage `protect`. The controller is not notified.
+    /// Merges stage `protect`, which moves the schedules to the new storage, and returns the commit.
+    /// The controller is not notified.
     pub(crate) fn merge_protect(&self) -> String {
         self.propose("protect", &["--storage", "minio", "--to", "minio-b"])
     }
 
-    /// Proposes and merges stage `resume`, based on the Backup `confirmed`. The controller is not notified.
+    /// Like [`Self::merge_protect`] for stage `resume`, which enables point-in-time recovery again.
+    /// `confirmed` names a successful Backup on the new storage.
     pub(crate) fn merge_resume(&self, confirmed: &str) -> String {
         self.propose(
             "resume",

@@ -205,6 +205,7 @@ impl FakeKubeApi {
     /// Returns the stored objects of a resource, such as `pods`.
     pub(crate) fn objects(&self, resource: &str) -> Vec<Value> {
         let mut objects = self.state().store.objects.clone();
+        // An object's path ends with `RESOURCE/NAME`.
         objects.retain(|path, _| path.rsplit('/').nth(1) == Some(resource));
         objects.into_values().collect()
     }
@@ -293,6 +294,7 @@ pub(crate) fn serve_json(
         routes.insert(path, Response::json(code.try_into().unwrap(), &body));
     }
 
+    // The server keeps running after `api` is dropped.
     let api = FakeKubeApi::with_routes(routes.into_iter().collect());
     api.state().fallback = Fallback::ObjectNotFound;
 

@@ -127,6 +127,7 @@ impl ObjectStore {
             }
         }
 
+        // `/api/v1/namespaces/NAME`, with nothing after it, is the namespace itself.
         if let Some(name) = path.strip_prefix("/api/v1/namespaces/")
             && !name.contains('/')
         {

@@ -25,6 +25,7 @@ pub(crate) fn apply_flag_hint(original: &[String], hint: &str) -> Result<Vec<Str
     let hint_args = parse_leeward_args(&format!("leeward {}", removal.unwrap_or(hint)))?;
 
     let mut replaced_flags: Vec<&str> = hint_args.iter().filter_map(|arg| flag_name(arg)).collect();
+    // `--cluster` and `--all` are alternative ways to select clusters.
     if replaced_flags.contains(&"--cluster") {
         replaced_flags.push("--all");
     }
@@ -32,7 +33,8 @@ pub(crate) fn apply_flag_hint(original: &[String], hint: &str) -> Result<Vec<Str
     let mut args = Vec::new();
     let mut remaining = original.iter().peekable();
     while let Some(arg) = remaining.next() {
-        if !flag_name(arg).is_some_and(|name| replaced_flags.contains(&name)) {
+        let is_replaced = flag_name(arg).is_some_and(|name| replaced_flags.contains(&name));
+        if !is_replaced {
             args.push(arg.clone());
         } else if !arg.contains('=') {
             // Drop the flag's value too.
@@ -59,6 +61,7 @@ pub(crate) fn parse_leeward_args(line: &str) -> Result<Vec<String>, String> {
         return Ok(args.clone());
     }
 
+    // Nothing really runs: `leeward` is a function that prints each argument followed by a NUL.
     let stubs = OTHER_PROGRAMS
         .map(|name| format!("{name}() {{ :; }}; "))
         .concat();

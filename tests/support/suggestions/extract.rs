@@ -98,6 +98,7 @@ impl SuggestionCollector {
                             self.add(SuggestionKind::ErrorHint, text);
                         }
                         ("hint", Some(text)) => self.add(SuggestionKind::FindingHint, text),
+                        // A `next` of one word is not a command line.
                         ("next", Some(text)) if text.contains(' ') => {
                             self.add(SuggestionKind::NextCommand, text);
                         }
@@ -113,7 +114,10 @@ impl SuggestionCollector {
 
     fn scan_backticks(&mut self, text: &str) {
         static QUOTED_COMMAND: LazyLock<Regex> = LazyLock::new(|| {
-            Regex::new(r"(hint: |Next: )?`((?:leeward|git|kubectl|--)[ a-z][^`]+)`").unwrap()
+            Regex::new(
+                r"(?<label>hint: |Next: )?`(?<command>(?:leeward|git|kubectl|--)[ a-z][^`]+)`",
+            )
+            .unwrap()
         });
 
         if !text.contains('`') {
@@ -122,9 +126,9 @@ impl SuggestionCollector {
 
         let unwrapped = text.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
         for captures in QUOTED_COMMAND.captures_iter(&unwrapped) {
-            let label = captures.get(1).map_or("", |label| label.as_str());
+            let label = captures.name("label").map_or("", |label| label.as_str());
             // Markdown tables escape pipes.
-            let command = captures[2].replace("\\|", "|");
+            let command = captures["command"].replace("\\|", "|");
 
             // Outside a hint, a flag is only mentioned and not suggested.
             if command.starts_with("--") && label != "hint: " {

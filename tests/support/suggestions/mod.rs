@@ -21,6 +21,7 @@ use self::command_line::{OTHER_PROGRAMS, has_placeholder, leeward_line, quote};
 pub(crate) use self::command_line::{apply_flag_hint, parse_leeward_args};
 use self::extract::{Suggestion, SuggestionKind, extract_suggestions};
 use self::sandbox::Sandbox;
+use crate::support::exit_code::FOUND;
 use crate::support::json::merge_json;
 use crate::support::repo::{LEEWARD, Run};
 
@@ -124,6 +125,7 @@ impl OriginalRun<'_> {
     fn can_execute(&self, line: &str) -> Result<bool, String> {
         let args = parse_leeward_args(line)?;
         if args.is_empty() {
+            // The line does not call leeward. Of the other programs, only local `git` commands run.
             let is_local_git = line.contains("git ")
                 && !line.contains("push")
                 && !line.contains("config --global");
@@ -177,7 +179,8 @@ impl OriginalRun<'_> {
             return Ok(());
         };
         let result = sandbox.run(line);
-        if !line.starts_with("git ") && !line.starts_with("cd ") {
+        let is_git_command = line.starts_with("git ") || line.starts_with("cd ");
+        if !is_git_command {
             return self.check_result(suggestion, line, &result);
         }
 
@@ -211,17 +214,19 @@ impl OriginalRun<'_> {
             return Ok(());
         }
 
+        // Exit codes up to `FOUND` mean that the command worked.
+        let has_failed = |run: &Run| run.code > FOUND;
         let problem = match suggestion.kind {
             // A failing build and a refused plan are suggested because they explain the problem.
             NextCommand if line.starts_with("leeward build ") => return Ok(()),
             NextCommand if line.starts_with("leeward plan ") && !result.stdout.is_empty() => {
                 return Ok(());
             }
-            NextCommand if result.code > 1 => "it is refused",
+            NextCommand if has_failed(result) => "it is refused",
             ErrorHint if result.code != 0 && root_cause(result) == root_cause(self.run) => {
                 "it fails with the same error"
             }
-            FindingHint if result.code > 1 && self.run.code <= 1 => "it is refused",
+            FindingHint if has_failed(result) && !has_failed(self.run) => "it is refused",
             ErrorHint | FindingHint if extract_suggestions(result).contains(suggestion) => {
                 "it leads to itself"
             }
@@ -242,7 +247,8 @@ fn is_repeated_routine_hint(suggestion: &Suggestion) -> bool {
         .find(|hint| suggestion.text.contains(hint))
     {
         Some(hint) if suggestion.kind == SuggestionKind::FindingHint => {
-            !SEEN.with_borrow_mut(|seen| seen.insert(hint))
+            let is_first = SEEN.with_borrow_mut(|seen| seen.insert(hint));
+            !is_first
         }
         _ => false,
     }
@@ -260,6 +266,7 @@ fn only_prints_help(args: &[String]) -> Result<bool, String> {
         match Cli::parse_args(std::iter::once("leeward").chain(args.iter().map(String::as_str))) {
             Ok(_) => false,
             Err(error) if error.use_stderr() => return Err(format!("clap rejects it: {error}")),
+            // Clap returns `--help` and `--version` as errors that go to stdout.
             Err(_) => true,
         };
     CACHE.lock().unwrap().insert(args.to_vec(), is_help);

@@ -42,15 +42,14 @@ impl<'a> Sandbox<'a> {
         };
         scan.visit(Path::new(original_home));
 
-        if !ALREADY_RUN
-            .lock()
-            .unwrap()
-            .insert((scan.hasher.finish(), line.replace(original_home, "HOME")))
-        {
+        let run_key = (scan.hasher.finish(), line.replace(original_home, "HOME"));
+        let is_first_run = ALREADY_RUN.lock().unwrap().insert(run_key);
+        if !is_first_run {
             return None;
         }
 
-        // Child processes write the files, because some are executables: see `support::script`.
+        // `cp` and `sed` write the files. If this process wrote an executable, a fork in another thread
+        // could inherit the descriptor, and running the file would fail with `ETXTBSY`.
         let home = TempDir::new().unwrap();
         Command::new("cp")
             .args(["-a", &format!("{original_home}/.")])
@@ -58,6 +57,7 @@ impl<'a> Sandbox<'a> {
             .output()
             .unwrap();
 
+        // Point absolute paths, such as those of Git remotes, at the copy.
         if !scan.files_naming_home.is_empty() {
             let expression = format!("s|{original_home}|{}|g", home.path().display());
             let files = scan
@@ -83,6 +83,7 @@ impl<'a> Sandbox<'a> {
     /// Runs a shell line. Git can reach only local remotes. Paths in the output are those of the original directory.
     pub(super) fn run(&self, line: &str) -> Run {
         let home = self.home.path().to_str().unwrap();
+        // A shell function makes `leeward` in the line call the binary under test.
         let script = format!(
             "leeward() {{ {} \"$@\"; }}; {}",
             quote(LEEWARD),

@@ -6,7 +6,6 @@ use serde_json::{Value, json};
 
 use crate::versions::built_root::{destination, text};
 use crate::versions::invariants::{FAILED_STORAGES, MergedStage, ensure};
-use crate::versions::repository::PitrState;
 use crate::versions::scenario::{RecoveryKind, ScenarioStage};
 
 /// Retention counts backups by schedule name across storages. A moved schedule that kept its name would delete old backups.
@@ -19,9 +18,10 @@ pub(crate) fn no_schedule_keeps_its_name(case: &MergedStage) -> Result<(), Strin
         .collect();
 
     for (old, new) in case.affected_schedules() {
-        let is_new = !before.contains(text(&new["name"]));
+        let is_renamed = !before.contains(text(&new["name"]));
+        let must_be_renamed = case.kind.moves_schedules();
         ensure(
-            is_new == case.kind.moves_schedules(),
+            is_renamed == must_be_renamed,
             format!("{} is now {}", old["name"], new["name"]),
         )?;
     }
@@ -142,8 +142,8 @@ pub(crate) fn old_backups_stay_readable(case: &MergedStage) -> Result<(), String
             .collect::<Vec<_>>()
     };
 
-    let old = secrets(&case.before.0);
-    let new = secrets(&case.after.0);
+    let old = secrets(&case.before.objects);
+    let new = secrets(&case.after.objects);
     ensure(
         !old.is_empty() && old == new,
         format!("Secrets were {old:?} and are {new:?}"),
@@ -156,10 +156,12 @@ pub(crate) fn names_fit(case: &MergedStage) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     for schedule in case.after.schedules() {
         let storage: String = text(&schedule["storageName"]).chars().take(16).collect();
+        let is_unique = seen.insert((storage, text(&schedule["schedule"])));
         ensure(
-            seen.insert((storage, text(&schedule["schedule"]))),
+            is_unique,
             format!("{} shares a Backup's name", schedule["name"]),
         )?;
+        // A label value has at most 63 characters, and the operator adds a prefix of 6.
         ensure(
             text(&schedule["name"]).len() <= 57,
             format!("{} is too long for a label", schedule["name"]),
@@ -225,11 +227,7 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
 /// A successful backup confirms only its own endpoint, Secret and TLS settings. Binlogs must use the same ones
 /// (docs/operator.md 12.10).
 pub(crate) fn binlogs_connect_like_backups(case: &MergedStage) -> Result<(), String> {
-    let binlogs_move = matches!(
-        case.kind,
-        RecoveryKind::Failover | RecoveryKind::ExistingStorage
-    ) && case.pitr == PitrState::On;
-    if !binlogs_move && case.stage == ScenarioStage::Protect {
+    if !case.moves_binlogs() && case.stage == ScenarioStage::Protect {
         return Ok(());
     }
 

@@ -8,12 +8,16 @@ use crate::versions::repository::{FAILED_ENDPOINT, ROOT, RepoSpec};
 use crate::versions::samples::ClusterCrd;
 use crate::versions::scenario::{RecoveryKind, SCENARIOS, Scenario, ScenarioStage};
 
+/// The failover scenario's steps are: a refused `resume`, `protect`, a refused `resume`, `resume`.
+const STEPS_THROUGH_PROTECT: usize = 2;
+const STEPS_THROUGH_RESUME: usize = 4;
+
 type Damage = fn(&mut MergedStage);
 
 /// The name of an invariant, and a change to a correct `protect` stage that violates it.
 const VIOLATIONS: [(&str, Damage); 26] = [
     ("no standalone volume", |case| {
-        case.after.0.push(
+        case.after.objects.push(
             json!({"kind": "PersistentVolumeClaim", "metadata": {"name": "temp-backup-storage"}}),
         );
     }),
@@ -61,10 +65,10 @@ const VIOLATIONS: [(&str, Damage); 26] = [
     }),
     ("other objects", |case| {
         case.after
-            .0
+            .objects
             .push(json!({"kind": "Deployment", "metadata": {"name": "backup"}}));
     }),
-    ("other objects", |case| drop(case.after.0.pop())),
+    ("other objects", |case| drop(case.after.objects.pop())),
     ("endpoints", |case| {
         drop(new_s3(case).insert("endpointUrl".to_owned(), json!("minio.b.example:9000")));
     }),
@@ -108,10 +112,11 @@ const VIOLATIONS: [(&str, Damage); 26] = [
     }),
     ("old backups", |case| {
         case.after
-            .0
+            .objects
             .retain(|object| object["kind"] != "ExternalSecret");
     }),
     ("name limits", |case| {
+        // One character more than fits into the operator's label.
         case.after.backup_mut()["schedule"][0]["name"] = json!("d".repeat(58));
     }),
     ("schedule settings", |case| {
@@ -170,7 +175,7 @@ fn find_invariant(name: &str) -> super::Invariant {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn each_invariant_detects_its_violations() {
-    let correct = run_failover(2);
+    let correct = run_failover(STEPS_THROUGH_PROTECT);
     assert_eq!(correct.stage, ScenarioStage::Protect);
 
     for (index, (name, damage)) in VIOLATIONS.iter().enumerate() {
@@ -187,7 +192,7 @@ fn each_invariant_detects_its_violations() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn binlogs_with_another_endpoint_or_secret_are_detected() {
-    let correct = run_failover(4);
+    let correct = run_failover(STEPS_THROUGH_RESUME);
     assert_eq!(correct.stage, ScenarioStage::Resume);
 
     let check = find_invariant("binlog connection");

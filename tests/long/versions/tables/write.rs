@@ -103,6 +103,8 @@ pub(crate) fn add_with_references(
     let schema = strip_unused(&definitions[name]);
     let text = schema.to_string();
     written.insert(name.to_owned(), schema);
+
+    // Find the references in the JSON text: each name runs from the prefix to the closing quote.
     for rest in text.split(REF_PREFIX).skip(1) {
         add_with_references(definitions, rest.split('"').next().unwrap(), written);
     }
@@ -176,15 +178,13 @@ impl Deduplicator {
     fn deduplicate(&mut self, schema: &Value, field: &str) -> Value {
         let type_schema = without_field_keywords(schema);
         let key = type_schema.to_string();
-        if self
-            .occurrences
-            .get(&key)
-            .is_none_or(|occurrences| *occurrences == 1)
-        {
+        let is_repeated = self.occurrences.get(&key).is_some_and(|count| *count > 1);
+        if !is_repeated {
             return self.deduplicate_children(schema, field);
         }
 
         if !self.names.contains_key(&key) {
+            // Take the first free name of `FIELD`, `FIELD2`, `FIELD3` and so on.
             let numbered = (2..).map(|number| format!("{field}{number}"));
             let mut names = std::iter::once(field.to_owned()).chain(numbered);
             let name = names.find(|name| !self.written.contains_key(name)).unwrap();

@@ -21,29 +21,30 @@ fn cluster(s3: &Value, schedule: &Value) -> Value {
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn finds_the_fields_that_each_version_prunes() {
-    let ca = cluster(
+    let with_ca = cluster(
         &json!({"bucket": "b", "caBundle": {"name": "ca", "key": "ca.crt"}}),
         &json!({}),
     );
-    let retention = cluster(
+    let with_retention = cluster(
         &json!({}),
         &json!({"retention": {"type": "count", "count": 3}}),
     );
-    let prefix = cluster(&json!({"prefix": "p"}), &json!({"keep": 3}));
+    let with_prefix = cluster(&json!({"prefix": "p"}), &json!({"keep": 3}));
     let errors = SAMPLES.map(|(version, _)| {
         let crd = ClusterCrd::load(version);
-        [&ca, &retention, &prefix].map(|object| validate(crd.schema("v1"), object).join(", "))
+        [&with_ca, &with_retention, &with_prefix]
+            .map(|object| validate(crd.schema("v1"), object).join(", "))
     });
     let ca = "/spec/backup/storages/minio-a/s3/caBundle: pruned";
     let retention = "/spec/backup/schedule/0/retention: pruned";
     let prefix = "/spec/backup/storages/minio-a/s3/prefix: pruned";
 
     // `retention` exists since 1.18, `caBundle` since 1.19 and `prefix` since 1.20.
-    assert_eq!(errors[..6], [[ca, retention, prefix]; 6]);
-    assert_eq!(
-        errors[6..],
-        [[ca, "", prefix], ["", "", prefix], ["", "", ""]]
-    );
+    let [up_to_1_17 @ .., v1_18, v1_19, v1_20] = errors;
+    assert_eq!(up_to_1_17, [[ca, retention, prefix]; 6]);
+    assert_eq!(v1_18, [ca, "", prefix]);
+    assert_eq!(v1_19, ["", "", prefix]);
+    assert_eq!(v1_20, ["", "", ""]);
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
@@ -104,6 +105,7 @@ fn finds_invalid_values() {
             .all(|error| errors.contains(&(*error).to_owned())),
         "{errors:#?}"
     );
+    // The remaining error quotes a long regular expression, so only its start is compared.
     assert_eq!(errors.len(), 4, "{errors:#?}");
     assert!(
         errors[2]

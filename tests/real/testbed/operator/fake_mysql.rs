@@ -65,6 +65,7 @@ impl MysqlConnection {
             return self.write_packet(&OK_PACKET);
         };
 
+        // Even a result without rows needs one column.
         let columns = row.len().max(1);
         self.write_packet(&[u8::try_from(columns).unwrap()])?;
         for _ in 0..columns {
@@ -83,10 +84,12 @@ impl MysqlConnection {
     fn read_packet(&mut self) -> std::io::Result<Vec<u8>> {
         let mut head = [0; 4];
         self.stream.read_exact(&mut head)?;
-        let mut body =
-            vec![0; usize::from(head[0]) | usize::from(head[1]) << 8 | usize::from(head[2]) << 16];
+        // The header is a three-byte little-endian length and the sequence id.
+        let [low, middle, high, sequence_id] = head;
+        let length = u32::from_le_bytes([low, middle, high, 0]);
+        let mut body = vec![0; usize::try_from(length).unwrap()];
         self.stream.read_exact(&mut body)?;
-        self.sequence_id = head[3].wrapping_add(1);
+        self.sequence_id = sequence_id.wrapping_add(1);
         Ok(body)
     }
 
@@ -124,23 +127,33 @@ fn result_row(query: &str) -> Option<Vec<&str>> {
 /// Returns a `HandshakeV10` packet with the server version and a fixed password salt.
 fn handshake_packet() -> Vec<u8> {
     let flags = CAPABILITIES.to_le_bytes();
-    let mut packet = vec![10];
+    let mut packet = vec![10]; // Protocol version
     packet.extend(VERSION.bytes());
-    packet.extend([0, 1, 0, 0, 0]);
-    packet.extend(b"01234567\0");
-    // The lower flags, the character set (UTF-8), the status (autocommit), the upper flags, and the salt's length.
-    packet.extend([flags[0], flags[1], 33, 2, 0, flags[2], flags[3], 21]);
-    packet.extend([0; 10]);
-    packet.extend(b"890123456789\0mysql_native_password\0");
+    packet.push(0); // End of the server version
+    packet.extend(1_u32.to_le_bytes()); // Connection id
+    packet.extend(b"01234567\0"); // First part of the salt
+    packet.extend(&flags[..2]);
+    packet.push(33); // Character set: UTF-8
+    packet.extend([2, 0]); // Status: autocommit
+    packet.extend(&flags[2..]);
+    packet.push(21); // Length of the salt
+    packet.extend([0; 10]); // Reserved
+    packet.extend(b"890123456789\0"); // Rest of the salt
+    packet.extend(b"mysql_native_password\0");
     packet
 }
 
 /// Returns the definition of a string column named `c`.
 fn column_definition() -> Vec<u8> {
-    let mut packet = encode_string("def");
-    packet.extend([
-        0, 0, 0, 1, b'c', 0, 0x0c, 33, 0, 0, 1, 0, 0, 0xfd, 0, 0, 0, 0, 0,
-    ]);
+    let mut packet = encode_string("def"); // Catalog
+    packet.extend([0; 3]); // No schema, table or original table
+    packet.extend(encode_string("c"));
+    packet.push(0); // No original name
+    packet.push(12); // Length of the remaining fields
+    packet.extend([33, 0]); // Character set: UTF-8
+    packet.extend(256_u32.to_le_bytes()); // Maximum length of a value
+    packet.push(0xfd); // Type: VAR_STRING
+    packet.extend([0; 5]); // Flags, decimals and padding
     packet
 }
 

@@ -39,17 +39,19 @@ pub(crate) const CLUSTER: &str = "db";
 const IMAGE: &str = "percona/percona-xtradb-cluster-operator:1.20.0";
 /// Sets up the fixed paths that the operator uses, in a private mount namespace: `/etc/hosts` with the database host
 /// names, the namespace file of its service account, and an empty `/tmp` for its certificates.
+///
+/// The new `/tmp` would hide the sandbox, so the script parks it under `/var/run` and mounts it back.
 const MOUNT_WRAPPER: &str = r#"
 set -e
-mount --bind "$ROOM/hosts" /etc/hosts
+mount --bind "$SANDBOX/hosts" /etc/hosts
 mount -t tmpfs none /var/run
-mkdir -p /var/run/secrets/kubernetes.io/serviceaccount /var/run/room
+mkdir -p /var/run/secrets/kubernetes.io/serviceaccount /var/run/sandbox
 printf %s "$OWN_NAMESPACE" >/var/run/secrets/kubernetes.io/serviceaccount/namespace
-mount --bind "$ROOM" /var/run/room
+mount --bind "$SANDBOX" /var/run/sandbox
 mount -t tmpfs none /tmp
-mkdir -p "$ROOM"
-mount --bind /var/run/room "$ROOM"
-cd "$ROOM"
+mkdir -p "$SANDBOX"
+mount --bind /var/run/sandbox "$SANDBOX"
+cd "$SANDBOX"
 exec "$@""#;
 
 /// While this guard is held, no other test restarts the API server.
@@ -235,7 +237,7 @@ fn operator_command(
         &format!("--health-probe-bind-address=127.0.0.1:{HEALTH_PORT}"),
     ]);
     operator
-        .env("ROOM", sandbox.path())
+        .env("SANDBOX", sandbox.path())
         .env_remove("TMPDIR")
         .env("OWN_NAMESPACE", OPERATOR_NAMESPACE)
         .env("KUBECONFIG", cluster.kubeconfig());

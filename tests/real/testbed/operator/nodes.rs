@@ -29,6 +29,8 @@ const SECRET_NAMES_QUERY: &str = ".spec.containers[].env[]?.valueFrom.secretKeyR
 /// A pod that refers to this Secret never starts.
 pub(crate) const MISSING_SECRET: &str = "missing-keys";
 
+const NODE_COUNT: usize = 3;
+
 pub(super) struct SimulatedNodes {
     kwok: ServerProcess,
     scheduler: ServerProcess,
@@ -64,7 +66,7 @@ impl SimulatedNodes {
 
         let scheduler = start_scheduler(sandbox, cluster)?;
         let kwok = start_kwok(sandbox, cluster)?;
-        for number in 0..3 {
+        for number in 0..NODE_COUNT {
             cluster.kubectl_with_input(&["create", "-f", "-"], &node(number).to_string())?;
         }
 
@@ -76,7 +78,7 @@ impl SimulatedNodes {
                 .flatten()
                 .filter(|node| is_ready(node));
 
-            if ready.count() == 3 {
+            if ready.count() == NODE_COUNT {
                 Ok(())
             } else {
                 Err(format!("the nodes: {nodes}"))
@@ -150,6 +152,7 @@ fn missing_secret_stage() -> serde_json::Value {
     let waiting = format!(
         "waiting: {{reason: CreateContainerConfigError, message: 'secret \"{MISSING_SECRET}\" not found'}}"
     );
+    // The status is a Go template. In `format!`, `{{{{ .name }}}}` gives its `{{ .name }}`.
     let container = format!(
         "{{name: {{{{ .name }}}}, image: {{{{ .image }}}}, ready: false, restartCount: 0, state: {{{waiting}}}}}"
     );

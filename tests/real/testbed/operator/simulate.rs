@@ -1,6 +1,7 @@
 //! Simulates the logs and exit status of backup pods and binlog collectors, which do not really run.
 //!
 //! The real operator and the real Job controller react to these changes.
+//! `kwok` stands in for the kubelet. Its `Logs` and `Exec` objects say how to respond for a pod.
 
 use std::fmt::Write as _;
 
@@ -112,6 +113,7 @@ impl RunningOperator {
     /// Puts a collector pod into `CrashLoopBackOff`, in which `exec` fails.
     pub(crate) fn crash_collector(&self, pod: &Value) -> Result<(), String> {
         let (namespace, name) = namespace_and_name(pod);
+        // An entry without a `local` target makes every `exec` fail.
         let exec = json!({
             "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "Exec", "metadata": {"name": name, "namespace": namespace},
             "spec": {"execs": [{"containers": ["pitr"]}]},
@@ -141,6 +143,7 @@ impl RunningOperator {
     /// Makes a collector pod report a gap in the binlogs.
     pub(crate) fn report_binlog_gap(&self, pod: &Value) -> Result<(), String> {
         let (namespace, name) = namespace_and_name(pod);
+        // The operator reads the collector's gap file with `cat`. This `cat` prints a GTID range for it.
         let programs = self.folder(&format!("gap-{namespace}"));
         let program = programs.join("cat");
         let text =
