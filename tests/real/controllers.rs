@@ -13,7 +13,9 @@ use crate::testbed::wait::wait_until;
 /// Returns the files of a kustomization with the `ConfigMap` `from-git`, whose entry `key` holds `value`.
 pub(crate) fn config_map(folder: &str, namespace: &str, value: &str) -> FileTree {
     let map = json!({
-        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "from-git", "namespace": namespace},
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": "from-git", "namespace": namespace},
         "data": {"key": value},
     });
     let kustomization = json!({"resources": ["map.yaml"]});
@@ -258,8 +260,10 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
     testbed.flux().reconcile(&repository, &before).unwrap();
     testbed.argo().sync(&repository, &before).unwrap();
 
-    let added =
-        json!({"spec": {"backup": {"storages": {"second": pxc_objects::storage("http://second")}}}}).to_string();
+    let added = json!({
+        "spec": {"backup": {"storages": {"second": pxc_objects::storage("http://second")}}},
+    })
+    .to_string();
     for folder in folders {
         cluster
             .kubectl(&[

@@ -39,17 +39,33 @@ fn backup(day: &str, old: &S3Server) -> Value {
     }
 
     json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
-        "metadata": {"name": format!("b{day}"), "namespace": NAMESPACE, "finalizers": ["percona.com/delete-backup"]},
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterBackup",
+        "metadata": {
+            "name": format!("b{day}"),
+            "namespace": NAMESPACE,
+            "finalizers": ["percona.com/delete-backup"],
+        },
         "spec": {"pxcCluster": "c1", "storageName": "old"},
-        "status": {"state": "Succeeded", "completed": "2026-11-22T03:07:00Z", "storageName": "old",
-            "destination": format!("s3://pxc-a/c1/{}", backup_prefix(day)), "s3": s3, "verifyTLS": verifies_tls},
+        "status": {
+            "state": "Succeeded",
+            "completed": "2026-11-22T03:07:00Z",
+            "storageName": "old",
+            "destination": format!("s3://pxc-a/c1/{}", backup_prefix(day)),
+            "s3": s3,
+            "verifyTLS": verifies_tls,
+        },
     })
 }
 
 /// Returns an entry of `storages`.
 pub(crate) fn storage(server: &S3Server, bucket: &str, secret: &str) -> Value {
-    let mut s3 = json!({"bucket": bucket, "endpointUrl": server.endpoint(), "region": "us-east-1", "credentialsSecret": secret});
+    let mut s3 = json!({
+        "bucket": bucket,
+        "endpointUrl": server.endpoint(),
+        "region": "us-east-1",
+        "credentialsSecret": secret,
+    });
     if server.endpoint().starts_with("https") {
         s3["caBundle"] = json!({"name": "old-ca", "key": "ca.crt"});
     }
@@ -107,7 +123,11 @@ fn upload_backups(old: &S3Server) {
 /// Lets [`READER`] read every object except `denied_key`.
 fn allow_all_except(old: &S3Server, denied_key: &str) {
     let allow = json!({"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::*"]});
-    let deny = json!({"Effect": "Deny", "Action": ["s3:GetObject"], "Resource": [format!("arn:aws:s3:::pxc-a/{denied_key}")]});
+    let deny = json!({
+        "Effect": "Deny",
+        "Action": ["s3:GetObject"],
+        "Resource": [format!("arn:aws:s3:::pxc-a/{denied_key}")],
+    });
     old.set_policy("reads", &json!([allow, deny])).unwrap();
 }
 
@@ -118,7 +138,12 @@ fn create_cluster(cluster: &ControlPlane, old: &S3Server, new: &S3Server, ca: &s
         json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data})
             .to_string()
     };
-    let keys = |[access, secret]: [&str; 2]| json!({"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret});
+    let keys = |[access, secret]: [&str; 2]| {
+        json!({
+            "AWS_ACCESS_KEY_ID": access,
+            "AWS_SECRET_ACCESS_KEY": secret,
+        })
+    };
     let mut sample = pxc_objects::sample_cluster(NAMESPACE);
     sample["metadata"]["name"] = "c1".into();
     sample["spec"]["backup"] = json!({

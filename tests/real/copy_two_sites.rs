@@ -55,7 +55,10 @@ fn create_prefix_key(testbed: &Testbed, minio: &S3Server) {
 fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> PathBuf {
     let kubernetes = testbed.kubernetes();
     let mut cluster = pxc_objects::sample_cluster(NAMESPACE);
-    cluster["spec"]["backup"]["storages"] = json!({"old": storage(minio, &format!("pxc/{site}"), "keys"), "new": storage(minio, "pxc/new", "keys")});
+    cluster["spec"]["backup"]["storages"] = json!({
+        "old": storage(minio, &format!("pxc/{site}"), "keys"),
+        "new": storage(minio, "pxc/new", "keys"),
+    });
     kubernetes.apply(&cluster.to_string()).unwrap();
 
     write_backup(minio, site, site);

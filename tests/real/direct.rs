@@ -90,7 +90,11 @@ fn cluster_manifest(namespace: &str, size: u8) -> String {
 /// Creates the namespaces and returns a folder with a cluster for each.
 fn create_clusters(testbed: &Testbed, namespaces: &[&str]) -> FileTree {
     let target = json!({
-        "type": "s3", "endpoint": "https://new.example", "bucket": "new", "region": "us-east-1", "credentialsSecret": "new",
+        "type": "s3",
+        "endpoint": "https://new.example",
+        "bucket": "new",
+        "region": "us-east-1",
+        "credentialsSecret": "new",
     });
     let mut files = FileTree::from([(
         "leeward.yaml".to_owned(),

@@ -37,11 +37,27 @@ fn start_sealed_secrets(
         .ok_or("no definitions")?
         .join("helm/sealed-secrets/crds")])?;
     cluster.create_namespace(CONTROLLER_NAMESPACE)?;
-    let account = json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": CONTROLLER_NAMESPACE, "namespace": CONTROLLER_NAMESPACE}});
+    let account = json!({
+        "apiVersion": "v1",
+        "kind": "ServiceAccount",
+        "metadata": {"name": CONTROLLER_NAMESPACE, "namespace": CONTROLLER_NAMESPACE},
+    });
     let role = json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding", "metadata": {"name": CONTROLLER_NAMESPACE},
-        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"},
-        "subjects": [{"kind": "ServiceAccount", "name": CONTROLLER_NAMESPACE, "namespace": CONTROLLER_NAMESPACE}],
+        "apiVersion": "rbac.authorization.k8s.io/v1",
+        "kind": "ClusterRoleBinding",
+        "metadata": {"name": CONTROLLER_NAMESPACE},
+        "roleRef": {
+            "apiGroup": "rbac.authorization.k8s.io",
+            "kind": "ClusterRole",
+            "name": "cluster-admin",
+        },
+        "subjects": [
+            {
+                "kind": "ServiceAccount",
+                "name": CONTROLLER_NAMESPACE,
+                "namespace": CONTROLLER_NAMESPACE,
+            },
+        ],
     });
     cluster.apply(&format!("{account}\n---\n{role}"))?;
 
@@ -120,7 +136,11 @@ fn prepare_repository(
     recipient: &str,
     certificate: String,
 ) -> FileTree {
-    let rule = json!({"path_regex": format!("{SOPS}/"), "encrypted_regex": "^(data|stringData)$", "age": recipient});
+    let rule = json!({
+        "path_regex": format!("{SOPS}/"),
+        "encrypted_regex": "^(data|stringData)$",
+        "age": recipient,
+    });
     let mut files = FileTree::from([
         (
             ".sops.yaml".to_owned(),
@@ -304,8 +324,18 @@ struct SopsSite {
 
 fn list_sops_sites(access_key: &str, secret_key: &str) -> Vec<SopsSite> {
     let plain = json!({"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key});
-    let encoded = json!({"AWS_ACCESS_KEY_ID": STANDARD.encode(access_key), "AWS_SECRET_ACCESS_KEY": STANDARD.encode(secret_key)});
-    let secret = |section: &str, values: &Value| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}, section: values});
+    let encoded = json!({
+        "AWS_ACCESS_KEY_ID": STANDARD.encode(access_key),
+        "AWS_SECRET_ACCESS_KEY": STANDARD.encode(secret_key),
+    });
+    let secret = |section: &str, values: &Value| {
+        json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"name": "keys"},
+            section: values,
+        })
+    };
 
     let mut labelled = secret("data", &encoded);
     labelled["metadata"]["labels"] = json!({"team": "shop"});

@@ -20,7 +20,9 @@ use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
 /// The namespace of the cluster.
 const NAMESPACE: &str = "keyed";
 /// The access key and secret key of the MinIO user that the cluster starts with.
-const OLD_KEY: [&str; 2] = ["old-backups", "sesame-only-on-loopback"];
+const OLD_KEY: [&str; 2] = [OLD_ACCESS_KEY, OLD_SECRET_KEY];
+const OLD_ACCESS_KEY: &str = "old-backups";
+const OLD_SECRET_KEY: &str = "sesame-only-on-loopback";
 
 /// A MinIO server, a repository with one cluster that backs up to it, and a file with the administrator's credentials.
 struct KeyEnv {
@@ -63,7 +65,10 @@ impl KeyEnv {
         let mut cluster = pxc_objects::sample_cluster(NAMESPACE);
         cluster["spec"]["backup"] = json!({
             "image": "backup",
-            "storages": {"minio-a": storage("pxc-a/c1"), "minio-a-binlogs": storage("pxc-a/c1-binlogs")},
+            "storages": {
+                "minio-a": storage("pxc-a/c1"),
+                "minio-a-binlogs": storage("pxc-a/c1-binlogs"),
+            },
             "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "minio-a"}],
             "pitr": {"enabled": true, "storageName": "minio-a-binlogs"},
         });
@@ -109,7 +114,7 @@ impl KeyEnv {
             .map(|text| String::from_utf8(text).unwrap())
             .concat();
 
-        for secret in [ROOT_SECRET, OLD_KEY[1]]
+        for secret in [ROOT_SECRET, OLD_SECRET_KEY]
             .map(str::to_owned)
             .into_iter()
             .chain(self.read_secret_key(file))
@@ -220,10 +225,10 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
     let env = KeyEnv::new(testbed, "keys");
     let minio = &env.minio;
     minio
-        .create_user(OLD_KEY[0], OLD_KEY[1], "readwrite")
+        .create_user(OLD_ACCESS_KEY, OLD_SECRET_KEY, "readwrite")
         .unwrap();
     cluster.create_namespace(NAMESPACE).unwrap();
-    apply_secret(testbed, OLD_KEY[0], OLD_KEY[1]);
+    apply_secret(testbed, OLD_ACCESS_KEY, OLD_SECRET_KEY);
     cluster.apply(&env.cluster_manifest().to_string()).unwrap();
 
     assert_diagnose_suggests_a_new_key(testbed, &env);
@@ -252,7 +257,7 @@ fn assert_diagnose_suggests_a_new_key(testbed: &Testbed, env: &KeyEnv) {
     let kubeconfig = testbed.kubernetes().kubeconfig().display().to_string();
 
     minio
-        .mc(&["admin", "user", "disable", "it", OLD_KEY[0]])
+        .mc(&["admin", "user", "disable", "it", OLD_ACCESS_KEY])
         .unwrap();
     let diagnose = [
         "diagnose",
@@ -277,7 +282,7 @@ fn assert_diagnose_suggests_a_new_key(testbed: &Testbed, env: &KeyEnv) {
     );
 
     minio
-        .mc(&["admin", "user", "enable", "it", OLD_KEY[0]])
+        .mc(&["admin", "user", "enable", "it", OLD_ACCESS_KEY])
         .unwrap();
 }
 
@@ -321,7 +326,7 @@ fn revoke_old_key_twice(testbed: &Testbed, env: &KeyEnv) {
     let revoke = || env.run_key_live(testbed, "../new.env", "--revoke");
     let old_key_works = || {
         env.minio
-            .client(OLD_KEY[0], OLD_KEY[1])
+            .client(OLD_ACCESS_KEY, OLD_SECRET_KEY)
             .unwrap()
             .args(["ls", "it/pxc-a"])
             .output()
@@ -424,12 +429,36 @@ fn assert_secret_is_only_in_its_file(testbed: &Testbed, env: &KeyEnv, secret: &s
     );
 }
 
+fn add_key_to_old_user(minio: &S3Server, [access_key, secret_key]: [&str; 2]) {
+    minio
+        .mc(&[
+            "admin",
+            "user",
+            "svcacct",
+            "add",
+            "it",
+            OLD_ACCESS_KEY,
+            "--access-key",
+            access_key,
+            "--secret-key",
+            secret_key,
+        ])
+        .unwrap();
+}
+
 /// Returns a Backup of a deleted cluster. Restoring it still needs the Secret.
 fn orphaned_backup(namespace: &str, minio: &S3Server) -> Value {
-    let s3 = json!({"bucket": "earlier/2025", "endpointUrl": minio.endpoint(), "credentialsSecret": "keys", "region": "us-east-1"});
+    let s3 = json!({
+        "bucket": "earlier/2025",
+        "endpointUrl": minio.endpoint(),
+        "credentialsSecret": "keys",
+        "region": "us-east-1",
+    });
     json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
-        "metadata": {"name": "earlier", "namespace": namespace}, "spec": {"pxcCluster": "gone", "storageName": "minio-a"},
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterBackup",
+        "metadata": {"name": "earlier", "namespace": namespace},
+        "spec": {"pxcCluster": "gone", "storageName": "minio-a"},
         "status": {"state": "Succeeded", "destination": "s3://earlier/2025/db-full", "s3": s3},
     })
 }
@@ -459,22 +488,9 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
     let copy = "it/pxc-a/copies/spared/db/eu/old/db-full.md5";
     minio.create_bucket("earlier").unwrap();
     minio
-        .create_user(OLD_KEY[0], OLD_KEY[1], "readwrite")
+        .create_user(OLD_ACCESS_KEY, OLD_SECRET_KEY, "readwrite")
         .unwrap();
-    minio
-        .mc(&[
-            "admin",
-            "user",
-            "svcacct",
-            "add",
-            "it",
-            OLD_KEY[0],
-            "--access-key",
-            child[0],
-            "--secret-key",
-            child[1],
-        ])
-        .unwrap();
+    add_key_to_old_user(minio, child);
 
     assert!(succeeds(OLD_KEY, &["pipe", earlier]) && succeeds(OLD_KEY, &["pipe", copy]));
 
@@ -482,8 +498,18 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
         .cluster_manifest()
         .to_string()
         .replace(NAMESPACE, namespace);
-    let target = |bucket| json!({"type": "s3", "endpoint": minio.endpoint(), "bucket": bucket, "credentialsSecret": "keys"});
-    let config = json!({"version": 1, "targets": {"dr": target("pxc-a"), "unused": target("never-created")}});
+    let target = |bucket| {
+        json!({
+            "type": "s3",
+            "endpoint": minio.endpoint(),
+            "bucket": bucket,
+            "credentialsSecret": "keys",
+        })
+    };
+    let config = json!({
+        "version": 1,
+        "targets": {"dr": target("pxc-a"), "unused": target("never-created")},
+    });
     std::fs::write(env.folder.join("cluster.yaml"), &manifest).unwrap();
     std::fs::write(env.folder.join("leeward.yaml"), config.to_string()).unwrap();
     env.commit_all();
@@ -517,7 +543,7 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
         .append(true)
         .open(env.sibling_path("new.env"))
         .unwrap();
-    writeln!(file, "OLD_ACCESS_KEY_ID={}", OLD_KEY[0]).unwrap();
+    writeln!(file, "OLD_ACCESS_KEY_ID={OLD_ACCESS_KEY}").unwrap();
 
     expect(
         "--revoke",

@@ -44,7 +44,10 @@ fn namespace(case: &str) -> String {
 fn folder_files(case: &str, side: &str, moved: Option<&str>) -> FileTree {
     let config_map = |name: &str, value: &str| {
         json!({
-            "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": namespace(case)}, "data": {"word": value},
+            "apiVersion": "v1",
+            "kind": "ConfigMap",
+            "metadata": {"name": name, "namespace": namespace(case)},
+            "data": {"word": value},
         })
     };
     let mut objects = vec![config_map(&format!("stays-{side}"), "old")];

@@ -96,7 +96,11 @@ pub(crate) fn gitea_accepts_a_push_and_merges_a_pull_request(testbed: &Testbed) 
 pub(crate) fn minio_enforces_policies_and_keeps_objects_across_a_restart(testbed: &Testbed) {
     let mut minio = testbed.start_s3("smoke-minio", S3Options::default());
     minio.create_bucket("pxc").unwrap();
-    let statement = json!({"Effect": "Allow", "Action": ["s3:PutObject"], "Resource": ["arn:aws:s3:::pxc/c1/*"]});
+    let statement = json!({
+        "Effect": "Allow",
+        "Action": ["s3:PutObject"],
+        "Resource": ["arn:aws:s3:::pxc/c1/*"],
+    });
     minio.set_policy("writes", &json!([statement])).unwrap();
     minio
         .create_user("writer", "writers-secret", "writes")

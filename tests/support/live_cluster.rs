@@ -132,7 +132,11 @@ fn storage(host: &str, bucket: &str) -> Value {
 
 /// Returns a Backup of the schedule `daily`. A successful one that starts on the hour takes seven minutes.
 pub(crate) fn scheduled_backup(name: &str, storage: &str, created: &str, state: &str) -> Value {
-    let mut status = json!({"state": state, "destination": format!("s3://pxc-a/{name}-full"), "storage_type": "s3"});
+    let mut status = json!({
+        "state": state,
+        "destination": format!("s3://pxc-a/{name}-full"),
+        "storage_type": "s3",
+    });
     if state == "Succeeded" {
         // Replace the minutes: `03:00:00` becomes `03:07:00`.
         status["completed"] = created.replace(":00:", ":07:").into();
@@ -290,11 +294,9 @@ impl LiveCluster {
                             "minio-a-binlogs": storage("minio.a.example", "pxc-a/binlogs"),
                             "minio-b": storage("minio.b.example", "pxc-b"),
                         },
-                        "schedule": [{
-                            "name": "daily",
-                            "schedule": "0 3 * * *",
-                            "storageName": "minio-a",
-                        }],
+                        "schedule": [
+                            {"name": "daily", "schedule": "0 3 * * *", "storageName": "minio-a"},
+                        ],
                         "pitr": {"enabled": true, "storageName": "minio-a-binlogs"},
                     },
                 },

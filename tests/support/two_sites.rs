@@ -70,7 +70,10 @@ impl TwoSites {
     pub(crate) fn add_targets(&self, names: &[&str]) {
         for name in names {
             let target = json!({
-                "type": "s3", "endpoint": format!("https://{name}.example"), "bucket": "backups", "region": "eu-1",
+                "type": "s3",
+                "endpoint": format!("https://{name}.example"),
+                "bucket": "backups",
+                "region": "eu-1",
                 "credentialsSecret": name,
             });
             self.repo.replace(
@@ -187,10 +190,15 @@ pub(crate) fn succeeded_backup(cluster: &Value, storage: &str) -> Value {
         .filter_map(|field| s3[field].as_str())
         .collect();
     json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterBackup",
         "metadata": {"name": storage, "namespace": cluster["metadata"]["namespace"]},
         "spec": {"pxcCluster": "db", "storageName": storage},
-        "status": {"state": "Succeeded", "destination": format!("s3://{}/db-1-full", folder.join("/")), "s3": s3},
+        "status": {
+            "state": "Succeeded",
+            "destination": format!("s3://{}/db-1-full", folder.join("/")),
+            "s3": s3,
+        },
     })
 }
 
@@ -207,8 +215,11 @@ pub(crate) fn merge_kubeconfigs(texts: [String; 2]) -> String {
     };
 
     let merged = json!({
-        "apiVersion": "v1", "kind": "Config", "current-context": "eu",
-        "clusters": entries("clusters", "cluster"), "users": entries("users", "user"),
+        "apiVersion": "v1",
+        "kind": "Config",
+        "current-context": "eu",
+        "clusters": entries("clusters", "cluster"),
+        "users": entries("users", "user"),
         "contexts": SITES.map(|site| json!({"name": site, "context": {"cluster": site, "user": site}})),
     });
     merged.to_string()

@@ -185,7 +185,7 @@ fn transformers(
         out.push_str(&features::advanced_fields(random, objects, files, folder));
     }
 
-    // kustomize rejects an empty kustomization, which a component would otherwise be.
+    // A component has no other fields, so always return at least one.
     if out.is_empty() {
         "namePrefix: q-\n".to_owned()
     } else {

@@ -165,7 +165,7 @@ fn compare(
 
 /// Deletes, replaces or inserts a few characters in one file.
 fn mutate(seed: u64, files: &mut case::CaseFiles) {
-    // Any constant will do. It keeps these choices apart from those that generated the case.
+    // The arbitrary constant keeps these choices apart from those that generated the case.
     let mut random = Random::new(seed ^ 0xABCD);
     let names: Vec<String> = files
         .iter()

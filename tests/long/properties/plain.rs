@@ -85,7 +85,11 @@ impl PlainSite {
     fn add_optional_files(&mut self, repo: &TestRepo, random: &mut Random) {
         let object =
             |name: &str| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}});
-        let list = json!({"apiVersion": "v1", "kind": "List", "items": [object("first"), object("second")]});
+        let list = json!({
+            "apiVersion": "v1",
+            "kind": "List",
+            "items": [object("first"), object("second")],
+        });
         let is_flux = self.controller == Controller::Flux;
 
         for (name, text, is_deployed) in [

@@ -75,12 +75,30 @@ fn passed_verdict(record: &Value, built: &BuiltObjects, commit: &str) -> Value {
     let checks = CHECKS
         .map(|name| json!({"name": name, "outcome": "passed", "fact": "it did", "hint": null}));
     json!({
-        "version": 1, "kind": "Verdict", "incident": record["id"], "action": record["action"], "stage": "protect",
-        "cluster": {"root": cluster["root"], "namespace": cluster["namespace"], "name": cluster["name"]},
-        "verdict": "passed", "checks": checks,
-        "backup": {"name": "cron-full-1", "storage": storage, "state": "Succeeded",
-            "destination": backup_destination(cluster, built, storage), "completed": record["opened_at"]},
-        "base": "main", "commit": commit, "live": "context `a`", "at": record["opened_at"],
-        "opened_at": record["opened_at"], "next": null,
+        "version": 1,
+        "kind": "Verdict",
+        "incident": record["id"],
+        "action": record["action"],
+        "stage": "protect",
+        "cluster": {
+            "root": cluster["root"],
+            "namespace": cluster["namespace"],
+            "name": cluster["name"],
+        },
+        "verdict": "passed",
+        "checks": checks,
+        "backup": {
+            "name": "cron-full-1",
+            "storage": storage,
+            "state": "Succeeded",
+            "destination": backup_destination(cluster, built, storage),
+            "completed": record["opened_at"],
+        },
+        "base": "main",
+        "commit": commit,
+        "live": "context `a`",
+        "at": record["opened_at"],
+        "opened_at": record["opened_at"],
+        "next": null,
     })
 }

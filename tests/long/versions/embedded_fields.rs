@@ -158,45 +158,88 @@ fn parsed_schemas_have_exactly_the_defaults_of_the_crds() {
 #[test]
 fn pruning_and_defaulting_match_a_real_api_server() {
     let manifest = json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "db"},
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBCluster",
+        "metadata": {"name": "db"},
         "spec": {
-            "extra": null, "passwordGenerationOptions": {}, "logcollector": null,
+            "extra": null,
+            "passwordGenerationOptions": {},
+            "logcollector": null,
             "backup": {
-                "runningDeadlineSeconds": null, "unknown": {"x": 1},
-                "schedule": [{"name": "n", "retention": {"type": "count", "count": 3}}, {"name": "m", "keep": 3}],
+                "runningDeadlineSeconds": null,
+                "unknown": {"x": 1},
+                "schedule": [
+                    {"name": "n", "retention": {"type": "count", "count": 3}},
+                    {"name": "m", "keep": 3},
+                ],
                 "storages": {
-                    "new": {"type": "s3", "s3": {"bucket": "b", "zz": 1, "prefix": null, "caBundle": {"key": "k"}}},
-                    "volume": {"volume": {"persistentVolumeClaim": {"resources": {"requests": {"storage": "1024Mi"}}, "foo": null}}},
+                    "new": {
+                        "type": "s3",
+                        "s3": {"bucket": "b", "zz": 1, "prefix": null, "caBundle": {"key": "k"}},
+                    },
+                    "volume": {
+                        "volume": {
+                            "persistentVolumeClaim": {
+                                "resources": {"requests": {"storage": "1024Mi"}},
+                                "foo": null,
+                            },
+                        },
+                    },
                 },
             },
             "pxc": {
-                "nodeSelector": null, "resources": {"requests": {"cpu": 1}},
-                "sidecars": [{"name": "a", "ports": [{"containerPort": 80}], "envFrom": [{"secretRef": {}}]}],
+                "nodeSelector": null,
+                "resources": {"requests": {"cpu": 1}},
+                "sidecars": [
+                    {"name": "a", "ports": [{"containerPort": 80}], "envFrom": [{"secretRef": {}}]},
+                ],
             },
         },
         "unknown": {"a": null, "b": [1]},
     });
 
     let stored = json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "db"},
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBCluster",
+        "metadata": {"name": "db"},
         "spec": {
-            "passwordGenerationOptions": {"maxLength": 20, "minLength": 16, "symbols": "!#$%&()*+,-.<=>?@[]^_{}~"},
+            "passwordGenerationOptions": {
+                "maxLength": 20,
+                "minLength": 16,
+                "symbols": "!#$%&()*+,-.<=>?@[]^_{}~",
+            },
             "backup": {
                 "runningDeadlineSeconds": 1200,
                 "schedule": [
-                    {"name": "n", "retention": {"type": "count", "count": 3, "deleteFromStorage": true}},
+                    {
+                        "name": "n",
+                        "retention": {"type": "count", "count": 3, "deleteFromStorage": true},
+                    },
                     {"name": "m", "keep": 3},
                 ],
                 "storages": {
-                    "new": {"type": "s3", "s3": {"bucket": "b", "caBundle": {"key": "k", "name": ""}}},
-                    "volume": {"volume": {"persistentVolumeClaim": {"resources": {"requests": {"storage": "1024Mi"}}}}},
+                    "new": {
+                        "type": "s3",
+                        "s3": {"bucket": "b", "caBundle": {"key": "k", "name": ""}},
+                    },
+                    "volume": {
+                        "volume": {
+                            "persistentVolumeClaim": {
+                                "resources": {"requests": {"storage": "1024Mi"}},
+                            },
+                        },
+                    },
                 },
             },
             "pxc": {
                 "resources": {"requests": {"cpu": 1}},
-                "sidecars": [{
-                    "name": "a", "ports": [{"containerPort": 80, "protocol": "TCP"}], "envFrom": [{"secretRef": {"name": ""}}],
-                }],
+                "sidecars": [
+                    {
+                        "name": "a",
+                        "ports": [{"containerPort": 80, "protocol": "TCP"}],
+                        "envFrom": [{"secretRef": {"name": ""}}],
+                    },
+                ],
             },
         },
         "unknown": {"a": null, "b": [1]},

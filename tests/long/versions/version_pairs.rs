@@ -204,7 +204,7 @@ fn the_operator_version_decides_between_keep_and_retention() {
         schedule
     };
 
-    // `retention` exists since operator 1.18. Without an operator version, the sample's counts.
+    // `retention` exists since operator 1.18. The operator defaults to the sample's version.
     let retention = json!({"retention": {"type": "count", "count": 7, "deleteFromStorage": true}});
     assert_eq!(retention_fields("1.17.0", None), json!({"keep": 7}));
     assert_eq!(

@@ -125,7 +125,15 @@ impl PxcCluster<'_> {
 /// Returns an S3 storage at `HOST:PORT`.
 pub(super) fn storage_at(address: &str) -> Value {
     let url = format!("http://{address}");
-    json!({"type": "s3", "s3": {"bucket": "backups", "region": "us-east-1", "credentialsSecret": "keys", "endpointUrl": url}})
+    json!({
+        "type": "s3",
+        "s3": {
+            "bucket": "backups",
+            "region": "us-east-1",
+            "credentialsSecret": "keys",
+            "endpointUrl": url,
+        },
+    })
 }
 
 /// Replaces the endpoint in a log fixture, because `diagnose` ranks errors about other hosts lower.

@@ -147,7 +147,10 @@ pub(crate) fn explains_why_a_pod_cannot_start(testbed: &Testbed) {
     keyless["s3"]["credentialsSecret"] = "no-keys".into();
     let pxc = PxcCluster::create_ready(
         testbed,
-        &json!({"storages": {"unplaced": unplaced, "keyless": keyless}, "pitr": {"enabled": false}}),
+        &json!({
+            "storages": {"unplaced": unplaced, "keyless": keyless},
+            "pitr": {"enabled": false},
+        }),
     );
     pxc.create_backup("unplaced", "unplaced");
     pxc.create_backup("keyless", "keyless");

@@ -42,7 +42,12 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
     let claim =
         json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1G"}}});
     let nas = json!({"type": "filesystem", "volume": {"persistentVolumeClaim": claim}});
-    let backup_patch = json!({"backoffLimit": 0, "allowParallel": false, "storages": {"nas": nas}, "pitr": {"enabled": false}});
+    let backup_patch = json!({
+        "backoffLimit": 0,
+        "allowParallel": false,
+        "storages": {"nas": nas},
+        "pitr": {"enabled": false},
+    });
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
     let cluster = &pxc.operator.kubernetes;
     cluster.create_namespace("ci").unwrap();

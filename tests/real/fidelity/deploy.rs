@@ -28,7 +28,12 @@ impl<'a> DeployedScenarios<'a> {
         scenarios: &[FidelityScenario],
     ) -> Self {
         let namespaces = scenarios.iter().map(|scenario| {
-            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": scenario.namespace}}).to_string()
+            json!({
+                "apiVersion": "v1",
+                "kind": "Namespace",
+                "metadata": {"name": scenario.namespace},
+            })
+            .to_string()
         });
         testbed
             .kubernetes()

@@ -105,7 +105,10 @@ fn set_owner(
     ])?;
 
     let reference = json!({
-        "apiVersion": owner["apiVersion"], "kind": owner["kind"], "name": owner_name, "uid": live["metadata"]["uid"],
+        "apiVersion": owner["apiVersion"],
+        "kind": owner["kind"],
+        "name": owner_name,
+        "uid": live["metadata"]["uid"],
     });
     let body = json!({"metadata": {"ownerReferences": [reference]}}).to_string();
     cluster

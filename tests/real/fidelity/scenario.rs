@@ -84,7 +84,7 @@ pub(crate) fn scenarios(controller: ControllerMode) -> Vec<FidelityScenario> {
     reason = "the environment selects a long run"
 )]
 pub(crate) fn is_full_run() -> bool {
-    std::env::var_os("LEEWARD_FIDELITY").is_some_and(|entry| entry == "all")
+    std::env::var_os("LEEWARD_FIDELITY").is_some_and(|value| value == "all")
 }
 
 fn parse_scenario(

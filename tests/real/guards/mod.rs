@@ -83,7 +83,12 @@ fn healthy_storage(bucket: &str) -> Value {
 }
 
 fn storage(bucket: &str, endpoint: &str, secret: &str) -> Value {
-    let s3 = json!({"bucket": bucket, "region": "us-east-1", "credentialsSecret": secret, "endpointUrl": endpoint});
+    let s3 = json!({
+        "bucket": bucket,
+        "region": "us-east-1",
+        "credentialsSecret": secret,
+        "endpointUrl": endpoint,
+    });
     json!({"type": "s3", "s3": s3})
 }
 

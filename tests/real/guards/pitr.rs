@@ -50,7 +50,10 @@ pub(super) fn filesystem_storage(testbed: &Testbed) {
 pub(super) fn failed_bucket(testbed: &Testbed) {
     let backup_patch = json!({
         "storages": {"second": healthy_storage("second")},
-        "schedule": [schedule("often", "* * * * *", "second"), schedule("daily", "0 0 * * *", "minio")],
+        "schedule": [
+            schedule("often", "* * * * *", "second"),
+            schedule("daily", "0 0 * * *", "minio"),
+        ],
     });
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
     pxc.assert_plan_refuses(
@@ -81,7 +84,11 @@ pub(super) fn backups_on_volume(testbed: &Testbed) {
     let claim =
         json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1G"}}});
     let nas = json!({"type": "filesystem", "volume": {"persistentVolumeClaim": claim}});
-    let storages = json!({"nas": nas, "second": healthy_storage("second"), "second-binlogs": healthy_storage("second/binlogs")});
+    let storages = json!({
+        "nas": nas,
+        "second": healthy_storage("second"),
+        "second-binlogs": healthy_storage("second/binlogs"),
+    });
     let pxc = PxcCluster::create_ready(
         testbed,
         &json!({"storages": storages, "pitr": {"storageName": "second-binlogs"}}),
@@ -109,7 +116,9 @@ pub(super) fn missing_memory_request(testbed: &Testbed) {
     let backup_patch =
         json!({"pitr": {"enabled": false}, "storages": {"second": healthy_storage("second")}});
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
-    let bad_settings = json!({"pitr": {"enabled": true, "storageName": "second", "resources": {"requests": {"cpu": "1"}}}});
+    let bad_settings = json!({
+        "pitr": {"enabled": true, "storageName": "second", "resources": {"requests": {"cpu": "1"}}},
+    });
     pxc.assert_plan_warns(&bad_settings, &FAILOVER, "pitr-resources");
 
     pxc.patch_backup_spec(&bad_settings);

@@ -13,9 +13,14 @@ pub(super) fn same_name(testbed: &Testbed) {
     // Disable the binlog collector, so that only retention has an effect.
     let backup_patch = json!({
         "pitr": {"enabled": false},
-        "schedule": [schedule("kept", every_minute, "minio"), schedule("moved", every_minute, "third")],
+        "schedule": [
+            schedule("kept", every_minute, "minio"),
+            schedule("moved", every_minute, "third"),
+        ],
         "storages": {
-            "third": failed_storage("third"), "one": healthy_storage("elsewhere/kept"), "other": healthy_storage("elsewhere/moved"),
+            "third": failed_storage("third"),
+            "one": healthy_storage("elsewhere/kept"),
+            "other": healthy_storage("elsewhere/moved"),
         },
     });
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
@@ -44,9 +49,12 @@ pub(super) fn same_name(testbed: &Testbed) {
         });
 
     // Move both by hand, and rename only `moved`. Each schedule retains one backup.
-    pxc.patch_backup_spec(
-        &json!({"schedule": [schedule("kept", every_minute, "one"), schedule("moved-inc", every_minute, "other")]}),
-    );
+    pxc.patch_backup_spec(&json!({
+        "schedule": [
+            schedule("kept", every_minute, "one"),
+            schedule("moved-inc", every_minute, "other"),
+        ],
+    }));
     pxc.wait_until_reconciled();
     for (schedule, storage) in [("kept", "one"), ("moved-inc", "other")] {
         pxc.complete_backup(object_name(

@@ -16,7 +16,11 @@ pub(super) fn same_destination(testbed: &Testbed) {
         schedule("one", "* * * * *", "second"),
         schedule("other", "*/1 * * * *", "second"),
     ];
-    let backup_patch = json!({"pitr": {"enabled": false}, "storages": {"second": healthy_storage("second")}, "schedule": schedules});
+    let backup_patch = json!({
+        "pitr": {"enabled": false},
+        "storages": {"second": healthy_storage("second")},
+        "schedule": schedules,
+    });
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
     pxc.assert_plan_warns(
         &json!({}),
@@ -49,7 +53,10 @@ pub(super) fn same_backup_name(testbed: &Testbed) {
     let target = "the-second-data-centre";
     let [first, second] = ["a", "b"].map(|name| format!("{target}-{name}"));
     let storages = json!({
-        &first: healthy_storage("a"), &second: healthy_storage("b"), target: healthy_storage("second"), "third": failed_storage("third"),
+        &first: healthy_storage("a"),
+        &second: healthy_storage("b"),
+        target: healthy_storage("second"),
+        "third": failed_storage("third"),
     });
     let pxc = PxcCluster::create_ready(
         testbed,
@@ -93,9 +100,12 @@ pub(super) fn name_too_long(testbed: &Testbed) {
         &[&STORAGE[..], &["--to", "minio-b"]].concat(),
         "schedule-name-long",
     );
-    pxc.patch_backup_spec(
-        &json!({"schedule": [schedule(&fits, "* * * * *", "minio"), schedule(&long, "* * * * *", "minio-binlogs")]}),
-    );
+    pxc.patch_backup_spec(&json!({
+        "schedule": [
+            schedule(&fits, "* * * * *", "minio"),
+            schedule(&long, "* * * * *", "minio-binlogs"),
+        ],
+    }));
     pxc.wait_until_reconciled();
     pxc.wait_for_scheduled_backup(&fits, "minio");
     pxc.wait_for_log(&[
@@ -116,7 +126,12 @@ pub(super) fn name_too_long(testbed: &Testbed) {
 /// the latest `observedGeneration`.
 pub(super) fn every_syntax(testbed: &Testbed) {
     let pxc = PxcCluster::create_ready(testbed, &json!({"pitr": {"enabled": false}}));
-    let bad_settings = json!({"schedule": [schedule("every", "@every 1m", "minio"), schedule("next", "* * * * *", "minio")]});
+    let bad_settings = json!({
+        "schedule": [
+            schedule("every", "@every 1m", "minio"),
+            schedule("next", "* * * * *", "minio"),
+        ],
+    });
     pxc.assert_plan_warns(
         &bad_settings,
         &[&STORAGE[..], &["--to", "minio-b"]].concat(),

@@ -61,8 +61,16 @@ impl<'a> IncidentEnv<'a> {
         let storage_b = start_storage(testbed, names[1], options_b);
 
         let single_node = json!({"size": 1});
-        let mut backup_patch = json!({"storages": {"minio": null, "minio-a-binlogs": s3(&storage_a, "/binlogs")}, "schedule": [],
-            "pitr": {"enabled": true, "storageName": "minio-a-binlogs", "timeBetweenUploads": 60, "timeoutSeconds": 3600}});
+        let mut backup_patch = json!({
+            "storages": {"minio": null, "minio-a-binlogs": s3(&storage_a, "/binlogs")},
+            "schedule": [],
+            "pitr": {
+                "enabled": true,
+                "storageName": "minio-a-binlogs",
+                "timeBetweenUploads": 60,
+                "timeoutSeconds": 3600,
+            },
+        });
         for (name, cron, count) in schedules {
             // Schedules that fire at the same time need separate locations.
             let suffix = if *name == "daily" {
@@ -71,7 +79,12 @@ impl<'a> IncidentEnv<'a> {
                 format!("-{name}")
             };
             let retention = json!({"type": "count", "count": count, "deleteFromStorage": true});
-            let schedule = json!({"name": name, "schedule": cron, "storageName": format!("minio-a{suffix}"), "retention": retention});
+            let schedule = json!({
+                "name": name,
+                "schedule": cron,
+                "storageName": format!("minio-a{suffix}"),
+                "retention": retention,
+            });
             backup_patch["schedule"]
                 .as_array_mut()
                 .unwrap()
@@ -96,31 +109,17 @@ impl<'a> IncidentEnv<'a> {
             .unwrap()
             .remove("minio");
 
-        for (name, keys) in [("minio-a-keys", KEY), ("minio-b-keys", key_b)] {
-            let [access_key, secret_key] = keys;
-            let key = format!("--from-literal=AWS_ACCESS_KEY_ID={access_key}");
-            let secret = format!("--from-literal=AWS_SECRET_ACCESS_KEY={secret_key}");
-            let create = [
-                "create",
-                "secret",
-                "generic",
-                name,
-                "-n",
-                &pxc.namespace,
-                &key,
-                &secret,
-            ];
-
-            pxc.operator.kubernetes.kubectl(&create).unwrap();
-        }
+        create_key_secrets(&pxc, key_b);
 
         let repository = testbed
             .gitea()
             .create_repository(&format!("story-{}", pxc.namespace))
             .unwrap();
         let source = json!({
-            "apiVersion": "source.toolkit.fluxcd.io/v1", "kind": "GitRepository",
-            "metadata": {"name": repository.name, "namespace": "flux-system"}, "spec": {"url": repository.url()},
+            "apiVersion": "source.toolkit.fluxcd.io/v1",
+            "kind": "GitRepository",
+            "metadata": {"name": repository.name, "namespace": "flux-system"},
+            "spec": {"url": repository.url()},
         });
         let files: FileTree = [
             (
@@ -316,6 +315,27 @@ impl<'a> IncidentEnv<'a> {
     }
 }
 
+/// Creates the Secrets with the keys of A and B.
+fn create_key_secrets(pxc: &PxcCluster<'_>, key_b: [&str; 2]) {
+    for (name, keys) in [("minio-a-keys", KEY), ("minio-b-keys", key_b)] {
+        let [access_key, secret_key] = keys;
+        let key = format!("--from-literal=AWS_ACCESS_KEY_ID={access_key}");
+        let secret = format!("--from-literal=AWS_SECRET_ACCESS_KEY={secret_key}");
+        let create = [
+            "create",
+            "secret",
+            "generic",
+            name,
+            "-n",
+            &pxc.namespace,
+            &key,
+            &secret,
+        ];
+
+        pxc.operator.kubernetes.kubectl(&create).unwrap();
+    }
+}
+
 /// Starts a storage with its bucket and key.
 fn start_storage(testbed: &Testbed, name: &'static str, options: S3Options) -> S3Server {
     let has_users = options.software == S3Software::Minio;
@@ -330,7 +350,9 @@ fn start_storage(testbed: &Testbed, name: &'static str, options: S3Options) -> S
 /// Returns an entry of `spec.backup.storages` for A.
 fn s3(minio: &S3Server, prefix: &str) -> Value {
     let s3 = json!({
-        "bucket": format!("{BUCKET}{prefix}"), "endpointUrl": minio.endpoint(), "credentialsSecret": "minio-a-keys",
+        "bucket": format!("{BUCKET}{prefix}"),
+        "endpointUrl": minio.endpoint(),
+        "credentialsSecret": "minio-a-keys",
         "region": "us-east-1",
     });
     json!({"type": "s3", "s3": s3})
@@ -339,7 +361,11 @@ fn s3(minio: &S3Server, prefix: &str) -> Value {
 /// Returns a `leeward.yaml` with B as the failover target.
 fn leeward_config(minio: &S3Server) -> String {
     let target = json!({
-        "type": "s3", "endpoint": minio.endpoint(), "bucket": BUCKET, "prefix": "dr", "region": "us-east-1",
+        "type": "s3",
+        "endpoint": minio.endpoint(),
+        "bucket": BUCKET,
+        "prefix": "dr",
+        "region": "us-east-1",
         "credentialsSecret": "minio-b-keys",
     });
     json!({"version": 1, "targets": {"minio-b": target}}).to_string()

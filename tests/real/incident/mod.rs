@@ -81,48 +81,7 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
     );
     assert_eq!(env.stage(), json!("protect"), "status, from Git alone");
 
-    let (verdict, test_backup) = env.verify_new_storage();
-
-    assert_eq!(
-        (&verdict["verdict"], &verdict["stage"]),
-        (&json!("passed"), &json!("protect")),
-        "{verdict:#}"
-    );
-    assert_eq!(
-        env.counts(),
-        Counts {
-            backups: 3,
-            objects_on_a: 0,
-            objects_on_b: 3
-        },
-        "the test backup is on B"
-    );
-
-    // A second `verify` reuses the test backup.
-    let again = env.run_json(
-        &[
-            "verify",
-            "--test-backup",
-            "--secrets",
-            "values",
-            "--timeout",
-            "60",
-        ],
-        0,
-    );
-
-    assert_eq!(
-        (&again["verdict"], env.counts()),
-        (
-            &json!("passed"),
-            Counts {
-                backups: 3,
-                objects_on_a: 0,
-                objects_on_b: 3
-            }
-        ),
-        "it is never made twice: {again:#}"
-    );
+    let test_backup = verify_protect(&env);
 
     resume_pitr(&env, &test_backup);
 
@@ -163,6 +122,50 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
     assert_eq!(old["metadata"].get("deletionTimestamp"), None);
 
     fail_back_and_clean_up(&env, &test_backup);
+}
+
+/// Verifies stage `protect` twice, and returns the name of the only test backup.
+fn verify_protect(env: &IncidentEnv<'_>) -> String {
+    let (verdict, test_backup) = env.verify_new_storage();
+    assert_eq!(
+        (&verdict["verdict"], &verdict["stage"]),
+        (&json!("passed"), &json!("protect")),
+        "{verdict:#}"
+    );
+    assert_eq!(
+        env.counts(),
+        Counts {
+            backups: 3,
+            objects_on_a: 0,
+            objects_on_b: 3
+        },
+        "the test backup is on B"
+    );
+
+    // A second `verify` reuses the test backup.
+    let again = env.run_json(
+        &[
+            "verify",
+            "--test-backup",
+            "--secrets",
+            "values",
+            "--timeout",
+            "60",
+        ],
+        0,
+    );
+
+    assert_eq!(again["verdict"], "passed", "{again:#}");
+    assert_eq!(
+        env.counts(),
+        Counts {
+            backups: 3,
+            objects_on_a: 0,
+            objects_on_b: 3
+        }
+    );
+
+    test_backup
 }
 
 /// Merges and verifies stage `resume`, which enables point-in-time recovery on B.
@@ -261,17 +264,14 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         .to_string();
     let (verdict, _) = env.verify_with_backup(&env.storage_a, &["--storage", "minio-a"]);
 
+    assert_eq!(verdict["verdict"], "passed", "{verdict:#}");
     assert_eq!(
-        (&verdict["verdict"], env.counts()),
-        (
-            &json!("passed"),
-            Counts {
-                backups: 4,
-                objects_on_a: 6,
-                objects_on_b: 3
-            }
-        ),
-        "{verdict:#}"
+        env.counts(),
+        Counts {
+            backups: 4,
+            objects_on_a: 6,
+            objects_on_b: 3
+        }
     );
 
     // Use `--direct`, as if Gitea were down: patch the cluster first, then merge, and resume Flux last.

@@ -43,17 +43,14 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
 
     env.simulate_good_backup("between");
     let (verdict, test_backup) = env.verify_new_storage();
+    assert_eq!(verdict["verdict"], "passed", "{verdict:#}");
     assert_eq!(
-        (&verdict["verdict"], env.counts()),
-        (
-            &json!("passed"),
-            Counts {
-                backups: 3,
-                objects_on_a: 6,
-                objects_on_b: 3
-            }
-        ),
-        "{verdict:#}"
+        env.counts(),
+        Counts {
+            backups: 3,
+            objects_on_a: 6,
+            objects_on_b: 3
+        }
     );
 
     let pull = env.open_pull_request(&["--stage", "resume", "--verdict", &env.verdict_path()]);

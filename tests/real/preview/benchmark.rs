@@ -248,7 +248,12 @@ fn cluster_objects(namespace: &str, index: usize, side: &str) -> Vec<Value> {
         pxc_objects::storage(&format!("http://minio-{side}"));
     let map = |name: &str| {
         let metadata = json!({"name": format!("{name}-{index}"), "namespace": namespace});
-        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"my.cnf": "[mysqld]\n"}})
+        json!({
+            "apiVersion": "v1",
+            "kind": "ConfigMap",
+            "metadata": metadata,
+            "data": {"my.cnf": "[mysqld]\n"},
+        })
     };
     vec![cluster, map("config"), map("proxy")]
 }

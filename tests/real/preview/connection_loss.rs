@@ -22,10 +22,15 @@ const PARTS: usize = 4;
 
 /// Returns `ConfigMaps` that hold `value`. Each is large enough to span several packets.
 fn objects(value: &str) -> Vec<Value> {
-    let labels = json!({"kustomize.toolkit.fluxcd.io/name": NAMESPACE, "kustomize.toolkit.fluxcd.io/namespace": NAMESPACE});
+    let labels = json!({
+        "kustomize.toolkit.fluxcd.io/name": NAMESPACE,
+        "kustomize.toolkit.fluxcd.io/namespace": NAMESPACE,
+    });
     let config_map = |index: usize| {
         json!({
-            "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": format!("m{index}"), "namespace": NAMESPACE, "labels": labels},
+            "apiVersion": "v1",
+            "kind": "ConfigMap",
+            "metadata": {"name": format!("m{index}"), "namespace": NAMESPACE, "labels": labels},
             "data": {"word": value, "long": "x".repeat(9_000)},
         })
     };

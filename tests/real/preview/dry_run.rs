@@ -19,7 +19,10 @@ const NAMESPACE: &str = "filled";
 
 fn config_map(namespace: &str, value: &str) -> Value {
     json!({
-        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "owned", "namespace": namespace}, "data": {"word": value},
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": "owned", "namespace": namespace},
+        "data": {"word": value},
     })
 }
 
@@ -111,17 +114,27 @@ fn mask_date(text: &str) -> String {
 
 /// Returns object metadata with Flux's ownership labels.
 fn flux_metadata(name: &str) -> Value {
-    let labels = json!({"kustomize.toolkit.fluxcd.io/name": NAMESPACE, "kustomize.toolkit.fluxcd.io/namespace": NAMESPACE});
+    let labels = json!({
+        "kustomize.toolkit.fluxcd.io/name": NAMESPACE,
+        "kustomize.toolkit.fluxcd.io/namespace": NAMESPACE,
+    });
     json!({"name": name, "namespace": NAMESPACE, "labels": labels})
 }
 
 /// Returns a Service with `spec` and a `HorizontalPodAutoscaler` with `behavior`. The server adds defaults to both.
 fn changed_objects(spec: &Value, behavior: &Value) -> [Value; 2] {
-    let mut service = json!({"apiVersion": "v1", "kind": "Service", "metadata": flux_metadata("reached"), "spec": spec});
+    let mut service = json!({
+        "apiVersion": "v1",
+        "kind": "Service",
+        "metadata": flux_metadata("reached"),
+        "spec": spec,
+    });
     service["spec"]["selector"] = json!({"app": "any"});
     let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "any"});
     let scaler = json!({
-        "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": flux_metadata("scaler"),
+        "apiVersion": "autoscaling/v2",
+        "kind": "HorizontalPodAutoscaler",
+        "metadata": flux_metadata("scaler"),
         "spec": {"scaleTargetRef": target, "maxReplicas": 3, "behavior": behavior},
     });
     [service, scaler]
@@ -131,11 +144,19 @@ fn changed_objects(spec: &Value, behavior: &Value) -> [Value; 2] {
 fn added_objects() -> [Value; 2] {
     [
         json!({
-            "apiVersion": "v1", "kind": "Pod", "metadata": flux_metadata("limited"),
-            "spec": {"automountServiceAccountToken": false, "containers": [{"name": "one", "image": "registry.example/one:1"}]},
+            "apiVersion": "v1",
+            "kind": "Pod",
+            "metadata": flux_metadata("limited"),
+            "spec": {
+                "automountServiceAccountToken": false,
+                "containers": [{"name": "one", "image": "registry.example/one:1"}],
+            },
         }),
         json!({
-            "apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": flux_metadata("closed"), "spec": {"podSelector": {}},
+            "apiVersion": "networking.k8s.io/v1",
+            "kind": "NetworkPolicy",
+            "metadata": flux_metadata("closed"),
+            "spec": {"podSelector": {}},
         }),
     ]
 }

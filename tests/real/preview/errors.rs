@@ -15,15 +15,24 @@ const NAMESPACE: &str = "trouble";
 
 fn config_map(namespace: &str, name: &str, value: &str) -> Value {
     json!({
-        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": namespace}, "data": {"word": value},
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": name, "namespace": namespace},
+        "data": {"word": value},
     })
 }
 
 fn flux_kustomization() -> Value {
     json!({
-        "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+        "kind": "Kustomization",
         "metadata": {"name": "trouble", "namespace": "flux-system"},
-        "spec": {"path": "./trouble", "prune": true, "interval": "1h", "sourceRef": {"kind": "GitRepository", "name": "y"}},
+        "spec": {
+            "path": "./trouble",
+            "prune": true,
+            "interval": "1h",
+            "sourceRef": {"kind": "GitRepository", "name": "y"},
+        },
     })
 }
 
@@ -143,7 +152,12 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
 
     let unknown_kind = |value: &str| {
         let metadata = json!({"name": "unserved", "namespace": NAMESPACE});
-        json!({"apiVersion": "nobody.example/v1", "kind": "Widget", "metadata": metadata, "spec": {"word": value}})
+        json!({
+            "apiVersion": "nobody.example/v1",
+            "kind": "Widget",
+            "metadata": metadata,
+            "spec": {"word": value},
+        })
     };
     let change = change(env, "each-its-own", |value| {
         let in_namespace = |name: &str| config_map(NAMESPACE, name, value);

@@ -103,7 +103,10 @@ fn objects(value: &str, form: ObjectForm) -> Vec<Value> {
 
     for (index, object) in objects.iter_mut().enumerate() {
         if index < FLUX_OBJECT_COUNT {
-            object["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "flux", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
+            object["metadata"]["labels"] = json!({
+                "kustomize.toolkit.fluxcd.io/name": "flux",
+                "kustomize.toolkit.fluxcd.io/namespace": "flux-system",
+            });
         } else {
             let kind = object["kind"].as_str().unwrap();
             let name = object["metadata"]["name"].as_str().unwrap();
@@ -125,28 +128,58 @@ fn objects(value: &str, form: ObjectForm) -> Vec<Value> {
 fn controller_objects() -> [Value; 4] {
     [
         json!({
-            "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+            "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+            "kind": "Kustomization",
             "metadata": {"name": "flux", "namespace": "flux-system"},
-            "spec": {"path": "./flux", "prune": true, "interval": "1h", "sourceRef": {"kind": "GitRepository", "name": "x"}},
-        }),
-        json!({
-            "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
-            "metadata": {"name": "argo", "namespace": "argocd"},
             "spec": {
-                "project": "default", "destination": {"namespace": "pxc", "server": "https://kubernetes.default.svc"},
-                "source": {"repoURL": "https://git.example/x.git", "path": "argo", "targetRevision": "main"},
-                "syncPolicy": {"automated": {"prune": true}, "syncOptions": ["ServerSideApply=true"]},
+                "path": "./flux",
+                "prune": true,
+                "interval": "1h",
+                "sourceRef": {"kind": "GitRepository", "name": "x"},
             },
         }),
         json!({
-            "apiVersion": "source.toolkit.fluxcd.io/v1", "kind": "GitRepository",
-            "metadata": {"name": "x", "namespace": "flux-system"},
-            "spec": {"url": "https://git.example/x.git", "interval": "1h", "ref": {"branch": "main"}},
+            "apiVersion": "argoproj.io/v1alpha1",
+            "kind": "Application",
+            "metadata": {"name": "argo", "namespace": "argocd"},
+            "spec": {
+                "project": "default",
+                "destination": {"namespace": "pxc", "server": "https://kubernetes.default.svc"},
+                "source": {
+                    "repoURL": "https://git.example/x.git",
+                    "path": "argo",
+                    "targetRevision": "main",
+                },
+                "syncPolicy": {
+                    "automated": {"prune": true},
+                    "syncOptions": ["ServerSideApply=true"],
+                },
+            },
         }),
         json!({
-            "apiVersion": "argoproj.io/v1alpha1", "kind": "AppProject",
+            "apiVersion": "source.toolkit.fluxcd.io/v1",
+            "kind": "GitRepository",
+            "metadata": {"name": "x", "namespace": "flux-system"},
+            "spec": {
+                "url": "https://git.example/x.git",
+                "interval": "1h",
+                "ref": {"branch": "main"},
+            },
+        }),
+        json!({
+            "apiVersion": "argoproj.io/v1alpha1",
+            "kind": "AppProject",
             "metadata": {"name": "default", "namespace": "argocd"},
-            "spec": {"syncWindows": [{"kind": "deny", "schedule": "0 8 * * 1-5", "duration": "10h", "namespaces": ["pxc"]}]},
+            "spec": {
+                "syncWindows": [
+                    {
+                        "kind": "deny",
+                        "schedule": "0 8 * * 1-5",
+                        "duration": "10h",
+                        "namespaces": ["pxc"],
+                    },
+                ],
+            },
         }),
     ]
 }

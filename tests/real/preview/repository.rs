@@ -92,7 +92,8 @@ pub(crate) fn controller_objects(controller: &str, folder: &str) -> [Value; 2] {
         json!([])
     };
     let spec = json!({
-        "project": folder, "destination": {"namespace": folder, "server": "https://kubernetes.default.svc"},
+        "project": folder,
+        "destination": {"namespace": folder, "server": "https://kubernetes.default.svc"},
         "source": {"repoURL": url, "path": folder, "targetRevision": "main"},
         "syncPolicy": {"automated": {"prune": true}, "syncOptions": options},
     });

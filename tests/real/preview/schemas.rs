@@ -180,6 +180,10 @@ fn samples() -> [Value; 3] {
     irregular["spec"]["updateStrategy"] = Value::Null;
 
     let mut restore = read_sample("1.19.0/deploy/backup/restore.yaml");
-    restore["spec"]["pitr"] = json!({"type": "latest", "backupSource": {"storageName": "minio", "unknown": 1}, "date": null});
+    restore["spec"]["pitr"] = json!({
+        "type": "latest",
+        "backupSource": {"storageName": "minio", "unknown": 1},
+        "date": null,
+    });
     [read_sample("1.19.0/deploy/cr.yaml"), irregular, restore]
 }

@@ -41,11 +41,17 @@ fn objects(side: usize) -> Vec<Value> {
     vec![
         cluster,
         json!({
-            "apiVersion": "v1", "kind": "Secret", "metadata": meta("keys"), "type": "Opaque", "stringData": {"AWS_SECRET_ACCESS_KEY": in_string_data},
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": meta("keys"),
+            "type": "Opaque",
+            "stringData": {"AWS_SECRET_ACCESS_KEY": in_string_data},
             "data": {"CA": STANDARD.encode(in_data)},
         }),
         json!({
-            "apiVersion": "external-secrets.io/v1", "kind": "ExternalSecret", "metadata": meta("keys"),
+            "apiVersion": "external-secrets.io/v1",
+            "kind": "ExternalSecret",
+            "metadata": meta("keys"),
             "spec": {"refreshInterval": format!("{side}h"), "target": {"template": template}},
         }),
         json!({

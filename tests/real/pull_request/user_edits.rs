@@ -62,7 +62,10 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
         .as_str()
         .unwrap()
         .to_owned();
-    let edit = json!({"title": "by a person", "body": format!("Seen by ops.\n\n{text}\n\nApproved at the meeting.")});
+    let edit = json!({
+        "title": "by a person",
+        "body": format!("Seen by ops.\n\n{text}\n\nApproved at the meeting."),
+    });
     api("PATCH", "/pulls/1", Some(&edit));
 
     let changed = propose(testbed, &repository, &["--reason", "it burns"]);

@@ -25,7 +25,13 @@ fn policy_without(denied: &str) -> Value {
             .copied()
             .collect::<Vec<_>>()
     };
-    let allow = |actions: Vec<&str>, suffix: &str| json!({"Effect": "Allow", "Action": actions, "Resource": [format!("arn:aws:s3:::{BUCKET}{suffix}")]});
+    let allow = |actions: Vec<&str>, suffix: &str| {
+        json!({
+            "Effect": "Allow",
+            "Action": actions,
+            "Resource": [format!("arn:aws:s3:::{BUCKET}{suffix}")],
+        })
+    };
 
     json!([
         allow(allowed(&BUCKET_ACTIONS), ""),

@@ -46,7 +46,9 @@ pub(crate) fn times_diagnose_against_the_runbook(testbed: &Testbed) {
     let minio = start_minio(testbed, "storage-bench", S3Options::default());
     let storage = |prefix: &str| {
         let s3 = json!({
-            "bucket": format!("{BUCKET}{prefix}"), "endpointUrl": minio.endpoint(), "credentialsSecret": "keys",
+            "bucket": format!("{BUCKET}{prefix}"),
+            "endpointUrl": minio.endpoint(),
+            "credentialsSecret": "keys",
             "region": "us-east-1",
         });
         json!({"type": "s3", "s3": s3})

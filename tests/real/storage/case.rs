@@ -42,7 +42,10 @@ impl<'a> StorageCase<'a> {
     /// Returns a case with a storage at `endpoint` and a valid key.
     pub(crate) fn new(testbed: &'a Testbed, description: &'a str, endpoint: &str) -> Self {
         let s3 = json!({
-            "bucket": format!("{BUCKET}/c1"), "endpointUrl": endpoint, "credentialsSecret": "keys", "region": "us-east-1",
+            "bucket": format!("{BUCKET}/c1"),
+            "endpointUrl": endpoint,
+            "credentialsSecret": "keys",
+            "region": "us-east-1",
         });
         let case = Self {
             testbed,

@@ -83,8 +83,10 @@ impl ArgoCd {
         {
             let options: Value = serde_json::from_str(&options).expect("it was written as JSON");
             let sync = json!({"revision": revision, "prune": true, "syncOptions": options});
-            let patch =
-                json!({"operation": {"sync": sync, "info": [{"name": "request", "value": request_id}]}}).to_string();
+            let patch = json!({
+                "operation": {"sync": sync, "info": [{"name": "request", "value": request_id}]},
+            })
+            .to_string();
             let mut args = vec![
                 "patch",
                 "-n",
@@ -220,15 +222,21 @@ pub(crate) fn application(
     policy: ArgoSyncPolicy,
 ) -> Value {
     let mut application = json!({
-        "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
+        "apiVersion": "argoproj.io/v1alpha1",
+        "kind": "Application",
         "metadata": {
-            "name": deployer_name(&repository.name, folder), "namespace": NAMESPACE, "labels": {REPOSITORY_LABEL: repository.name},
+            "name": deployer_name(&repository.name, folder),
+            "namespace": NAMESPACE,
+            "labels": {REPOSITORY_LABEL: repository.name},
         },
         "spec": {
             "project": "default",
             "source": {"repoURL": repository.url(), "path": folder, "targetRevision": "main"},
             "destination": {"server": "https://kubernetes.default.svc", "namespace": "default"},
-            "syncPolicy": {"retry": {"limit": 0}, "syncOptions": [format!("ServerSideApply={}", mode == ArgoApplyMode::ServerSide)]},
+            "syncPolicy": {
+                "retry": {"limit": 0},
+                "syncOptions": [format!("ServerSideApply={}", mode == ArgoApplyMode::ServerSide)],
+            },
         },
     });
 
@@ -278,7 +286,7 @@ fn needs_only_pruning(item: &Value) -> bool {
 
 /// Returns the folder of an `Application` and its result. Fails while the sync has not finished.
 ///
-/// A manual sync is recognized by `request`, and an automated one by `revision`.
+/// A manual sync is recognized by `request_id`, and an automated one by `revision`.
 fn sync_result(
     item: &Value,
     repository: &str,

@@ -153,14 +153,22 @@ fn configure(cluster: &ControlPlane) -> Result<(), String> {
     args.extend(files.iter().map(String::as_str));
     cluster.kubectl(&args)?;
     let secret = json!({
-        "apiVersion": "v1", "kind": "Secret",
-        "metadata": {"name": "argocd-secret", "namespace": NAMESPACE, "labels": {"app.kubernetes.io/part-of": "argocd"}},
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {
+            "name": "argocd-secret",
+            "namespace": NAMESPACE,
+            "labels": {"app.kubernetes.io/part-of": "argocd"},
+        },
         "stringData": {"server.secretkey": "only-on-loopback"},
     });
     let project = json!({
-        "apiVersion": "argoproj.io/v1alpha1", "kind": "AppProject", "metadata": {"name": "default", "namespace": NAMESPACE},
+        "apiVersion": "argoproj.io/v1alpha1",
+        "kind": "AppProject",
+        "metadata": {"name": "default", "namespace": NAMESPACE},
         "spec": {
-            "sourceRepos": ["*"], "destinations": [{"namespace": "*", "server": "*"}],
+            "sourceRepos": ["*"],
+            "destinations": [{"namespace": "*", "server": "*"}],
             "clusterResourceWhitelist": [{"group": "*", "kind": "*"}],
         },
     });

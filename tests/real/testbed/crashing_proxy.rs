@@ -34,7 +34,7 @@ impl CrashingProxy {
                 let is_last = plan.connections_left == 1;
                 plan.connections_left = plan.connections_left.saturating_sub(1);
 
-                // Otherwise the connection is dropped at once, as after the crash.
+                // A connection that is not forwarded closes at once, as after a crash.
                 if delivers_response || (is_last && plan.delivers_last_request) {
                     thread::spawn(move || forward(&client, server_port, delivers_response));
                 }

@@ -215,10 +215,18 @@ impl FluxControllers {
 pub(crate) fn kustomization(repository: &GiteaRepo<'_>, folder: &str) -> Value {
     let name = &repository.name;
     json!({
-        "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
-        "metadata": {"name": deployer_name(name, folder), "namespace": NAMESPACE, "labels": {REPOSITORY_LABEL: name}},
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+        "kind": "Kustomization",
+        "metadata": {
+            "name": deployer_name(name, folder),
+            "namespace": NAMESPACE,
+            "labels": {REPOSITORY_LABEL: name},
+        },
         "spec": {
-            "interval": "1h", "timeout": "30s", "path": format!("./{folder}"), "prune": true,
+            "interval": "1h",
+            "timeout": "30s",
+            "path": format!("./{folder}"),
+            "prune": true,
             "sourceRef": {"kind": "GitRepository", "name": name},
         },
     })

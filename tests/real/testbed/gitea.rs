@@ -139,7 +139,12 @@ impl GiteaServer {
         scopes: &[&str],
     ) -> Result<String, String> {
         let email = format!("{name}@example.test");
-        let user = json!({"username": name, "email": email, "password": PASSWORD, "must_change_password": false});
+        let user = json!({
+            "username": name,
+            "email": email,
+            "password": PASSWORD,
+            "must_change_password": false,
+        });
         if self.api("GET", &format!("/users/{name}"), None).is_err() {
             self.api("POST", "/admin/users", Some(&user))?;
         }

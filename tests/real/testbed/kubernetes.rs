@@ -360,10 +360,18 @@ fn write_kubeconfig(path: &Path, pki: &Path, port: u16, pair: &CertificateAndKey
     std::fs::write(&certificate, &pair.certificate).unwrap();
     std::fs::write(&key, &pair.key).unwrap();
     let config = json!({
-        "apiVersion": "v1", "kind": "Config", "current-context": "bed",
-        "clusters": [{"name": "bed", "cluster": {
-            "server": format!("https://127.0.0.1:{port}"), "certificate-authority": pki.join("ca.crt"),
-        }}],
+        "apiVersion": "v1",
+        "kind": "Config",
+        "current-context": "bed",
+        "clusters": [
+            {
+                "name": "bed",
+                "cluster": {
+                    "server": format!("https://127.0.0.1:{port}"),
+                    "certificate-authority": pki.join("ca.crt"),
+                },
+            },
+        ],
         "users": [{"name": "bed", "user": {"client-certificate": certificate, "client-key": key}}],
         "contexts": [{"name": "bed", "context": {"cluster": "bed", "user": "bed"}}],
     });

@@ -63,7 +63,12 @@ impl<'a> PxcCluster<'a> {
         let single_node = json!({"size": 1});
         let pxc = Self::new(
             testbed,
-            &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": {"pxcSize": true, "proxySize": true}, "backup": backup_patch}),
+            &json!({
+                "pxc": single_node,
+                "haproxy": single_node,
+                "unsafeFlags": {"pxcSize": true, "proxySize": true},
+                "backup": backup_patch,
+            }),
         );
         pxc.operator
             .kubernetes

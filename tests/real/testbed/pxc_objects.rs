@@ -54,5 +54,8 @@ pub(crate) fn create_backup(cluster: &ControlPlane, backup: &Value) {
 
 /// Returns an S3 entry for `spec.backup.storages`.
 pub(crate) fn storage(endpoint: &str) -> Value {
-    json!({"type": "s3", "s3": {"bucket": "b", "credentialsSecret": "keys", "endpointUrl": endpoint}})
+    json!({
+        "type": "s3",
+        "s3": {"bucket": "b", "credentialsSecret": "keys", "endpointUrl": endpoint},
+    })
 }

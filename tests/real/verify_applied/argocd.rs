@@ -239,7 +239,10 @@ fn sync_multi_source(testbed: &Testbed, repository: &GiteaRepo<'_>, our_commit: 
 fn sync(testbed: &Testbed, folder: &str, revision: &str) {
     let resource =
         |group: &str, kind: &str, name: &str| json!([{"group": group, "kind": kind, "name": name}]);
-    let mut sync = json!({"revision": revision, "syncOptions": [format!("ServerSideApply={}", folder == "server")]});
+    let mut sync = json!({
+        "revision": revision,
+        "syncOptions": [format!("ServerSideApply={}", folder == "server")],
+    });
     match folder {
         "only-configmap" => sync["resources"] = resource("", "ConfigMap", "beside"),
         "only-cluster" => {

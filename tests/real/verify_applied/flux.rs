@@ -138,10 +138,19 @@ fn repository_files(size: u8) -> FileTree {
 
 fn deployment(namespace: &str) -> Value {
     let labels = json!({"app": "never"});
-    let template = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "never", "image": "never"}]}});
+    let template = json!({
+        "metadata": {"labels": labels},
+        "spec": {"containers": [{"name": "never", "image": "never"}]},
+    });
     json!({
-        "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "never", "namespace": namespace},
-        "spec": {"selector": {"matchLabels": labels}, "template": template, "progressDeadlineSeconds": 1},
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": "never", "namespace": namespace},
+        "spec": {
+            "selector": {"matchLabels": labels},
+            "template": template,
+            "progressDeadlineSeconds": 1,
+        },
     })
 }
 

@@ -34,10 +34,17 @@ fn files(folder: &str, namespace: &str, size: &Value, extra: &[Value]) -> FileTr
     cluster["spec"]["pxc"]["size"] = size.clone();
     // The API server adds a default inside this list, which Argo CD reports as a permanent diff (docs/gitops.md 1.3).
     let retention = json!({"type": "count", "count": 2});
-    let schedule = json!({"name": "daily", "schedule": "0 0 * * *", "storageName": "minio", "retention": retention});
+    let schedule = json!({
+        "name": "daily",
+        "schedule": "0 0 * * *",
+        "storageName": "minio",
+        "retention": retention,
+    });
     cluster["spec"]["backup"]["schedule"] = json!([schedule]);
     let map = json!({
-        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "beside", "namespace": namespace},
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": "beside", "namespace": namespace},
         "data": {"size": size.to_string()},
     });
     let objects: Vec<Value> = [cluster, map]

@@ -67,8 +67,13 @@ impl<'a> FailoverEnv<'a> {
             &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": unsafe_flags}),
         );
 
-        let keys =
-            json!({"stringData": {"AWS_ACCESS_KEY_ID": ROOT_USER, "AWS_SECRET_ACCESS_KEY": ROOT_SECRET}}).to_string();
+        let keys = json!({
+            "stringData": {
+                "AWS_ACCESS_KEY_ID": ROOT_USER,
+                "AWS_SECRET_ACCESS_KEY": ROOT_SECRET,
+            },
+        })
+        .to_string();
         let cluster = &pxc.operator.kubernetes;
         cluster
             .kubectl(&[
@@ -90,7 +95,10 @@ impl<'a> FailoverEnv<'a> {
             .map(|(path, text)| (path.to_owned(), text))
             .into();
         let target = json!({
-            "type": "s3", "endpoint": minio.endpoint(), "bucket": pxc.namespace, "region": "us-east-1",
+            "type": "s3",
+            "endpoint": minio.endpoint(),
+            "bucket": pxc.namespace,
+            "region": "us-east-1",
             "credentialsSecret": secret,
         });
         tree.insert(

@@ -61,7 +61,7 @@ pub(crate) fn parse_leeward_args(line: &str) -> Result<Vec<String>, String> {
         return Ok(args.clone());
     }
 
-    // Nothing really runs: `leeward` is a function that prints each argument followed by a NUL.
+    // In this script, `leeward` is a function that prints each argument followed by a NUL.
     let stubs = OTHER_PROGRAMS
         .map(|name| format!("{name}() {{ :; }}; "))
         .concat();

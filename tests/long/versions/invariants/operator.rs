@@ -71,7 +71,9 @@ pub(crate) fn binlogs_go_to_s3(case: &MergedStage) -> Result<(), String> {
 /// The operator creates a volume for each backup from the storage's claim, so the claim must match `leeward.yaml`.
 pub(crate) fn volumes_are_as_declared(case: &MergedStage) -> Result<(), String> {
     let claim = json!({
-        "storageClassName": "nfs-backup", "accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "200Gi"}},
+        "storageClassName": "nfs-backup",
+        "accessModes": ["ReadWriteMany"],
+        "resources": {"requests": {"storage": "200Gi"}},
     });
     let added = case.new_storages();
     let mut volumes = added

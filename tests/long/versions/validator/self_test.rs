@@ -13,8 +13,16 @@ fn cluster(s3: &Value, schedule: &Value) -> Value {
         full_schedule[name] = value.clone();
     }
     json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "c", "labels": {"a": "b"}},
-        "spec": {"backup": {"image": "i", "storages": {"minio-a": {"type": "s3", "s3": s3}}, "schedule": [full_schedule]}},
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBCluster",
+        "metadata": {"name": "c", "labels": {"a": "b"}},
+        "spec": {
+            "backup": {
+                "image": "i",
+                "storages": {"minio-a": {"type": "s3", "s3": s3}},
+                "schedule": [full_schedule],
+            },
+        },
     })
 }
 

@@ -127,7 +127,7 @@ fn result_row(query: &str) -> Option<Vec<&str>> {
 /// Returns a `HandshakeV10` packet with the server version and a fixed password salt.
 fn handshake_packet() -> Vec<u8> {
     let flags = CAPABILITIES.to_le_bytes();
-    let mut packet = vec![10]; // Protocol version
+    let mut packet: Vec<u8> = vec![10]; // Protocol version
     packet.extend(VERSION.bytes());
     packet.push(0); // End of the server version
     packet.extend(1_u32.to_le_bytes()); // Connection id

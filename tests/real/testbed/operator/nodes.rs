@@ -164,9 +164,12 @@ fn missing_secret_stage() -> serde_json::Value {
     ]);
 
     json!({
-        "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "Stage", "metadata": {"name": "pod-without-secret"},
+        "apiVersion": "kwok.x-k8s.io/v1alpha1",
+        "kind": "Stage",
+        "metadata": {"name": "pod-without-secret"},
         "spec": {
-            "resourceRef": {"apiGroup": "v1", "kind": "Pod"}, "selector": {"matchExpressions": expressions},
+            "resourceRef": {"apiGroup": "v1", "kind": "Pod"},
+            "selector": {"matchExpressions": expressions},
             "next": {"statusTemplate": format!("phase: Pending\ncontainerStatuses:\n{statuses}\n")},
         },
     })
@@ -176,7 +179,9 @@ fn missing_secret_stage() -> serde_json::Value {
 fn collector_exec(programs: &Path) -> serde_json::Value {
     let local = json!({"envs": [{"name": "PATH", "value": programs}]});
     json!({
-        "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "ClusterExec", "metadata": {"name": "collector"},
+        "apiVersion": "kwok.x-k8s.io/v1alpha1",
+        "kind": "ClusterExec",
+        "metadata": {"name": "collector"},
         "spec": {"execs": [{"containers": ["pitr"], "local": local}]},
     })
 }
@@ -201,10 +206,15 @@ fn node(number: usize) -> serde_json::Value {
         ["InternalIP", "Hostname"].map(|kind| json!({"type": kind, "address": "127.0.0.1"}));
 
     json!({
-        "apiVersion": "v1", "kind": "Node",
+        "apiVersion": "v1",
+        "kind": "Node",
         "metadata": {
-            "name": format!("node-{number}"), "annotations": {"kwok.x-k8s.io/node": "fake"},
-            "labels": {"kubernetes.io/hostname": format!("node-{number}"), "kubernetes.io/os": "linux"},
+            "name": format!("node-{number}"),
+            "annotations": {"kwok.x-k8s.io/node": "fake"},
+            "labels": {
+                "kubernetes.io/hostname": format!("node-{number}"),
+                "kubernetes.io/os": "linux",
+            },
         },
         "status": {"allocatable": capacity, "capacity": capacity, "addresses": addresses},
     })

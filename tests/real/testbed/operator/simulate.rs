@@ -115,13 +115,24 @@ impl RunningOperator {
         let (namespace, name) = namespace_and_name(pod);
         // An entry without a `local` target makes every `exec` fail.
         let exec = json!({
-            "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "Exec", "metadata": {"name": name, "namespace": namespace},
+            "apiVersion": "kwok.x-k8s.io/v1alpha1",
+            "kind": "Exec",
+            "metadata": {"name": name, "namespace": namespace},
             "spec": {"execs": [{"containers": ["pitr"]}]},
         });
         self.kubernetes.apply(&exec.to_string())?;
         let container = json!({
-            "name": "pitr", "image": pod["spec"]["containers"][0]["image"], "imageID": "", "ready": false, "restartCount": 5,
-            "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 5m0s restarting failed container=pitr"}},
+            "name": "pitr",
+            "image": pod["spec"]["containers"][0]["image"],
+            "imageID": "",
+            "ready": false,
+            "restartCount": 5,
+            "state": {
+                "waiting": {
+                    "reason": "CrashLoopBackOff",
+                    "message": "back-off 5m0s restarting failed container=pitr",
+                },
+            },
             "lastState": {"terminated": {"exitCode": 1, "reason": "Error"}},
         });
         let patch = json!({"status": {"containerStatuses": [container]}}).to_string();
@@ -151,7 +162,9 @@ impl RunningOperator {
         write_script(&program, text);
         let local = json!({"envs": [{"name": "PATH", "value": programs}]});
         let exec = json!({
-            "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "Exec", "metadata": {"name": name, "namespace": namespace},
+            "apiVersion": "kwok.x-k8s.io/v1alpha1",
+            "kind": "Exec",
+            "metadata": {"name": name, "namespace": namespace},
             "spec": {"execs": [{"containers": ["pitr"], "local": local}]},
         });
 
@@ -167,7 +180,11 @@ impl RunningOperator {
         };
         let terminated_status = |container: &Value| {
             json!({
-                "name": container["name"], "image": container["image"], "imageID": "", "ready": false, "restartCount": 0,
+                "name": container["name"],
+                "image": container["image"],
+                "imageID": "",
+                "ready": false,
+                "restartCount": 0,
                 "state": {"terminated": {"exitCode": code, "reason": reason}},
             })
         };
