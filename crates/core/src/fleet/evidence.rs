@@ -1,4 +1,7 @@
-//! Works out which root a live cluster object was applied from, by its backup locations and its GitOps controller.
+//! Works out which of two clusters in Git a live object is, when both have its namespace and name.
+//!
+//! Backup locations decide first: a bucket that only one of them has identifies it. If they do not,
+//! the owner decides: the Flux Kustomization or Argo CD Application that applied the object.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -27,7 +30,7 @@ impl ClusterFingerprint {
     }
 }
 
-/// Whether a controller object from Git applies the live cluster, in ascending order of support.
+/// Whether an owner from Git applies the live cluster. A greater value is a better match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Ownership {
     Refuted,
@@ -35,6 +38,7 @@ enum Ownership {
     Confirmed,
 }
 
+/// The properties of the live object, to compare with a [`ClusterFingerprint`].
 pub(super) struct IdentityEvidence<'a> {
     facts: ServerFacts<'a>,
     locations: BTreeSet<String>,
@@ -57,10 +61,13 @@ impl<'a> IdentityEvidence<'a> {
         first: &ClusterFingerprint,
         second: &ClusterFingerprint,
     ) -> Ordering {
-        let by_location = self
-            .has_distinctive_location(first, second)
-            .cmp(&self.has_distinctive_location(second, first));
-        by_location.then_with(|| self.ownership(first).cmp(&self.ownership(second)))
+        let points_to_first = self.has_distinctive_location(first, second);
+        let points_to_second = self.has_distinctive_location(second, first);
+        match (points_to_first, points_to_second) {
+            (true, false) => Ordering::Greater,
+            (false, true) => Ordering::Less,
+            _ => self.ownership(first).cmp(&self.ownership(second)),
+        }
     }
 
     pub(super) fn has_all_locations(&self, cluster: &ClusterFingerprint) -> bool {
@@ -96,7 +103,8 @@ impl<'a> IdentityEvidence<'a> {
         let id = Object::new(owner.manifest.clone()).id;
         let live_owner = self.facts.controllers.get(&id).and_then(ReadResult::found);
 
-        // Sites often use one name for their controller objects, so a matching name alone confirms nothing.
+        // Different API servers often use one name for their owners. So a matching name only counts
+        // if the live owner was found too, and deploys what Git says.
         match (self.tracked_by(owner.controller), live_owner) {
             (_, Some(live)) if is_different_owner(&owner.manifest, live) => Ownership::Refuted,
             (Some(name), _) if name != id.name => Ownership::Refuted,

@@ -1,12 +1,13 @@
 //! The clusters of a repository, and the rules that match a live object to one of them.
 //!
-//! Sites that are built from one base have clusters with the same namespace and name. Finding such an object on an
-//! API server therefore does not show which cluster of the repository it is.
+//! Two roots (deployed kustomizations), such as `eu` and `us`, can both build a cluster `shop/db`.
+//! Finding `shop/db` on an API server therefore does not show which of the two it is.
 
 mod evidence;
 #[cfg(test)]
 mod tests;
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::discovery::Root;
@@ -85,6 +86,7 @@ impl IdentityMismatch {
 
 /// Returns the advice to configure the context of a cluster.
 pub fn context_hint(id: &ClusterId) -> String {
+    // A JSON string is also a quoted YAML key.
     let key = serde_json::Value::from(id.to_string());
     format!("in leeward.yaml, set `clusters: {{{key}: {{context: NAME}}}}`")
 }
@@ -167,6 +169,7 @@ impl Fleet {
     ) -> Result<(), IdentityMismatch> {
         self.check_context(id, facts.context)?;
 
+        // If the cluster's own root does not build, nothing is known about it.
         let unbuilt = ClusterFingerprint::default();
         let fingerprint = self.fingerprint(id).unwrap_or(&unbuilt);
         let evidence = IdentityEvidence::new(facts);
@@ -176,18 +179,23 @@ impl Fleet {
 
         let mut ambiguous = None;
         for (other_id, other) in self.clusters_with_same_name(id) {
-            let preference = evidence.compare(fingerprint, other);
-            if preference.is_gt() {
-                continue;
+            match evidence.compare(fingerprint, other) {
+                // The live object looks more like `id`.
+                Ordering::Greater => continue,
+                Ordering::Less => return Err(IdentityMismatch::OtherCluster(other_id.clone())),
+                Ordering::Equal => {}
             }
 
-            let is_other_configured = is_configured_here(other_id);
-            if preference.is_lt() || (is_other_configured && !is_configured) {
-                return Err(IdentityMismatch::OtherCluster(other_id.clone()));
-            }
-
+            // The live object could be either, so the contexts in `leeward.yaml` have to decide.
             let is_other_elsewhere = self.check_context(other_id, facts.context).is_err();
-            if is_other_configured || !(is_configured || is_other_elsewhere) {
+            let is_other_ruled_out = match (is_configured, is_configured_here(other_id)) {
+                (true, false) => true,
+                (false, true) => return Err(IdentityMismatch::OtherCluster(other_id.clone())),
+                (true, true) => false,
+                (false, false) => is_other_elsewhere,
+            };
+            if !is_other_ruled_out {
+                // Keep looking, because a later cluster may be a definite match.
                 ambiguous.get_or_insert(other_id);
             }
         }
@@ -196,15 +204,16 @@ impl Fleet {
             return Err(IdentityMismatch::Ambiguous(other.clone()));
         }
 
-        if !self.is_incomplete
-            || is_configured
+        // A root that does not build may hide another cluster of this name. Ruling out the known
+        // ones is then not enough.
+        let is_confirmed = is_configured
             || evidence.has_all_locations(fingerprint)
-            || evidence.is_applied_from(fingerprint)
-        {
-            Ok(())
-        } else {
-            Err(IdentityMismatch::OtherStorages)
+            || evidence.is_applied_from(fingerprint);
+        if self.is_incomplete && !is_confirmed {
+            return Err(IdentityMismatch::OtherStorages);
         }
+
+        Ok(())
     }
 
     fn fingerprint(&self, id: &ClusterId) -> Option<&ClusterFingerprint> {

@@ -24,6 +24,8 @@ fn manifest(buckets: &[&str]) -> Value {
     })
 }
 
+/// Builds a fleet from the `clusters` section of `leeward.yaml`, and from pairs of a folder and
+/// the buckets that its cluster uses.
 fn fleet(clusters_config: &str, roots: &[(&str, &[&str])]) -> Fleet {
     let mut fleet =
         Fleet::new(Config::parse(&format!("version: 1\nclusters: {clusters_config}\n")).unwrap());

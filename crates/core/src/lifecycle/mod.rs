@@ -3,6 +3,10 @@
 //! An incident changes a cluster in stages, each with its own pull request. Only this module decides their order.
 //! Commands and pull requests put its results into words. `docs/lifecycle.md` has the diagram.
 //!
+//! For example, a failover moves backups to another storage and pauses point-in-time recovery
+//! (`Protect`), turns it on again (`Resume`), returns to the original storage (`Failback`), and
+//! removes the overlay, which is leeward's kustomize patch (`Cleanup`).
+//!
 //! The matches list every action and stage, so a new one does not compile until its transitions are defined.
 
 mod state;
@@ -163,6 +167,8 @@ fn undo_merged(state: IncidentState) -> Undo {
 
 /// Returns whether an incident has a resume stage, whatever its current stage is.
 pub fn has_resume_stage(incident: &Incident) -> bool {
-    let first = IncidentState::at_stage(incident, Protect, false);
-    step_after_backup(first) == NextStep::Propose(Resume)
+    // This setting has no influence on whether stage resume follows.
+    let is_pitr_enabled = false;
+    let first_state = IncidentState::at_stage(incident, Protect, is_pitr_enabled);
+    step_after_backup(first_state) == NextStep::Propose(Resume)
 }

@@ -10,7 +10,7 @@ use crate::model::incident::Stage::{self, Cleanup, Failback, Protect, Resume};
 pub struct IncidentState {
     pub action: Action,
     pub stage: Stage,
-    /// Whether point-in-time recovery was on before the incident and is off at this stage.
+    /// Whether point-in-time recovery (PITR) was on before the incident and is off at this stage.
     pub is_pitr_paused: bool,
 }
 
@@ -23,10 +23,13 @@ impl IncidentState {
     /// Returns the state that the incident has at `stage`.
     pub fn at_stage(incident: &Incident, stage: Stage, is_pitr_enabled: bool) -> Self {
         let is_pitr_paused = match (stage, incident.action) {
+            // Binlogs wait until a backup has tested their new storage or Secret.
             (Protect, Failover | Rotate) => incident.moves_binlogs(),
+            // The record does not say whether these stages paused PITR, so use the cluster's setting.
             (Protect, Buffer) | (Failback, Failover | Buffer | Rotate | Move) => {
                 incident.pitr.was_enabled && !is_pitr_enabled
             }
+            // A planned move never pauses PITR, and at these later stages the pause is over.
             (Protect, Move) | (Resume | Cleanup, Failover | Buffer | Rotate | Move) => false,
         };
 
@@ -39,12 +42,13 @@ impl IncidentState {
 
     /// Returns the two numbers of "step 1 of 2". A recovery and its failback are counted separately.
     pub fn step_and_total(self) -> (u8, u8) {
-        if self.stage == Resume {
-            (2, 2)
-        } else if matches!(
+        let has_second_step = matches!(
             step_after_backup(self),
             NextStep::Propose(Resume | Failback)
-        ) {
+        );
+        if self.stage == Resume {
+            (2, 2)
+        } else if has_second_step {
             (1, 2)
         } else {
             (1, 1)

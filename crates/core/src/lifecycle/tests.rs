@@ -22,7 +22,9 @@ pub(crate) fn reachable_states() -> Vec<IncidentState> {
     let mut states = Vec::new();
     for action in [Failover, Buffer, Rotate, Move] {
         for stage in Stage::ALL {
+            // The possible values of `is_pitr_paused`.
             let pitr_cases: &[bool] = match (stage, action) {
+                // A buffer has no stage resume.
                 (Resume, Buffer) => &[],
                 (Protect, Move) | (Resume | Cleanup, _) => &[false],
                 (Protect | Failback, _) => &[true, false],
@@ -96,11 +98,11 @@ fn cleanup_waits_for_point_in_time_recovery() {
 #[test]
 fn only_a_cleanup_is_undone_by_a_revert() {
     for state in reachable_states() {
-        assert_eq!(
-            undo(state, VERIFIED) == Undo::Revert,
-            state.stage == Cleanup,
-            "{state:?}"
-        );
+        if state.stage == Cleanup {
+            assert_eq!(undo(state, VERIFIED), Undo::Revert, "{state:?}");
+        } else {
+            assert_ne!(undo(state, VERIFIED), Undo::Revert, "{state:?}");
+        }
     }
 }
 

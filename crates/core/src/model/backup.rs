@@ -104,16 +104,28 @@ impl Schedule {
             let is_count = retention["type"]
                 .as_str()
                 .is_none_or(|kind| kind == "count");
+            let count = if is_count {
+                retention["count"].as_u64()
+            } else {
+                None
+            };
             (
-                retention["count"].as_u64().filter(|_| is_count),
+                count,
                 retention["deleteFromStorage"].as_bool().unwrap_or(true),
             )
         } else {
             (self.value["keep"].as_u64(), true)
         };
 
+        // A count of zero turns pruning off.
         let count = count.filter(|count| *count > 0);
         (count, deletes_data && count.is_some())
+    }
+
+    /// Returns whether retention deletes the data of old backups.
+    pub(crate) fn prunes_data(&self) -> bool {
+        let (_, deletes_data) = self.retention();
+        deletes_data
     }
 }
 
@@ -121,18 +133,15 @@ impl PitrSpec {
     /// Returns whether PITR is enabled with `resources` that set neither a memory request nor a memory limit.
     /// This makes the operator panic, unless `resources` is empty (docs/operator.md 1).
     pub fn lacks_memory(&self) -> bool {
-        let sections = ["requests", "limits"].map(|part| self.value["resources"][part].as_object());
-        let resources = || {
-            sections
-                .into_iter()
-                .flatten()
-                .flatten()
-                .filter(|(_, value)| !value.is_null())
-        };
+        let resource_names: Vec<&str> = ["requests", "limits"]
+            .into_iter()
+            .filter_map(|section| self.value["resources"][section].as_object())
+            .flatten()
+            .filter(|(_, amount)| !amount.is_null())
+            .map(|(name, _)| name.as_str())
+            .collect();
 
-        self.enabled
-            && resources().next().is_some()
-            && resources().all(|(resource, _)| resource != "memory")
+        self.enabled && !resource_names.is_empty() && !resource_names.contains(&"memory")
     }
 }
 
@@ -154,8 +163,10 @@ impl Storage {
             .filter(|text| !text.is_empty())
     }
 
-    /// Returns `endpointUrl` without a path, and `bucket[/prefix]` without `s3.prefix`. With `forcePathStyle`, a path in the URL
-    /// replaces `bucket` (docs/operator.md 12.24).
+    /// Returns `endpointUrl` and the `bucket[/prefix]` field, without `s3.prefix`.
+    ///
+    /// With `forcePathStyle`, a path in the URL replaces `bucket` (docs/operator.md 12.24):
+    /// `https://minio/b/c1` gives `https://minio` and `b/c1`.
     pub fn url_and_bucket(&self) -> (Option<&str>, Option<&str>) {
         let url = self.string_field("endpointUrl");
         let bucket = self.string_field(if self.kind() == "azure" {
@@ -164,11 +175,12 @@ impl Storage {
             "bucket"
         });
         let is_path_style = self.value.pointer("/s3/forcePathStyle") == Some(&Value::Bool(true));
-        let (Some(url), true) = (url, is_path_style) else {
-            return (url, bucket);
+        let url = match url {
+            Some(url) if is_path_style => url,
+            _ => return (url, bucket),
         };
 
-        let host_start = url.find("://").map_or(0, |index| index + 3);
+        let host_start = url.find("://").map_or(0, |index| index + "://".len());
         let path_start = url[host_start..]
             .find('/')
             .map_or(url.len(), |index| host_start + index);
@@ -181,16 +193,14 @@ impl Storage {
 
     /// Returns the bucket or container without a prefix.
     pub fn bucket(&self) -> Option<&str> {
-        self.url_and_bucket().1?.trim_matches('/').split('/').next()
+        let (_, bucket_path) = self.url_and_bucket();
+        bucket_path?.trim_matches('/').split('/').next()
     }
 
     /// Returns the bucket or container, and the prefix. The prefix can be in `bucket`, in `prefix` or split over both.
     pub fn bucket_and_prefix(&self) -> (String, String) {
-        let bucket_path = self
-            .url_and_bucket()
-            .1
-            .unwrap_or_default()
-            .trim_matches('/');
+        let (_, bucket_path) = self.url_and_bucket();
+        let bucket_path = bucket_path.unwrap_or_default().trim_matches('/');
         let (bucket, inline_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
         let parts = [
             inline_prefix,
@@ -205,7 +215,8 @@ impl Storage {
     /// Returns the canonical `host:port`, or `type:name` for a storage without a URL. Storages with the same endpoint
     /// fail together.
     pub fn endpoint(&self) -> String {
-        match (self.kind(), self.url_and_bucket().0) {
+        let (url, _) = self.url_and_bucket();
+        match (self.kind(), url) {
             ("s3", url) => canonical_endpoint_in_region(
                 url.unwrap_or("https://s3.amazonaws.com"),
                 self.string_field("region"),
@@ -240,6 +251,7 @@ impl Storage {
 
     /// Returns whether `endpointUrl` has a variable or a template expression, so that it could be any endpoint.
     pub fn has_unresolved_endpoint(&self) -> bool {
+        // Search the JSON text, because YAML reads an unquoted `{name}` as a mapping.
         self.value[self.kind()]["endpointUrl"]
             .to_string()
             .contains(['$', '{'])
@@ -383,6 +395,7 @@ mod tests {
 
     #[test]
     fn retention_is_read_as_the_operator_reads_it() {
+        // `expected` is (backups to keep, whether pruning deletes their data).
         for (value, expected) in [
             (json!({"keep": 3}), (Some(3), true)),
             (

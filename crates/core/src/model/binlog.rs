@@ -72,23 +72,32 @@ impl BinlogExpiry {
                 .iter()
                 .any(|name| options.contains_key(*name));
 
+        // An expiry of zero means never.
         let configured = |seconds: u64| Self {
-            seconds: Some(seconds).filter(|seconds| *seconds > 0 && !is_purge_disabled),
+            seconds: if seconds == 0 || is_purge_disabled {
+                None
+            } else {
+                Some(seconds)
+            },
             from: ExpiryFrom::Configuration,
         };
-        let days = number("expire_logs_days").map(|days| days.saturating_mul(SECONDS_PER_DAY));
 
-        // MySQL 5.7 only has the option in days.
-        let seconds = if is_mysql_57 {
+        // There are two options for the expiry. Both values below are in seconds.
+        let from_days_option =
+            number("expire_logs_days").map(|days| days.saturating_mul(SECONDS_PER_DAY));
+        let from_seconds_option = if is_mysql_57 {
+            // MySQL 5.7 does not have this option.
             None
         } else {
             number("binlog_expire_logs_seconds")
         };
-        match (seconds, days) {
-            // If both are set, the seconds take precedence unless they are zero.
-            (Some(0), Some(days)) => configured(days),
-            (Some(seconds), _) => configured(seconds),
-            (None, Some(days)) if days > 0 || is_mysql_57 => configured(days),
+
+        match (from_seconds_option, from_days_option) {
+            // If both are set, the option in seconds takes precedence unless it is zero.
+            (Some(0), Some(fallback)) => configured(fallback),
+            (Some(expiry), _) => configured(expiry),
+            // For MySQL 8, `expire_logs_days=0` alone counts as unset.
+            (None, Some(expiry)) if expiry > 0 || is_mysql_57 => configured(expiry),
             _ if is_purge_disabled => Self {
                 seconds: None,
                 from: ExpiryFrom::Configuration,
@@ -105,9 +114,12 @@ impl BinlogExpiry {
     }
 }
 
+/// Returns whether the image's tag has the version 5.7, as in `5.7.44-31.65` or `1.20.0-pxc5.7`.
 pub(super) fn is_mysql_57_image(image: &str) -> bool {
-    let name = image.split('@').next().unwrap_or_default();
-    let tag = name
+    let without_digest = image.split('@').next().unwrap_or_default();
+
+    // If a slash follows the last colon, that colon starts the registry's port instead of a tag.
+    let tag = without_digest
         .rsplit_once(':')
         .map(|(_, tag)| tag)
         .filter(|tag| !tag.contains('/'));
@@ -126,17 +138,18 @@ fn parse_server_options(text: &str) -> BTreeMap<String, &str> {
             .strip_prefix('[')
             .and_then(|rest| rest.split(']').next())
         {
-            is_server_group = SERVER_GROUPS
-                .iter()
-                .any(|name| group == *name || group.starts_with("mysqld-"));
+            is_server_group = SERVER_GROUPS.contains(&group) || group.starts_with("mysqld-");
             continue;
         }
 
+        // `#` and `;` start comments, and `!` starts a directive such as `!include`.
         if !is_server_group || line.starts_with(['#', ';', '!']) {
             continue;
         }
 
         let (name, value) = line.split_once('=').unwrap_or((line, ""));
+
+        // MySQL treats `-` and `_` alike. The prefix `loose_` only makes an unknown option harmless.
         let name = name.trim().replace('-', "_");
         options.insert(
             name.strip_prefix("loose_").unwrap_or(&name).to_owned(),
@@ -273,6 +286,8 @@ mod tests {
             expiry("p/operator:1.20.0-pxc5.7", ""),
             (None, ExpiryFrom::Default57)
         );
+
+        // A port or a digest is not a version.
         assert_eq!(expiry("registry:5.7/p", "").1, ExpiryFrom::Default8);
         assert_eq!(expiry("p@sha256:5.7", "").1, ExpiryFrom::Default8);
     }

@@ -12,9 +12,10 @@ use super::object::{Object, ObjectId};
 use super::path::RepoPath;
 use crate::failure::Failure;
 
-/// The identity of a cluster. Namespace and name alone are not unique: sites that share a base repeat them.
+/// The identity of a cluster. Namespace and name alone are not unique, because the roots for
+/// different Kubernetes clusters often include the same manifests.
 ///
-/// The root identifies the site. [`crate::fleet::Fleet`] decides which API server that is.
+/// [`crate::fleet::Fleet`] decides which root a live object comes from.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct ClusterId {
     /// The root that deploys the cluster.
@@ -45,10 +46,11 @@ impl ClusterId {
         let (namespace, name) = rest
             .split_once('/')
             .map_or((None, rest), |(namespace, name)| (Some(namespace), name));
-        self.name == name
-            && root.is_none_or(|root| RepoPath::parse(root).is_ok_and(|root| root == self.root))
-            && namespace
-                .is_none_or(|namespace| self.namespace.as_deref().unwrap_or("-") == namespace)
+        let matches_root =
+            root.is_none_or(|text| RepoPath::parse(text).is_ok_and(|path| path == self.root));
+        let own_namespace = self.namespace.as_deref().unwrap_or("-");
+        let matches_namespace = namespace.is_none_or(|selected| selected == own_namespace);
+        self.name == name && matches_root && matches_namespace
     }
 }
 

@@ -76,7 +76,8 @@ impl Config {
 
     /// Returns the settings of a cluster, from the most specific key that matches it.
     pub fn cluster(&self, id: &ClusterId) -> Option<&ClusterEntry> {
-        // An entry that only adds a context does not hide the settings of a shorter key.
+        // Skip entries that only set a context. Otherwise, adding `prod:db: {context: x}` would
+        // hide the targets and the version under the less specific key `db`.
         self.most_specific(id, |entry| !entry.has_only_context())
     }
 
@@ -96,8 +97,12 @@ impl Config {
 
     /// Returns the context of a cluster if it differs from the context `used`.
     pub fn conflicting_context(&self, id: &ClusterId, used: Option<&str>) -> Option<&str> {
-        self.context(id)
-            .filter(|configured| used.is_some_and(|used| used != *configured))
+        let configured = self.context(id)?;
+        if used? == configured {
+            None
+        } else {
+            Some(configured)
+        }
     }
 
     /// Returns whether any cluster has a context.
@@ -105,6 +110,8 @@ impl Config {
         self.clusters.values().any(|entry| entry.context.is_some())
     }
 
+    /// Returns the most specific entry that matches the cluster and passes `accepts`. Keys have the
+    /// form `[ROOT:][NAMESPACE/]NAME`, where `ROOT` is the folder of the deployed kustomization.
     fn most_specific(
         &self,
         id: &ClusterId,
@@ -116,11 +123,13 @@ impl Config {
             .filter(|(name, entry)| accepts(entry) && id.matches_selector(name));
 
         // A key with a root is the most specific, followed by a key with a namespace.
-        let specificity = |(name, _): &(&String, _)| {
-            (
-                name.contains(':'),
-                name.rsplit(':').next().map(|name| name.contains('/')),
-            )
+        let specificity = |(key, _): &(&String, _)| {
+            let has_root = key.contains(':');
+            let has_namespace = key
+                .rsplit(':')
+                .next()
+                .is_some_and(|without_root| without_root.contains('/'));
+            (has_root, has_namespace)
         };
 
         matching.max_by_key(specificity).map(|(_, entry)| entry)
@@ -179,6 +188,8 @@ fn add_spelling_hint(failure: Failure) -> Failure {
     let Some((_, rest)) = failure.message.split_once("unknown field `") else {
         return failure;
     };
+
+    // Every second piece is a quoted name: first the unknown one, then the expected ones.
     let mut names = rest.split('`').step_by(2);
     let Some(unknown) = names.next() else {
         return failure;
@@ -331,6 +342,8 @@ mod tests {
         for (text, expected) in bad {
             let failure = Config::parse(text).unwrap_err();
             assert!(failure.message.contains(expected), "{text}: {failure}");
+
+            // One of the URLs has this password.
             assert!(!failure.message.contains("sesame"), "{failure}");
         }
     }

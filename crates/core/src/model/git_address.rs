@@ -44,6 +44,7 @@ impl GitAddress {
 
     /// Parses `user@host:path`.
     fn parse_scp_style(url: &str) -> Option<Self> {
+        // Find the colon before the path. An IPv6 host, as in `git@[::1]:path`, has colons too.
         let colon = match url.find("]:") {
             Some(end) if url[..end].contains('[') => end + 1,
             _ => url.find(':')?,
@@ -153,21 +154,30 @@ impl GitAddress {
 fn split_authority(rest: &str) -> Option<(&str, &str)> {
     let (authority, path) = rest.split_once('/')?;
     let (user, host) = authority.rsplit_once('@').unwrap_or(("", authority));
-    let is_unambiguous = split_port(host).is_some() && (user.is_empty() || !path.contains('@'));
-    if is_unambiguous {
-        Some((host, path))
-    } else {
-        rest.rsplit_once('@')?.1.split_once('/')
+
+    // In `user:pass/word@host/path`, the first slash is inside the password. That shows as an
+    // invalid port or, if the password also has an `@`, as a second `@` after the slash.
+    let has_invalid_port = split_port(host).is_none();
+    let has_second_at_sign = !user.is_empty() && path.contains('@');
+    if has_invalid_port || has_second_at_sign {
+        let (_, host_and_path) = rest.rsplit_once('@')?;
+        return host_and_path.split_once('/');
     }
+
+    Some((host, path))
 }
 
+/// Splits `host[:port]`. Returns `None` if the port is not a number or a bracket is not closed.
 fn split_port(authority: &str) -> Option<(&str, Option<u16>)> {
-    let end = if authority.starts_with('[') {
+    // Skip the colons inside an IPv6 address such as `[::1]`.
+    let search_start = if authority.starts_with('[') {
         authority.find(']')? + 1
     } else {
         0
     };
-    let port = authority[end..].rsplit_once(':').map(|(_, port)| port);
+    let port = authority[search_start..]
+        .rsplit_once(':')
+        .map(|(_, port)| port);
     let host = port.map_or(authority, |port| {
         &authority[..authority.len() - port.len() - 1]
     });

@@ -1,6 +1,8 @@
 //! The file `incident.yaml`, which records an incident's cause, its stage and the cluster's original settings.
 //!
-//! Each overlay has one. It is written from a template, and only leeward reads it.
+//! leeward changes a cluster through an overlay: a folder with a kustomize patch, which is added to
+//! the cluster's root (its deployed kustomization). Each overlay has one `incident.yaml`. The file
+//! is written from a template, and only leeward reads it.
 
 mod parse;
 
@@ -146,9 +148,13 @@ impl IncidentCluster {
     pub fn matches_selector(&self, selector: &str) -> bool {
         let without_root = selector.split_once(':').map_or(selector, |(_, rest)| rest);
         let mut id = self.id();
-        id.namespace = id
-            .namespace
-            .or_else(|| Some(without_root.split_once('/')?.0.to_owned()));
+
+        // Adopt the selector's namespace if none is recorded, so that it always matches.
+        if id.namespace.is_none()
+            && let Some((namespace, _)) = without_root.split_once('/')
+        {
+            id.namespace = Some(namespace.to_owned());
+        }
         id.matches_selector(selector)
     }
 
@@ -159,7 +165,8 @@ impl IncidentCluster {
 
     /// Returns the ids that an incident of a cluster can have recorded, for look-ups in sets and maps.
     ///
-    /// An incident that was opened before Git had the namespace matches any namespace, as the target of its patch does.
+    /// These are `id` and `id` without its namespace. An incident that was opened before Git had a
+    /// namespace records none, and its patch applies in any namespace.
     pub fn matching_ids(id: &ClusterId) -> [ClusterId; 2] {
         [
             id.clone(),
@@ -197,7 +204,8 @@ pub struct AffectedStorages {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct IncidentTarget {
-    /// The name of the target or, for a key rotation, of the new Secret.
+    /// The name of the target. For a key rotation, it is the name of the new Secret instead, or
+    /// empty if the keys are replaced inside the same Secret.
     pub target: String,
     /// The storages that schedules write to.
     pub storages: Vec<String>,
@@ -256,14 +264,15 @@ impl FoundIncident {
 }
 
 impl Incident {
-    /// Returns whether this is a later incident of the same cluster that took over the storages in use after `earlier`.
-    /// If `earlier` is a move that has not switched its schedules yet, its original storages count too.
+    /// Returns whether this is a later incident of the same cluster that moved away from, or
+    /// rotated the keys of, a storage that `earlier` left in use.
     pub fn supersedes(&self, earlier: &Self) -> bool {
+        // A planned move still uses its original storages until it has switched its schedules.
         let is_pending_move = earlier.action == Action::Move && !earlier.has_moved();
         let earlier_storages = earlier.destination_storages();
         let was_in_use = |storage| {
             earlier_storages.contains(storage)
-                || is_pending_move && earlier.from.storages.contains(storage)
+                || (is_pending_move && earlier.from.storages.contains(storage))
         };
 
         self.cluster.is_same_cluster(&earlier.cluster)
@@ -292,6 +301,16 @@ impl Incident {
         self.action == Action::Rotate && matches!(self.stage, Stage::Protect | Stage::Resume)
     }
 
+    /// Returns the Secret that a key rotation has switched to. Returns `None` for other actions,
+    /// after a failback, and if the keys were replaced inside the same Secret.
+    pub(crate) fn new_secret_in_use(&self) -> Option<&str> {
+        if self.has_new_keys() && !self.to.target.is_empty() {
+            Some(&self.to.target)
+        } else {
+            None
+        }
+    }
+
     /// Returns whether the schedules currently write to the target.
     pub fn has_moved(&self) -> bool {
         match self.action {
@@ -312,6 +331,7 @@ impl Incident {
             .map(|moved| &moved.original_storage)
             .collect();
         if storages.is_empty() {
+            // No schedule moved, as in a key rotation.
             self.from.storages.clone()
         } else {
             storages.into_iter().cloned().collect()

@@ -161,14 +161,15 @@ impl LiveData {
         id: &ObjectId,
         search: NamespaceSearch,
     ) -> Vec<(&ObjectId, &ReadResult)> {
-        // Ids sort by group, kind, namespace, name and version, so the candidates are a contiguous range.
-        let mut first = ObjectId {
+        // Ids sort by group, kind, namespace, name and version, so the candidates are a contiguous
+        // range. Clearing the fields that may vary gives the lowest id in that range.
+        let mut range_start = ObjectId {
             version: String::new(),
             ..id.clone()
         };
         if search == NamespaceSearch::Any {
-            first.namespace = None;
-            first.name.clear();
+            range_start.namespace = None;
+            range_start.name.clear();
         }
 
         let is_in_range = |other: &ObjectId| match search {
@@ -177,7 +178,7 @@ impl LiveData {
         };
         let candidates = self
             .objects
-            .range(first..)
+            .range(range_start..)
             .take_while(|(other, _)| is_in_range(other));
 
         candidates
@@ -199,27 +200,26 @@ mod tests {
             namespace: namespace.map(str::to_owned),
             name: name.to_owned(),
         };
-        let ids = [
-            id("v1", None, "x"),
-            id("v1", Some("a"), "x"),
-            id("v1", Some("b"), "x"),
-            id("v1", Some("b"), "y"),
-            id("v1beta1", Some("a"), "x"),
-        ];
+        let cluster_scoped = id("v1", None, "x");
+        let in_a = id("v1", Some("a"), "x");
+        let beta_in_a = id("v1beta1", Some("a"), "x");
+        let in_b = id("v1", Some("b"), "x");
+        let everywhere = [&cluster_scoped, &in_a, &beta_in_a, &in_b].map(Clone::clone);
 
+        let other_name = id("v1", Some("b"), "y");
         let other_kind = ObjectId {
             kind: "L".to_owned(),
-            ..ids[1].clone()
+            ..in_a.clone()
         };
         let other_group = ObjectId {
             group: "h".to_owned(),
-            ..ids[1].clone()
+            ..in_a.clone()
         };
         let absent = |id: ObjectId| (id, ReadResult::Absent(Absence::Object));
-        let objects = ids
+        let objects = everywhere
             .iter()
             .cloned()
-            .chain([other_kind, other_group])
+            .chain([other_name, other_kind, other_group])
             .map(absent)
             .collect();
 
@@ -236,24 +236,22 @@ mod tests {
 
         assert_eq!(
             found(&id("v2", Some("a"), "x"), NamespaceSearch::Exact),
-            [ids[1].clone(), ids[4].clone()]
+            [in_a, beta_in_a]
         );
-
-        let everywhere = [&ids[0], &ids[1], &ids[4], &ids[2]].map(Clone::clone);
         assert_eq!(
             found(&id("v2", Some("c"), "x"), NamespaceSearch::Any),
             everywhere
         );
         assert_eq!(
             found(&id("v2", None, "x"), NamespaceSearch::Exact),
-            [ids[0].clone()]
+            vec![cluster_scoped.clone()]
         );
         assert_eq!(found(&id("v1", Some("c"), "x"), NamespaceSearch::Exact), []);
         assert_eq!(
             found(
                 &ObjectId {
                     group: "i".to_owned(),
-                    ..ids[0].clone()
+                    ..cluster_scoped
                 },
                 NamespaceSearch::Any
             ),

@@ -75,6 +75,7 @@ fn default_port(scheme: &str) -> Option<&'static str> {
 fn normalize_authority(scheme: &str, rest: &str) -> Option<String> {
     let default_port = default_port(scheme)?;
     let (host, port) = match rest.rsplit_once(':') {
+        // The last colon starts the port, unless it is inside an IPv6 address such as `[::1]`.
         Some((host, port)) if !port.contains(']') => (host, port),
         _ => (rest, default_port),
     };
@@ -101,15 +102,16 @@ pub fn canonical_endpoint(url: &str) -> String {
 /// Returns the canonical `host:port` of a URL. The client's `region` only matters for global AWS endpoints.
 pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
-    let rest = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    let rest = rest.rsplit('@').next().unwrap_or_default();
-    let authority = normalize_authority(&scheme.to_ascii_lowercase(), rest)
-        .unwrap_or_else(|| rest.to_ascii_lowercase());
+    let without_path = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    let host_and_port = without_path.rsplit('@').next().unwrap_or_default();
+    let authority = normalize_authority(&scheme.to_ascii_lowercase(), host_and_port)
+        .unwrap_or_else(|| host_and_port.to_ascii_lowercase());
     canonical_aws_endpoint(&authority, region).unwrap_or(authority)
 }
 
 /// Maps an alias of an Amazon S3 endpoint to `s3.REGION.amazonaws.com:443`. Global endpoints use the client's `region`.
 pub(crate) fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> Option<String> {
+    // The host is `s3[-fips][VARIANT].amazonaws.com[.cn]`, with an optional `.dualstack` label.
     let (host, _) = authority.rsplit_once(':')?;
     let (name, domain_suffix) = host.split_once(".amazonaws.com")?;
     let name = name.replace(".dualstack", "");
@@ -118,6 +120,7 @@ pub(crate) fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> O
     let region = match variant {
         "" | "-accelerate" => region.unwrap_or("us-east-1"),
         "-external-1" => "us-east-1",
+        // `.REGION` or the older `-REGION`.
         _ => variant
             .strip_prefix(['.', '-'])
             .filter(|region| !region.contains('.'))?,
@@ -128,11 +131,9 @@ pub(crate) fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> O
 
 /// Returns the region in the host name of an Amazon S3 URL.
 pub fn region_from_url(url: &str) -> Option<String> {
+    // A global endpoint takes the client's region. Pass an empty one to recognize that case below.
     let endpoint = canonical_endpoint_in_region(url, Some(""));
-    let region = endpoint
-        .strip_prefix("s3.")?
-        .split_once(".amazonaws.com")?
-        .0;
+    let (region, _) = endpoint.strip_prefix("s3.")?.split_once(".amazonaws.com")?;
     Some(region.to_owned()).filter(|region| !region.is_empty())
 }
 

@@ -45,16 +45,27 @@ pub fn closest_name<'a>(text: &str, names: impl IntoIterator<Item = &'a str>) ->
 /// Returns the `ROOT:NAMESPACE/NAME` that is most similar to `text`, or the first one if none is similar.
 pub fn closest_cluster_name<'a>(text: &str, names: &[&'a str]) -> Option<&'a str> {
     // Compare the root and the namespace only if the user typed them.
-    let comparable_part = |name: &&'a str| match (text.contains(':'), text.contains('/')) {
-        (true, _) => *name,
-        (false, true) => name.split_once(':').map_or(*name, |(_, short)| short),
-        (false, false) => name.rsplit_once('/').map_or(*name, |(_, bare)| bare),
+    let has_root = text.contains(':');
+    let has_namespace = text.contains('/');
+    let comparable_part = |name: &&'a str| {
+        if has_root {
+            *name
+        } else if has_namespace {
+            name.split_once(':')
+                .map_or(*name, |(_, without_root)| without_root)
+        } else {
+            name.rsplit_once('/')
+                .map_or(*name, |(_, bare_name)| bare_name)
+        }
     };
-    let nearest = closest_name(text, names.iter().map(comparable_part));
-    names
-        .iter()
-        .copied()
-        .find(|name| nearest.is_none_or(|nearest| comparable_part(name) == nearest))
+
+    match closest_name(text, names.iter().map(comparable_part)) {
+        Some(nearest) => names
+            .iter()
+            .copied()
+            .find(|name| comparable_part(name) == nearest),
+        None => names.first().copied(),
+    }
 }
 
 /// The id of an incident: a DNS label of at most [`INCIDENT_ID_MAX`] characters.

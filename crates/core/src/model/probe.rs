@@ -36,8 +36,10 @@ pub enum ProbeFinding {
     ClockDiffers,
 }
 
-/// The prefix and suffix of each finding's line. The first match wins. Do not change them: released versions have
-/// written them to saved evidence.
+/// Each entry is (finding, prefix of its line, suffix of its line). When a line is parsed, the first
+/// match wins, so the more specific formats come first.
+///
+/// Do not change the texts: released versions have written them to saved logs.
 const LINE_FORMATS: [(ProbeFinding, &str, &str); 13] = [
     (ProbeFinding::Summary, "probe: summary ", ""),
     (ProbeFinding::Note, "probe: to be known: ", ""),
@@ -136,20 +138,19 @@ impl ProbeLog {
 
     /// Parses the output of [`Self::text`].
     pub fn from_saved_text(text: &str) -> Self {
-        let finding = |line: &str| {
-            let is_match = |(_, prefix, suffix): &&(ProbeFinding, &str, &str)| {
-                line.starts_with(prefix) && line.ends_with(suffix)
-            };
-            LINE_FORMATS
-                .iter()
-                .find(is_match)
-                .map(|(finding, ..)| *finding)
+        let parse_finding = |line: &str| {
+            for (finding, prefix, suffix) in LINE_FORMATS {
+                if line.starts_with(prefix) && line.ends_with(suffix) {
+                    return Some(finding);
+                }
+            }
+            None
         };
 
         let lines: Vec<String> = text.lines().map(str::to_owned).collect();
         let findings = (1..)
             .zip(&lines)
-            .filter_map(|(number, line)| Some((number, finding(line)?)))
+            .filter_map(|(number, line)| Some((number, parse_finding(line)?)))
             .collect();
         Self {
             lines,
@@ -193,8 +194,10 @@ mod tests {
         for (finding, ..) in LINE_FORMATS {
             log.push_finding(finding, "");
         }
+        // A prefix in the middle of a line is not a finding.
         log.push_line("list with the key: 200 probe: the endpoint answers");
         assert_eq!(ProbeLog::from_saved_text(&log.text()), log);
-        assert_eq!(log.lines().last().unwrap().1, None);
+        let (_, last_finding) = log.lines().last().unwrap();
+        assert_eq!(last_finding, None);
     }
 }

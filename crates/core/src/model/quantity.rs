@@ -19,6 +19,9 @@ const BINARY_SUFFIXES: [&str; 6] = ["Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
 const DECIMAL_SUFFIXES: [&str; 10] = ["n", "u", "m", "", "k", "M", "G", "T", "P", "E"];
 
 const NANOS_PER_UNIT: u128 = 1_000_000_000;
+/// `NANOS_PER_UNIT` as a power of ten.
+const NANOS_EXPONENT: i32 = 9;
+const BYTES_PER_GIB: u128 = 1 << 30;
 
 impl Quantity {
     /// Parses a positive quantity such as `500Gi` or `1.5T`.
@@ -43,7 +46,7 @@ impl Quantity {
 
     /// Returns the total size of `count` such volumes, rounded up to GiB.
     pub fn total_gib(&self, count: u128) -> u128 {
-        (self.bytes.saturating_mul(count)).div_ceil(1 << 30)
+        self.bytes.saturating_mul(count).div_ceil(BYTES_PER_GIB)
     }
 }
 
@@ -56,10 +59,10 @@ impl fmt::Display for Quantity {
 /// Parses a size and rounds it up to whole bytes. Exponents and units smaller than a byte are rejected.
 fn parse_bytes(text: &str) -> Option<u128> {
     let (number, suffix) = split_suffix(text);
-    let is_size = !number.starts_with('.')
-        && !number.ends_with('.')
-        && !suffix.ends_with(|c: char| c.is_ascii_digit());
-    if !is_size || matches!(suffix, "n" | "u" | "m") {
+    let has_bare_point = number.starts_with('.') || number.ends_with('.');
+    let has_exponent = suffix.ends_with(|c: char| c.is_ascii_digit());
+    let is_fractional_unit = matches!(suffix, "n" | "u" | "m");
+    if has_bare_point || has_exponent || is_fractional_unit {
         return None;
     }
 
@@ -74,23 +77,28 @@ pub fn parse_nanos(text: &str) -> Option<i128> {
     let (number, suffix) = split_suffix(text.strip_prefix(['+', '-']).unwrap_or(text));
     let (power_of_two, power_of_ten) = parse_suffix(suffix)?;
 
-    // Read the number as an integer, and account for the decimal point in the exponent.
+    // Read the number without its decimal point: `1.50` is 15 with one decimal place.
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let digits = [whole, fraction.trim_end_matches('0')].concat();
-    let digits = if digits.is_empty() && number.contains('0') {
+    let fraction = fraction.trim_end_matches('0');
+    let digits = [whole, fraction].concat();
+    let mantissa = if digits.is_empty() && number.contains('0') {
+        // Trimming the zeros of `.0` has left no digits.
         0
     } else {
         digits.parse::<u128>().ok()?
     };
-    let decimal_places = i32::try_from(fraction.trim_end_matches('0').len()).ok()?;
+    let decimal_places = i32::try_from(fraction.len()).ok()?;
 
-    let shift = power_of_ten.checked_add(9)?.checked_sub(decimal_places)?;
-    let power = 10u128.checked_pow(shift.unsigned_abs())?;
-    let size = digits.checked_mul(1 << power_of_two)?;
-    let nanos = if shift < 0 {
-        size.div_ceil(power)
+    // nanos = mantissa * 2^power_of_two * 10^exponent
+    let exponent = power_of_ten
+        .checked_add(NANOS_EXPONENT)?
+        .checked_sub(decimal_places)?;
+    let scale = 10u128.checked_pow(exponent.unsigned_abs())?;
+    let unscaled = mantissa.checked_mul(1 << power_of_two)?;
+    let nanos = if exponent < 0 {
+        unscaled.div_ceil(scale)
     } else {
-        size.checked_mul(power)?
+        unscaled.checked_mul(scale)?
     };
 
     let max = if power_of_two > 0 {
@@ -104,9 +112,11 @@ pub fn parse_nanos(text: &str) -> Option<i128> {
 
 /// Returns `(a, b)` for a suffix that multiplies by 2^a * 10^b.
 fn parse_suffix(suffix: &str) -> Option<(u32, i32)> {
+    // `Ki` is 1024^1, and each power of 1024 is ten powers of two.
     if let Some((power, _)) = (1..).zip(BINARY_SUFFIXES).find(|(_, name)| *name == suffix) {
         return Some((10 * power, 0));
     }
+    // `n` is 1000^-3, and each power of 1000 is three powers of ten.
     if let Some((power, _)) = (-3..)
         .zip(DECIMAL_SUFFIXES)
         .find(|(_, name)| *name == suffix)
@@ -149,9 +159,11 @@ mod tests {
             ["1", "1.", "+1.000"],
             ["1e3", "1k", "1E+3"],
             ["-100u", "-0.1m", "-100000n"],
+            // Rounded up to one billionth.
             ["1n", "0.1n", "1e-12"],
             ["25e-1", "2.5", "2500m"],
             ["0", "-0", "0Gi"],
+            // Capped at 2^63-1.
             ["10Ei", "8Ei", "9223372036854775807"],
         ];
 

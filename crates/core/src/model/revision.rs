@@ -18,8 +18,10 @@ pub enum Revision {
 }
 
 impl Revision {
-    /// Returns whether a merge into `branch` is known to leave this revision unchanged. `is_default` says whether
-    /// `branch` is the remote's default branch.
+    /// Returns whether the controller is known to follow something other than `branch`.
+    ///
+    /// `is_default` says whether `branch` is the remote's default branch. For both arguments,
+    /// `None` means unknown, which does not count as a difference.
     pub fn differs_from(&self, branch: Option<&str>, is_default: Option<bool>) -> bool {
         match self {
             Self::Fixed(_) => true,

@@ -5,8 +5,10 @@
 use super::object::ObjectId;
 use crate::suggestion::{Arguments, SuggestedCommand, quoted};
 
-/// Returns prose as a comment without shell syntax. An interactive zsh does not treat a pasted `#` line as a comment.
+/// Returns `text` as a `#` comment, with all shell syntax removed or replaced. An interactive zsh
+/// runs a pasted `#` line as a command, so it would still expand `$(...)` there.
 pub fn comment(text: &str) -> String {
+    // "a (b)" becomes "a, b".
     let text = text.replace(" (", ", ");
     let inert = text.chars().filter_map(|c| match c {
         '`' | '"' | '$' | '(' | ')' | '{' | '}' | '!' | '?' => None,

@@ -87,8 +87,8 @@ impl Substitution {
 
         let is_always =
             post_build.get("substituteStrategy").and_then(Value::as_str) == Some("Always");
-        (is_always || !substitution.variables.is_empty() || !substitution.sources.is_empty())
-            .then_some(substitution)
+        let has_variables = !substitution.variables.is_empty() || !substitution.sources.is_empty();
+        (is_always || has_variables).then_some(substitution)
     }
 
     /// Substitutes the variables in an object, and returns the fields that remain unresolved.
@@ -117,6 +117,7 @@ impl Substitution {
     ) {
         match value {
             Value::Object(fields) => {
+                // Keys can have variables too. Report the unresolved ones, then rebuild the map.
                 if fields.keys().any(|key| key.contains("${")) {
                     for key in fields.keys() {
                         if let Err(error) = self.expand(key) {
@@ -155,6 +156,7 @@ impl Substitution {
             expanded.push_str(&rest[..dollar]);
             rest = &rest[dollar..];
             if rest.starts_with("$$") {
+                // An escaped dollar sign.
                 expanded.push('$');
                 rest = &rest[2..];
             } else if let Some(expression) = rest.strip_prefix("${") {
@@ -164,6 +166,7 @@ impl Substitution {
                 expanded.push_str(&self.evaluate(&expression[..end])?);
                 rest = &expression[end + 1..];
             } else {
+                // Flux leaves `$name` without braces alone.
                 expanded.push('$');
                 rest = &rest[1..];
             }
@@ -179,11 +182,18 @@ impl Substitution {
             .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
             .unwrap_or(expression.len());
         let (name, rest) = expression.split_at(end);
+
+        // Unlike in a shell, all four operators introduce a default, with or without the colon.
         let default = rest
             .strip_prefix(':')
             .unwrap_or(rest)
             .strip_prefix(['-', '=', '+', '?']);
-        let is_supported = default.map_or(rest.is_empty(), |default| !default.contains(['$', '{']));
+        let is_supported = match default {
+            // Nested variables are not evaluated.
+            Some(default) => !default.contains(['$', '{']),
+            // Neither are other operators, such as the replacement `${name/old/new}`.
+            None => rest.is_empty(),
+        };
 
         if name.is_empty() || !is_supported {
             let reason = format!(
@@ -194,6 +204,7 @@ impl Substitution {
 
         match (self.variables.get(name), default) {
             (Some(value), _) if !value.is_empty() => Ok(value.clone()),
+            // A Secret or ConfigMap may define the variable, so even its default is uncertain.
             (None, _) if !self.sources.is_empty() => {
                 let sources = self.sources.join(", ");
                 Err(ExpansionError::Unknown(format!(
@@ -226,9 +237,12 @@ pub fn remove_newlines(value: &str) -> String {
 
 /// Flux parses the YAML again after substitution, so a string that was one variable can become a number, boolean or null.
 fn reparse_scalar(old: &str, new: String) -> Value {
-    let is_whole = old.starts_with("${") && old.find('}') == Some(old.len() - 1);
+    let was_single_variable = old.starts_with("${") && old.find('}') == Some(old.len() - 1);
     match serde_json::from_str::<Value>(&new) {
-        Ok(value) if is_whole && (value.is_number() || value.is_boolean() || value.is_null()) => {
+        Ok(value)
+            if was_single_variable
+                && (value.is_number() || value.is_boolean() || value.is_null()) =>
+        {
             value
         }
         _ => Value::String(new),
@@ -244,12 +258,27 @@ mod tests {
     fn substitutes_simple_expressions_and_reports_the_rest() {
         let post_build = json!({"substitute": {"n": "3", "host": "min\nio", "empty": ""}});
         let mut substitution = Substitution::from_post_build(&post_build).unwrap();
-        let object = json!({"a": "${n}", "b": "http://${host}:9000/$${x}", "c": "${other}", "d": "${m:=5}", "e": "$1",
-            "${host}": "${empty-x}${empty}", "f": ["${n/3/4}"]});
+        let object = json!({
+            "a": "${n}",
+            "b": "http://${host}:9000/$${x}",
+            "c": "${other}",
+            "d": "${m:=5}",
+            "e": "$1",
+            "${host}": "${empty-x}${empty}",
+            "f": ["${n/3/4}"],
+        });
+        let expected = json!({
+            "a": 3,
+            "b": "http://minio:9000/${x}",
+            "c": "${other}", // Unset.
+            "d": 5,
+            "e": "$1",
+            "minio": "x",
+            "f": ["${n/3/4}"], // Not supported.
+        });
+
         let mut value = object.clone();
         let unresolved = substitution.apply(&mut value);
-        let expected = json!({"a": 3, "b": "http://minio:9000/${x}", "c": "${other}", "d": 5, "e": "$1", "minio": "x",
-            "f": ["${n/3/4}"]});
 
         assert_eq!(value, expected);
         let fields: Vec<_> = unresolved
@@ -275,7 +304,8 @@ mod tests {
         );
         let always =
             Substitution::from_post_build(&json!({"substituteStrategy": "Always"})).unwrap();
-        let mut object = json!({"metadata": {"labels": {"kustomize.toolkit.fluxcd.io/substitute": "disabled"}}, "a": "${b:-1}"});
+        let labels = json!({"kustomize.toolkit.fluxcd.io/substitute": "disabled"});
+        let mut object = json!({"metadata": {"labels": labels}, "a": "${b:-1}"});
         let before = object.clone();
         assert_eq!((always.apply(&mut object), &object), (Vec::new(), &before));
     }

@@ -196,7 +196,7 @@ impl SecretKeyRef {
 pub fn parse_access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
     const KNOWN: [&str; 3] = ["ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"];
     if modes.is_empty() {
-        return Ok(vec![KNOWN[0].to_owned()]);
+        return Ok(vec!["ReadWriteOnce".to_owned()]);
     }
     let Some(unknown) = modes.iter().find(|text| !KNOWN.contains(&text.as_str())) else {
         return Ok(modes.to_vec());

@@ -17,6 +17,8 @@ use crate::suggestion::{Hint, placeholder};
 
 /// The example value for a name that only the user knows.
 const NAME_PLACEHOLDER: &str = "NAME";
+/// 1 MiB.
+const MIN_VOLUME_BYTES: u128 = 1 << 20;
 
 const S3_FIELDS: [&str; 7] = [
     "endpoint",
@@ -145,6 +147,8 @@ impl TargetEntry {
             TargetType::S3 => (&FILESYSTEM_FIELDS[..], "filesystem"),
             TargetType::Filesystem => (&S3_FIELDS[..], "s3"),
         };
+
+        // Serialize the entry to look up its fields by their names in YAML.
         let fields = serde_json::to_value(self).map_err(|error| refused(error.to_string()))?;
         match other_fields.iter().find(|field| !fields[**field].is_null()) {
             Some(field) => Err(refused(format!(
@@ -155,6 +159,7 @@ impl TargetEntry {
     }
 
     fn to_s3_target(&self, name: &str, syntax: TargetSyntax) -> Result<S3Target, Failure> {
+        // Builds the argument of `map_err` that adds a hint with an example value for the field.
         let with_example =
             |field, value| move |error: Failure| error.hint(syntax.example_hint(field, value));
         let required = |field, value: &Option<String>| required(field, value.as_deref(), syntax);
@@ -190,7 +195,7 @@ impl TargetEntry {
                 .as_ref()
                 .map(|ca| SecretKeyRef::new(&ca.secret, &ca.key))
                 .transpose()?,
-            verifies_tls: self.verify_tls != Some(false),
+            verifies_tls: self.verify_tls.unwrap_or(true),
         })
     }
 
@@ -238,23 +243,23 @@ fn parse_endpoint(text: &str) -> Result<Endpoint, Failure> {
 /// Parses a size of at least 1 MiB. A smaller one usually lacks its unit, which Kubernetes reads as bytes.
 fn parse_volume_size(field: &str, text: &str, syntax: TargetSyntax) -> Result<Quantity, Failure> {
     let lacks_unit = !text.is_empty() && text.chars().all(|c| c.is_ascii_digit());
-    let example = syntax.example_hint(
-        field,
-        &if lacks_unit {
-            format!("{text}Gi")
-        } else {
-            "500Gi".to_owned()
-        },
-    );
+    let example = if lacks_unit {
+        format!("{text}Gi")
+    } else {
+        "500Gi".to_owned()
+    };
+    let hint = || syntax.example_hint(field, &example);
 
-    match Quantity::parse(text) {
-        Ok(size) if size.bytes() < 1 << 20 => Err(refused(format!(
+    let size = Quantity::parse(text).map_err(|failure| failure.hint(hint()))?;
+    if size.bytes() < MIN_VOLUME_BYTES {
+        let message = format!(
             "{field} `{text}` means {} bytes, too little for a backup",
             size.bytes()
-        ))
-        .hint(example)),
-        size => size.map_err(|failure| failure.hint(example)),
+        );
+        return Err(refused(message).hint(hint()));
     }
+
+    Ok(size)
 }
 
 fn required(field: &str, value: Option<&str>, syntax: TargetSyntax) -> Result<String, Failure> {

@@ -7,12 +7,13 @@ use regex::Regex;
 
 /// Matches `scheme://user:password@`, but not an `@` in the path.
 static USER_INFO: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"(?i)\b([a-z][a-z0-9+.-]*://)[^/\s?#]*@").expect("the pattern is fixed and tested")
+    Regex::new(r"(?i)\b(?<scheme>[a-z][a-z0-9+.-]*://)[^/\s?#]*@")
+        .expect("the pattern is fixed and tested")
 });
 
 /// Removes the user and password from every URL in `text`.
 pub fn without_user(text: &str) -> Cow<'_, str> {
-    USER_INFO.replace_all(text, "$1")
+    USER_INFO.replace_all(text, "$scheme")
 }
 
 #[cfg(test)]

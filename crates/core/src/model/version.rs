@@ -223,9 +223,10 @@ impl VersionRules {
     /// # Errors
     /// Refuses operators older than 1.10 and majors other than 1.
     pub fn new(operator: Option<Version>, cr: Option<Version>) -> Result<Self, Failure> {
-        let (operator, operator_from) = resolve_version(operator, cr);
-        let cr_fallback = (operator_from != VersionSource::Assumed).then_some(operator);
-        let (cr, cr_from) = resolve_version(cr, cr_fallback);
+        // Each version is the fallback for the other.
+        let (given_operator, given_cr) = (operator, cr);
+        let (operator, operator_from) = resolve_version(given_operator, given_cr);
+        let (cr, cr_from) = resolve_version(given_cr, given_operator);
 
         let is_supported = |version: Version| version >= OLDEST && version.major == OLDEST.major;
         let unsupported = format!("is not supported: leeward knows {OLDEST} to {NEWEST}");
@@ -268,6 +269,7 @@ impl VersionRules {
             && find_newer_field(field).is_none_or(|since| self.cr.minor >= since.cr)
     }
 
+    /// Returns whether these versions have a quirk. The numbers are minor versions: 13 is 1.13.
     pub fn has(&self, quirk: Quirk) -> bool {
         let operator = self.operator.minor;
         let cr = self.cr.minor;

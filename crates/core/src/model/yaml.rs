@@ -18,6 +18,9 @@ use crate::failure::{Failure, refused};
 const MAX_MANIFEST_BYTES: usize = 4 << 20;
 /// The size limit for leeward's own files, such as `leeward.yaml`.
 pub const MAX_CONFIG_BYTES: usize = 1 << 20;
+/// The limit for aliases whose expansion could only be estimated. It is generous, because the
+/// estimate is the worst case.
+const MAX_ESTIMATED_EXPANSION: usize = 16 * limits::MAX_ALIAS_EXPANSION;
 
 /// Parses the non-empty documents of a stream. Fails on invalid YAML, duplicate keys and input over the limits.
 pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
@@ -42,12 +45,13 @@ pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
 /// separately, and the limits apply to each item.
 pub fn parse_kubectl_output(text: &str) -> Result<Vec<Value>, Failure> {
     static BOUNDARIES: LazyLock<[Regex; 4]> = LazyLock::new(|| {
-        let patterns = [
-            r"(?m)^---(?:\s|$)",
-            r"(?m)^items:\s*$",
-            r"(?m)^- ",
-            r"(?m)^[^\s-]",
-        ];
+        let document_start = r"(?m)^---(?:\s|$)";
+        let list_start = r"(?m)^items:\s*$";
+        let item_start = r"(?m)^- ";
+
+        // The next top-level key.
+        let list_end = r"(?m)^[^\s-]";
+        let patterns = [document_start, list_start, item_start, list_end];
         patterns.map(|pattern| Regex::new(pattern).expect("the patterns are constant"))
     });
 
@@ -57,17 +61,17 @@ pub fn parse_kubectl_output(text: &str) -> Result<Vec<Value>, Failure> {
 
     let [document_start, list_start, item_start, list_end] = &*BOUNDARIES;
     let mut values = Vec::new();
-    for part in document_start.split(strip_bom(text)) {
-        let Some(start) = list_start.find(part).map(|found| found.end()) else {
-            values.extend(parse_documents(part)?);
+    for document in document_start.split(strip_bom(text)) {
+        let Some(start) = list_start.find(document).map(|found| found.end()) else {
+            values.extend(parse_documents(document)?);
             continue;
         };
 
-        let part = &part[start..];
-        let part = &part[..list_end
-            .find(part)
-            .map_or(part.len(), |found| found.start())];
-        for object in item_start.split(part) {
+        let rest = &document[start..];
+        let items_end = list_end
+            .find(rest)
+            .map_or(rest.len(), |found| found.start());
+        for object in item_start.split(&rest[..items_end]) {
             // Spaces replace the dash, to keep the first line aligned with the rest.
             values.extend(parse_documents(&format!("  {}", object.trim_start()))?);
         }
@@ -113,17 +117,16 @@ fn syntax_failure(text: &str, error: &serde_yaml::Error) -> Failure {
         _ => None,
     };
     let error_line = error.location().map_or(0, |location| location.line());
-    let explanation = (1..)
-        .zip(text.lines())
-        .filter(|(number, _)| error_line.abs_diff(*number) <= 1)
-        .find_map(|(number, line)| {
-            Some(format!(
-                "; line {number} has {}, which YAML does not take for a space",
-                invisible_character(line)?
-            ))
-        });
+    for (number, line) in (1..).zip(text.lines()) {
+        let is_near_error = error_line.abs_diff(number) <= 1;
+        if is_near_error && let Some(character) = invisible_character(line) {
+            return refused(format!(
+                "{error}; line {number} has {character}, which YAML does not take for a space"
+            ));
+        }
+    }
 
-    refused(format!("{error}{}", explanation.unwrap_or_default()))
+    refused(error.to_string())
 }
 
 /// Removes a byte order mark, which `serde_yaml` would read as a document.
@@ -141,17 +144,17 @@ fn check_limits(text: &str, max_bytes: usize) -> Result<(), Failure> {
     if text.len() > max_bytes {
         let message = format!(
             "{} KiB exceed the limit of {} KiB",
-            text.len().div_ceil(1 << 10),
-            max_bytes >> 10
+            text.len().div_ceil(1024),
+            max_bytes / 1024
         );
         return Err(refused(message));
     }
 
-    // If the expansion cannot be measured, assume that each alias expands to the whole text. `serde_yaml` has its own
-    // limit for nested aliases.
+    // The measuring parser may reject syntax that `serde_yaml` accepts. In that case, assume that
+    // each `*` is an alias for the whole text. `serde_yaml` has its own limit for nested aliases.
     let is_measured = limits::check(text)?;
     let worst_case = || text.matches('*').count().saturating_mul(text.len());
-    if !is_measured && worst_case() > 16 * limits::MAX_ALIAS_EXPANSION {
+    if !is_measured && worst_case() > MAX_ESTIMATED_EXPANSION {
         return Err(refused("its aliases may expand too far").hint("write out what `*` names"));
     }
 

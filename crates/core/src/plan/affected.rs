@@ -42,13 +42,16 @@ pub(super) fn find_affected(
         .ok_or_else(|| missing_storage_finding(backup, storage))?;
     let endpoint = failed.endpoint();
 
-    // A rotation only affects the storages that use the same Secret.
-    let shares_keys = |name: &str| {
-        request.action != Action::Rotate
-            || backup.storages[name].credentials_secret() == failed.credentials_secret()
+    let is_affected = |name: &&String| {
+        let candidate = &backup.storages[*name];
+        let has_same_endpoint = candidate.endpoint() == endpoint;
+        if request.action == Action::Rotate {
+            // A key rotation only affects the storages that use the same Secret.
+            has_same_endpoint && candidate.credentials_secret() == failed.credentials_secret()
+        } else {
+            has_same_endpoint
+        }
     };
-    let is_affected =
-        |name: &&String| backup.storages[*name].endpoint() == endpoint && shares_keys(name);
     let storages: Vec<String> = match request.scope {
         StorageScope::OnlyStorage => vec![storage.clone()],
         StorageScope::Endpoint => backup
@@ -110,6 +113,8 @@ fn unused_storage_finding(
     Finding::refuse("storage-unused", message).hint(Hint::flag("--storage", suggestion))
 }
 
+/// Refuses if point-in-time recovery (PITR) uses a storage that is on the affected endpoint, but
+/// is not among the affected storages.
 fn refuse_pitr_left_behind(
     action: Action,
     backup: &BackupSpec,

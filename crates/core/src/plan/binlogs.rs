@@ -15,7 +15,7 @@ pub(super) struct BinlogDestination<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum CollectorState {
     Enabled,
-    /// An earlier incident has not reached stage resume yet.
+    /// An earlier incident paused PITR, and its stage `resume` has not turned it on again yet.
     AwaitingResume,
     /// An earlier incident moved backups to volumes, which is unsafe with PITR on (docs/operator.md 12.12).
     PausedForBuffer,
@@ -34,6 +34,7 @@ impl<'a> BinlogDestination<'a> {
         let state = if pitr.enabled {
             CollectorState::Enabled
         } else if paused_by.is_empty() {
+            // No incident turned PITR off, so the user did.
             return None;
         } else if paused_by
             .iter()

@@ -1,6 +1,7 @@
-//! Computes the list of changes between two backup specs, in the order in which the overlay's patch has them.
+//! Computes the changes between two backup specs, in the order in which they are written to the
+//! overlay, the kustomize patch that leeward generates for an incident.
 //!
-//! A difference that leeward never makes is refused, because it means that someone edited the overlay.
+//! A difference that leeward never makes is refused: it means that someone edited the overlay.
 
 use std::collections::BTreeSet;
 
@@ -118,19 +119,19 @@ fn added_storages(
         _ if name == incident.to.binlogs => StorageRole::Binlogs,
         _ => StorageRole::Backups,
     };
-    let new = after
+    let new_storages = after
         .storages
         .values()
         .filter(|storage| !before.storages.contains_key(&storage.name));
-    let add = |storage: &Storage| BackupChange::AddStorage {
+    let to_change = |storage: &Storage| BackupChange::AddStorage {
         name: storage.name.clone(),
         value: storage.value.clone(),
         role: role(&storage.name, storage.kind()),
     };
     let (binlogs, backups): (Vec<_>, Vec<_>) =
-        new.partition(|storage| storage.name == incident.to.binlogs);
+        new_storages.partition(|storage| storage.name == incident.to.binlogs);
 
-    backups.into_iter().chain(binlogs).map(add).collect()
+    backups.into_iter().chain(binlogs).map(to_change).collect()
 }
 
 fn changed_storage_fields(
@@ -176,7 +177,8 @@ struct FieldDifference {
     now: Option<Value>,
 }
 
-/// Compares two mappings recursively. Lists are compared as a whole.
+/// Compares two mappings recursively, and appends to `differences`. Lists are compared as a whole.
+/// `path` is the stack of field names that leads to the two values.
 fn diff_fields(
     before: &Value,
     after: &Value,
@@ -189,13 +191,10 @@ fn diff_fields(
                 path.push(key.clone());
                 match (before.get(key), after.get(key)) {
                     (Some(old), Some(new)) => diff_fields(old, new, path, differences),
+                    // Report each field of a new mapping separately.
                     (None, Some(new)) if new.is_object() => {
-                        diff_fields(
-                            &Value::Object(serde_json::Map::default()),
-                            new,
-                            path,
-                            differences,
-                        );
+                        let empty = Value::Object(serde_json::Map::default());
+                        diff_fields(&empty, new, path, differences);
                     }
                     (old, new) => differences.push(FieldDifference {
                         path: path.clone(),
@@ -244,6 +243,7 @@ fn moved_schedules(
         .collect())
 }
 
+/// Compares the point-in-time recovery settings. Only `enabled` and `storageName` may change.
 fn changed_pitr_fields(
     before: &BackupSpec,
     after: &BackupSpec,

@@ -19,7 +19,7 @@ pub fn find_returned_schedule<'a>(
 ) -> Option<&'a Schedule> {
     let mut schedules = backup.schedules.iter();
     schedules.find(|schedule| {
-        is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history)
+        was_moved_by(incident, schedule) && is_on_old_storage(incident, schedule, history)
     })
 }
 
@@ -30,7 +30,7 @@ pub fn check_added_schedules(
     history: &[Incident],
 ) -> Vec<Finding> {
     let is_added = |schedule: &&Schedule| {
-        !is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history)
+        !was_moved_by(incident, schedule) && is_on_old_storage(incident, schedule, history)
     };
     let warn = |schedule: &Schedule| {
         let message = format!(
@@ -47,7 +47,8 @@ pub fn check_added_schedules(
     backup.schedules.iter().filter(is_added).map(warn).collect()
 }
 
-/// Returns whether a resumed incident lost something that only stage protect sets.
+/// Returns whether an incident at stage `resume` has lost a change that only its first stage,
+/// `protect`, can make again: a new storage, the binlog destination or a moved schedule.
 pub(super) fn needs_protect_again(
     incident: &Incident,
     backup: &BackupSpec,
@@ -58,19 +59,31 @@ pub(super) fn needs_protect_again(
     }
 
     let to = &incident.to;
-    let mut storages = to.storages.iter().chain([&to.binlogs]);
-    storages.any(|name| !name.is_empty() && !backup.storages.contains_key(name))
-        || incident.moves_binlogs() && backup.pitr.storage.as_ref() != Some(&to.binlogs)
+
+    // `to.binlogs` is empty if the binlogs did not move.
+    let mut target_storages = to
+        .storages
+        .iter()
+        .chain([&to.binlogs])
+        .filter(|name| !name.is_empty());
+    let has_lost_storage = target_storages.any(|name| !backup.storages.contains_key(name));
+    let has_lost_binlogs =
+        incident.moves_binlogs() && backup.pitr.storage.as_ref() != Some(&to.binlogs);
+
+    has_lost_storage
+        || has_lost_binlogs
         || find_returned_schedule(incident, backup, history).is_some()
 }
 
-fn is_recorded(incident: &Incident, schedule: &Schedule) -> bool {
+fn was_moved_by(incident: &Incident, schedule: &Schedule) -> bool {
     incident
         .schedules
         .iter()
         .any(|moved| moved.original_name == schedule.name || moved.new_name == schedule.name)
 }
 
+/// Returns whether the schedule writes to a storage that the incident left, and that no later
+/// incident has returned to.
 fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> bool {
     let has_moved_back = |other: &Incident| {
         other.opened_at > incident.opened_at
@@ -88,6 +101,7 @@ fn suggest_move(
     schedule: &Schedule,
     history: &[Incident],
 ) -> SuggestedCommand {
+    // Later incidents may have moved the backups again. Follow them to the current target.
     let mut latest = incident;
     while let Some(later) = history
         .iter()
@@ -95,6 +109,8 @@ fn suggest_move(
     {
         latest = later;
     }
+    // At its first stage, proposing the incident again picks up the schedule. After that, moving
+    // the schedule takes a new incident.
     if latest.id == incident.id && incident.stage == Stage::Protect {
         return protect_command(incident);
     }

@@ -47,11 +47,14 @@ pub(super) fn move_to_target(
     let needs_separate_storages =
         cluster_target.supports_subfolders() && can_any_coincide(&moved, subject, target.name());
     for schedule in &moved {
-        let original = schedule_name::original_name(&schedule.name, &subject.history);
-        let entry = cluster_target.schedule_storage(
-            needs_separate_storages.then_some(original),
-            &backup.storages[&schedule.storage],
-        )?;
+        let original_name = schedule_name::original_name(&schedule.name, &subject.history);
+        let dedicated_to = if needs_separate_storages {
+            Some(original_name)
+        } else {
+            None
+        };
+        let entry =
+            cluster_target.schedule_storage(dedicated_to, &backup.storages[&schedule.storage])?;
         add_storage(&mut draft.block, &entry, subject.rules)?;
         move_schedule(request, subject, schedule, &entry.name, &mut draft)?;
         if !draft.to.storages.contains(&entry.name) {
@@ -95,52 +98,51 @@ fn can_any_coincide(moved: &[&Schedule], subject: &PlanSubject, storage: &str) -
         .backup
         .schedules_on(storage)
         .collect();
-    let has_overlap = |(index, schedule): (usize, &&Schedule)| {
-        let others = moved[index + 1..].iter().chain(&existing);
-        others
-            .into_iter()
-            .any(|other| cron::can_coincide(&schedule.cron, &other.cron))
-    };
-
-    moved.iter().enumerate().any(has_overlap)
-}
-
-/// Adds a storage, or reuses an equivalent one with the same name.
-///
-/// Fields that the operator's CRD lacks are dropped if that is harmless. The others stay, so that a guard refuses them.
-fn add_storage(block: &mut Value, entry: &Storage, rules: VersionRules) -> Result<(), Finding> {
-    let storages = ensure_mapping(block, "storages");
-    match storages.get(&entry.name) {
-        None => {
-            let mut value = entry.value.clone();
-            let is_needed = |field: &str| {
-                field == entry.kind() || field == "verifyTLS" && !entry.verifies_tls()
-            };
-            if let Some(fields) = value.as_object_mut() {
-                fields.retain(|field, _| rules.crd_has_field(field) || is_needed(field));
-            }
-            storages.insert(entry.name.clone(), value);
-            Ok(())
-        }
-        Some(value)
-            if is_equivalent(
-                &Storage {
-                    name: entry.name.clone(),
-                    value: value.clone(),
-                },
-                entry,
-            ) =>
-        {
-            Ok(())
-        }
-        Some(_) => {
-            let message = format!(
-                "the cluster already has a storage `{}` with other settings",
-                entry.name
-            );
-            Err(Finding::refuse("storage-taken", message).hint("rename the target in leeward.yaml"))
+    for (index, schedule) in moved.iter().enumerate() {
+        let mut others = moved[index + 1..].iter().chain(&existing);
+        if others.any(|other| cron::can_coincide(&schedule.cron, &other.cron)) {
+            return true;
         }
     }
+
+    false
+}
+
+/// Adds a storage to `block`, the raw `spec.backup`, or reuses an equivalent one of the same name.
+fn add_storage(block: &mut Value, entry: &Storage, rules: VersionRules) -> Result<(), Finding> {
+    let storages = ensure_mapping(block, "storages");
+    if let Some(value) = storages.get(&entry.name) {
+        let existing = Storage {
+            name: entry.name.clone(),
+            value: value.clone(),
+        };
+        if is_equivalent(&existing, entry) {
+            return Ok(());
+        }
+
+        let message = format!(
+            "the cluster already has a storage `{}` with other settings",
+            entry.name
+        );
+        return Err(
+            Finding::refuse("storage-taken", message).hint("rename the target in leeward.yaml")
+        );
+    }
+
+    // Drop the fields that this operator's CRD lacks, unless the storage cannot work without them.
+    // Those stay, so that the safety check for unsupported fields refuses the plan.
+    let is_essential = |field: &str| {
+        let is_connection_block = field == entry.kind();
+        let disables_tls_check = field == "verifyTLS" && !entry.verifies_tls();
+        is_connection_block || disables_tls_check
+    };
+    let mut value = entry.value.clone();
+    if let Some(fields) = value.as_object_mut() {
+        fields.retain(|field, _| rules.crd_has_field(field) || is_essential(field));
+    }
+
+    storages.insert(entry.name.clone(), value);
+    Ok(())
 }
 
 /// Returns whether two storages have the same location, credentials and TLS settings.
@@ -185,6 +187,7 @@ fn move_schedule(
 
     for entry in entries.filter_map(Value::as_object_mut) {
         if entry.get("name").and_then(Value::as_str) == Some(&schedule.name) {
+            // Record the user's own retention, not the short one of an earlier move to volumes.
             retention::restore_after_buffer(entry, &subject.history);
             original_retention = entry
                 .get("retention")
@@ -223,11 +226,16 @@ fn move_pitr(
         return Ok(());
     };
 
-    let must_move = binlogs.must_move(affected);
-    if binlogs.is_enabled() && (request.action == Action::Buffer || must_move) {
+    let is_buffer = request.action == Action::Buffer;
+    if !is_buffer && !binlogs.must_move(affected) {
+        return Ok(());
+    }
+
+    if binlogs.is_enabled() {
         ensure_mapping(&mut draft.block, "pitr").insert("enabled".to_owned(), Value::Bool(false));
     }
-    if request.action == Action::Buffer || !must_move {
+    // Volumes cannot hold binlogs, so a buffer gets no storage for them.
+    if is_buffer {
         return Ok(());
     }
 
@@ -237,7 +245,8 @@ fn move_pitr(
         .unwrap_or(&backup.storages[&subject.storage]);
     let mut entry = cluster_target.binlog_storage(failed)?;
 
-    // An existing storage may already have a `NAME-binlogs` companion with older binlogs.
+    // If the target is one of the cluster's own storages, the name `TARGET-binlogs` may already
+    // belong to a storage with other settings. The incident id then makes the name unique.
     let is_taken =
         |existing: &Storage| existing.name == entry.name && !is_equivalent(existing, &entry);
     if cluster_target.is_listed() && backup.storages.values().any(is_taken) {

@@ -5,6 +5,7 @@ use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand, placeholder
 
 /// Returns the command that proposes stage protect of an incident again. The incident records its storage and target.
 pub fn protect_command(incident: &Incident) -> SuggestedCommand {
+    // For a key rotation, `to.target` is the new Secret, or empty if the Secret keeps its name.
     let has_new_secret = incident.action == Action::Rotate && !incident.to.target.is_empty();
 
     SuggestedCommand::leeward(Subcommand::Propose)

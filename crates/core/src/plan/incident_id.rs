@@ -57,10 +57,7 @@ pub fn generate_incident_id(
 
 /// Returns the next free id in the series `minio-a-1122`, `minio-a-1122-2`, `minio-a-1122-3`.
 pub(super) fn next_id(id: &str, taken: &BTreeSet<&str>) -> String {
-    // A suffix of up to two digits is a counter. A longer one is the date.
-    let split = id.rsplit_once('-').filter(|(_, number)| number.len() < 3);
-    let with_counter = split.and_then(|(stem, number)| Some((stem, number.parse::<u32>().ok()?)));
-    let (stem, mut number) = with_counter.unwrap_or((id, 1));
+    let (stem, mut number) = split_counter(id).unwrap_or((id, 1));
     loop {
         number += 1;
         let suffix = format!("-{number}");
@@ -70,6 +67,18 @@ pub(super) fn next_id(id: &str, taken: &BTreeSet<&str>) -> String {
             return next;
         }
     }
+}
+
+/// Splits `minio-a-1122-2` into `minio-a-1122` and 2. Returns `None` if the id has no counter.
+fn split_counter(id: &str) -> Option<(&str, u32)> {
+    // A longer suffix is the date.
+    const MAX_COUNTER_DIGITS: usize = 2;
+
+    let (stem, suffix) = id.rsplit_once('-')?;
+    if suffix.len() > MAX_COUNTER_DIGITS {
+        return None;
+    }
+    Some((stem, suffix.parse().ok()?))
 }
 
 #[cfg(test)]

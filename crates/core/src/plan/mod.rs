@@ -3,7 +3,9 @@
 //! For each cluster, `stage` computes the desired backup spec, `changes` lists the differences, and `guard` checks that
 //! they are safe. A plan is about values only: [`crate::render`] turns it into files.
 //!
-//! "The base" is the Git revision that the change will be merged into. It can already have an earlier stage of the incident.
+//! "The base" is the Git revision that the change will be merged into. It can already have an
+//! earlier stage of the incident. "The overlay" is the kustomize patch that holds all of the
+//! incident's changes. A [`PlanSubject`] is one cluster with the data needed to plan for it.
 
 mod affected;
 mod binlogs;
@@ -158,10 +160,10 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
     let findings = check_cluster(request, &subject, &desired);
     let effect = merge_effect(request.stage, &subject.current.backup, &desired);
 
-    // Point-in-time recovery is not paused if the user's own manifests have turned it off since.
-    let is_pitr_enabled =
-        desired.backup.pitr.enabled || !subject.without_overlay.backup.pitr.enabled;
-    let state = IncidentState::at_stage(&desired.incident, request.stage, is_pitr_enabled);
+    // The incident only pauses point-in-time recovery if the user's own manifests have it on.
+    let is_pitr_paused =
+        subject.without_overlay.backup.pitr.enabled && !desired.backup.pitr.enabled;
+    let state = IncidentState::at_stage(&desired.incident, request.stage, !is_pitr_paused);
     ClusterPlan {
         cluster: subject.without_overlay,
         rules: subject.rules,
@@ -189,6 +191,7 @@ fn check_cluster(
         Stage::Cleanup => stage::cleanup::check(request, subject, desired),
     };
 
+    // Since the first stage was merged, someone may have added a schedule on the old storage.
     if subject.incident_in_base.is_some() && matches!(request.stage, Stage::Resume | Stage::Cleanup)
     {
         let history: Vec<Incident> = subject
@@ -217,8 +220,8 @@ fn merge_effect(stage: Stage, current: &BackupSpec, desired: &DesiredState) -> V
         return effect;
     }
 
-    // The diff does not support removals, so fall back to the stage's own changes. In a cleanup, all of those except
-    // the removals are already in effect.
+    // `diff_specs` fails if something was removed, so fall back to the changes of the overlay.
+    // At cleanup, the base already has all of these except the removal of storages.
     let mut effect = desired.changes.clone();
     if stage == Stage::Cleanup {
         effect.retain(|change| matches!(change, BackupChange::RemoveStorage { .. }));

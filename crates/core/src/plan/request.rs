@@ -1,6 +1,9 @@
 //! The input of planning: the user's request, and the facts about each cluster.
 //!
 //! The recovery workflow collects them from the options, Git and, if available, the API server.
+//!
+//! The base is the branch that is deployed, and a root is a deployed kustomization in it. The
+//! overlay is the patch that leeward adds to a root for an incident.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -115,8 +118,8 @@ pub enum StorageRecovery {
 impl PriorStorageFailure {
     /// Returns whether `storage` has the same endpoint and bucket, regardless of its name.
     pub fn matches(&self, storage: &Storage) -> bool {
-        let is_bucket = self.bucket.is_none() || self.bucket.as_deref() == storage.bucket();
-        storage.endpoint() == self.endpoint && is_bucket
+        let matches_bucket = self.bucket.is_none() || self.bucket.as_deref() == storage.bucket();
+        storage.endpoint() == self.endpoint && matches_bucket
     }
 }
 

@@ -30,6 +30,7 @@ pub(super) fn restore_after_buffer(schedule: &mut Map<String, Value>, history: &
 
     schedule.retain(|field, _| field != "retention" && field != "keep");
     if !moved.original_retention.is_null() {
+        // The record holds either the number from `keep` or the whole `retention` block.
         let field = if moved.original_retention.is_number() {
             "keep"
         } else {
@@ -46,7 +47,10 @@ pub(super) fn set_retention(
     requested: Option<u32>,
     rules: VersionRules,
 ) {
-    let requested = requested.or((action == Action::Buffer).then_some(DEFAULT_BUFFER_RETENTION));
+    let requested = match requested {
+        None if action == Action::Buffer => Some(DEFAULT_BUFFER_RETENTION),
+        other => other,
+    };
     if rules.crd_has_field("retention") {
         write_retention_block(schedule, action, requested);
     } else if let Some(count) = requested {
@@ -68,7 +72,7 @@ fn write_retention_block(
         .get("keep")
         .and_then(Value::as_u64)
         .filter(|count| *count > 0);
-    let field = |name: &str| {
+    let original_field = |name: &str| {
         original
             .as_ref()
             .and_then(|original| original.get(name))
@@ -77,21 +81,21 @@ fn write_retention_block(
 
     let Some(count) = requested
         .map(Value::from)
-        .or_else(|| field("count"))
+        .or_else(|| original_field("count"))
         .or_else(|| keep.map(Value::from))
     else {
+        // The schedule keeps all backups.
         return;
     };
 
     // A buffer must delete from storage. From 1.19 on, its volumes have no owner reference, so nothing else removes them
     // (docs/operator.md 3).
     let delete = if action == Action::Buffer {
-        None
+        Value::Bool(true)
     } else {
-        field("deleteFromStorage")
+        original_field("deleteFromStorage").unwrap_or(Value::Bool(true))
     };
-    let kind = field("type").unwrap_or_else(|| json!("count"));
-    let delete = delete.unwrap_or(Value::Bool(true));
+    let kind = original_field("type").unwrap_or_else(|| json!("count"));
     schedule.insert(
         "retention".to_owned(),
         json!({"type": kind, "count": count, "deleteFromStorage": delete}),
@@ -106,7 +110,8 @@ pub(super) fn check_pruning_resumes(
     desired: &DesiredState,
 ) -> Option<Finding> {
     let resumes_pruning = |schedule: &&Schedule| {
-        subject.current.backup.schedule(&schedule.name).is_none() && schedule.retention().1
+        let is_renamed = subject.current.backup.schedule(&schedule.name).is_none();
+        is_renamed && schedule.prunes_data()
     };
     let names: Vec<&str> = desired
         .backup

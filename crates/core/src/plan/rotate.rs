@@ -11,13 +11,14 @@ use super::desired::BackupDraft;
 use super::request::{PlanSubject, StageRequest};
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
-use crate::model::incident::{IncidentTarget, REVISION_ANNOTATION};
+use crate::model::incident::REVISION_ANNOTATION;
 
+/// Edits the draft for the keys in `request.new_secret`, or else for new keys in the same Secret.
 pub(super) fn rotate_keys(
     request: &StageRequest,
     subject: &PlanSubject,
     affected: &AffectedSet,
-    draft: BackupDraft,
+    mut draft: BackupDraft,
 ) -> Result<BackupDraft, Finding> {
     let failed = &subject.without_overlay.backup.storages[&subject.storage];
     let Some(old_secret) = failed.credentials_secret() else {
@@ -28,23 +29,13 @@ pub(super) fn rotate_keys(
         return Err(Finding::refuse("secret-absent", message));
     };
 
-    let to = IncidentTarget {
-        storages: affected.storages.clone(),
-        ..draft.to
-    };
+    // Backups stay where they are, so the affected storages are also the destination.
+    draft.to.storages.clone_from(&affected.storages);
     match request.new_secret.as_deref() {
-        Some(new_secret) if new_secret != old_secret => Ok(switch_secret(
-            subject,
-            affected,
-            new_secret,
-            BackupDraft { to, ..draft },
-        )),
-        _ => Ok(restart_collector(
-            request,
-            subject,
-            affected,
-            BackupDraft { to, ..draft },
-        )),
+        Some(new_secret) if new_secret != old_secret => {
+            Ok(switch_secret(subject, affected, new_secret, draft))
+        }
+        _ => Ok(restart_collector(request, subject, affected, draft)),
     }
 }
 
@@ -78,7 +69,7 @@ fn switch_secret(
     new_secret: &str,
     mut draft: BackupDraft,
 ) -> BackupDraft {
-    let kind = |name: &str| {
+    let storage_type = |name: &str| {
         subject
             .without_overlay
             .backup
@@ -89,9 +80,11 @@ fn switch_secret(
     };
 
     for name in &affected.storages {
-        draft.block["storages"][name][kind(name)]["credentialsSecret"] = json!(new_secret);
+        // The settings are in a block that is named after the type, such as `s3`.
+        draft.block["storages"][name][storage_type(name)]["credentialsSecret"] = json!(new_secret);
     }
 
+    // A rotation records the new Secret as its target.
     new_secret.clone_into(&mut draft.to.target);
     if let Some(binlogs) = BinlogDestination::find(subject)
         && affected.contains(binlogs.storage)

@@ -21,13 +21,14 @@ pub(super) fn original_name<'a>(name: &'a str, history: &'a [Incident]) -> &'a s
 
 /// Returns `<original>-<incident>`, shortened to fit.
 pub(super) fn name_during_incident(original: &str, incident: &IncidentId) -> String {
-    let limit = SCHEDULE_NAME_MAX - incident.as_str().len() - 1;
+    let limit = SCHEDULE_NAME_MAX - incident.as_str().len() - "-".len();
     format!("{}-{incident}", shorten_name(original, limit))
 }
 
 /// Returns `name` if it has at most `limit` bytes, or else its start and a checksum.
 ///
-/// Dropping the suffixes of earlier incidents instead could repeat a name by which the operator still counts old backups.
+/// The checksum keeps the result unique. Cutting `daily-inc1` down to `daily` would bring back a
+/// name that old backups still have, and retention would prune them.
 pub(super) fn shorten_name(name: &str, limit: usize) -> String {
     if name.len() <= limit {
         return name.to_owned();
@@ -35,6 +36,8 @@ pub(super) fn shorten_name(name: &str, limit: usize) -> String {
 
     let checksum = format!("-{:08x}", crc32fast::hash(name.as_bytes()));
     let start = &name[..name.floor_char_boundary(limit.saturating_sub(checksum.len()))];
+
+    // Cut at the last hyphen, so that no partial word remains.
     let words = start.rsplit_once('-').map_or(start, |(words, _)| words);
     format!("{words}{checksum}")
 }

@@ -9,7 +9,7 @@ use super::flux::FluxKustomization;
 use super::revision::ContainsChange;
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
-use crate::model::object::{Object, ObjectId};
+use crate::model::object::Object;
 use crate::model::shell::kubectl_command;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
@@ -25,6 +25,7 @@ pub enum ControllerState<'a> {
         name: &'a str,
         manifest: &'a serde_json::Value,
     },
+    /// The request for the object failed.
     Unread(&'a str, &'a RequestError),
     /// Neither Git nor the live cluster names a controller.
     Unknown,
@@ -72,15 +73,10 @@ pub fn check_applied(
             let message = format!(
                 "`{name}` on this cluster applies another folder, or to another cluster, than Git says"
             );
-            let ObjectId {
-                kind,
-                name,
-                namespace,
-                ..
-            } = Object::new((*manifest).clone()).id;
-
-            let describe = namespace
-                .and_then(|namespace| kubectl_command("describe", &kind, &name, Some(&namespace)));
+            let id = Object::new((*manifest).clone()).id;
+            let describe = id.namespace.as_deref().and_then(|namespace| {
+                kubectl_command("describe", &id.kind, &id.name, Some(namespace))
+            });
             Check::failed(CheckName::Applied, message).optional_hint(describe)
         }
         ControllerState::Unread(name, error) => {

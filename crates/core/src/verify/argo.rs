@@ -62,18 +62,20 @@ impl<'a> ArgoApplication<'a> {
             .object
             .pointer("/spec/sources")
             .and_then(Value::as_array);
-        let found = match sources.and_then(|sources| sources.iter().position(is_root_source)) {
+
+        // With several sources, `revisions` has one entry per source, in the same order.
+        let revision = match sources.and_then(|sources| sources.iter().position(is_root_source)) {
             Some(index) => section["revisions"].get(index).and_then(Value::as_str),
             None => section["revision"].as_str(),
         };
-        let found = found.filter(|revision| !revision.is_empty())?;
+        let revision = revision.filter(|revision| !revision.is_empty())?;
 
         // With the source hydrator, the status names a generated commit. Map it back to the original one.
         let hydrated = &self.object["status"]["sourceHydrator"]["lastSuccessfulOperation"];
-        if hydrated["hydratedSHA"] == found {
+        if hydrated["hydratedSHA"] == revision {
             hydrated["drySHA"].as_str()
         } else {
-            Some(found)
+            Some(revision)
         }
     }
 
@@ -87,6 +89,7 @@ impl<'a> ArgoApplication<'a> {
         self.revision(self.object.pointer("/status/operationState/syncResult")?)
     }
 
+    /// Returns the revision of the newest entry in the history of successful syncs.
     fn deployed_revision(&self) -> Option<&'a str> {
         self.revision(self.latest_history_entry()?)
     }
@@ -109,6 +112,7 @@ impl<'a> ArgoApplication<'a> {
         deployed_at.max(time_at(self.object, "/status/operationState/finishedAt"))
     }
 
+    /// Passes if the last sync, the sync history or the last comparison shows the change.
     pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> ContainsChange) -> Check {
         let revision_has_change =
             |revision: Option<&str>| revision.and_then(commit_id).map(commit_has_change);
@@ -122,6 +126,7 @@ impl<'a> ArgoApplication<'a> {
         let sync_has_change =
             revision_has_change(self.synced_revision()) == Some(ContainsChange::Yes);
 
+        // The last sync applied the change.
         if sync_has_change && phase == "Succeeded" && self.sync_includes_cluster(operation) {
             return self.passed(
                 "synced",
@@ -130,6 +135,7 @@ impl<'a> ArgoApplication<'a> {
             );
         }
 
+        // An earlier sync applied it. If the last one failed, that is only mentioned.
         if revision_has_change(self.deployed_revision()) == Some(ContainsChange::Yes) {
             let check = self.passed(
                 "deployed",
@@ -149,6 +155,7 @@ impl<'a> ArgoApplication<'a> {
             };
         }
 
+        // The live objects already matched the change, so no sync was needed.
         let is_synced = text_at(self.object, "/status/sync/status") == "Synced";
         if is_synced
             && revision_has_change(self.compared_revision()) == Some(ContainsChange::Yes)
@@ -162,6 +169,7 @@ impl<'a> ArgoApplication<'a> {
             return Check::passed(CheckName::Applied, message);
         }
 
+        // The sync of the change failed, and no retry is under way.
         if sync_has_change && matches!(phase, "Failed" | "Error") && !is_syncing {
             let message = format!(
                 "{} does not apply {}{}",
@@ -249,8 +257,7 @@ impl<'a> ArgoApplication<'a> {
             Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"))
         };
         let compared = display_revision(self.compared_revision());
-        let error = condition(self.object, "ComparisonError");
-        let error = error
+        let error_suffix = condition(self.object, "ComparisonError")
             .map(|error| {
                 format!(
                     "; ComparisonError: {}",
@@ -261,7 +268,7 @@ impl<'a> ArgoApplication<'a> {
 
         if is_syncing {
             return waiting(format!(
-                "{name} syncs {}{error}",
+                "{name} syncs {}{error_suffix}",
                 display_revision(self.synced_revision().or(self.compared_revision()))
             ));
         }
@@ -273,26 +280,29 @@ impl<'a> ArgoApplication<'a> {
         }
 
         match revision_has_change(self.compared_revision()) {
-            Some(ContainsChange::Yes) => self.explain_out_of_sync(&error),
+            Some(ContainsChange::Yes) => self.explain_out_of_sync(&error_suffix),
             Some(ContainsChange::No) => waiting(format!(
-                "{name} is at {compared}, which does not have the change{error}"
+                "{name} is at {compared}, which does not have the change{error_suffix}"
             )),
             Some(ContainsChange::Unknown) => {
-                let message = format!("{name} is at {compared}, which is not in this clone{error}");
+                let message =
+                    format!("{name} is at {compared}, which is not in this clone{error_suffix}");
                 Check::cannot_tell(CheckName::Applied, message).hint(SuggestedCommand::git("fetch"))
             }
             None if self.compared_revision().is_some() => {
                 let message = format!("{name} is at {compared}, which is not a Git commit");
                 Check::cannot_tell(CheckName::Applied, message)
             }
-            None => waiting(format!("{name} was not compared with Git yet{error}")),
+            None => waiting(format!(
+                "{name} was not compared with Git yet{error_suffix}"
+            )),
         }
     }
 
     /// Handles a revision with the change that Argo CD has seen but not synced.
-    fn explain_out_of_sync(&self, error: &str) -> Check {
+    fn explain_out_of_sync(&self, error_suffix: &str) -> Check {
         let message = format!(
-            "{} is OutOfSync at {}{error}",
+            "{} is OutOfSync at {}{error_suffix}",
             self.name(),
             display_revision(self.compared_revision())
         );
@@ -300,6 +310,8 @@ impl<'a> ArgoApplication<'a> {
             .object
             .pointer("/spec/syncPolicy/automated")
             .filter(|automated| automated.is_object());
+
+        // An `automated` block turns automatic sync on, unless it has `enabled: false`.
         let is_automated = automated.is_some_and(|automated| automated["enabled"] != false);
 
         if is_automated {

@@ -129,10 +129,10 @@ fn no_backup_yet(storages: &[String], since: Option<Timestamp>, now: Timestamp) 
 
 fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> Check {
     let name = &backup.meta.name;
-    if let Some(since) = backup
-        .meta
-        .deleted
-        .filter(|_| backup.state != BackupState::Failed)
+
+    // For a failed backup, the cause of the failure matters more than its deletion.
+    if let Some(since) = backup.meta.deleted
+        && backup.state != BackupState::Failed
     {
         let earlier_state = if backup.state == BackupState::Succeeded {
             "Succeeded, and "
@@ -170,11 +170,11 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
                 failing.pod, failing.message
             );
             let check = if failing.is_permanent {
-                Check::failed
+                Check::failed(CheckName::Backup, message)
             } else {
-                Check::waiting
+                Check::waiting(CheckName::Backup, message)
             };
-            check(CheckName::Backup, message).optional_hint(failing.hint.as_ref())
+            check.optional_hint(failing.hint.as_ref())
         }
         None => with_pod_read_error(
             pods,
@@ -196,8 +196,11 @@ fn with_pod_read_error(pods: &BackupPods, check: Check) -> Check {
 
 fn explain_failure(backup: &BackupObject, pods: &BackupPods) -> Check {
     let name = &backup.meta.name;
+
+    // The operator leaves `status.error` empty when the Job fails, so the pods have to explain it.
     let details = match (backup.error.as_str(), pods.failing.first()) {
         ("", Some(failing)) => format!("; pod {}: {}", failing.pod, failing.message),
+        // `with_pod_read_error` adds the explanation below.
         ("", None) if pods.read_error.is_some() => String::new(),
         ("", None) => "; its pods are gone or say nothing".to_owned(),
         (error, Some(failing)) => {
@@ -229,20 +232,22 @@ pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
         BackupState::Suspended => "is Suspended: it waits for the cluster".to_owned(),
         state => format!("is {state}"),
     };
-    let tries = pods
+
+    // For example " of 11": the first try and ten retries.
+    let of_total = pods
         .backoff_limit
-        .map(|tries| format!(" of {}", tries + 1))
+        .map(|retries| format!(" of {}", retries + 1))
         .unwrap_or_default();
-    let pods = match (pods.failed, pods.running) {
+    let attempts = match (pods.failed, pods.running) {
         (0, 0) => String::new(),
         (0, _) => ", its pod runs".to_owned(),
-        (1, 0) => format!(", 1 try{tries} failed"),
-        (1, _) => format!(", 1 try{tries} failed, the next runs"),
-        (failed, 0) => format!(", {failed} tries{tries} failed"),
-        (failed, _) => format!(", {failed} tries{tries} failed, the next runs"),
+        (1, 0) => format!(", 1 try{of_total} failed"),
+        (1, _) => format!(", 1 try{of_total} failed, the next runs"),
+        (failed, 0) => format!(", {failed} tries{of_total} failed"),
+        (failed, _) => format!(", {failed} tries{of_total} failed, the next runs"),
     };
 
-    state + &pods
+    state + &attempts
 }
 
 /// Returns how long a backup took: ` in 4 min 12 s`.
@@ -313,8 +318,9 @@ mod tests {
             BackupPods::default(),
         ));
         let message = "`b1` Succeeded in 4 min 12 s, s3://b/c1-x-full".to_owned();
-
         assert_eq!(succeeded, (Outcome::Passed, message, None));
+
+        // The cause comes from `status.error` or, if that is empty, from a pod.
         let error = json!({"state": "Failed", "error": "running deadline seconds exceeded"});
         let message = "`b1` Failed: running deadline seconds exceeded".to_owned();
         let hint = Some("--test-backup".to_owned());
@@ -436,8 +442,11 @@ mod tests {
 
         assert_eq!((outcome, message.as_str()), (Outcome::CannotTell, expected));
         assert_eq!(hint.as_deref(), Some("--test-backup"));
+
+        // The commit is dated after the time of the check.
         let skew_note = "no backup was made on `minio-b-daily` since the change at 2026-11-22T10:15:00Z, which is in the future for this machine's clock: until then, only a backup of `--test-backup` counts";
-        assert_eq!(check_since("2026-11-22T10:15:00Z").1, skew_note);
+        let (_, message, _) = check_since("2026-11-22T10:15:00Z");
+        assert_eq!(message, skew_note);
 
         let error = RequestError::new(ErrorReason::Forbidden, "user `ci` may not `create` it")
             .hint("grant verb `create`");

@@ -21,7 +21,8 @@ pub fn binlog_key_prefix(storage: &Storage) -> String {
     }
 }
 
-/// Refines the `passed` check of the collector with the object keys of the binlogs on `storage`.
+/// Takes the collector check that has `passed` so far, and fails it if the oldest binlog on
+/// `storage` is newer than every backup. If there are no keys to examine, it only adds a remark.
 pub fn check_binlog_coverage(
     passed: Check,
     storage: &Storage,
@@ -41,7 +42,7 @@ pub fn check_binlog_coverage(
     };
 
     let prefix = binlog_key_prefix(storage);
-    let Some(first_event) = keys
+    let Some(first_event_second) = keys
         .iter()
         .filter_map(|key| parse_start_time(key, &prefix))
         .min()
@@ -56,14 +57,14 @@ pub fn check_binlog_coverage(
             && backup
                 .meta
                 .created
-                .is_some_and(|created| created.as_second() >= first_event)
+                .is_some_and(|created| created.as_second() >= first_event_second)
     });
 
     if covers_a_backup {
         return passed;
     }
 
-    let start = Timestamp::from_second(first_event).unwrap_or(now);
+    let start = Timestamp::from_second(first_event_second).unwrap_or(now);
     let message = format!(
         "binlogs on `{}` begin at {start}, after every backup there: no restore can use them",
         storage.name

@@ -13,11 +13,14 @@ use crate::model::backup::Storage;
 use crate::model::live::RequestError;
 
 const SECRET_NAME_POINTER: &str = "/valueFrom/secretKeyRef/name";
-/// Log lines that show that the storage responded: at startup since operator 1.17, at startup before that, and at each
-/// upload. Until then, a running collector can hang for minutes, because it makes ten attempts without a timeout.
+/// Log lines that show that the storage responded. Before one appears, a running collector can hang
+/// for minutes, because it makes ten attempts without a timeout.
 const CONNECTED_LOG_LINES: [&str; 3] = [
+    // At startup, from operator 1.17 on.
     "initializing collector",
+    // At startup, in older versions.
     "run binlog collector",
+    // At each upload. The first letter is left out to match both "Reading" and "reading".
     "eading binlogs from pxc",
 ];
 /// How long the collector has to run to count as stable. This matches the kubelet's first restart delay.
@@ -101,7 +104,7 @@ pub fn check_collector(
 }
 
 /// Explains why a correctly configured Deployment is not available.
-fn check_unavailable(name: &str, message: &str, pod: &CollectorPod) -> Check {
+fn check_unavailable(name: &str, problem: &str, pod: &CollectorPod) -> Check {
     let waiting = |message: String| Check::waiting(CheckName::Collector, message);
     match pod {
         CollectorPod::Down(Some(failure)) if failure.is_permanent => Check::failed(
@@ -115,7 +118,7 @@ fn check_unavailable(name: &str, message: &str, pod: &CollectorPod) -> Check {
         } => waiting(format!("`{name}`: {}", failure.message)),
         CollectorPod::Unread(error) => {
             let check = waiting(format!(
-                "`{name}` {message}; why was not read: {}",
+                "`{name}` {problem}; why was not read: {}",
                 error.message
             ));
             check.optional_hint(error.hint.as_ref())
@@ -125,7 +128,7 @@ fn check_unavailable(name: &str, message: &str, pod: &CollectorPod) -> Check {
         | CollectorPod::Up {
             previous_failure: None,
             ..
-        } => waiting(format!("`{name}` {message}")),
+        } => waiting(format!("`{name}` {problem}")),
     }
 }
 
@@ -134,17 +137,17 @@ fn check_available(name: &str, storage: &Storage, pod: &CollectorPod) -> Check {
     let waiting = |message: String| Check::waiting(CheckName::Collector, message);
     match pod {
         CollectorPod::Up {
-            uptime: age,
-            reached_storage: answered,
+            uptime,
+            reached_storage,
             ..
-        } if *age >= MIN_COLLECTOR_UPTIME => match answered {
+        } if *uptime >= MIN_COLLECTOR_UPTIME => match reached_storage {
             Ok(true) => Check::passed(
                 CheckName::Collector,
                 format!("`{name}` runs and uploads to `{}`", storage.name),
             ),
             Ok(false) => waiting(format!(
                 "`{name}` has been running for {} s, but `{}` has not answered it yet",
-                age.as_secs(),
+                uptime.as_secs(),
                 storage.name
             )),
             Err(error) => Check::unread(
@@ -154,24 +157,25 @@ fn check_available(name: &str, storage: &Storage, pod: &CollectorPod) -> Check {
             ),
         },
         CollectorPod::Up {
-            uptime: age,
-            previous_failure: before,
+            uptime,
+            previous_failure,
             ..
         } => {
-            let age = age.as_secs().max(0);
-            let min_uptime = MIN_COLLECTOR_UPTIME.as_secs();
-            let before = before
-                .as_ref()
-                .map(|failure| format!("{}; it has been running again", failure.message));
-            let message = before.map_or_else(
-                || format!("`{name}` has been running"),
-                |before| format!("`{name}`: {before}"),
-            );
+            let seconds = uptime.as_secs().max(0);
+            let min_seconds = MIN_COLLECTOR_UPTIME.as_secs();
+            let status = match previous_failure {
+                Some(failure) => {
+                    format!("`{name}`: {}; it has been running again", failure.message)
+                }
+                None => format!("`{name}` has been running"),
+            };
 
             waiting(format!(
-                "{message} for {age} s; it has to run for {min_uptime} s, because it stops if its storage refuses it"
+                "{status} for {seconds} s; it has to run for {min_seconds} s, because it stops if \
+                 its storage refuses it"
             ))
         }
+        // The Deployment's status lags behind its pod. `check_unavailable` decides once it catches up.
         CollectorPod::Down(Some(failure)) => waiting(format!("`{name}`: {}", failure.message)),
         CollectorPod::Down(None) => waiting(format!("`{name}` has a pod that is not running yet")),
         CollectorPod::None => waiting(format!(
@@ -242,7 +246,8 @@ fn rollout_problem(deployment: &Value) -> Option<&'static str> {
 
     let updated = count("/status/updatedReplicas");
     let available = count("/status/availableReplicas");
-    if updated < expected || count("/status/replicas") > updated {
+    let has_old_pods = count("/status/replicas") > updated;
+    if updated < expected || has_old_pods {
         return Some("is being rolled out");
     }
 
@@ -259,6 +264,10 @@ mod tests {
 
     const BUCKET: &str = "b/pxc/binlogs";
     const ENDPOINT: &str = "https://minio.b.example:9000";
+
+    // The number of available replicas.
+    const AVAILABLE: u32 = 1;
+    const UNAVAILABLE: u32 = 0;
 
     fn deployment(secret: &str, endpoint: &str, bucket: &str, ready: u32) -> Value {
         let env = json!([
@@ -291,18 +300,25 @@ mod tests {
         ))
     }
 
-    fn up(seconds: i64, before: Option<CollectorFailure>) -> CollectorPod {
+    fn running_for(seconds: i64, previous_failure: Option<CollectorFailure>) -> CollectorPod {
         CollectorPod::Up {
             uptime: SignedDuration::from_secs(seconds),
-            previous_failure: before,
+            previous_failure,
             reached_storage: Ok(true),
         }
     }
 
-    fn failure(is_permanent: bool) -> CollectorFailure {
+    fn permanent_failure() -> CollectorFailure {
         CollectorFailure {
             message: "pod x: the key may not write".to_owned(),
-            is_permanent,
+            is_permanent: true,
+        }
+    }
+
+    fn transient_failure() -> CollectorFailure {
+        CollectorFailure {
+            is_permanent: false,
+            ..permanent_failure()
         }
     }
 
@@ -339,7 +355,7 @@ mod tests {
             "keys-b",
             "https://MINIO.b.example:9000/",
             "b/pxc/binlogs/",
-            1,
+            AVAILABLE,
         );
         let runs = (
             Outcome::Passed,
@@ -347,7 +363,7 @@ mod tests {
         );
 
         assert_eq!(
-            run_check(&CollectorDeployment::Found(&good, up(10, None))),
+            run_check(&CollectorDeployment::Found(&good, running_for(10, None))),
             runs
         );
 
@@ -365,18 +381,26 @@ mod tests {
                 "`c1-pitr` still uploads to `b/other`, not to `b/pxc/binlogs`",
             ),
         ] {
-            for pod in [up(600, None), CollectorPod::Down(Some(failure(true)))] {
+            for pod in [
+                running_for(600, None),
+                CollectorPod::Down(Some(permanent_failure())),
+            ] {
                 let state = run_check(&CollectorDeployment::Found(
-                    &deployment(secret, endpoint, bucket, 1),
+                    &deployment(secret, endpoint, bucket, AVAILABLE),
                     pod,
                 ));
                 assert_eq!(state, (Outcome::Waiting, message.to_owned()));
             }
         }
 
-        let silent = json!({"spec": {"template": {"spec": {"containers": [{"name": "pitr"}]}}}});
+        let without_variables =
+            json!({"spec": {"template": {"spec": {"containers": [{"name": "pitr"}]}}}});
         assert_eq!(
-            run_check(&CollectorDeployment::Found(&silent, up(600, None))).0,
+            run_check(&CollectorDeployment::Found(
+                &without_variables,
+                running_for(600, None)
+            ))
+            .0,
             Outcome::Waiting,
             "missing variables must not pass"
         );
@@ -389,59 +413,68 @@ mod tests {
             "`c1-pitr` runs and uploads to `minio-b-binlogs`".to_owned(),
         );
         assert_eq!(
-            check_with_pod(1, up(4200, Some(failure(true)))),
+            check_with_pod(AVAILABLE, running_for(4200, Some(permanent_failure()))),
             runs,
             "an old crash is ignored"
         );
 
         let waits = |message: &str| (Outcome::Waiting, message.to_owned());
         let young = "`c1-pitr` has been running for 3 s; it has to run for 10 s, because it stops if its storage refuses it";
-        assert_eq!(check_with_pod(1, up(3, None)), waits(young));
+        assert_eq!(
+            check_with_pod(AVAILABLE, running_for(3, None)),
+            waits(young)
+        );
 
         let again = "`c1-pitr`: pod x: the key may not write; it has been running again for 3 s; it has to run for 10 s, because it stops if its storage refuses it";
-        assert_eq!(check_with_pod(1, up(3, Some(failure(true)))), waits(again));
         assert_eq!(
-            check_with_pod(0, CollectorPod::Down(Some(failure(true)))),
+            check_with_pod(AVAILABLE, running_for(3, Some(permanent_failure()))),
+            waits(again)
+        );
+        assert_eq!(
+            check_with_pod(UNAVAILABLE, CollectorPod::Down(Some(permanent_failure()))),
             (
                 Outcome::Failed,
                 "`c1-pitr`: pod x: the key may not write".to_owned()
             )
         );
         assert_eq!(
-            check_with_pod(0, CollectorPod::Down(Some(failure(false)))),
+            check_with_pod(UNAVAILABLE, CollectorPod::Down(Some(transient_failure()))),
             waits("`c1-pitr`: pod x: the key may not write")
         );
         assert_eq!(
-            check_with_pod(1, CollectorPod::Down(Some(failure(true)))).0,
+            check_with_pod(AVAILABLE, CollectorPod::Down(Some(permanent_failure()))).0,
             Outcome::Waiting,
             "the Deployment status lags"
         );
         assert_eq!(
-            check_with_pod(0, up(3, None)),
+            check_with_pod(UNAVAILABLE, running_for(3, None)),
             waits("`c1-pitr` has no ready pod")
         );
         assert_eq!(
-            check_with_pod(1, CollectorPod::None),
+            check_with_pod(AVAILABLE, CollectorPod::None),
             waits("`c1-pitr` is available, but none of its pods is listed")
         );
     }
 
     #[test]
     fn does_not_pass_before_the_storage_responds() {
-        let up = |answered| CollectorPod::Up {
+        let running_pod = |reached_storage| CollectorPod::Up {
             uptime: SignedDuration::from_mins(5),
             previous_failure: None,
-            reached_storage: answered,
+            reached_storage,
         };
         let silent =
             "`c1-pitr` has been running for 300 s, but `minio-b-binlogs` has not answered it yet"
                 .to_owned();
 
-        assert_eq!(check_with_pod(1, up(Ok(false))), (Outcome::Waiting, silent));
+        assert_eq!(
+            check_with_pod(AVAILABLE, running_pod(Ok(false))),
+            (Outcome::Waiting, silent)
+        );
         let error = RequestError::new(ErrorReason::Forbidden, "`ci` may not");
         let unread = "`c1-pitr` runs; its log was not read: `ci` may not".to_owned();
         assert_eq!(
-            check_with_pod(1, up(Err(error))),
+            check_with_pod(AVAILABLE, running_pod(Err(error))),
             (Outcome::CannotTell, unread)
         );
         assert!(!has_reached_storage(
@@ -466,13 +499,13 @@ mod tests {
         let error = RequestError::new(ErrorReason::Forbidden, "`ci` may not").hint("grant it");
         let unread = "`c1-pitr` is available; its pod was not read: `ci` may not".to_owned();
         assert_eq!(
-            check_with_pod(1, CollectorPod::Unread(error.clone())),
+            check_with_pod(AVAILABLE, CollectorPod::Unread(error.clone())),
             (Outcome::CannotTell, unread)
         );
 
         let waits = "`c1-pitr` has no ready pod; why was not read: `ci` may not".to_owned();
         assert_eq!(
-            check_with_pod(0, CollectorPod::Unread(error)),
+            check_with_pod(UNAVAILABLE, CollectorPod::Unread(error)),
             (Outcome::Waiting, waits)
         );
     }

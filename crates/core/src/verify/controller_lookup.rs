@@ -21,7 +21,7 @@ pub fn flux_source_ids(live: &LiveData) -> Vec<ObjectId> {
         .iter()
         .filter(|(id, _)| id.group == FLUX_KUSTOMIZE_GROUP);
     kustomizations
-        .filter_map(|(_, reading)| flux_source_id(reading.found()?))
+        .filter_map(|(_, read_result)| flux_source_id(read_result.found()?))
         .collect()
 }
 
@@ -46,7 +46,9 @@ fn non_empty(value: &Value) -> Option<&str> {
 }
 
 /// Returns the controller object that Git declares for the cluster, or else the one that the live cluster refers to.
-/// The result can borrow the object's display name from `name_buffer`.
+///
+/// [`ControllerState`] only borrows its display name. If Git declares no controller, the name is
+/// generated here, and stored in `name_buffer` so that it outlives the call.
 pub fn find_controller<'a>(
     live: &'a LiveData,
     desired: &'a DesiredCluster,
@@ -56,19 +58,22 @@ pub fn find_controller<'a>(
         return declared;
     }
 
-    let Some((id, reading)) = live.objects.iter().find(|(id, _)| is_controller_object(id)) else {
+    let Some((id, read_result)) = live.objects.iter().find(|(id, _)| is_controller_object(id))
+    else {
         return ControllerState::Unknown;
     };
 
     *name_buffer = id.to_string();
-    match reading {
+    match read_result {
         ReadResult::Found(object) => classify_controller(object, live, desired),
         ReadResult::Unread(error) => ControllerState::Unread(name_buffer, error),
         ReadResult::Absent(_) => ControllerState::Absent(name_buffer),
     }
 }
 
-/// Git can declare several owners of a root, one per site. The first that is active on this API server wins.
+/// Git can declare several controller objects (owners) for a folder, one per Kubernetes cluster.
+/// Returns the first that matches its live object, or that could not be read. Failing that, a
+/// mismatched owner is reported in preference to an absent one.
 fn find_declared_controller<'a>(
     live: &'a LiveData,
     desired: &'a DesiredCluster,

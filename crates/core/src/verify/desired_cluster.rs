@@ -1,7 +1,8 @@
 //! A cluster as Git declares it, and the comparison of its backup settings with the live object.
 //!
-//! The comparison previews Git against itself and takes the reported drift. That way it ignores the same things as
-//! `preview` does: defaults, fields that the operator writes, substituted variables and namespaces.
+//! The comparison reuses `leeward preview` with an empty change, so all that it reports is drift
+//! between Git and the live object. Like any preview, it ignores defaults, fields that the operator
+//! writes, substituted variables and namespaces.
 
 use std::collections::BTreeMap;
 
@@ -21,6 +22,7 @@ const BACKUP_POINTER: &str = "/spec/backup";
 /// A cluster as one commit builds it.
 #[derive(Debug)]
 pub struct DesiredCluster {
+    /// The deployed kustomization that contains the cluster.
     pub root: Root,
     /// The input of the preview: only the cluster's object, the same before and after.
     pub deployed: RootChange,
@@ -46,9 +48,10 @@ impl DesiredCluster {
         live: &LiveData,
         schemas: &BTreeMap<String, Value>,
     ) -> anyhow::Result<SpecComparison> {
+        let cluster_object = &self.deployed.after[0];
         let id = ObjectId {
             namespace: Some(self.namespace.clone()),
-            ..self.deployed.after[0].id.clone()
+            ..cluster_object.id.clone()
         };
         match live.objects.get(&id) {
             Some(ReadResult::Found(_)) => {}
@@ -103,6 +106,8 @@ impl DesiredCluster {
             .drift
             .iter()
             .filter(|change| is_backup_field(&change.pointer) && change.before.is_some());
+
+        // An unpredictable parent, such as `/spec`, makes the backup settings unpredictable too.
         let uncertain = object.unsure.iter().filter(|field| {
             is_backup_field(&field.pointer) || BACKUP_POINTER.starts_with(&field.pointer)
         });

@@ -68,11 +68,15 @@ impl ExpectedChange<'_> {
     pub fn collector_grace_end(&self, applied_at: Timestamp) -> Option<Timestamp> {
         let starts_collector = self.stage.has_reached(Stage::Resume)
             && self.backup_spec().active_pitr_storage().is_some();
-        starts_collector.then(|| {
+        if !starts_collector {
+            return None;
+        }
+
+        Some(
             applied_at
                 .saturating_add(COLLECTOR_GRACE_PERIOD)
-                .unwrap_or(applied_at)
-        })
+                .unwrap_or(applied_at),
+        )
     }
 
     /// Returns whether this is the stage of a planned move that sends the binlogs to the new storage.
@@ -89,12 +93,9 @@ impl ExpectedChange<'_> {
         let target = &self.incident.to;
         let mut secrets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
 
-        for name in target
-            .storages
-            .iter()
-            .chain([&target.binlogs])
-            .filter(|name| !name.is_empty())
-        {
+        // `binlogs` is empty if the binlogs do not move.
+        let storage_names = target.storages.iter().chain([&target.binlogs]);
+        for name in storage_names.filter(|name| !name.is_empty()) {
             let Some(storage) = self.backup_spec().storages.get(name) else {
                 continue;
             };

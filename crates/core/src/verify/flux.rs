@@ -77,6 +77,7 @@ impl FluxKustomization<'_> {
     }
 
     pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> ContainsChange) -> Check {
+        // `None` means that the revision is empty or not a Git commit.
         let revision_has_change = |revision: &str| commit_id(revision).map(commit_has_change);
         let ready = condition(self.object, "Ready");
         let applied = self.applied_revision();
@@ -86,6 +87,8 @@ impl FluxKustomization<'_> {
             _ => {}
         }
 
+        // Flux only records a revision as applied if every step succeeds. After a failed attempt,
+        // the reason tells whether the objects were applied anyway.
         let attempted = text_at(self.object, "/status/lastAttemptedRevision");
         if revision_has_change(attempted) == Some(ContainsChange::Yes)
             && let Some(ready) = ready.as_ref().filter(|ready| ready.status == "False")
@@ -222,10 +225,10 @@ impl FluxKustomization<'_> {
             return Some(check.optional_hint(resume_command(&["source", "git"], source)));
         }
 
-        let ready = condition(source, "Ready").filter(|ready| ready.status == "False");
-        let reason = ready
+        let not_ready = condition(source, "Ready").filter(|ready| ready.status == "False");
+        let reason = not_ready
             .as_ref()
-            .map(|ready| format!("; {}", describe_condition(ready)))
+            .map(|not_ready| format!("; {}", describe_condition(not_ready)))
             .unwrap_or_default();
         let fetched = if revision.is_empty() {
             "nothing yet".to_owned()
@@ -238,15 +241,16 @@ impl FluxKustomization<'_> {
         );
 
         // Waiting does not help if the commit's signature cannot be verified.
-        let is_refused = ready.is_some_and(|ready| {
-            ready.reason.contains("Verif") || ready.reason.contains("Signature")
+        // "Verif" matches both "Verify" and "Verification".
+        let has_bad_signature = not_ready.is_some_and(|condition| {
+            condition.reason.contains("Verif") || condition.reason.contains("Signature")
         });
-        let check = if is_refused {
-            Check::failed
+        let check = if has_bad_signature {
+            Check::failed(CheckName::Applied, message)
         } else {
-            Check::waiting
+            Check::waiting(CheckName::Applied, message)
         };
-        Some(check(CheckName::Applied, message).hint(Hint::switch("--reconcile")))
+        Some(check.hint(Hint::switch("--reconcile")))
     }
 }
 

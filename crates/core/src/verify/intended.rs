@@ -7,6 +7,9 @@ use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
 use crate::suggestion::{Hint, placeholder};
 
+/// How many drifted fields a message names. The rest are only counted.
+const MAX_LISTED_FIELDS: usize = 4;
+
 /// The result of comparing the live cluster with Git.
 #[derive(Debug, Clone, PartialEq)]
 pub enum SpecComparison {
@@ -51,20 +54,24 @@ pub fn check_intended(comparison: &SpecComparison, apply_status: ApplyStatus) ->
             Check::unread(CheckName::Intended, "the cluster's object", error)
         }
         SpecComparison::Compared {
-            drifted: missing,
+            drifted,
             unsure,
             summary,
         } => {
-            if missing.is_empty() {
+            if drifted.is_empty() {
                 return check_without_drift(unsure, summary);
             }
 
-            let fields: Vec<String> = missing.iter().take(4).map(describe_field).collect();
-            let more = missing.len().saturating_sub(fields.len());
-            let more = if more == 0 {
+            let fields: Vec<String> = drifted
+                .iter()
+                .take(MAX_LISTED_FIELDS)
+                .map(describe_field)
+                .collect();
+            let unlisted = drifted.len().saturating_sub(fields.len());
+            let more = if unlisted == 0 {
                 String::new()
             } else {
-                format!(" and {more} more")
+                format!(" and {unlisted} more")
             };
             let message = format!("the cluster differs from Git: {}{more}", fields.join(", "));
 
@@ -93,13 +100,13 @@ fn check_without_drift(unsure: &[(String, String)], summary: &str) -> Check {
     }
 }
 
-fn describe_field(missing: &DriftedField) -> String {
-    let by = missing
+fn describe_field(field: &DriftedField) -> String {
+    let by = field
         .changed_by
         .as_ref()
         .map(|by| format!(" ({by})"))
         .unwrap_or_default();
-    format!("`{}`{by}", missing.path)
+    format!("`{}`{by}", field.path)
 }
 
 #[cfg(test)]
@@ -107,13 +114,14 @@ mod tests {
     use super::*;
     use crate::verify::Outcome;
 
+    /// `drifted` has pairs of a path and who changed it. `unsure` has pairs of a path and a reason.
     fn run_check(
-        missing: &[(&str, Option<&str>)],
+        drifted: &[(&str, Option<&str>)],
         unsure: &[(&str, &str)],
         apply_status: ApplyStatus,
     ) -> (Outcome, String) {
         let owned = |text: &&str| (*text).to_owned();
-        let missing = missing
+        let drifted = drifted
             .iter()
             .map(|(path, by)| DriftedField {
                 path: owned(path),
@@ -127,7 +135,7 @@ mod tests {
             .collect();
         let check = check_intended(
             &SpecComparison::Compared {
-                drifted: missing,
+                drifted,
                 unsure,
                 summary: "2 storages".to_owned(),
             },
@@ -139,17 +147,17 @@ mod tests {
 
     #[test]
     fn drift_fails_after_the_sync_and_is_waited_for_before_it() {
-        let missing = [
+        let drifted = [
             ("spec.backup.schedule", Some("kubectl-edit, 2026-11-20")),
             ("spec.backup.pitr.enabled", None),
         ];
         let message = "the cluster differs from Git: `spec.backup.schedule` (kubectl-edit, 2026-11-20), `spec.backup.pitr.enabled`";
         assert_eq!(
-            run_check(&missing, &[], ApplyStatus::Applied),
+            run_check(&drifted, &[], ApplyStatus::Applied),
             (Outcome::Failed, message.to_owned())
         );
         assert_eq!(
-            run_check(&missing, &[], ApplyStatus::Unknown),
+            run_check(&drifted, &[], ApplyStatus::Unknown),
             (Outcome::Waiting, message.to_owned())
         );
 
@@ -172,7 +180,7 @@ mod tests {
 
     #[test]
     fn many_missing_fields_are_counted() {
-        let missing = [
+        let drifted = [
             ("a", None),
             ("b", None),
             ("c", None),
@@ -182,7 +190,7 @@ mod tests {
         ];
 
         assert_eq!(
-            run_check(&missing, &[], ApplyStatus::Applied).1,
+            run_check(&drifted, &[], ApplyStatus::Applied).1,
             "the cluster differs from Git: `a`, `b`, `c`, `d` and 2 more"
         );
     }

@@ -72,20 +72,23 @@ pub fn location_mismatch(
     };
 
     let prefix = destination_prefix(storage);
-    let name = format!("s3://{}/{}", parsed.bucket, parsed.path);
-    if name
+    let normalized = format!("s3://{}/{}", parsed.bucket, parsed.path);
+
+    // A subfolder does not count, because it can be the location of another storage.
+    let is_directly_in_prefix = normalized
         .strip_prefix(&prefix)
-        .is_none_or(|name| name.contains('/'))
-    {
+        .is_some_and(|backup_name| !backup_name.contains('/'));
+    if !is_directly_in_prefix {
         return Some(format!(
             "gives `{destination}` as its location, which is not below `{prefix}` of `{}`",
             storage.name
         ));
     }
 
-    let other = endpoint.filter(|endpoint| *endpoint != storage.endpoint())?;
+    // A backup that reports no endpoint is accepted.
+    let other_endpoint = endpoint.filter(|endpoint| *endpoint != storage.endpoint())?;
     Some(format!(
-        "gives `{other}` as its location, not `{}`",
+        "gives `{other_endpoint}` as its location, not `{}`",
         storage.endpoint()
     ))
 }
@@ -106,6 +109,7 @@ mod tests {
     use super::*;
     use crate::verify::Outcome;
 
+    /// The backup reports `destination` and `endpoint`. The storage in Git has `bucket` and `prefix`.
     fn run_check(
         destination: &str,
         endpoint: &str,
@@ -131,7 +135,7 @@ mod tests {
     #[test]
     fn requires_the_endpoint_and_the_exact_prefix_of_the_storage() {
         let endpoint = "https://minio.b.example:9000";
-        let other = "https://minio.a.example:9000";
+        let other_endpoint = "https://minio.a.example:9000";
         let passed = "it is on minio.b.example:9000, below s3://dr/prod/c1/".to_owned();
         for (bucket, prefix) in [("dr/prod/c1", ""), ("dr", "prod/c1"), ("dr/prod", "/c1/")] {
             assert_eq!(
@@ -159,7 +163,7 @@ mod tests {
         let message = "it gives `minio.a.example:9000` as its location, not `minio.b.example:9000`"
             .to_owned();
         assert_eq!(
-            run_check("s3://dr/prod/c1/x", other, "dr/prod/c1", ""),
+            run_check("s3://dr/prod/c1/x", other_endpoint, "dr/prod/c1", ""),
             (Outcome::Failed, message)
         );
 
@@ -168,10 +172,10 @@ mod tests {
             run_check("", endpoint, "dr", ""),
             (Outcome::Failed, message)
         );
-        assert_eq!(
-            run_check("s3://dr/c1-x-full", "", "dr", "").0,
-            Outcome::Passed
-        );
+
+        // The backup reports no endpoint.
+        let (outcome, _) = run_check("s3://dr/c1-x-full", "", "dr", "");
+        assert_eq!(outcome, Outcome::Passed);
     }
 
     #[test]

@@ -34,8 +34,11 @@ pub enum LockHolder {
 
 /// Runs the check. Returns `None` if the cluster uses no lock.
 ///
-/// `backups` must have been listed after the Lease was read, or a new holder would appear to be missing.
-/// `inspect_holder` gets the Backup that holds the lock. If there is none, it gets `None` and must read the Lease again.
+/// - `backups` must have been listed after the Lease was read, or a new holder would look missing.
+/// - `followed_backup` is the backup that `verify` waits for. It may hold the lock.
+/// - `inspect_holder(Some(backup))` looks at the Job of the Backup that holds the lock.
+/// - `inspect_holder(None)` is called if no such Backup exists. It must read the Lease again, and
+///   return [`LockHolder::Changed`] if the lock was released in the meantime.
 pub fn check_lock(
     lock: &BackupLock,
     backups: Result<&[BackupObject], &RequestError>,
@@ -55,6 +58,7 @@ pub fn check_lock(
     let backups = match backups {
         Ok(backups) => backups,
         Err(error) => {
+            // `Check::unread` completes the sentence with "was not read".
             let subject = format!(
                 "`{}` holds the backup lock; the list of backups",
                 lease.holder
@@ -93,6 +97,8 @@ fn held_by_finished_backup(
         "backup `{}` is {} and still holds the backup lock",
         backup.meta.name, backup.state
     );
+
+    // After a success, the Job is done and the operator may be about to release the lock.
     if backup.state == BackupState::Succeeded {
         return with_release_hint(lease, Check::waiting(CheckName::Lock, message));
     }
@@ -189,6 +195,7 @@ mod tests {
         }))
     }
 
+    /// Returns a Lease. `holder` is `<backup name>-<uid>`, and every backup here has the uid `u-1`.
     fn held_by(holder: &str) -> BackupLock {
         BackupLock::Found(LeaseState::from_value(&json!({
             "metadata": {"namespace": "pxc", "name": "pxc-c1-backup-lock"}, "spec": {"holderIdentity": holder},
@@ -233,13 +240,8 @@ mod tests {
         );
 
         let free = summary(Outcome::Passed, "no other backup holds the lock", None);
-        assert_eq!(
-            (
-                run_check(&BackupLock::Absent, &idle),
-                run_check(&held_by(""), &idle)
-            ),
-            (free.clone(), free)
-        );
+        assert_eq!(run_check(&BackupLock::Absent, &idle), free);
+        assert_eq!(run_check(&held_by(""), &idle), free);
         assert_eq!(
             run_check(&held_by("mine-u-1"), &idle),
             summary(Outcome::Passed, "`mine` holds the lock itself", None)
@@ -277,8 +279,8 @@ mod tests {
             &format!("{leaked}, and nothing releases it"),
             Some(RELEASE_COMMAND),
         );
-
         assert_eq!(run_check(&held_by("done-u-1"), &LockHolder::Idle), freed);
+
         let still_running =
             format!("{leaked}; its Job still runs: end it first, then release the lock");
         let stop_job = r#"kubectl patch job xb-done -n pxc --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;

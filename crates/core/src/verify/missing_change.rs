@@ -1,6 +1,12 @@
-//! Compares an incident's record with the `spec.backup` that Git builds. The live cluster is not involved.
+//! Checks that the changes recorded in `incident.yaml` are in the `spec.backup` that kustomize
+//! builds from Git ("the build"). The live cluster is not involved.
 //!
-//! The two can differ if someone edits the overlay or its base but leaves the record unchanged.
+//! For example, the record says that schedule `daily` moved to storage `minio-b`, but someone has
+//! since edited leeward's patch or the manifests under it. What to expect depends on the stage:
+//!
+//! - `protect`: backups use the new storage or keys. Point-in-time recovery (PITR) may be paused.
+//! - `resume`: PITR is on again, and uploads binlogs to the new storage.
+//! - `failback`: the schedules have their original names and storages again.
 
 use crate::model::backup::BackupSpec;
 use crate::model::incident::{Action, Incident, MovedSchedule, REVISION_ANNOTATION, Stage};
@@ -10,30 +16,40 @@ pub fn find_missing_change(incident: &Incident, spec: &BackupSpec) -> Option<Str
     schedule_mismatch(incident, spec)
         .or_else(|| pitr_mismatch(incident, spec))
         .or_else(|| storage_mismatch(incident, spec))
+        .or_else(|| secret_mismatch(incident, spec))
         .or_else(|| restart_annotation_mismatch(incident, spec))
 }
 
 fn schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     if incident.stage == Stage::Failback {
-        let is_restored = |moved: &&MovedSchedule| {
-            spec.schedule(&moved.original_name)
-                .is_some_and(|schedule| schedule.storage == moved.original_storage)
-        };
-        let unrestored = incident
-            .schedules
-            .iter()
-            .find(|moved| !is_restored(moved))?;
-
-        return Some(format!(
-            "the build has no schedule `{}` on `{}`, to which it returned",
-            unrestored.original_name, unrestored.original_storage
-        ));
+        restored_schedule_mismatch(incident, spec)
+    } else if incident.has_moved() {
+        moved_schedule_mismatch(incident, spec)
+    } else {
+        // A key rotation, and the first stage of a planned move, leave the schedules alone.
+        None
     }
+}
 
-    if !incident.has_moved() {
-        return None;
-    }
+/// Finds a schedule that does not have its original name and storage back.
+fn restored_schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
+    let is_restored = |moved: &MovedSchedule| {
+        spec.schedule(&moved.original_name)
+            .is_some_and(|schedule| schedule.storage == moved.original_storage)
+    };
+    let unrestored = incident
+        .schedules
+        .iter()
+        .find(|moved| !is_restored(moved))?;
 
+    Some(format!(
+        "the build has no schedule `{}` on `{}`, to which it returned",
+        unrestored.original_name, unrestored.original_storage
+    ))
+}
+
+/// Finds a schedule that lacks its new name, or that does not write to a new storage.
+fn moved_schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     for moved in &incident.schedules {
         let Some(schedule) = spec.schedule(&moved.new_name) else {
             return Some(format!(
@@ -54,14 +70,23 @@ fn schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     None
 }
 
+/// Returns whether an outage requires PITR to be off after stage `protect`.
+fn must_pause_pitr(incident: &Incident) -> bool {
+    match incident.action {
+        // A buffer writes backups to volumes, which is unsafe with PITR on.
+        Action::Buffer => incident.pitr.was_enabled,
+        // PITR may stay on if its storage is not among the failed ones.
+        Action::Failover => incident.moves_binlogs(),
+        // No storage has failed, so either setting is accepted.
+        Action::Rotate | Action::Move => false,
+    }
+}
+
 fn pitr_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
-    // PITR may stay on if the incident does not affect the binlog storage.
-    let affects_binlogs = incident.action == Action::Buffer || incident.moves_binlogs();
-    let was_on = incident.pitr.was_enabled && incident.action.is_outage() && affects_binlogs;
     let is_on = spec.pitr.enabled;
     let storage = spec.pitr.storage.as_deref().unwrap_or_default();
     match incident.stage {
-        Stage::Protect if was_on && is_on => {
+        Stage::Protect if must_pause_pitr(incident) && is_on => {
             Some("point-in-time recovery is on in the build".to_owned())
         }
         Stage::Resume if incident.moves_binlogs() && !is_on => {
@@ -77,65 +102,76 @@ fn pitr_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     }
 }
 
-/// Finds a new storage that is missing, or that does not use the Secret of a key rotation.
+/// Finds a new storage that is missing.
 fn storage_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
-    let to = &incident.to;
-    let backups = to.storages.iter().map(|name| (name, "backups"));
-    let binlogs = Some((&to.binlogs, "binlogs")).filter(|(name, _)| !name.is_empty());
-    if let Some((name, content)) = backups
-        .chain(binlogs)
-        .find(|(name, _)| !spec.storages.contains_key(*name))
-    {
-        return Some(format!(
-            "the build has no storage `{name}`, to which {content} were moved"
-        ));
+    for name in &incident.to.storages {
+        if !spec.storages.contains_key(name) {
+            return Some(format!(
+                "the build has no storage `{name}`, to which backups were moved"
+            ));
+        }
     }
 
-    // In a key rotation, `to.target` is the name of the new Secret, or empty if the name stays the same.
-    if !incident.has_new_keys() || to.target.is_empty() {
+    // The name is empty if the binlogs did not move.
+    let binlog_storage = &incident.to.binlogs;
+    if binlog_storage.is_empty() || spec.storages.contains_key(binlog_storage) {
         return None;
     }
 
-    let mut rotated = to
-        .storages
-        .iter()
-        .filter_map(|name| spec.storages.get(name));
-    let old = rotated.find(|storage| storage.credentials_secret() != Some(to.target.as_str()))?;
-    let secret = old.credentials_secret().unwrap_or_default();
-
     Some(format!(
-        "storage `{}` has Secret `{secret}` in the build, not `{}`",
-        old.name, to.target
+        "the build has no storage `{binlog_storage}`, to which binlogs were moved"
     ))
 }
 
-/// If a rotation keeps the Secret's name, the binlog collector uses the old keys until an annotation restarts it.
+/// Finds a storage that does not use the new Secret of a key rotation.
+fn secret_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
+    let new_secret = incident.new_secret_in_use()?;
+
+    let mut rotated = incident
+        .to
+        .storages
+        .iter()
+        .filter_map(|name| spec.storages.get(name));
+    let outdated = rotated.find(|storage| storage.credentials_secret() != Some(new_secret))?;
+    let actual_secret = outdated.credentials_secret().unwrap_or_default();
+
+    Some(format!(
+        "storage `{}` has Secret `{actual_secret}` in the build, not `{new_secret}`",
+        outdated.name
+    ))
+}
+
+/// Checks for the annotation that restarts the binlog collector. If the keys are replaced inside
+/// the same Secret, the collector would otherwise keep using the old ones.
 fn restart_annotation_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
-    let id = &incident.id;
-    let binlogs = &incident.pitr.original_storage;
-    let is_same_name = incident.has_new_keys() && incident.to.target.is_empty();
-    let needs_restart =
-        is_same_name && incident.pitr.was_enabled && incident.from.storages.contains(binlogs);
+    let binlog_storage = &incident.pitr.original_storage;
+    let is_rotated_in_place = incident.has_new_keys() && incident.new_secret_in_use().is_none();
+    let collector_uses_keys =
+        incident.pitr.was_enabled && incident.from.storages.contains(binlog_storage);
+    let needs_restart = is_rotated_in_place && collector_uses_keys;
     if !needs_restart {
         return None;
     }
 
-    let storage = spec.storages.get(binlogs)?;
+    let id = &incident.id;
+    let storage = spec.storages.get(binlog_storage)?;
     if storage.value["annotations"][REVISION_ANNOTATION] == id.as_str() {
         return None;
     }
+
     Some(format!(
-        "storage `{binlogs}` lacks `{REVISION_ANNOTATION}: {id}` in the build, which restarts its binlog collector"
+        "storage `{binlog_storage}` lacks `{REVISION_ANNOTATION}: {id}` in the build, which \
+         restarts its binlog collector"
     ))
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 
-    /// An incident that moved `daily`.
+    /// A failover from `minio-a` to `minio-b`, which renamed schedule `daily` to `daily-x`.
     const INCIDENT: &str = r#"
 apiVersion: leeward/v1
 kind: Incident
@@ -152,121 +188,140 @@ pitr: {was_enabled: true, storage_was: "minio-a"}
 confirmed_backup: null
 "#;
 
+    fn failover_at(stage: Stage) -> Incident {
+        Incident {
+            stage,
+            ..Incident::parse(INCIDENT).unwrap()
+        }
+    }
+
+    /// Returns a key rotation, either to a new Secret or inside the same one.
+    fn rotation(new_secret: Option<&str>) -> Incident {
+        let mut incident = failover_at(Stage::Protect);
+        incident.action = Action::Rotate;
+        new_secret
+            .unwrap_or_default()
+            .clone_into(&mut incident.to.target);
+        incident
+    }
+
+    /// Returns a `spec.backup` that matches stage protect. The new storages use `secret`.
+    fn protected_spec(secret: &str) -> Value {
+        let storage = json!({"type": "s3", "s3": {"credentialsSecret": secret}});
+        json!({
+            "schedule": [{"name": "daily-x", "schedule": "0 0 * * *", "storageName": "minio-b"}],
+            "pitr": {"enabled": false, "storageName": "minio-b-binlogs"},
+            "storages": {"minio-b": storage, "minio-b-binlogs": storage},
+        })
+    }
+
+    fn mismatch(incident: &Incident, spec: &Value) -> Option<String> {
+        find_missing_change(incident, &BackupSpec::from_value(spec).unwrap())
+    }
+
     #[test]
-    fn finds_schedules_and_pitr_settings_that_differ_from_the_record() {
-        let mismatch = |stage: &str,
-                        schedule: &str,
-                        storage: &str,
-                        (pitr, binlogs): (bool, &str)| {
-            let incident =
-                Incident::parse(&INCIDENT.replace("\"protect\"", &format!("\"{stage}\""))).unwrap();
-            let schedule =
-                json!({"name": schedule, "schedule": "0 0 * * *", "storageName": storage});
-            let pitr = json!({"enabled": pitr, "storageName": binlogs});
-            let storages = json!({"minio-a": {"type": "s3"}, "minio-b": {"type": "s3"}, "minio-b-binlogs": {"type": "s3"}});
-            let spec = json!({"schedule": [schedule], "pitr": pitr, "storages": storages});
-            find_missing_change(&incident, &BackupSpec::from_value(&spec).unwrap())
-        };
+    fn finds_schedules_that_differ_from_the_record() {
+        let incident = failover_at(Stage::Protect);
+        assert_eq!(mismatch(&incident, &protected_spec("keys")), None);
 
-        let binlogs = "minio-b-binlogs";
+        let mut old_name = protected_spec("keys");
+        old_name["schedule"][0]["name"] = json!("daily");
         assert_eq!(
-            mismatch("protect", "daily-x", "minio-b", (false, binlogs)),
-            None
-        );
-        assert_eq!(
-            mismatch("resume", "daily-x", "minio-b", (true, binlogs)),
-            None
-        );
-
-        let stayed = Incident::parse(&INCIDENT.replace("\"minio-b-binlogs\"", "\"\"")).unwrap();
-        let on = json!({"schedule": [{"name": "daily-x", "schedule": "0 0 * * *", "storageName": "minio-b"}],
-            "pitr": {"enabled": true, "storageName": "archive"}, "storages": {"minio-b": {"type": "s3"}}});
-        assert_eq!(
-            find_missing_change(&stayed, &BackupSpec::from_value(&on).unwrap()),
-            None,
-            "binlogs of another storage stay on"
-        );
-
-        let message = |found: Option<String>| found.unwrap();
-        let renamed = mismatch("protect", "daily", "minio-b", (false, binlogs));
-        let back = mismatch("protect", "daily-x", "minio-a", (false, binlogs));
-        assert_eq!(
-            message(renamed),
+            mismatch(&incident, &old_name).unwrap(),
             "the build has no schedule `daily-x`, to which `daily` was moved"
         );
-        assert_eq!(
-            message(back),
-            "schedule `daily-x` has storage `minio-a` in the build, not `minio-b`"
-        );
-        assert_eq!(
-            message(mismatch("protect", "daily-x", "minio-b", (true, binlogs))),
-            "point-in-time recovery is on in the build"
-        );
-        assert_eq!(
-            message(mismatch("resume", "daily-x", "minio-b", (false, binlogs))),
-            "point-in-time recovery is off in the build"
-        );
 
-        let elsewhere =
-            "point-in-time recovery has storage `minio-a` in the build, not `minio-b-binlogs`";
+        let mut old_storage = protected_spec("keys");
+        old_storage["schedule"][0]["storageName"] = json!("minio-a");
         assert_eq!(
-            message(mismatch("resume", "daily-x", "minio-b", (true, "minio-a"))),
-            elsewhere
+            mismatch(&incident, &old_storage).unwrap(),
+            "schedule `daily-x` has storage `minio-a` in the build, not `minio-b`"
         );
     }
 
     #[test]
-    fn finds_missing_storages_and_unrotated_secrets() {
-        let mismatch = |action: &str, target: &str, storages: serde_json::Value| {
-            let file = INCIDENT
-                .replace("\"failover\"", &format!("\"{action}\""))
-                .replace("\"minio-b\", storages", &format!("\"{target}\", storages"));
-            let schedule =
-                json!({"name": "daily-x", "schedule": "0 0 * * *", "storageName": "minio-b"});
-            let spec = json!({"schedule": [schedule], "storages": storages});
-            find_missing_change(
-                &Incident::parse(&file).unwrap(),
-                &BackupSpec::from_value(&spec).unwrap(),
-            )
-        };
-
-        let storages_with_secret = |secret: &str| {
-            let storage = json!({"type": "s3", "s3": {"credentialsSecret": secret}});
-            json!({"minio-b": storage, "minio-b-binlogs": storage})
-        };
+    fn pitr_must_be_off_at_protect_and_on_the_new_storage_at_resume() {
+        let protect = failover_at(Stage::Protect);
+        let resume = failover_at(Stage::Resume);
+        let mut spec = protected_spec("keys");
         assert_eq!(
-            mismatch("failover", "minio-b", storages_with_secret("keys")),
-            None
+            mismatch(&resume, &spec).unwrap(),
+            "point-in-time recovery is off in the build"
         );
 
-        let gone =
-            "the build has no storage `minio-b-binlogs`, to which binlogs were moved".to_owned();
+        spec["pitr"]["enabled"] = json!(true);
+        assert_eq!(mismatch(&resume, &spec), None);
         assert_eq!(
-            mismatch("failover", "minio-b", json!({"minio-b": {"type": "s3"}})),
-            Some(gone)
+            mismatch(&protect, &spec).unwrap(),
+            "point-in-time recovery is on in the build"
         );
 
-        let gone = "the build has no storage `minio-b`, to which backups were moved".to_owned();
-        assert_eq!(mismatch("failover", "minio-b", json!({})), Some(gone));
+        spec["pitr"]["storageName"] = json!("minio-a");
         assert_eq!(
-            mismatch("rotate", "keys-2", storages_with_secret("keys-2")),
-            None
+            mismatch(&resume, &spec).unwrap(),
+            "point-in-time recovery has storage `minio-a` in the build, not `minio-b-binlogs`"
         );
-        assert_eq!(mismatch("rotate", "", storages_with_secret("keys")), None);
+    }
 
-        let mut rolled = storages_with_secret("keys");
-        rolled["minio-a"] =
-            json!({"type": "s3", "annotations": {"leeward/credentials-revision": "minio-a-1122"}});
-        assert_eq!(mismatch("rotate", "", rolled.clone()), None);
+    #[test]
+    fn pitr_may_stay_on_if_the_binlogs_did_not_move() {
+        let mut incident = failover_at(Stage::Protect);
+        incident.to.binlogs.clear();
+        let mut spec = protected_spec("keys");
+        spec["pitr"] = json!({"enabled": true, "storageName": "archive"});
+        spec["storages"] = json!({"minio-b": {"type": "s3"}});
 
-        rolled["minio-a"]["annotations"]["leeward/credentials-revision"] = json!("other");
-        let unrolled = "storage `minio-a` lacks `leeward/credentials-revision: minio-a-1122` in the build, which restarts its binlog collector";
-        assert_eq!(mismatch("rotate", "", rolled).as_deref(), Some(unrolled));
+        assert_eq!(mismatch(&incident, &spec), None);
+    }
 
-        let old = "storage `minio-b` has Secret `keys` in the build, not `keys-2`".to_owned();
+    #[test]
+    fn finds_missing_storages() {
+        let incident = failover_at(Stage::Protect);
+        let mut spec = protected_spec("keys");
+        spec["pitr"] = Value::Null;
+        assert_eq!(mismatch(&incident, &spec), None);
+
+        spec["storages"] = json!({"minio-b": {"type": "s3"}});
         assert_eq!(
-            mismatch("rotate", "keys-2", storages_with_secret("keys")),
-            Some(old)
+            mismatch(&incident, &spec).unwrap(),
+            "the build has no storage `minio-b-binlogs`, to which binlogs were moved"
+        );
+
+        spec["storages"] = json!({});
+        assert_eq!(
+            mismatch(&incident, &spec).unwrap(),
+            "the build has no storage `minio-b`, to which backups were moved"
+        );
+    }
+
+    #[test]
+    fn finds_a_storage_that_still_uses_the_old_secret() {
+        let incident = rotation(Some("keys-2"));
+        assert_eq!(mismatch(&incident, &protected_spec("keys-2")), None);
+        assert_eq!(
+            mismatch(&incident, &protected_spec("keys")).unwrap(),
+            "storage `minio-b` has Secret `keys` in the build, not `keys-2`"
+        );
+    }
+
+    #[test]
+    fn a_rotation_in_place_needs_the_annotation_on_the_binlog_storage() {
+        let incident = rotation(None);
+
+        // Without the binlog storage `minio-a`, there is nothing to annotate.
+        let mut spec = protected_spec("keys");
+        assert_eq!(mismatch(&incident, &spec), None);
+
+        let annotated =
+            |id: &str| json!({"type": "s3", "annotations": {"leeward/credentials-revision": id}});
+        spec["storages"]["minio-a"] = annotated("minio-a-1122");
+        assert_eq!(mismatch(&incident, &spec), None);
+
+        spec["storages"]["minio-a"] = annotated("other");
+        assert_eq!(
+            mismatch(&incident, &spec).unwrap(),
+            "storage `minio-a` lacks `leeward/credentials-revision: minio-a-1122` in the build, \
+             which restarts its binlog collector"
         );
     }
 }

@@ -29,7 +29,6 @@ pub struct BackupFileTotals {
 
 /// Runs the check. Returns `None` for a backup on a volume.
 pub fn check_objects(files: &BackupFiles) -> Option<Check> {
-    let failed = |message: String| Some(Check::failed(CheckName::Objects, message));
     match files {
         BackupFiles::OnVolume => None,
         BackupFiles::Unread(error) => Some(Check::unread(
@@ -37,44 +36,34 @@ pub fn check_objects(files: &BackupFiles) -> Option<Check> {
             "the list of the backup's files",
             error,
         )),
-        BackupFiles::Counted(BackupFileTotals { parts: 0, .. }) => {
-            failed("there are no files at its location".to_owned())
-        }
-        BackupFiles::Counted(BackupFileTotals {
-            parts, bytes: 0, ..
-        }) => failed(format!("there are {parts} objects, all of them empty")),
-        BackupFiles::Counted(BackupFileTotals {
-            md5_bytes: None,
-            parts,
-            bytes,
-        }) => failed(format!(
-            "{}, but no `.md5`, which a backup writes last",
-            describe_objects(*parts, *bytes)
+        BackupFiles::Counted(totals) => Some(check_totals(totals)),
+    }
+}
+
+fn check_totals(totals: &BackupFileTotals) -> Check {
+    let failed = |message: String| Check::failed(CheckName::Objects, message);
+    let passed = |message: String| Check::passed(CheckName::Objects, message);
+    if totals.parts == 0 {
+        return failed("there are no files at its location".to_owned());
+    }
+    if totals.bytes == 0 {
+        return failed(format!(
+            "there are {} objects, all of them empty",
+            totals.parts
+        ));
+    }
+
+    let objects = describe_objects(totals.parts, totals.bytes);
+    match totals.md5_bytes {
+        None => failed(format!(
+            "{objects}, but no `.md5`, which a backup writes last"
         )),
-        BackupFiles::Counted(BackupFileTotals {
-            md5_bytes: Some(0),
-            parts,
-            bytes,
-        }) => failed(format!(
-            "{}, but an empty `.md5`",
-            describe_objects(*parts, *bytes)
+        Some(0) => failed(format!("{objects}, but an empty `.md5`")),
+        // The operator's scripts call such a backup empty but do not fail it, so neither does this.
+        Some(size) if size < MIN_MD5_BYTES => passed(format!(
+            "{objects}, `.md5` there (of {size} bytes, less than a real backup's)"
         )),
-        BackupFiles::Counted(BackupFileTotals {
-            md5_bytes: Some(md5),
-            parts,
-            bytes,
-        }) => {
-            // The operator's scripts call such a backup empty but do not fail it, so this is only a remark.
-            let small = if *md5 < MIN_MD5_BYTES {
-                format!(" (of {md5} bytes, less than a real backup's)")
-            } else {
-                String::new()
-            };
-            Some(Check::passed(
-                CheckName::Objects,
-                format!("{}, `.md5` there{small}", describe_objects(*parts, *bytes)),
-            ))
-        }
+        Some(_) => passed(format!("{objects}, `.md5` there")),
     }
 }
 
@@ -91,10 +80,11 @@ pub fn format_size(bytes: u64) -> String {
         return format!("{bytes} bytes");
     }
 
+    // Count in tenths of the unit, to get one decimal without floating point.
     let mut tenths = bytes * 10 / 1024;
     let mut unit = units[0];
     for next in &units[1..] {
-        if tenths < 10_240 {
+        if tenths / 10 < 1024 {
             break;
         }
         tenths /= 1024;
@@ -111,11 +101,11 @@ mod tests {
 
     #[test]
     fn bytes_and_the_md5_are_both_needed() {
-        let run_check = |parts, bytes, md5| {
+        let run_check = |parts, bytes, md5_bytes| {
             let check = check_objects(&BackupFiles::Counted(BackupFileTotals {
                 parts,
                 bytes,
-                md5_bytes: md5,
+                md5_bytes,
             }))
             .unwrap();
             (check.outcome, check.message)

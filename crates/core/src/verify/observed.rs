@@ -22,12 +22,13 @@ pub struct ObservedCheckInput<'a> {
     pub restores: Result<&'a [(String, String)], &'a RequestError>,
     pub merged_at: Option<Timestamp>,
     /// Until this time, an error state is attributed to a binlog collector that is still starting.
+    /// `None` if the change does not start the collector.
     pub grace_until: Option<Timestamp>,
     pub now: Timestamp,
 }
 
 pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
-    let ObservedCheckInput { cluster, .. } = input;
+    let cluster = input.cluster;
     if let Some(since) = cluster.meta.deleted {
         return Check::failed(
             CheckName::Observed,
@@ -49,7 +50,9 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
     }
 
     let generations = describe_generations(cluster);
-    if let Some(reason) = known_panic_cause(cluster).filter(|_| cluster.is_observed()) {
+    if cluster.is_observed()
+        && let Some(reason) = known_panic_cause(cluster)
+    {
         let message = format!(
             "the operator crashes on {reason}, although it reports {generations} and `{}`",
             cluster.state
@@ -110,19 +113,21 @@ fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check
     }
 
     let message = format!("the cluster is in error, {generations}{details}");
-    let since = condition(&cluster.value, "error")
+    let error_since = condition(&cluster.value, "error")
         .filter(|error| error.status == "True")
         .and_then(|error| error.since);
-    let is_newer = since
+    let is_after_merge = error_since
         .zip(input.merged_at)
-        .is_some_and(|(since, change)| since >= change);
+        .is_some_and(|(error_since, merged_at)| error_since >= merged_at);
     let is_validation_error = messages.iter().any(|message| {
         VALIDATION_ERRORS
             .iter()
             .any(|phrase| message.contains(phrase))
     });
 
-    if input.grace_until.is_some() || is_newer && is_validation_error {
+    // A grace period that is still running has returned above.
+    let is_grace_over = input.grace_until.is_some();
+    if is_grace_over || (is_after_merge && is_validation_error) {
         let name = &cluster.meta.name;
         let namespace = cluster.meta.namespace.as_str();
         let command = kubectl_command("describe", "pxc", name, Some(namespace));
@@ -135,18 +140,17 @@ fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check
 /// Names a setting that is known to make the operator panic.
 fn known_panic_cause(cluster: &ClusterState) -> Option<String> {
     let backup = cluster.backup().ok()?;
-    let every = backup
-        .schedules
-        .iter()
-        .find(|schedule| find_hazard(&schedule.cron) == Some(CronHazard::Every));
-    let cron = every.map(|schedule| format!("`@every` of schedule `{}`", schedule.name));
+    for schedule in &backup.schedules {
+        if find_hazard(&schedule.cron) == Some(CronHazard::Every) {
+            return Some(format!("`@every` of schedule `{}`", schedule.name));
+        }
+    }
 
-    cron.or_else(|| {
-        backup
-            .pitr
-            .lacks_memory()
-            .then(|| "`pitr.resources` without memory".to_owned())
-    })
+    if backup.pitr.lacks_memory() {
+        return Some("`pitr.resources` without memory".to_owned());
+    }
+
+    None
 }
 
 fn describe_generations(cluster: &ClusterState) -> String {
@@ -191,7 +195,10 @@ mod tests {
 
     #[test]
     fn is_inconclusive_if_a_setting_makes_the_operator_panic() {
-        let schedule = |cron: &str| json!({"schedule": [{"name": "often", "schedule": cron, "storageName": "a"}]});
+        let schedule = |cron: &str| {
+            let entry = json!({"name": "often", "schedule": cron, "storageName": "a"});
+            json!({"schedule": [entry]})
+        };
         assert_eq!(run_check(&schedule("0 0 * * *")).outcome, Outcome::Passed);
         let every = run_check(&schedule("@every 1h"));
         let message = "the operator crashes on `@every` of schedule `often`, although it reports observedGeneration 3 = generation and `ready`";
@@ -200,7 +207,11 @@ mod tests {
             (Outcome::CannotTell, message)
         );
 
-        let pitr = |is_on: bool, requests: &Value| json!({"pitr": {"enabled": is_on, "resources": {"requests": requests}}});
+        // Collector resources without memory only matter while point-in-time recovery is on.
+        let pitr = |is_on: bool, requests: &Value| {
+            let resources = json!({"requests": requests});
+            json!({"pitr": {"enabled": is_on, "resources": resources}})
+        };
         let cpu = json!({"cpu": "1"});
         assert_eq!(run_check(&pitr(true, &cpu)).outcome, Outcome::CannotTell);
         assert_eq!(run_check(&pitr(false, &cpu)).outcome, Outcome::Passed);

@@ -133,8 +133,9 @@ pub fn explain_crash(
 fn persists_after_retry(cause: Cause) -> bool {
     match cause.remedy() {
         Remedy::Rotate | Remedy::FixPolicy | Remedy::FreeSpace => true,
+        // A wrong setting stays wrong, but a pod that waits for its volume may still be scheduled.
         Remedy::FixWiring => cause != Cause::VolumeUnschedulable,
-        _ => cause == Cause::S3Dialect,
+        _ => false,
     }
 }
 

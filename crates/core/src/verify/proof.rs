@@ -100,30 +100,30 @@ impl ProofCriteria<'_> {
 
     /// Detects a backup that used another Secret, tested another version of the change, or predates it.
     fn outdated_reason(&self, backup: &BackupObject) -> Option<String> {
-        let non_empty =
-            |non_empty: Option<&str>| non_empty.filter(|name| !name.is_empty()).map(str::to_owned);
-        let expected = self
-            .spec
-            .storages
-            .get(&backup.storage)
-            .and_then(|storage| non_empty(storage.credentials_secret()));
-        let used = non_empty(backup.s3["credentialsSecret"].as_str());
+        let storage = self.spec.storages.get(&backup.storage);
+        let expected = storage.and_then(Storage::credentials_secret);
+        let used = backup.s3["credentialsSecret"]
+            .as_str()
+            .filter(|name| !name.is_empty());
         if let (Some(used), Some(expected)) = (used, expected)
             && used != expected
         {
             return Some(format!("used Secret `{used}`, not `{expected}`"));
         }
 
-        if let Some(labels) = backup
-            .tested_change
-            .as_ref()
-            .filter(|labels| labels.incident == self.incident)
+        // For a test backup of this incident, the label alone decides, so clock skew cannot matter.
+        if let Some(tested) = &backup.tested_change
+            && tested.incident == self.incident
         {
-            let other =
+            if tested.change == self.change_digest {
+                return None;
+            }
+            let reason =
                 "belongs to an earlier state of the change, so it does not prove the current one";
-            return (labels.change != self.change_digest).then(|| other.to_owned());
+            return Some(reason.to_owned());
         }
 
+        // Any other backup must not predate the merge. If that time is unknown, it is accepted.
         let since = self.since?;
         if backup.meta.created.is_some_and(|created| created >= since) {
             return None;
@@ -159,7 +159,7 @@ mod tests {
         let storages = ["b".to_owned()];
         let spec = spec();
         let since = "2026-11-22T10:00:00Z".parse().ok();
-        let proof = ProofCriteria {
+        let criteria = ProofCriteria {
             incident: "i",
             cluster: "c1",
             storages: &storages,
@@ -176,9 +176,9 @@ mod tests {
         });
         *backup.pointer_mut(pointer).unwrap() = value.clone();
         let backup = BackupObject::from_value(&backup);
-        let reason = proof.rejection_reason(&backup);
+        let reason = criteria.rejection_reason(&backup);
 
-        assert_eq!(proof.is_met_by(&backup), reason.is_none());
+        assert_eq!(criteria.is_met_by(&backup), reason.is_none());
         reason
     }
 
@@ -238,6 +238,7 @@ mod tests {
         let other =
             "belongs to an earlier state of the change, so it does not prove the current one";
 
+        // The criteria are for incident `i` and change `0a`, merged at 10:00.
         for time in [&before, &after, &Value::Null] {
             assert_eq!(rejection_for(time.clone(), "i", "0a"), None, "{time}");
             assert_eq!(
@@ -247,6 +248,7 @@ mod tests {
             );
         }
 
+        // The labels of another incident, `j`, are ignored.
         let too_early = |time: &str| {
             format!(
                 "was made at {time}, before the change at 2026-11-22T10:00:00Z by the clock of its commit"

@@ -49,6 +49,7 @@ pub fn select_restores(
         ));
     }
 
+    // In a key rotation, the old and the new storages are the same, and none has failed.
     let mut failed_storages = incident.from.storages.clone();
     failed_storages.retain(|name| !incident.to.storages.contains(name));
     if let Some(backup) = newest_on(&failed_storages) {
@@ -74,13 +75,13 @@ fn pitr_on_new_storage<'a>(
         .backup_spec()
         .active_pitr_storage()
         .unwrap_or_default();
-    let is_collector_older = collector_created_at
+    let was_collecting_before_backup = collector_created_at
         .zip(backup.meta.created)
-        .is_some_and(|(collector, backup)| collector <= backup);
+        .is_some_and(|(collector_created, backup_created)| collector_created <= backup_created);
 
     let reason = if storage.is_empty() {
         "it is off"
-    } else if !is_collector_older {
+    } else if !was_collecting_before_backup {
         "binlogs are collected only since after this backup, so changes in between may be missing"
     } else if !reports_continuous_binlogs(backup) {
         BINLOG_GAP
@@ -113,6 +114,7 @@ fn pitr_on_failed_storage(change: &ExpectedChange<'_>, backup: &BackupObject) ->
     Pitr::Omitted { reason }
 }
 
+/// Returns whether the operator has seen binlogs after the backup, and has not flagged a gap.
 fn reports_continuous_binlogs(backup: &BackupObject) -> bool {
     backup.latest_restorable_time.is_some() && backup.pitr_ready != Some(false)
 }
@@ -128,7 +130,7 @@ fn build_restore(
         .completed
         .map(|time| format!(" of {time}"))
         .unwrap_or_default();
-    let (binlogs, reason) = match pitr {
+    let (binlogs, no_binlogs_reason) = match pitr {
         Pitr::Included { storage } => (storage.to_owned(), String::new()),
         Pitr::Omitted { reason } => (String::new(), reason),
     };
@@ -142,6 +144,6 @@ fn build_restore(
         ),
         backup: backup.meta.name.clone(),
         binlogs,
-        no_binlogs_reason: reason,
+        no_binlogs_reason,
     }
 }

@@ -25,13 +25,16 @@ pub fn describe_revert_effects(
 
 /// Names the schedules that write to the original storage again.
 fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
-    let is_original_storage =
-        |storage: &String| incident.has_moved() && incident.from.storages.contains(storage);
+    if !incident.has_moved() {
+        return None;
+    }
+
     let reverted: Vec<_> = spec
         .schedules
         .iter()
-        .filter(|schedule| is_original_storage(&schedule.storage))
+        .filter(|schedule| incident.from.storages.contains(&schedule.storage))
         .collect();
+    let storage = &reverted.first()?.storage;
     let names: Vec<&str> = reverted
         .iter()
         .map(|schedule| schedule.name.as_str())
@@ -43,49 +46,54 @@ fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     };
 
     Some(format!(
-        "`{}` back up to `{}` again{failed}",
-        names.join("`, `"),
-        reverted.first()?.storage
+        "`{}` back up to `{storage}` again{failed}",
+        names.join("`, `")
     ))
 }
 
-/// Disabled PITR is only blamed on the revert if an earlier stage remains. Otherwise a user turned it off.
+/// Reports point-in-time recovery (PITR) that is off, or that is back on the original storage.
 fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) -> Option<String> {
-    let was_on =
-        incident.pitr.was_enabled && (incident.has_moved() || incident.action == Action::Rotate);
-    match spec.active_pitr_storage().filter(|_| was_on) {
-        None if was_on && has_earlier_stage && incident.stage == Stage::Resume => Some(
-            "point-in-time recovery is off, so nothing after the last full backup can be restored"
-                .to_owned(),
-        ),
-        Some(storage)
-            if incident.action != Action::Rotate
-                && incident.from.storages.iter().any(|from| from == storage) =>
-        {
-            let event = if incident.action.is_outage() {
-                "outage"
-            } else {
-                "move"
-            };
-            Some(format!(
-                "point-in-time recovery goes back to `{storage}`: its binlogs end at the {event}, and no backup starts on \
-                 any storage while it does not answer"
-            ))
-        }
-        _ => None,
+    let is_rotation = incident.action == Action::Rotate;
+    let could_affect_pitr = incident.pitr.was_enabled && (incident.has_moved() || is_rotation);
+    if !could_affect_pitr {
+        return None;
     }
+
+    let Some(storage) = spec.active_pitr_storage() else {
+        // Reverting only stage resume brings back the pause of the stage before it. In any other
+        // case, a user turned PITR off.
+        let is_paused_again = incident.stage == Stage::Resume && has_earlier_stage;
+        let message =
+            "point-in-time recovery is off, so nothing after the last full backup can be restored";
+        return is_paused_again.then(|| message.to_owned());
+    };
+
+    // A key rotation never left the original storage.
+    let is_original_storage = incident.from.storages.iter().any(|from| from == storage);
+    if is_rotation || !is_original_storage {
+        return None;
+    }
+
+    let event = if incident.action.is_outage() {
+        "outage"
+    } else {
+        "move"
+    };
+    Some(format!(
+        "point-in-time recovery goes back to `{storage}`: its binlogs end at the {event}, and no \
+         backup starts on any storage while it does not answer"
+    ))
 }
 
 /// Names a storage that uses its old Secret again.
 fn credentials_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
-    let new_secret =
-        Some(&incident.to.target).filter(|name| incident.has_new_keys() && !name.is_empty())?;
+    let new_secret = incident.new_secret_in_use()?;
     let mut rotated = incident
         .from
         .storages
         .iter()
         .filter_map(|name| spec.storages.get(name));
-    let old = rotated.find(|storage| storage.credentials_secret() != Some(new_secret.as_str()))?;
+    let old = rotated.find(|storage| storage.credentials_secret() != Some(new_secret))?;
     let secret = old.credentials_secret().unwrap_or_default();
 
     Some(format!(
@@ -100,6 +108,8 @@ mod tests {
 
     use super::*;
 
+    /// Reverts `stage` of an incident that went from `minio-a` to `new`. After the revert, the
+    /// schedules write to `storage`, and the cluster has these `pitr` settings.
     fn effects_of(action: &str, stage: &str, storage: &str, pitr: &Value) -> Option<String> {
         let incident = json!({
             "apiVersion": "leeward/v1", "kind": "Incident", "id": "minio-a-1122", "stage": stage, "action": action,
@@ -114,10 +124,11 @@ mod tests {
         let schedules = ["daily", "weekly"]
             .map(|name| json!({"name": name, "schedule": "0 0 * * *", "storageName": storage}));
         let spec = json!({"schedule": schedules, "pitr": pitr, "storages": {"minio-a": keys, "new": {"type": "s3"}}});
+        let has_earlier_stage = true;
         describe_revert_effects(
             &serde_json::from_value(incident).unwrap(),
             &BackupSpec::from_value(&spec).unwrap(),
-            true,
+            has_earlier_stage,
         )
     }
 
@@ -142,6 +153,7 @@ mod tests {
 
         // The first stage of a move only adds a storage.
         assert_eq!(effects_of("move", "protect", "minio-a", &on), None);
+
         let stopped =
             "point-in-time recovery is off, so nothing after the last full backup can be restored";
         assert_eq!(

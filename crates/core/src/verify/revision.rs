@@ -1,5 +1,9 @@
 //! Parses the revision strings in the status of Flux and Argo CD objects.
 
+const SHA1_HEX_LENGTH: usize = 40;
+/// The length to which a revision without a commit id is cut in messages.
+const MAX_REVISION_CHARS: usize = 80;
+
 /// Whether a commit contains the change that is being verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ContainsChange {
@@ -18,14 +22,14 @@ pub fn commit_id(revision: &str) -> Option<&str> {
     }
     let id = revision.rsplit(['@', ':', '/']).next()?;
     let is_hex = |c: char| c.is_ascii_hexdigit();
-    (id.len() == 40 && id.chars().all(is_hex)).then_some(id)
+    (id.len() == SHA1_HEX_LENGTH && id.chars().all(is_hex)).then_some(id)
 }
 
 /// Shortens the commit id in a revision to seven digits.
 pub(super) fn abbreviate(revision: &str) -> String {
     match commit_id(revision) {
         Some(id) => revision.replace(id, &id[..7]),
-        None => revision.chars().take(80).collect(),
+        None => revision.chars().take(MAX_REVISION_CHARS).collect(),
     }
 }
 

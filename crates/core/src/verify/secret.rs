@@ -44,15 +44,17 @@ pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>
         .map(|secret| format!("`{}`", secret.name))
         .collect::<Vec<_>>()
         .join(", ");
-    if secrets.iter().any(|secret| {
+    let is_unread = |secret: &ObservedSecret| {
         matches!(
             secret.state,
             SecretState::NotChecked | SecretState::Unread(_)
         )
-    }) {
+    };
+    if secrets.iter().any(is_unread) {
         return Some(check_unread(secrets, &names, successful_backup));
     }
 
+    // `find_failure` found nothing, so each `MissingKeys` is empty: that Secret has all its keys.
     let were_keys_checked = secrets
         .iter()
         .all(|secret| matches!(secret.state, SecretState::MissingKeys(_)));
@@ -140,7 +142,7 @@ mod tests {
     use crate::model::live::ErrorReason;
     use crate::verify::Outcome;
 
-    fn run_check(states: [SecretState; 2], proven: Option<&str>) -> (Outcome, String) {
+    fn run_check(states: [SecretState; 2], successful_backup: Option<&str>) -> (Outcome, String) {
         let names = ["pxc/keys", "pxc/ca"];
         let observed = names
             .into_iter()
@@ -149,7 +151,7 @@ mod tests {
                 name: name.to_owned(),
                 state,
             });
-        let check = check_secrets(&observed.collect::<Vec<_>>(), proven).unwrap();
+        let check = check_secrets(&observed.collect::<Vec<_>>(), successful_backup).unwrap();
         (check.outcome, check.message)
     }
 

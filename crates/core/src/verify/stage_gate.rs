@@ -5,8 +5,10 @@
 
 use super::verdict::{CheckName, Outcome, Verdict};
 
-/// The checks that establish a backup in the right location. `Intended` makes up for an inconclusive `Applied`.
-/// The remaining checks concern point-in-time recovery or are implied by a successful backup.
+/// The checks that establish a backup in the right location.
+///
+/// `Applied` (Flux or Argo CD reports the change) is not needed, because `Intended` sees the change
+/// in the live cluster. The rest concern point-in-time recovery or are implied by a good backup.
 const MUST_PASS: [CheckName; 5] = [
     CheckName::Merged,
     CheckName::Intended,
@@ -94,11 +96,13 @@ mod tests {
                 );
             }
 
+            // An inconclusive check only blocks if it must pass.
             let expected = MUST_PASS
                 .contains(&name)
                 .then_some(BlockingCheck::NotPassed(name, CannotTell));
             assert_eq!(blocker_if(name, CannotTell), expected, "{}", name.as_str());
 
+            // A missing check only blocks if it must pass, or if it is `Applied`.
             let rest: Vec<_> = ALL
                 .iter()
                 .filter(|other| **other != name)

@@ -22,6 +22,9 @@ const SUSPENDED_DEADLINE_SECONDS: u64 = 1200;
 const RUNNING_DEADLINE_SECONDS: u64 = SUSPENDED_DEADLINE_SECONDS + 600;
 /// How long the whole Job may take.
 const ACTIVE_DEADLINE_SECONDS: u64 = 14_400;
+/// Old operators keep 29 characters of a Backup's name for its Job. This limit for the incident id
+/// leaves room for `leeward-`, a hyphen and two digits.
+const SHORT_INCIDENT_ID_LENGTH: usize = 18;
 
 /// The settings for the test backups of one stage and cluster.
 #[derive(Debug, Clone, Copy)]
@@ -60,6 +63,8 @@ impl TestBackup<'_> {
     /// Chooses among `backups`, which must be all Backup objects of the namespace.
     pub fn choose(&self, backups: &[Value], creation: BackupCreation) -> BackupChoice {
         let tests = self.existing_tests(backups);
+
+        // Only these were made with the current version of the change in place.
         let current_tests: Vec<&BackupObject> = tests
             .iter()
             .filter(|backup| self.criteria.covers(backup))
@@ -72,6 +77,7 @@ impl TestBackup<'_> {
         {
             return BackupChoice::Follow(name(latest));
         }
+        // The newest test is unusable, but an older one may still succeed.
         if let Some(running) = current_tests.iter().find(|backup| is_in_progress(backup)) {
             return BackupChoice::Follow(name(running));
         }
@@ -87,13 +93,17 @@ impl TestBackup<'_> {
             };
         }
 
-        // Report the unsuccessful test, unless it is being deleted and another backup can take its place.
-        match latest {
-            Some(latest) if latest.meta.deleted.is_none() => BackupChoice::Follow(name(latest)),
-            _ => self
-                .best_existing_backup(backups)
-                .or(latest.map(name))
-                .map_or(BackupChoice::None, BackupChoice::Follow),
+        // No new test is allowed, so follow the unsuccessful one to report its failure.
+        if let Some(latest) = latest
+            && latest.meta.deleted.is_none()
+        {
+            return BackupChoice::Follow(name(latest));
+        }
+
+        // There is no test, or it is being deleted. Prefer another backup, such as a scheduled one.
+        match self.best_existing_backup(backups).or(latest.map(name)) {
+            Some(backup) => BackupChoice::Follow(backup),
+            None => BackupChoice::None,
         }
     }
 
@@ -159,12 +169,11 @@ impl TestBackup<'_> {
 
     fn name_prefix(&self) -> String {
         // Old operators truncate Job names. If that cut off the number, two backups would share one Job.
-        let shortened = self
-            .criteria
-            .incident
-            .get(..18)
-            .filter(|_| self.rules.has(Quirk::CutsJobNames));
-        format!("leeward-{}-", shortened.unwrap_or(self.criteria.incident))
+        let mut incident = self.criteria.incident;
+        if self.rules.has(Quirk::CutsJobNames) {
+            incident = incident.get(..SHORT_INCIDENT_ID_LENGTH).unwrap_or(incident);
+        }
+        format!("leeward-{incident}-")
     }
 
     /// Returns the id and manifest of a test backup.

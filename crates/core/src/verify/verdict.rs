@@ -165,7 +165,7 @@ impl Verdict {
 
     /// Returns whether no check so far has failed or is waiting.
     pub fn can_continue(&self) -> bool {
-        self.outcome() <= Outcome::CannotTell
+        matches!(self.outcome(), Outcome::Passed | Outcome::CannotTell)
     }
 
     /// Returns the worst outcome. A verdict without checks is inconclusive.

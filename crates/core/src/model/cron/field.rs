@@ -14,8 +14,8 @@ pub(super) struct CronField {
 }
 
 impl CronField {
-    /// Parses a comma-separated list and skips its empty items. `names` has space-separated aliases for the numbers,
-    /// starting at the lower bound.
+    /// Parses a comma-separated list and skips its empty items. `names` has space-separated aliases
+    /// for the numbers from the lower bound on, such as `jan feb mar` for 1, 2 and 3.
     pub(super) fn parse(text: &str, bounds: RangeInclusive<u32>, names: &str) -> Option<Self> {
         let (min, max) = bounds.into_inner();
         let mut field = Self {
@@ -41,35 +41,38 @@ impl CronField {
 
     /// Returns the matching numbers in ascending order.
     pub(super) fn numbers(self) -> impl Iterator<Item = i8> {
+        // The largest number in any field is minute 59.
         (0..60).filter(move |number| self.contains(*number))
     }
 }
 
 /// Parses `*`, `N` or `N-M`, with an optional `/STEP`.
 fn parse_range(text: &str, min: u32, max: u32, names: &str) -> Option<CronField> {
-    // Like Go, `str::parse` accepts a leading plus sign.
-    let number = |text: &str| {
-        let known = (min..)
-            .zip(names.split_whitespace())
-            .find(|(_, name)| text.eq_ignore_ascii_case(name));
-        known.map_or_else(|| text.parse().ok(), |(number, _)| Some(number))
+    let number = |text: &str| -> Option<u32> {
+        for (value, name) in (min..).zip(names.split_whitespace()) {
+            if text.eq_ignore_ascii_case(name) {
+                return Some(value);
+            }
+        }
+        // Like Go, `str::parse` accepts a leading plus sign.
+        text.parse().ok()
     };
+
     let (range, step) = match text.split_once('/') {
         Some((range, step)) => (range, Some(step.parse::<u32>().ok()?)),
         None => (text, None),
     };
-    let (first, rest) = range
+    let (first, last) = range
         .split_once('-')
-        .map_or((range, None), |(first, rest)| (first, Some(rest)));
+        .map_or((range, None), |(first, last)| (first, Some(last)));
     let is_star = matches!(first, "*" | "?");
-    let (from, to) = match rest {
-        // robfig/cron ignores the end of a range that starts with a star, and reads `N/STEP` as `N-MAX/STEP`.
+    let (from, to) = match last {
+        // robfig/cron ignores the end of a range that starts with a star.
         _ if is_star => (min, max),
-        Some(rest) => (number(first)?, number(rest)?),
-        None => (
-            number(first)?,
-            if step.is_some() { max } else { number(first)? },
-        ),
+        Some(last) => (number(first)?, number(last)?),
+        // `N/STEP` means `N-MAX/STEP`.
+        None if step.is_some() => (number(first)?, max),
+        None => (number(first)?, number(first)?),
     };
 
     if from < min || to > max || from > to || step == Some(0) {

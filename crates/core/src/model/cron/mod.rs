@@ -28,6 +28,10 @@ const MAX_DAYS_WITHOUT_RUN: u32 = 5 * 366;
 const MONTHS: &str = "jan feb mar apr may jun jul aug sep oct nov dec";
 /// Sunday is 0. Unlike in other dialects, 7 is invalid.
 const WEEKDAYS: &str = "sun mon tue wed thu fri sat";
+/// For fields that only take numbers.
+const NO_NAMES: &str = "";
+/// The smallest number with five digits in base 32.
+const MIN_FIVE_DIGIT_CHECKSUM: u32 = 32_u32.pow(4);
 
 /// The reason why the operator cannot run an expression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,9 +78,9 @@ impl Cron {
             .try_into()
             .ok()?;
         Some(Self {
-            minute: CronField::parse(minute, 0..=59, "")?,
-            hour: CronField::parse(hour, 0..=23, "")?,
-            day: CronField::parse(day, 1..=31, "")?,
+            minute: CronField::parse(minute, 0..=59, NO_NAMES)?,
+            hour: CronField::parse(hour, 0..=23, NO_NAMES)?,
+            day: CronField::parse(day, 1..=31, NO_NAMES)?,
             month: CronField::parse(month, 1..=12, MONTHS)?,
             weekday: CronField::parse(weekday, 0..=6, WEEKDAYS)?,
             zone: zone.map(str::to_owned),
@@ -96,17 +100,18 @@ impl Cron {
             .weekday
             .contains(date.weekday().to_sunday_zero_offset());
         let has_wildcard = self.day.is_wildcard || self.weekday.is_wildcard;
-        self.month.contains(date.month())
-            && if has_wildcard {
-                day && weekday
-            } else {
-                day || weekday
-            }
+        let matches_day = if has_wildcard {
+            day && weekday
+        } else {
+            day || weekday
+        };
+        self.month.contains(date.month()) && matches_day
     }
 
     /// Returns the due times after `after` in order, to the minute. The exact second is unknown, because it depends on
     /// when the operator registered the schedule.
     pub fn runs_after(&self, after: Timestamp) -> impl Iterator<Item = Timestamp> {
+        // Some expressions never match, such as 31 February, so the search has to give up.
         let mut days_without_run = 0;
         let days = after
             .to_zoned(TimeZone::UTC)
@@ -127,6 +132,7 @@ impl Cron {
 
     /// Returns the runs on one UTC day, in order.
     fn runs_on(&self, day: Date) -> Vec<Timestamp> {
+        // The expression is in local time, and a UTC day can overlap the local day before or after.
         let local_dates = [day.yesterday(), Ok(day), day.tomorrow()]
             .into_iter()
             .flatten()
@@ -176,7 +182,8 @@ fn find_time_zone(name: &str) -> Option<TimeZone> {
     TimeZone::tzif(name, rules).ok()
 }
 
-/// Returns whether two expressions can be due in the same minute. If one is invalid or their zones differ, they can.
+/// Returns whether two expressions can be due in the same minute. To be safe, returns true if one
+/// is invalid or their time zones differ.
 pub fn can_coincide(first: &str, second: &str) -> bool {
     match (Cron::parse(first), Cron::parse(second)) {
         (Some(first), Some(second)) if first.zone == second.zone => {
@@ -201,8 +208,10 @@ pub fn find_hazard(expression: &str) -> Option<CronHazard> {
         return Some(CronHazard::Unreadable);
     }
 
-    // naming/backup.go:81 takes the first five characters of the checksum in base 32.
-    (crc32fast::hash(expression.as_bytes()) < 1 << 20).then_some(CronHazard::ShortChecksum)
+    // The operator takes the first five digits of the checksum in base 32, and panics if it has
+    // fewer (naming/backup.go:81).
+    let checksum = crc32fast::hash(expression.as_bytes());
+    (checksum < MIN_FIVE_DIGIT_CHECKSUM).then_some(CronHazard::ShortChecksum)
 }
 
 /// Splits an expression into its optional time zone and its fields. Returns `None` if no space follows the zone.

@@ -5,6 +5,9 @@ use proptest::prelude::*;
 
 use super::*;
 
+const NO_RUNS: [&str; 0] = [];
+const MINUTES_PER_DAY: i64 = 24 * 60;
+
 fn first_runs(expression: &str, after: &str, count: usize) -> Vec<String> {
     let cron = Cron::parse(expression).unwrap();
     cron.runs_after(after.parse().unwrap())
@@ -16,7 +19,7 @@ fn first_runs(expression: &str, after: &str, count: usize) -> Vec<String> {
 #[test]
 fn finds_the_minute_two_schedules_share() {
     assert!(can_coincide("0 0 * * *", "0 0 * * 6"));
-    assert!(can_coincide("0 3 * * *", "@daily") == can_coincide("@daily", "0 3 * * *"));
+    assert!(!can_coincide("@daily", "0 3 * * *"));
     assert!(!can_coincide("0 3 * * *", "@daily"));
     assert!(can_coincide("* * * * *", "*/2 * * * *"));
     assert!(!can_coincide("0 * * * *", "30 * * * *"));
@@ -125,17 +128,23 @@ fn days_of_month_and_week_are_either_or_unless_one_is_a_star() {
         days("0 0 */10 * 5"),
         "2026-11-06 2026-11-11 2026-11-13 2026-11-20"
     );
-    assert_eq!(first_runs("0 0 31 2 *", "2026-11-01T00:00:00Z", 1), [""; 0]);
+
+    // 31 February never comes, and 29 February only in leap years.
+    assert_eq!(first_runs("0 0 31 2 *", "2026-11-01T00:00:00Z", 1), NO_RUNS);
     assert_eq!(
         first_runs("0 0 29 2 *", "2026-11-01T00:00:00Z", 2),
         ["2028-02-29T00:00:00Z", "2032-02-29T00:00:00Z"]
     );
-    assert_eq!(first_runs(", * * * *", "2026-11-01T00:00:00Z", 1), [""; 0]);
+
+    // An empty list of minutes is valid, but matches nothing.
+    assert_eq!(first_runs(", * * * *", "2026-11-01T00:00:00Z", 1), NO_RUNS);
 }
 
 #[test]
 fn daylight_saving_skips_or_repeats_a_run() {
     let nightly = "CRON_TZ=Europe/Berlin 30 2 * * *";
+
+    // 02:30 does not exist on 29 March, and occurs twice on 25 October.
     let spring = ["2026-03-28T01:30:00Z", "2026-03-30T00:30:00Z"];
     assert_eq!(first_runs(nightly, "2026-03-28T00:00:00Z", 2), spring);
     let autumn = [
@@ -157,6 +166,21 @@ const ZONES: [&str; 8] = [
     "CRON_TZ=America/Sao_Paulo ",
     "CRON_TZ=Pacific/Apia ",
     "TZ=America/New_York ",
+];
+
+/// Days around clock and calendar changes, including Samoa's skipped 30 December 2011 and Brazil's
+/// changes at midnight.
+const START_DAYS: [&str; 10] = [
+    "2026-03-28",
+    "2026-10-24",
+    "2026-04-04",
+    "2026-10-03",
+    "2018-02-17",
+    "2018-11-03",
+    "2011-12-29",
+    "2026-11-22",
+    "2028-02-28",
+    "2026-12-31",
 ];
 
 /// Returns a field: a star, a number, a range, a list or a step.
@@ -207,21 +231,24 @@ proptest! {
     #[test]
     fn due_times_match_a_brute_force_search(
         text in arbitrary_expression(),
-        // Days around clock changes, including Samoa's skipped 30 December 2011 and Brazil's changes at midnight.
-        day in proptest::sample::select(&["2026-03-28", "2026-10-24", "2026-04-04", "2026-10-03", "2018-02-17", "2018-11-03",
-            "2011-12-29", "2026-11-22", "2028-02-28", "2026-12-31"][..]),
-        start in 0_i64..1440,
+        day in proptest::sample::select(&START_DAYS[..]),
+        start_minute in 0..MINUTES_PER_DAY,
     ) {
         let cron = Cron::parse(&text).unwrap();
-        let from: Timestamp = format!("{day}T00:00:00Z").parse().unwrap();
-        let from = from.checked_add(SignedDuration::from_mins(start)).unwrap();
-        let until = from.checked_add(SignedDuration::from_mins(2 * 1440)).unwrap();
+        let minutes = 2 * MINUTES_PER_DAY;
+        let midnight: Timestamp = format!("{day}T00:00:00Z").parse().unwrap();
+        let from = midnight.checked_add(SignedDuration::from_mins(start_minute)).unwrap();
+        let until = from.checked_add(SignedDuration::from_mins(minutes)).unwrap();
+
         let runs: Vec<Timestamp> = cron.runs_after(from).take_while(|run| *run <= until).collect();
-        prop_assert_eq!(runs, brute_force_runs(&cron, from, 2 * 1440), "{}", text);
+        prop_assert_eq!(runs, brute_force_runs(&cron, from, minutes), "{}", text);
     }
 
     #[test]
-    fn expressions_with_a_common_run_can_coincide(a in arbitrary_expression(), b in arbitrary_expression()) {
+    fn expressions_with_a_common_run_can_coincide(
+        a in arbitrary_expression(),
+        b in arbitrary_expression(),
+    ) {
         let from: Timestamp = "2026-11-22T00:00:00Z".parse().unwrap();
         let until: Timestamp = "2026-12-22T00:00:00Z".parse().unwrap();
         let runs = |text: &str| -> std::collections::BTreeSet<Timestamp> {

@@ -61,6 +61,7 @@ impl Incident {
             )));
         }
 
+        // Cleanup deletes the file, so leeward never records that stage.
         if self.stage == Stage::Cleanup {
             return Err(refused(
                 "an incident has no stage `cleanup`: its file goes then",
@@ -92,6 +93,7 @@ impl Incident {
 }
 
 /// Returns the field path and the value of the first string that has a control character.
+/// `field` is the path of `value` itself, which is empty at the top level.
 fn find_control_character<'a>(value: &'a Value, field: &str) -> Option<(String, &'a str)> {
     match value {
         Value::String(text) => text
@@ -135,7 +137,11 @@ confirmed_backup: "manual-1"
     #[test]
     fn rejects_values_that_leeward_would_not_write() {
         Incident::parse(VALID_FILE).unwrap();
+
+        // An empty root is the top folder of the repository.
         Incident::parse(&VALID_FILE.replace("clusters/prod", "")).unwrap();
+
+        // Each case is (text in the valid file, its replacement, expected message).
         let refusals = [
             (
                 "2026-11-22T10:00:00Z",

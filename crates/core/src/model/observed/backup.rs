@@ -17,6 +17,7 @@ const LEGACY_SCHEDULE_LABEL: &str = "ancestor";
 const BACKUP_TYPE_LABEL: &str = "percona.com/backup-type";
 /// The length of the checksum and the dash in [`SCHEDULE_LABEL`].
 const CHECKSUM_PREFIX_LENGTH: usize = 6;
+const MAX_JOB_NAME_LENGTH: usize = 63;
 /// The label with the incident id on leeward's test backups.
 pub const INCIDENT_LABEL: &str = "leeward/incident";
 /// The label with the digest of the tested change on leeward's test backups.
@@ -164,17 +165,22 @@ impl BackupObject {
 
     /// Returns the name of the Backup's Job, truncated as the operator does.
     pub fn job_name(&self) -> String {
-        let name: String = format!("xb-{}", self.meta.name).chars().take(63).collect();
+        let name: String = format!("xb-{}", self.meta.name)
+            .chars()
+            .take(MAX_JOB_NAME_LENGTH)
+            .collect();
         name.trim_end_matches(|last: char| !last.is_ascii_alphanumeric())
             .to_owned()
     }
 
     /// Returns the label selector for the Backup's pods (docs/operator.md 2).
     pub fn pod_selector(&self, rules: &VersionRules) -> String {
-        match (rules.cr.minor, rules.operator.minor) {
-            (16.., _) => format!("{BACKUP_NAME_LABEL}={}", self.meta.name),
-            (_, 13..) => format!("{LEGACY_BACKUP_NAME_LABEL}={}", self.meta.name),
-            _ => format!("{JOB_NAME_LABEL}={}", self.job_name()),
+        if rules.cr.minor >= 16 {
+            format!("{BACKUP_NAME_LABEL}={}", self.meta.name)
+        } else if rules.operator.minor >= 13 {
+            format!("{LEGACY_BACKUP_NAME_LABEL}={}", self.meta.name)
+        } else {
+            format!("{JOB_NAME_LABEL}={}", self.job_name())
         }
     }
 }
@@ -187,8 +193,12 @@ fn schedule_name(labels: &Value) -> Option<String> {
         .and_then(|ancestor| ancestor.get(CHECKSUM_PREFIX_LENGTH..))
         .filter(|name| !name.is_empty());
     let is_scheduled = labels[BACKUP_TYPE_LABEL] == "cron" || labels["type"] == "cron";
-    name.map(str::to_owned)
-        .or_else(|| is_scheduled.then(String::new))
+    match name {
+        Some(name) => Some(name.to_owned()),
+        // A schedule created the Backup, but the labels do not say which.
+        None if is_scheduled => Some(String::new()),
+        None => None,
+    }
 }
 
 fn tested_change(labels: &Value) -> Option<TestedChange> {
@@ -266,7 +276,10 @@ mod tests {
 
     #[test]
     fn drops_restorable_times_that_may_belong_to_another_cluster() {
-        let backup_of_cluster = |cluster: &str| json!({"spec": {"pxcCluster": cluster}, "status": {"latestRestorableTime": "2026-11-22T03:00:00Z"}});
+        let backup_of_cluster = |cluster: &str| {
+            let status = json!({"latestRestorableTime": "2026-11-22T03:00:00Z"});
+            json!({"spec": {"pxcCluster": cluster}, "status": status})
+        };
         let has_restorable_times = |clusters: [&str; 2], version: &str| {
             BackupObject::from_namespace_list(&clusters.map(backup_of_cluster), version)
                 .iter()
@@ -284,6 +297,8 @@ mod tests {
     fn job_name_and_pod_selector_match_the_operator_version() {
         let backup_named =
             |name: &str| BackupObject::from_value(&json!({"metadata": {"name": name}}));
+
+        // The cut at 63 characters falls right after the dot, which is then trimmed.
         let long_name = format!("{}.b", "a".repeat(59));
         assert_eq!(
             backup_named(&long_name).job_name(),

@@ -48,9 +48,8 @@ impl Meta {
 
 /// Returns the status condition of this type, or null.
 fn find_condition<'a>(status: &'a Value, kind: &str) -> &'a Value {
-    let conditions = status["conditions"].as_array().into_iter().flatten();
+    let mut conditions = status["conditions"].as_array().into_iter().flatten();
     conditions
-        .into_iter()
         .find(|condition| condition["type"] == kind)
         .unwrap_or(&Value::Null)
 }

@@ -114,8 +114,10 @@ impl PodState {
     pub fn from_value(object: &Value) -> Self {
         let status = &object["status"];
         let scheduled = find_condition(status, "PodScheduled");
-        let statuses =
-            ["initContainerStatuses", "containerStatuses"].map(|field| status[field].as_array());
+        let container_statuses = ["initContainerStatuses", "containerStatuses"]
+            .into_iter()
+            .filter_map(|field| status[field].as_array())
+            .flatten();
         Self {
             meta: Meta::from_object(object),
             backup: owning_backup(object),
@@ -125,10 +127,7 @@ impl PodState {
             } else {
                 String::new()
             },
-            containers: statuses
-                .into_iter()
-                .flatten()
-                .flatten()
+            containers: container_statuses
                 .map(ContainerState::from_status)
                 .collect(),
         }
@@ -139,13 +138,10 @@ impl ContainerState {
     /// Reads an entry of `containerStatuses`.
     fn from_status(status: &Value) -> Self {
         let waiting = &status["state"]["waiting"];
-        let terminated = [
-            &status["state"]["terminated"],
-            &status["lastState"]["terminated"],
-        ];
-        let terminated = terminated
+        let terminated = [&status["state"], &status["lastState"]]
             .into_iter()
-            .find(|terminated| terminated.is_object());
+            .map(|state| &state["terminated"])
+            .find(|details| details.is_object());
 
         Self {
             name: string_or_empty(&status["name"]),
@@ -171,7 +167,7 @@ impl ContainerState {
 }
 
 impl ObservedEvent {
-    /// Reads an event of `v1` or `events.k8s.io/v1`.
+    /// Reads an event of `v1` or `events.k8s.io/v1`. The two APIs name most fields differently.
     pub fn from_value(object: &Value) -> Self {
         let involved_object = if object["regarding"].is_object() {
             &object["regarding"]
@@ -204,6 +200,7 @@ impl ObservedEvent {
             name: string_or_empty(&involved_object["name"]),
             reason: string_or_empty(&object["reason"]),
             message: string_or_empty(message),
+            // An event that happened once may have no count.
             count: counts.into_iter().max().unwrap_or_default().max(1),
             last_seen: times.into_iter().find_map(parse_time),
         }
@@ -234,6 +231,8 @@ fn owning_backup(object: &Value) -> String {
     let backup_name = [BACKUP_NAME_LABEL, LEGACY_BACKUP_NAME_LABEL]
         .into_iter()
         .find_map(|label| labels[label].as_str());
+
+    // The operator names a Backup's Job `xb-<backup>`.
     backup_name
         .or_else(|| labels[JOB_NAME_LABEL].as_str()?.strip_prefix("xb-"))
         .unwrap_or_default()

@@ -50,6 +50,7 @@ impl ExpansionCounter {
                 }
             }
             Event::Alias(anchor) => {
+                // An anchor without a size belongs to an unfinished node, which contains this alias.
                 let recursive = || refused(format!("line {line}: the alias refers to itself"));
                 let size = *self.anchor_sizes.get(anchor).ok_or_else(recursive)?;
                 self.expansion = self.expansion.saturating_add(size);
@@ -80,11 +81,14 @@ impl ExpansionCounter {
     }
 }
 
-/// Rejects excessive alias expansion and nesting. Returns `Ok(false)` if a syntax error prevented the check.
+/// Rejects excessive alias expansion and nesting.
+///
+/// Returns `Ok(true)` if the text is within the limits, and `Ok(false)` if that is unknown because
+/// of a syntax error.
 pub(super) fn check(text: &str) -> Result<bool, Failure> {
-    let is_deep = max_bracket_depth(text) > MAX_DEPTH;
+    let may_be_deep = max_bracket_depth(text) > MAX_DEPTH;
     let may_have_aliases = text.contains('&') && text.contains('*');
-    if !is_deep && !may_have_aliases {
+    if !may_be_deep && !may_have_aliases {
         return Ok(true);
     }
 
@@ -92,7 +96,8 @@ pub(super) fn check(text: &str) -> Result<bool, Failure> {
     for event in Parser::new_from_str(text) {
         let (event, span) = match event {
             Ok(parsed) => parsed,
-            Err(error) if is_deep => {
+            // `serde_yaml` normally reports syntax errors, but it could take too long on this text.
+            Err(error) if may_be_deep => {
                 return Err(refused(format!(
                     "line {}: {}",
                     error.marker().line(),

@@ -1,4 +1,8 @@
-//! Builds the entries of `spec.backup.storages` that a cluster needs for a target.
+//! Builds the entries of `spec.backup.storages` for a target, the new destination of backups.
+//!
+//! For example, the target `minio-b` yields the storage `minio-b` at `BUCKET/prod/cluster1`, and
+//! `minio-b-binlogs` at `BUCKET/prod/cluster1/binlogs`. `prod` is the cluster's root: the folder
+//! of the kustomization that deploys it.
 //!
 //! Only pod settings are copied from the failed storage. Prefixes are always written into `bucket`, because the binlog
 //! collector ignores `s3.prefix` (docs/operator.md 12.1).
@@ -136,13 +140,12 @@ impl<'a> ClusterTarget<'a> {
 fn entry_name(target: &str, subfolder: &str) -> String {
     const DNS_LABEL_MAX: usize = 63;
 
-    let name = format!(
-        "{target}-{}",
-        shorten_name(subfolder, DNS_LABEL_MAX.saturating_sub(target.len() + 1))
-    );
+    let max_subfolder_length = DNS_LABEL_MAX.saturating_sub(target.len() + "-".len());
+    let name = format!("{target}-{}", shorten_name(subfolder, max_subfolder_length));
     if name.len() <= DNS_LABEL_MAX {
         name
     } else {
+        // Shortening did not help. `check_storage_name` refuses the name, and shows it in full.
         format!("{target}-{subfolder}")
     }
 }
@@ -160,19 +163,13 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
         "there is no target `{name}` in leeward.yaml, and no storage of that name in the cluster"
     );
     let storages = &subject.without_overlay.backup.storages;
-    let failed = storages.get(&subject.storage).map(Storage::endpoint);
+    let failed_endpoint = storages.get(&subject.storage).map(Storage::endpoint);
     let other_storages = storages
         .iter()
-        .filter(|(_, storage)| Some(storage.endpoint()) != failed)
+        .filter(|(_, storage)| Some(storage.endpoint()) != failed_endpoint)
         .map(|(name, _)| name);
-    let hint = match closest_name(
-        name,
-        subject
-            .target_names
-            .iter()
-            .chain(other_storages)
-            .map(String::as_str),
-    ) {
+    let candidates = subject.target_names.iter().chain(other_storages);
+    let hint = match closest_name(name, candidates.map(String::as_str)) {
         Some(similar) => Arguments::new().flag("--to", similar),
         None => Arguments::new()
             .flag("--endpoint", placeholder("URL"))
@@ -293,9 +290,10 @@ fn subfolder_value(storage: &Storage, subfolder: &str) -> Value {
             "bucket".to_owned(),
             json!(join_path(&[&bucket, &prefix, subfolder])),
         );
-        // A bucket in the path of the URL would win over this one.
-        if let (Some(url), _) = storage.url_and_bucket() {
-            s3.insert("endpointUrl".to_owned(), json!(url));
+
+        // A bucket in the path of `endpointUrl` would override the `bucket` field.
+        if let (Some(url_without_path), _) = storage.url_and_bucket() {
+            s3.insert("endpointUrl".to_owned(), json!(url_without_path));
         }
     }
 

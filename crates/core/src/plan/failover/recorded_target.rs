@@ -23,7 +23,7 @@ pub fn target_from_patch(
         .iter()
         .find(|operation| operation["path"] == pointer.as_str())?
         .get("value")?;
-    let text = |path: &str| {
+    let string_at = |path: &str| {
         value
             .pointer(path)
             .and_then(Value::as_str)
@@ -45,12 +45,15 @@ pub fn target_from_patch(
         });
     }
 
-    let storage_path = text("/s3/bucket")?;
-    // The storage for a single schedule or for binlogs is in a subfolder of the cluster's folder.
+    // The path is `BUCKET/PREFIX/CLUSTER_FOLDER[/SUBFOLDER]`. Strip it down to `BUCKET/PREFIX`.
+    // The storage that is named like the target has no subfolder. Those for a single schedule or
+    // for binlogs have one.
+    let storage_path = string_at("/s3/bucket")?;
     let cluster_path = if *storage == incident.to.target {
         storage_path.as_str()
     } else {
-        storage_path.rsplit_once('/')?.0
+        let (parent, _subfolder) = storage_path.rsplit_once('/')?;
+        parent
     };
     let target_path = cluster_path
         .strip_suffix(&cluster_folder(cluster, has_name_clash))?
@@ -58,13 +61,13 @@ pub fn target_from_patch(
     let (bucket, prefix) = target_path.split_once('/').unwrap_or((target_path, ""));
 
     Some(TargetEntry {
-        endpoint: text("/s3/endpointUrl"),
+        endpoint: string_at("/s3/endpointUrl"),
         bucket: Some(bucket.to_owned()),
         prefix: Some(prefix.to_owned()),
-        region: text("/s3/region"),
-        credentials_secret: text("/s3/credentialsSecret"),
-        ca: text("/s3/caBundle/name")
-            .zip(text("/s3/caBundle/key"))
+        region: string_at("/s3/region"),
+        credentials_secret: string_at("/s3/credentialsSecret"),
+        ca: string_at("/s3/caBundle/name")
+            .zip(string_at("/s3/caBundle/key"))
             .map(|(secret, key)| CaEntry { secret, key }),
         verify_tls: value["verifyTLS"].as_bool(),
         ..TargetEntry::default()

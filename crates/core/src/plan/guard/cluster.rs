@@ -9,7 +9,7 @@ use crate::suggestion::quoted;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let cluster = &context.subject.without_overlay;
-    let failed = context.desired.affected.storages.join("`, `");
+    let failed_storages = context.desired.affected.storages.join("`, `");
     let mut findings = Vec::new();
     if cluster.is_paused {
         findings.push(
@@ -27,25 +27,26 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         && context.request.action.is_outage()
     {
         // Some operator versions also wait for failed Jobs until they are deleted.
-        let counts_failed = rules.has(Quirk::CountsFailedJobs);
-        let blocking_state = if counts_failed {
+        let failed_jobs_block = rules.has(Quirk::CountsFailedJobs);
+        let blocking_state = if failed_jobs_block {
             "unfinished or failed"
         } else {
             "unfinished"
         };
         let message = format!(
-            "an {blocking_state} Backup on `{failed}` blocks all later ones (`allowParallel: false`)"
+            "an {blocking_state} Backup on `{failed_storages}` blocks all later ones (`allowParallel: false`)"
         );
 
-        findings
-            .push(Finding::warn("backup-lease", message).hint(lease_hint(cluster, counts_failed)));
+        findings.push(
+            Finding::warn("backup-lease", message).hint(unblock_hint(cluster, failed_jobs_block)),
+        );
     }
 
     if context.request.action == Action::Rotate && context.request.stage == Stage::Protect {
         findings.extend(check_rotated_secrets(context));
     }
 
-    // See docs/operator.md 3 for this feature gate.
+    // A buffer writes backups to volumes, which the operator's sidecar cannot (docs/operator.md 3).
     let has_gate = context.request.action == Action::Buffer && rules.has(Quirk::HasSidecar);
     let gate_caveat = if has_gate {
         ". Backups to volumes fail if the operator's feature gate `XtrabackupSidecar` is on"
@@ -53,7 +54,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         ""
     };
     let message = format!(
-        "not checked without access to the cluster: unfinished Backups on `{failed}`, restores, and whether the cluster is paused{gate_caveat}"
+        "not checked without access to the cluster: unfinished Backups on `{failed_storages}`, restores, and whether the cluster is paused{gate_caveat}"
     );
     findings.push(Finding::note("not-checked", message));
 
@@ -62,9 +63,9 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 
 /// Returns a shell line that lists the Backups and stops the Job of one. Deleting the Backup itself would be unsafe
 /// (docs/operator.md 12.7, 12.9).
-fn lease_hint(cluster: &Cluster, counts_failed: bool) -> String {
+fn unblock_hint(cluster: &Cluster, failed_jobs_block: bool) -> String {
     let namespace = quoted(cluster.id.namespace.as_deref().unwrap_or("NAMESPACE"));
-    let delete = if counts_failed {
+    let delete = if failed_jobs_block {
         format!("; kubectl -n {namespace} delete job xb-BACKUP")
     } else {
         String::new()
@@ -89,6 +90,7 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
         .as_deref()
         .filter(|name| *name != original)
     else {
+        // The Secret keeps its name, so the user has to replace its content.
         let message = format!(
             "put the new keys into Secret `{original}` before you merge this, and keep the old keys valid until then"
         );

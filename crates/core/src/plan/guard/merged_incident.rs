@@ -47,10 +47,13 @@ fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Findi
 fn check_moved_schedules(context: &GuardContext, merged: &Incident) -> Vec<Finding> {
     let current = &context.subject.current.backup;
     let changed = merged.schedules.iter().filter(|moved| {
-        let storage = current
-            .schedule(&moved.new_name)
-            .map(|schedule| &schedule.storage);
-        storage.is_none_or(|storage| merged.has_moved() && !merged.to.storages.contains(storage))
+        let Some(schedule) = current.schedule(&moved.new_name) else {
+            return true;
+        };
+
+        // In a planned move, the schedules are still on the old storage until this stage is merged.
+        let should_be_on_target = merged.has_moved();
+        should_be_on_target && !merged.to.storages.contains(&schedule.storage)
     });
     let finding = |name: &str| {
         let message = format!(

@@ -1,4 +1,6 @@
-//! Refuses a plan that leaves backups on a storage without a location. The check of the built overlay would fail on it.
+//! Refuses a plan that leaves backups on a storage without a bucket, container or volume claim.
+//!
+//! Such a plan would otherwise fail later, when leeward builds and checks the generated patch.
 
 use crate::model::backup::BackupSpec;
 use crate::model::finding::{Finding, Level};
@@ -31,7 +33,9 @@ pub(in crate::plan) fn require_locations(backup: &BackupSpec, findings: &mut Vec
             .hint(format!("storages.{}.{field}", storage.name));
 
         // The refusal replaces a guard's warning about the same field.
-        findings.retain(|finding| finding.id != refusal.id || finding.hint != refusal.hint);
+        let is_about_same_field =
+            |finding: &Finding| finding.id == refusal.id && finding.hint == refusal.hint;
+        findings.retain(|finding| !is_about_same_field(finding));
         findings.push(refusal);
     }
 }

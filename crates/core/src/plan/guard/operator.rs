@@ -46,7 +46,7 @@ const KNOWN_BUGS: &[KnownBug] = &[
         hint: Some("initContainer.image: percona/percona-xtradb-cluster-operator:1.15.1"),
     },
     KnownBug {
-        severity: lacks_programs,
+        severity: backup_image_lacks_programs,
         message: "no backup runs with crVersion {cr} and a `backup.image` of 1.15 or newer",
         hint: Some("crVersion: 1.15.0"),
     },
@@ -106,8 +106,13 @@ fn confuses_cluster_names(context: &GuardContext) -> Option<Level> {
 fn prunes_nothing(context: &GuardContext) -> Option<Level> {
     let moves_schedules =
         context.request.stage == Stage::Protect && !context.desired.incident.schedules.is_empty();
-    (moves_schedules && !context.subject.rules.prunes() && fills_buffer(context).is_none())
-        .then_some(Level::Warn)
+
+    // `fills_buffer` reports the same bug as a refusal, which makes this warning redundant.
+    if fills_buffer(context).is_some() {
+        return None;
+    }
+
+    (moves_schedules && !context.subject.rules.prunes()).then_some(Level::Warn)
 }
 
 /// Without retention or a quota, a buffer keeps creating volumes until their backing storage is full.
@@ -121,18 +126,29 @@ fn fills_buffer(context: &GuardContext) -> Option<Level> {
 fn lacks_init_script(context: &GuardContext) -> Option<Level> {
     let rules = context.subject.rules;
     let cluster = &context.subject.without_overlay;
-    let image = cluster.init_image.as_deref().and_then(operator_release);
-    let is_broken = rules.operator.minor >= 18 && image.unwrap_or(rules.cr).minor <= 14;
-    let level = if context.request.stage == Stage::Resume {
+
+    // Without a release in its tag, assume that the init image matches `crVersion`.
+    let init_release = cluster
+        .init_image
+        .as_deref()
+        .and_then(operator_release)
+        .unwrap_or(rules.cr);
+    let is_broken = rules.operator.minor >= 18 && init_release.minor <= 14;
+
+    (is_broken && context.desired.incident.pitr.was_enabled).then_some(collector_bug_level(context))
+}
+
+/// A bug in the binlog collector blocks only stage `resume`, which starts the collector again.
+fn collector_bug_level(context: &GuardContext) -> Level {
+    if context.request.stage == Stage::Resume {
         Level::Refuse
     } else {
         Level::Warn
-    };
-    (is_broken && context.desired.incident.pitr.was_enabled).then_some(level)
+    }
 }
 
 /// Backup images from 1.15 on lack programs that clusters up to crVersion 1.14 need.
-fn lacks_programs(context: &GuardContext) -> Option<Level> {
+fn backup_image_lacks_programs(context: &GuardContext) -> Option<Level> {
     let image = context.desired.backup.value["image"]
         .as_str()
         .and_then(operator_release)?;
@@ -145,19 +161,18 @@ fn ignores_verify_tls(context: &GuardContext) -> Option<Level> {
     let incident = &context.desired.incident;
     let storage = context.desired.backup.storages.get(&incident.to.binlogs)?;
     let is_ignored = rules.operator.min(rules.cr).minor <= 12 && !storage.verifies_tls();
-    let level = if context.request.stage == Stage::Resume {
-        Level::Refuse
-    } else {
-        Level::Warn
-    };
-    is_ignored.then_some(level)
+    is_ignored.then_some(collector_bug_level(context))
 }
 
 /// Only 1.16.0 puts the storage name into a backup's name twice, once without truncating it.
 fn names_too_long(context: &GuardContext) -> Option<Level> {
     find_overlong_storage(context)?;
-    let is_known = context.subject.rules.operator_from == VersionSource::Given;
-    Some(if is_known { Level::Refuse } else { Level::Warn })
+    let is_version_certain = context.subject.rules.operator_from == VersionSource::Given;
+    Some(if is_version_certain {
+        Level::Refuse
+    } else {
+        Level::Warn
+    })
 }
 
 /// Returns a target storage whose name is too long for operator 1.16.0 to start scheduled backups on it.
@@ -229,6 +244,8 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
                 "apiVersion"
             };
             let message = format!("assuming operator {}, because of `{field}`", rules.operator);
+
+            // The real operator may be newer, and then `prunes_nothing` or `lacks_init_script` applies.
             let (level, risk) = match rules.cr.minor {
                 ..=14 => (
                     Level::Warn,

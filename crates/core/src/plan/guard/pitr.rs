@@ -2,6 +2,10 @@
 //!
 //! A binlog collector that cannot reach its storage stops every backup, and a paused one leaves a gap in the binlogs
 //! (docs/operator.md 9, 12).
+//!
+//! Stage `protect` moves backups to the new storage (the target) and pauses PITR. Stage `resume`
+//! turns it on again, once a backup has succeeded there. Some checks run in both stages, at a more
+//! severe level in `resume`.
 
 use serde_json::Value;
 
@@ -122,7 +126,8 @@ fn gap_finding(context: &GuardContext) -> Finding {
     };
     let cluster = &context.subject.without_overlay;
     let message = format!("no point-in-time recovery from the outage {until}");
-    if cluster.binlog_expiry.seconds.is_none() {
+    let never_purges = cluster.binlog_expiry.seconds.is_none();
+    if never_purges {
         return Finding::note("pitr-gap", message);
     }
 
@@ -173,7 +178,8 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
         storage.name,
         storage.endpoint()
     );
-    // The target cannot also be the failed storage.
+
+    // Suggest failing over that storage too, unless it is the one that the backups move to.
     let hint = (storage.name != incident.to.target).then(|| Hint::flag("--storage", &storage.name));
     Some(Finding::warn("pitr-stays", message).optional_hint(hint))
 }
@@ -228,7 +234,8 @@ fn check_resume(context: &GuardContext) -> Vec<Finding> {
 /// Requires a successful Backup on the target, because PITR on a broken bucket stops every backup (docs/operator.md 9).
 fn check_backup_proof(context: &GuardContext) -> Finding {
     let to = &context.desired.incident.to;
-    let to = if to.storages.is_empty() {
+    let target_storages = if to.storages.is_empty() {
+        // Only the binlogs moved.
         std::slice::from_ref(&to.binlogs)
     } else {
         &to.storages
@@ -256,7 +263,7 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
             format!("Backup `{backup}` succeeded on `{storage}`, according to the cluster"),
         ),
         (BackupProof::Unchecked, Some(name)) => {
-            let storages = to.join("` or `");
+            let storages = target_storages.join("` or `");
             let message = format!(
                 "assuming that Backup `{name}` succeeded on `{storages}`: no access to the cluster to check it"
             );
@@ -265,7 +272,7 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
         (BackupProof::Unchecked, None) => {
             let message = format!(
                 "no successful full backup is known on `{}`",
-                to.join("`, `")
+                target_storages.join("`, `")
             );
             Finding::refuse("unconfirmed", message).hint(test_backup)
         }
@@ -290,35 +297,22 @@ fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
     let proven = backup.storages.get(to.storages.first()?)?;
     let binlogs = backup.storages.get(backup.active_pitr_storage()?)?;
     let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
-    let comparisons = [
-        (
-            "endpoint",
-            "s3.endpointUrl",
-            proven.endpoint() == binlogs.endpoint(),
-        ),
-        (
-            "bucket",
-            "s3.bucket",
-            is_rotation || proven.bucket() == binlogs.bucket(),
-        ),
-        (
-            "Secret",
-            "s3.credentialsSecret",
-            proven.credentials_secret() == binlogs.credentials_secret(),
-        ),
-        (
-            "verifyTLS",
-            "verifyTLS",
-            is_rotation || proven.verifies_tls() == binlogs.verifies_tls(),
-        ),
-        (
-            "caBundle",
-            "s3.caBundle",
-            is_rotation || ca(proven) == ca(binlogs),
-        ),
-    ];
 
-    let (setting, field, _) = comparisons.into_iter().find(|(_, _, is_same)| !is_same)?;
+    // Find the first difference: its name for the message, and its field path for the hint.
+    let (setting, field) = if proven.endpoint() != binlogs.endpoint() {
+        ("endpoint", "s3.endpointUrl")
+    } else if !is_rotation && proven.bucket() != binlogs.bucket() {
+        ("bucket", "s3.bucket")
+    } else if proven.credentials_secret() != binlogs.credentials_secret() {
+        ("Secret", "s3.credentialsSecret")
+    } else if !is_rotation && proven.verifies_tls() != binlogs.verifies_tls() {
+        ("verifyTLS", "verifyTLS")
+    } else if !is_rotation && ca(proven) != ca(binlogs) {
+        ("caBundle", "s3.caBundle")
+    } else {
+        return None;
+    };
+
     let message = format!(
         "{setting} of `{}` differs from that of `{}`, where a backup succeeded",
         binlogs.name, proven.name
@@ -348,6 +342,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
         BackupProof::Verdict { storage, .. } | BackupProof::Seen { storage, .. } => {
             is_same_bucket(storage)
         }
+        // It is unknown which storage the backup used, so all candidates must be in that bucket.
         BackupProof::Unchecked | BackupProof::Refuted { .. } => {
             incident.to.storages.iter().all(is_same_bucket)
         }
@@ -393,6 +388,7 @@ fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
 
 /// Warns about a timeout that the first upload of all binlogs may not fit in (docs/operator.md 12.11).
 fn check_timeout(context: &GuardContext) -> Option<Finding> {
+    // Without PITR, no collector runs.
     context.desired.backup.active_pitr_storage()?;
 
     let number = |field: &str| {
@@ -415,7 +411,7 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
             .then(|| Finding::warn("pitr-timeout", message).hint(hint));
     }
 
-    // The oldest collectors do not read `timeoutSeconds`.
+    // The collectors with this quirk (crVersion 1.13 and older) also ignore `timeoutSeconds`.
     if context.subject.rules.has(Quirk::CollectorSkipsStorageCheck) {
         return None;
     }
@@ -432,8 +428,10 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
 
 /// Reports collector resources that make the operator panic (docs/operator.md 1).
 fn check_resources(context: &GuardContext, level: Level) -> Option<Finding> {
+    if !context.desired.backup.pitr.lacks_memory() {
+        return None;
+    }
+
     let message = "`pitr.resources` sets no memory, which crashes the operator";
-    let finding =
-        || Finding::new("pitr-resources", level, message).hint("resources.requests.memory");
-    context.desired.backup.pitr.lacks_memory().then(finding)
+    Some(Finding::new("pitr-resources", level, message).hint("resources.requests.memory"))
 }

@@ -1,4 +1,7 @@
 //! Guards for the rest of the repository: missing Secrets, and Flux or Argo CD settings that interfere with the change.
+//!
+//! "The build" is the output of kustomize. An owner is the Flux Kustomization or Argo CD
+//! Application that deploys it.
 
 use serde_json::Value;
 
@@ -27,6 +30,7 @@ fn check_secrets(context: &GuardContext) -> Vec<Finding> {
         .flat_map(referenced_secrets)
         .collect();
 
+    // A storage that the cluster already lists is not among the changes, but its Secret is needed.
     if let Some(Target::Listed(_)) = subject.target {
         names.extend(
             context
@@ -46,24 +50,24 @@ fn check_secrets(context: &GuardContext) -> Vec<Finding> {
 }
 
 fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
-    if let Some((_, built)) = context
+    if let Some((_, built_name)) = context
         .subject
         .renamed_secrets
         .iter()
-        .find(|(before, _)| before == name)
+        .find(|(original_name, _)| original_name == name)
     {
         let message = format!(
-            "the build renames Secret `{name}` to `{built}`, so the cluster would not find it"
+            "the build renames Secret `{name}` to `{built_name}`, so the cluster would not find it"
         );
         return Finding::refuse("secret-renamed", message)
-            .hint(format!("credentialsSecret: {built}"));
+            .hint(format!("credentialsSecret: {built_name}"));
     }
 
     if let Some((_, other_namespace)) = context
         .subject
         .foreign_secrets
         .iter()
-        .find(|(built, _)| built == name)
+        .find(|(secret_name, _)| secret_name == name)
     {
         let message = format!(
             "the build puts Secret `{name}` into namespace `{other_namespace}`, not into the cluster's"
@@ -122,16 +126,13 @@ fn referenced_secrets(change: &BackupChange) -> Vec<String> {
 
 /// Reports changes that the controller makes after the build, because they can undo or break the recovery.
 fn check_transforms(context: &GuardContext) -> Vec<Finding> {
-    let owners = &context.subject.owners;
-    owners
-        .iter()
-        .flat_map(|owner| {
-            owner
-                .transforms
-                .iter()
-                .map(move |transform| transform_finding(owner, transform))
-        })
-        .collect()
+    let mut findings = Vec::new();
+    for owner in &context.subject.owners {
+        for transform in &owner.transforms {
+            findings.push(transform_finding(owner, transform));
+        }
+    }
+    findings
 }
 
 fn transform_finding(owner: &Owner, transform: &Transform) -> Finding {
@@ -178,7 +179,7 @@ fn check_variables(context: &GuardContext) -> Option<Finding> {
         .owners
         .iter()
         .find(|owner| owner.substitutes.is_some())?;
-    let text = context
+    let variable = context
         .desired
         .changes
         .iter()
@@ -186,7 +187,7 @@ fn check_variables(context: &GuardContext) -> Option<Finding> {
         .find_map(|value| find_variable(&value))?;
 
     let message = format!(
-        "a new value contains `{text}`, which {} `{}` replaces",
+        "a new value contains `{variable}`, which {} `{}` replaces",
         owner.controller, owner.object
     );
     Some(

@@ -23,6 +23,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
             moved_schedules(context).flat_map(|schedule| explain_retention(context, schedule)),
         );
     } else if context.request.action == Action::Move {
+        // A planned move switches its schedules at stage `resume`, and an outage at `protect`.
         findings.extend(warn_pruning_continues(context));
     }
 
@@ -67,14 +68,15 @@ fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
 
 fn colliding_pairs(backup: &BackupSpec) -> Vec<(&Schedule, &Schedule)> {
     let schedules = &backup.schedules;
-    let pairs = schedules.iter().enumerate().flat_map(|(index, first)| {
-        schedules[index + 1..]
-            .iter()
-            .map(move |second| (first, second))
-    });
+    let mut pairs = Vec::new();
+    for (index, first) in schedules.iter().enumerate() {
+        for second in &schedules[index + 1..] {
+            if backup_names_collide(first, second) {
+                pairs.push((first, second));
+            }
+        }
+    }
     pairs
-        .filter(|(first, second)| backup_names_collide(first, second))
-        .collect()
 }
 
 /// Returns whether two schedules produce the same backup names, given that their clusters have the same name prefix.
@@ -129,7 +131,7 @@ fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
 
 /// Warns that a planned move prunes backups on the old storage, since the schedules keep their names.
 fn warn_pruning_continues(context: &GuardContext) -> Option<Finding> {
-    let prunes = |schedule: &&Schedule| schedule.retention().1;
+    let prunes = |schedule: &&Schedule| schedule.prunes_data();
     let names: Vec<&str> = moved_schedules(context)
         .filter(prunes)
         .map(|schedule| schedule.name.as_str())
@@ -169,52 +171,46 @@ fn note_lifecycle_rules(context: &GuardContext) -> Option<Finding> {
 /// Explains retention settings of a moved schedule that may not do what the user expects.
 fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding> {
     let rules = context.subject.rules;
-    let retention = schedule.value.get("retention");
-    let keep = schedule.value.get("keep");
-    let deletes = retention
-        .and_then(|retention| retention.get("deleteFromStorage"))
-        .and_then(Value::as_bool);
+    let has_retention = schedule.value.get("retention").is_some();
+    let has_keep = schedule.value.get("keep").is_some();
+    let wants_to_keep_data = schedule.value["retention"]["deleteFromStorage"] == Value::Bool(false);
+    let supports_retention = rules.crd_has_field("retention");
     let name = &schedule.name;
-    let notes = [
-        (
-            keep.is_some() && retention.is_none() && rules.crd_has_field("retention"),
-            format!(
-                "`keep` of schedule `{name}` becomes `retention`, which also deletes old backups from the storage"
-            ),
-        ),
-        (
-            keep.is_some() && retention.is_some(),
-            format!(
-                "schedule `{name}` has both `keep` and `retention`: the operator uses `retention`"
-            ),
-        ),
-        (
-            retention.is_some() && !rules.crd_has_field("retention"),
-            format!(
-                "`retention` of schedule `{name}` has no effect: operator {} only knows `keep`",
-                rules.operator
-            ),
-        ),
-        (
-            deletes == Some(false) && rules.honours("deleteFromStorage"),
-            format!(
-                "schedule `{name}` has `deleteFromStorage: false`: pruned backups stay in the bucket, but lose their Backup object"
-            ),
-        ),
-        (
-            deletes == Some(false)
-                && rules.crd_has_field("retention")
-                && !rules.honours("deleteFromStorage"),
-            format!(
-                "`deleteFromStorage: false` of schedule `{name}` has no effect with crVersion {}: pruning deletes the data",
-                rules.cr
-            ),
-        ),
-    ];
 
-    notes
+    let mut messages = Vec::new();
+    if has_keep && has_retention {
+        messages.push(format!(
+            "schedule `{name}` has both `keep` and `retention`: the operator uses `retention`"
+        ));
+    } else if has_keep && supports_retention {
+        messages.push(format!(
+            "`keep` of schedule `{name}` becomes `retention`, which also deletes old backups from \
+             the storage"
+        ));
+    }
+
+    if has_retention && !supports_retention {
+        messages.push(format!(
+            "`retention` of schedule `{name}` has no effect: operator {} only knows `keep`",
+            rules.operator
+        ));
+    }
+
+    if wants_to_keep_data && rules.honours("deleteFromStorage") {
+        messages.push(format!(
+            "schedule `{name}` has `deleteFromStorage: false`: pruned backups stay in the bucket, \
+             but lose their Backup object"
+        ));
+    } else if wants_to_keep_data && supports_retention {
+        messages.push(format!(
+            "`deleteFromStorage: false` of schedule `{name}` has no effect with crVersion {}: \
+             pruning deletes the data",
+            rules.cr
+        ));
+    }
+
+    messages
         .into_iter()
-        .filter(|(applies, _)| *applies)
-        .map(|(_, message)| Finding::note("retention-meaning", message))
+        .map(|message| Finding::note("retention-meaning", message))
         .collect()
 }

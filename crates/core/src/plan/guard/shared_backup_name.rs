@@ -28,7 +28,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
         cluster: &plan.cluster,
         desired: &plan.desired,
     });
-    let rest = others.iter().map(|cluster| ComparedCluster {
+    let unplanned = others.iter().map(|cluster| ComparedCluster {
         plan_index: None,
         cluster,
         desired: &cluster.backup,
@@ -36,7 +36,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
 
     // Group by namespace and name prefix. Planned clusters come first in each group.
     let mut groups: BTreeMap<(Option<&str>, String), Vec<ComparedCluster>> = BTreeMap::new();
-    for compared in planned.chain(rest) {
+    for compared in planned.chain(unplanned) {
         let id = &compared.cluster.id;
         groups
             .entry((id.namespace.as_deref(), backup_name_prefix(&id.name)))
@@ -48,6 +48,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
     for group in groups.values() {
         for (index, first) in group.iter().enumerate() {
             let Some(plan_index) = first.plan_index else {
+                // Only unplanned clusters remain, and collisions among them are not reported.
                 break;
             };
 
@@ -57,8 +58,9 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
                 .filter(|second| first.cluster.id.name != second.cluster.id.name)
             {
                 let collisions = colliding_schedules(first.desired, second.desired);
-                let is_new = collisions.len()
-                    > colliding_schedules(&first.cluster.backup, &second.cluster.backup).len();
+                let collisions_before =
+                    colliding_schedules(&first.cluster.backup, &second.cluster.backup);
+                let is_new = collisions.len() > collisions_before.len();
                 for (first_schedule, second_schedule) in collisions {
                     let finding =
                         collision_finding(first, first_schedule, second, second_schedule, is_new);
@@ -87,7 +89,8 @@ fn colliding_schedules<'a>(
         .collect()
 }
 
-/// Refuses a new collision within one root. Different roots may be on different API servers, so they get a warning.
+/// Refuses a new collision within one root (a deployed kustomization). Different roots may be on
+/// different API servers, so they only get a warning.
 fn collision_finding(
     first: &ComparedCluster,
     first_schedule: &Schedule,

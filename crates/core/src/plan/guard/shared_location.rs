@@ -35,7 +35,7 @@ struct LocationWriter<'a> {
 type WritersByCluster<'a> = BTreeMap<usize, Vec<LocationWriter<'a>>>;
 
 /// The writers that one cluster has at one location, before and after the change.
-struct LocationUser<'a> {
+struct ClusterWriters<'a> {
     cluster: usize,
     before: &'a [LocationWriter<'a>],
     after: &'a [LocationWriter<'a>],
@@ -73,19 +73,19 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
 
     let mut findings = Vec::new();
     for (location, clusters) in &after {
-        let mut users = Vec::new();
+        let mut sharers = Vec::new();
         for (&cluster, writers) in clusters {
             let previous = before
                 .get(location)
                 .and_then(|clusters| clusters.get(&cluster));
-            users.push(LocationUser {
+            sharers.push(ClusterWriters {
                 cluster,
                 before: previous.map(Vec::as_slice).unwrap_or_default(),
                 after: writers,
             });
         }
 
-        findings.extend(check_location(location, &users, plans.len()));
+        findings.extend(check_location(location, &sharers, plans.len()));
     }
 
     findings.sort_by_key(|clash| clash.writers);
@@ -98,32 +98,40 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
         .collect()
 }
 
-/// Compares each planned cluster in `users` with itself and with the clusters after it.
-fn check_location(location: &str, users: &[LocationUser], plan_count: usize) -> Vec<ClashFinding> {
-    let with_new_writers: Vec<usize> = (0..users.len())
-        .filter(|&index| users[index].after.len() > users[index].before.len())
+/// Compares each planned cluster in `sharers` with itself and with the clusters after it.
+/// `sharers` are the clusters that write to `location`, with the planned ones first.
+fn check_location(
+    location: &str,
+    sharers: &[ClusterWriters],
+    plan_count: usize,
+) -> Vec<ClashFinding> {
+    let with_new_writers: Vec<usize> = (0..sharers.len())
+        .filter(|&index| sharers[index].after.len() > sharers[index].before.len())
         .collect();
 
     let mut findings = Vec::new();
-    for (index, user) in users
+    for (index, current) in sharers
         .iter()
         .enumerate()
-        .take_while(|(_, user)| user.cluster < plan_count)
+        .take_while(|(_, current)| current.cluster < plan_count)
     {
-        // Beyond the next few clusters, still compare with some that have new writers, so that no refusal is missed.
-        let window_end = users.len().min(index + 1 + MAX_COMPARED);
-        let beyond_window =
-            &with_new_writers[with_new_writers.partition_point(|&other| other < window_end)..];
+        // Comparing all pairs would take quadratic time, so use a window of the next few clusters.
+        let window_end = sharers.len().min(index + 1 + MAX_COMPARED);
+
+        // Only a new writer causes a refusal, so add a few clusters beyond the window that have one.
+        let first_beyond_window = with_new_writers.partition_point(|&other| other < window_end);
+        let beyond_window = &with_new_writers[first_beyond_window..];
         let extra = &beyond_window[..beyond_window.len().min(MAX_COMPARED)];
+
         for other in (index..window_end).chain(extra.iter().copied()) {
-            findings.extend(compare_users(location, user, &users[other]));
+            findings.extend(compare_clusters(location, current, &sharers[other]));
         }
 
-        let skipped = users.len() - window_end - extra.len();
+        let skipped = sharers.len() - window_end - extra.len();
         if skipped > 0 {
             let message = format!("{skipped} more clusters write to the same place `{location}`");
             let sorts_last = WriterId {
-                cluster: user.cluster,
+                cluster: current.cluster,
                 position: usize::MAX,
             };
             findings.push(ClashFinding {
@@ -136,13 +144,18 @@ fn check_location(location: &str, users: &[LocationUser], plan_count: usize) -> 
     findings
 }
 
-fn compare_users(location: &str, first: &LocationUser, second: &LocationUser) -> Vec<ClashFinding> {
+fn compare_clusters(
+    location: &str,
+    first: &ClusterWriters,
+    second: &ClusterWriters,
+) -> Vec<ClashFinding> {
     let before = find_clashes(first.before, second.before);
     let after = find_clashes(first.after, second.after);
     let count = |clashes: &[Clash], kind| clashes.iter().filter(|clash| clash.kind == kind).count();
 
     let mut findings = Vec::new();
     for clash in &after {
+        // The plan renames schedules, so compare the number of clashes instead of their writers.
         let is_new = count(&after, clash.kind) > count(&before, clash.kind);
         let level = match clash.kind {
             _ if is_new => Level::Refuse,
@@ -184,10 +197,13 @@ fn find_clashes<'a>(
 fn clash_kind(first: &LocationWriter, second: &LocationWriter) -> Option<ClashKind> {
     let is_same_cluster = first.id.cluster == second.id.cluster;
     match (first.cron, second.cron) {
+        // Two schedules. Within one cluster, they only clash if they can start together.
         (Some(first), Some(second)) if !is_same_cluster || cron::can_coincide(first, second) => {
             Some(ClashKind::Overwrite)
         }
+        // Two binlog collectors.
         (None, None) if !is_same_cluster => Some(ClashKind::Overwrite),
+        // A schedule and a binlog collector.
         (Some(_), None) | (None, Some(_)) if is_same_cluster => Some(ClashKind::Mix),
         _ => None,
     }
@@ -235,6 +251,8 @@ fn writers_by_location<'a>(
             Some(plan) => select(plan),
             None => (&cluster.backup, cluster.backup.active_pitr_storage()),
         };
+
+        // Messages use `namespace/name`, unless that is ambiguous.
         let short_name = cluster.id.namespaced_name();
         let name = if name_counts[&short_name] > 1 {
             cluster.id.to_string()

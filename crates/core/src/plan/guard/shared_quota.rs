@@ -1,4 +1,5 @@
-//! Checks that all clusters that share a buffer of volumes fit into its quota together.
+//! Checks that clusters fit into the quota of a shared buffer together. A buffer is a temporary
+//! backup target that takes one volume per backup.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +10,8 @@ use crate::model::quantity::Quantity;
 use crate::model::target::Target;
 use crate::plan::ClusterPlan;
 use crate::suggestion::Hint;
+
+const BYTES_PER_GIB: u128 = 1 << 30;
 
 /// The combined demand on one buffer.
 struct BufferUsage<'a> {
@@ -41,22 +44,20 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
     }
 
     let mut findings = Vec::new();
-    for (
-        (target, _),
-        BufferUsage {
+    for ((target, _quota_bytes), usage) in buffers {
+        let BufferUsage {
             bytes,
             plan_indices,
             quota,
-        },
-    ) in buffers
-    {
+        } = usage;
+
         // The `volume` guard covers a single cluster.
         let count = plan_indices.len();
         if count == 1 || bytes <= quota.bytes() {
             continue;
         }
 
-        let gib = bytes.div_ceil(1 << 30);
+        let gib = bytes.div_ceil(BYTES_PER_GIB);
         let message = format!(
             "`{target}` needs up to {gib} GiB for {count} clusters: that exceeds the quota of {quota}"
         );
@@ -76,13 +77,9 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
 
 /// Returns the most space that one cluster's volumes can take.
 fn peak_bytes(plan: &ClusterPlan) -> Option<u128> {
-    let storage = plan
-        .desired
-        .storages
-        .get(plan.incident.as_ref()?.to.storages.first()?)?;
-    Some(
-        volume_size(storage)?
-            .bytes()
-            .saturating_mul(max_volumes(&plan.desired, storage)?),
-    )
+    // All schedules share the single storage of a buffer.
+    let storage_name = plan.incident.as_ref()?.to.storages.first()?;
+    let storage = plan.desired.storages.get(storage_name)?;
+    let volume_count = max_volumes(&plan.desired, storage)?;
+    Some(volume_size(storage)?.bytes().saturating_mul(volume_count))
 }

@@ -1,7 +1,9 @@
-//! Detects sites that would share a backup location because they deploy the same root.
+//! Detects database clusters that would share a backup location because they come from one folder.
 //!
-//! An overlay applies to all of these sites. Unless a Flux variable separates their locations, their backups overwrite
-//! each other and their binlogs get mixed up.
+//! For example, the Kubernetes clusters ("sites") `eu` and `us` both deploy the kustomization
+//! `apps/pxc` (the "root"). A failover patches that root, so both databases get the same new bucket
+//! and prefix. Their backups then overwrite each other, and their binlogs get mixed up. Only a Flux
+//! variable in the location, such as `backups/${SITE}`, keeps them apart.
 
 use std::collections::BTreeSet;
 
@@ -14,15 +16,17 @@ use crate::suggestion::quoted;
 /// One of several running clusters that a single manifest creates.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterInstance {
-    /// The owner and its site, for messages.
+    /// The Flux or Argo CD object that deploys the instance, and its site, for messages.
     pub description: String,
-    /// The backup settings in the base, with the variables of this site.
+    /// The backup settings before the planned change, with this site's Flux variables filled in.
     pub backup: BackupSpec,
     /// Whether it stands for any number of instances that an `ApplicationSet` generates.
     pub is_template: bool,
 }
 
-/// Checks that the instances of a cluster get separate locations. `merged` is the incident as the base has it.
+/// Checks that the instances of a cluster get separate locations.
+///
+/// `merged` is the record of this incident on the deployed branch, if a stage is already merged.
 pub fn check_instances(
     plan: &ClusterPlan,
     stage: Stage,
@@ -30,31 +34,29 @@ pub fn check_instances(
     instances: &[ClusterInstance],
 ) -> Option<Finding> {
     let incident = plan.incident.as_ref()?;
+
+    // Neither a key rotation nor a return to the original storage introduces a new location.
     let is_failback =
         stage == Stage::Failback || merged.is_some_and(|merged| merged.stage == Stage::Failback);
     if incident.action == Action::Rotate || is_failback {
         return None;
     }
 
-    let names = incident.to.storages.iter().chain([&incident.to.binlogs]);
-    let mut storages = names.filter_map(|name| plan.desired.storages.get(name));
-    let storage = storages.find(|storage| {
-        let is_added = !plan.cluster.backup.storages.contains_key(&storage.name);
-        is_shared(storage, is_added, instances)
-    })?;
+    let storage = find_shared_storage(plan, incident, instances)?;
     let location = storage.location()?;
 
-    // Repairing or cleaning up a merged overlay shares nothing new. A broken overlay is missing from the instances.
-    let current = instances
-        .first()?
-        .backup
-        .storages
-        .get(&storage.name)
-        .and_then(Storage::location);
-    let is_merged = merged.is_some_and(|merged| merged.to == incident.to)
-        && current.is_none_or(|current| current == location);
+    // Proposing a merged failover again only repairs its patch, and shares nothing new.
+    let has_same_target = merged.is_some_and(|merged| merged.to == incident.to);
+    let deployed_storage = instances.first()?.backup.storages.get(&storage.name);
+    let is_repair = match deployed_storage.and_then(Storage::location) {
+        Some(deployed_location) => has_same_target && deployed_location == location,
+        // A broken patch adds no storage, so there is no deployed location to compare with.
+        None => has_same_target,
+    };
+
     let level = match stage {
-        Stage::Protect if is_merged => Level::Warn,
+        Stage::Protect if is_repair => Level::Warn,
+        // These stages start to send backups or binlogs to the shared location.
         Stage::Protect | Stage::Resume => Level::Refuse,
         Stage::Failback | Stage::Cleanup => Level::Warn,
     };
@@ -82,7 +84,7 @@ pub fn check_instances(
     Some(Finding::new("sites-share-location", level, message).hint(hint))
 }
 
-/// Lists the owners and sites of instances.
+/// Joins the descriptions of the instances with "and".
 pub fn describe_instances(instances: &[ClusterInstance]) -> String {
     instances
         .iter()
@@ -91,22 +93,39 @@ pub fn describe_instances(instances: &[ClusterInstance]) -> String {
         .join(" and ")
 }
 
-/// Returns whether two instances resolve a storage to one location. A storage that leeward writes has no variables.
-fn is_shared(storage: &Storage, is_added: bool, instances: &[ClusterInstance]) -> bool {
-    let mut locations = BTreeSet::new();
-    instances.iter().any(|instance| {
-        let resolved = if is_added {
-            storage
-        } else {
-            instance
-                .backup
-                .storages
-                .get(&storage.name)
-                .unwrap_or(storage)
+/// Returns the first of the incident's destination storages that several instances would share.
+fn find_shared_storage<'a>(
+    plan: &'a ClusterPlan,
+    incident: &Incident,
+    instances: &[ClusterInstance],
+) -> Option<&'a Storage> {
+    let destination_names = incident.to.storages.iter().chain([&incident.to.binlogs]);
+    destination_names
+        .filter_map(|name| plan.desired.storages.get(name))
+        .find(|storage| is_shared(storage, plan, instances))
+}
+
+/// Returns whether `storage` has the same location in at least two instances.
+fn is_shared(storage: &Storage, plan: &ClusterPlan, instances: &[ClusterInstance]) -> bool {
+    // Only a storage that the user wrote can have variables, and so differ between instances.
+    let may_have_variables = plan.cluster.backup.storages.contains_key(&storage.name);
+
+    let mut seen_locations = BTreeSet::new();
+    for instance in instances {
+        let resolved = match instance.backup.storages.get(&storage.name) {
+            Some(substituted) if may_have_variables => substituted,
+            _ => storage,
+        };
+        let Some(location) = resolved.location() else {
+            continue;
         };
 
-        resolved
-            .location()
-            .is_some_and(|location| instance.is_template || !locations.insert(location))
-    })
+        // A template by itself stands for several instances with this location.
+        if instance.is_template || seen_locations.contains(&location) {
+            return true;
+        }
+        seen_locations.insert(location);
+    }
+
+    false
 }

@@ -31,9 +31,8 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
             .flat_map(|storage| check_ignored_fields(context, storage)),
     );
 
-    // The new storages all come from one target, so each refusal is reported only once.
-    let mut refused_ids = BTreeSet::new();
-    findings.retain(|finding| finding.level != Level::Refuse || refused_ids.insert(finding.id));
+    // The new storages all come from one target, so they would repeat each other's refusals.
+    remove_repeated_refusals(&mut findings);
 
     findings.extend(check_region(context));
     findings.extend(check_copied_options(context));
@@ -41,6 +40,19 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     findings.extend(check_failed_before(context));
     findings.extend(check_storage_references(context));
     findings
+}
+
+/// Keeps only the first refusal with each id. Warnings and notes all stay.
+fn remove_repeated_refusals(findings: &mut Vec<Finding>) {
+    let mut seen_ids: BTreeSet<&str> = BTreeSet::new();
+    findings.retain(|finding| {
+        if finding.level != Level::Refuse {
+            return true;
+        }
+        let is_repeated = seen_ids.contains(finding.id);
+        seen_ids.insert(finding.id);
+        !is_repeated
+    });
 }
 
 /// Returns whether this incident sends backups or binlogs to the storage.
@@ -75,9 +87,12 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
         );
     }
 
-    let is_resolved = |url: &&str| !url.contains("${");
-    if let Some(Err(error)) = url.filter(is_resolved).map(Endpoint::parse) {
-        let url = mask_user_info(url.unwrap_or_default());
+    // A URL with a Flux variable cannot be validated.
+    if let Some(url) = url
+        && !url.contains("${")
+        && let Err(error) = Endpoint::parse(url)
+    {
+        let url = mask_user_info(url);
         add(
             "endpoint-unusable",
             format!("endpoint `{url}` of storage `{name}` {error}"),
@@ -123,16 +138,16 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
 /// Refuses location and TLS settings that this operator version or `crVersion` ignores (docs/operator.md 1).
 fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     let rules = context.subject.rules;
-    let mut fields = Vec::new();
+    let mut used_fields = Vec::new();
     if storage.kind() == "azure" {
-        fields.push("azure");
+        used_fields.push("azure");
     }
     if !storage.verifies_tls() {
-        fields.push("verifyTLS");
+        used_fields.push("verifyTLS");
     }
 
     if let Some(settings) = storage.value.get(storage.kind()).and_then(Value::as_object) {
-        fields.extend(
+        used_fields.extend(
             settings
                 .iter()
                 .filter(|(_, value)| !value.is_null())
@@ -141,6 +156,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
     }
 
     let finding = |field: &str| {
+        // If the operator's CRD has the field, it is the cluster's `crVersion` that is too old.
         let (component, version) = if rules.crd_has_field(field) {
             ("crVersion", rules.cr)
         } else {
@@ -170,7 +186,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
         }
     };
 
-    fields
+    used_fields
         .into_iter()
         .filter(|field| !rules.honours(field))
         .map(finding)
@@ -183,6 +199,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
         return None;
     }
 
+    // For a storage that it creates, leeward writes a default region.
     if let Some(Target::S3(target)) = &context.subject.target
         && target.region.is_none()
         && region_from_url(target.endpoint.url()).is_none()
@@ -196,6 +213,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
         );
     }
 
+    // A storage that the cluster already had gets the operator's default.
     let lacks_region =
         |storage: &&Storage| storage.kind() == "s3" && storage.string_field("region").is_none();
     let storage = context.target_storages().find(lacks_region)?;
@@ -307,23 +325,23 @@ fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
 /// Refuses a reference to a storage that does not exist, which makes the operator reject the whole cluster object.
 fn check_storage_references(context: &GuardContext) -> Vec<Finding> {
     let backup = &context.desired.backup;
-    let schedules = backup
-        .schedules
-        .iter()
-        .map(|schedule| (format!("schedule `{}`", schedule.name), &*schedule.storage));
-    let writers = schedules.chain(
-        backup
-            .active_pitr_storage()
-            .map(|name| ("point-in-time recovery".to_owned(), name)),
-    );
-    let missing = writers.filter(|(_, name)| !backup.storages.contains_key(*name));
-    let finding = |(writer, name): (String, &str)| {
-        Finding::refuse(
-            "storage-dangling",
-            format!("{writer} uses storage `{name}`, which the cluster does not have"),
-        )
-        .hint(format!("storages.{name}"))
+    let mut findings = Vec::new();
+    let mut require_storage = |writer: &str, name: &str| {
+        if !backup.storages.contains_key(name) {
+            let message =
+                format!("{writer} uses storage `{name}`, which the cluster does not have");
+            findings.push(
+                Finding::refuse("storage-dangling", message).hint(format!("storages.{name}")),
+            );
+        }
     };
 
-    missing.map(finding).collect()
+    for schedule in &backup.schedules {
+        require_storage(&format!("schedule `{}`", schedule.name), &schedule.storage);
+    }
+    if let Some(name) = backup.active_pitr_storage() {
+        require_storage("point-in-time recovery", name);
+    }
+
+    findings
 }

@@ -27,20 +27,18 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 /// Reports a missing or incomplete claim template, which makes the operator panic or fail.
 fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
     let claim = storage.value.pointer("/volume/persistentVolumeClaim");
+    let has_schedule = context
+        .desired
+        .backup
+        .schedules_on(&storage.name)
+        .next()
+        .is_some();
     let problem = match claim {
         None => "has no `volume.persistentVolumeClaim`: anything else crashes the operator",
         Some(claim) if claim.pointer("/resources/requests/storage").is_none() => {
             "has a claim without `resources.requests.storage`"
         }
-        Some(claim)
-            if claim["accessModes"][0].is_null()
-                && context
-                    .desired
-                    .backup
-                    .schedules_on(&storage.name)
-                    .next()
-                    .is_none() =>
-        {
+        Some(claim) if claim["accessModes"][0].is_null() && !has_schedule => {
             "has a claim without `accessModes`: the operator sets them only for storages of schedules"
         }
         Some(_) => return None,
@@ -65,7 +63,8 @@ fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
     Some(finding.hint(format!("storages.{name}.volume.persistentVolumeClaim")))
 }
 
-/// Reports how much space the buffer needs, and refuses if that exceeds its quota.
+/// Reports how much space the buffer (the filesystem storage that backups move to) needs, and
+/// refuses if that exceeds its quota.
 fn check_capacity(context: &GuardContext) -> Option<Finding> {
     // If retention does not work at all, the `operator` guard reports that instead.
     if !context.subject.rules.prunes() {

@@ -1,8 +1,9 @@
-//! Stage `cleanup` moves an incident's changes into the user's own manifests, so that its overlay can be deleted.
+//! Stage `cleanup` moves an incident's changes from its overlay (leeward's kustomize patch) into
+//! the user's own manifests, so that the overlay can be deleted.
 //!
 //! The only change to the running cluster is the removal of storages that no schedule and no Backup needs any more.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::protect::new_incident;
 use crate::lifecycle::{IncidentState, has_resume_stage};
@@ -26,19 +27,20 @@ pub(super) fn desired_state(
         refuse_unfinished(merged, subject)?;
     }
 
-    // The vacated storages are only removed together, because a Backup on one can need the binlogs on another.
+    // Of the storages that backups moved away from, find those that nothing writes to.
     let vacated = find_vacated_storages(request, subject)?;
     let unused: Vec<String> = vacated
         .iter()
         .filter(|name| !current.uses(name))
         .cloned()
         .collect();
-    let is_needed =
-        |counts: &BTreeMap<String, usize>| vacated.iter().any(|name| counts.contains_key(name));
-    let removed = match &subject.backup_counts {
-        Some(counts) if !is_needed(counts) => unused.as_slice(),
-        _ => &[],
+
+    // Remove all of them or none, because a Backup on one can need the binlogs on another.
+    let may_have_backups = match &subject.backup_counts {
+        Some(counts) => vacated.iter().any(|name| counts.contains_key(name)),
+        None => true,
     };
+    let removed: &[String] = if may_have_backups { &[] } else { &unused };
 
     // After a failback, or without an incident, removing storages is all that this stage does.
     let must_remove_all = subject
@@ -66,6 +68,8 @@ pub(super) fn desired_state(
         storages: unused.clone(),
         endpoint,
     };
+
+    // A cleanup without an incident still needs a record, so it gets one that moves nothing.
     let draft = || BackupDraft {
         block: block.clone(),
         to: IncidentTarget::default(),
@@ -90,6 +94,7 @@ pub(super) fn desired_state(
         );
     }
 
+    // The manifests get everything that the overlay changed, except the removed storages.
     let mut changes = diff_specs(&subject.without_overlay.backup, current, &incident)?;
     changes.retain(
         |change| !matches!(change, BackupChange::AddStorage { name, .. } if removed.contains(name)),
@@ -113,11 +118,12 @@ pub fn keep_storages(plan: &mut ClusterPlan, current: &BackupSpec) {
     plan.changes
         .retain(|change| !matches!(change, BackupChange::RemoveStorage { .. }));
 
-    // A storage that an earlier incident added exists only in that incident's overlay, which is deleted too.
+    // A storage that the plan would have removed may exist only in an overlay. Cleanup deletes the
+    // overlay, so the storage has to be added to the user's manifests.
     for Storage { name, value } in current.storages.values().cloned() {
-        if !plan.desired.storages.contains_key(&name)
-            && !plan.cluster.backup.storages.contains_key(&name)
-        {
+        let was_to_be_removed = !plan.desired.storages.contains_key(&name);
+        let is_in_manifests = plan.cluster.backup.storages.contains_key(&name);
+        if was_to_be_removed && !is_in_manifests {
             plan.changes.push(BackupChange::AddStorage {
                 name,
                 value,
@@ -142,11 +148,12 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
             .any(|name| current.schedules_on(name).next().is_some())
     };
     let is_pitr_off = merged.pitr.was_enabled && !current.pitr.enabled;
-    let state = IncidentState::new(
-        merged,
-        current.pitr.enabled || !without_overlay.pitr.enabled,
-    );
 
+    // Unlike `is_pitr_off`, this is false if the user's own manifests have turned it off since.
+    let is_paused_by_overlay = without_overlay.pitr.enabled && !current.pitr.enabled;
+    let state = IncidentState::new(merged, !is_paused_by_overlay);
+
+    // The hint has to name the incident if it is not the one that the user asked to clean up.
     let is_requested = subject
         .incident_in_base
         .as_ref()
@@ -192,9 +199,11 @@ fn find_vacated_storages(
 ) -> Result<Vec<String>, Finding> {
     let current = &subject.current.backup;
     let is_vacated = |name: &String| match &subject.incident_in_base {
+        // Backups have left the storages that the overlay added.
         Some(merged) if merged.stage == Stage::Failback => {
             !subject.without_overlay.backup.storages.contains_key(name)
         }
+        // Backups have left the original storages of this incident and of those that it builds on.
         Some(merged) => subject
             .underlying_incidents
             .iter()
@@ -206,11 +215,9 @@ fn find_vacated_storages(
             }),
         None if request.scope == StorageScope::OnlyStorage => *name == subject.storage,
         None => {
-            current
-                .storages
-                .get(&subject.storage)
-                .map(Storage::endpoint)
-                == Some(current.storages[name].endpoint())
+            let selected = current.storages.get(&subject.storage);
+            selected
+                .is_some_and(|selected| selected.endpoint() == current.storages[name].endpoint())
         }
     };
 

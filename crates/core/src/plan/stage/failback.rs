@@ -31,12 +31,16 @@ pub(super) fn desired_state(
             .hint(SuggestedCommand::leeward(Subcommand::Status)));
     };
 
+    // A rotation or a planned move cannot be undone once a later incident builds on it.
     if !merged.action.is_outage() {
         refuse_superseded(merged, &subject.history)?;
     }
 
     let without_overlay = &subject.without_overlay.backup;
     let current = &subject.current.backup;
+
+    // Start from the user's own settings, but keep the storages that the incident added. A key
+    // rotation added none, and its edits to the existing storages have to be undone.
     let mut block = without_overlay.value.clone();
     if merged.action != Action::Rotate {
         block["storages"] = current.value["storages"].clone();
@@ -81,7 +85,8 @@ pub(super) fn desired_state(
 /// A binlog collector with bad keys stops every backup (docs/operator.md 9). After a buffer, the operator marks the
 /// binlog gap on the newest backup, and fails every reconciliation if that is on a volume (docs/operator.md 12.12).
 fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
-    if merged.stage == Stage::Failback || !subject.without_overlay.backup.pitr.enabled {
+    let is_second_failback = merged.stage == Stage::Failback;
+    if is_second_failback || !subject.without_overlay.backup.pitr.enabled {
         return false;
     }
 
@@ -97,15 +102,16 @@ fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
 
 /// Returns whether this failback switches the storages back to their old Secret, which cannot be tested before the merge.
 fn restores_old_secret(merged: &Incident) -> bool {
-    merged.action == Action::Rotate
-        && !merged.to.target.is_empty()
-        && merged.stage != Stage::Failback
+    // For a rotation, `to.target` is the new Secret, or empty if the Secret kept its name.
+    let has_switched_secret = merged.action == Action::Rotate && !merged.to.target.is_empty();
+    has_switched_secret && merged.stage != Stage::Failback
 }
 
 /// Checks that the original storage and its keys work, and warns about backups that will be deleted.
 pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> Vec<Finding> {
     let mut findings = match &subject.incident_in_base {
         Some(merged) if restores_old_secret(merged) => secret_switch_warnings(merged, subject),
+        // The keys were replaced inside the same Secret.
         Some(merged) if merged.has_new_keys() => {
             let message = format!(
                 "put the old keys into Secret `{}` before you merge this: the binlog collector then reads it again",
@@ -192,9 +198,11 @@ fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Findi
 
 /// Reports the backup that shows that the original storage works, or refuses if there is none.
 fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
+    // `incident` is already at stage failback, so its destination is the original storage.
     let original_storages = incident.destination_storages().join("`, `");
 
-    // Once a failback is merged, the original storage is the default for test backups.
+    // The suggested test backup needs `--storage` only for the first failback. Once that is merged,
+    // the original storage is the default.
     let is_first_failback = subject
         .incident_in_base
         .as_ref()
@@ -204,15 +212,15 @@ fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
     } else {
         None
     };
-    let latest = subject
+    let latest_incident = subject
         .history
         .iter()
         .chain([incident])
         .max_by_key(|other| &other.opened_at)
         .unwrap_or(incident);
 
-    let test_backup =
-        test_backup_command(&latest.id, &incident.cluster).optional_flag("--storage", storage);
+    let test_backup = test_backup_command(&latest_incident.id, &incident.cluster)
+        .optional_flag("--storage", storage);
     match (&subject.proof, &incident.confirmed_backup) {
         (BackupProof::Refuted { message }, _) => {
             Finding::refuse("unconfirmed", message.as_str()).hint(test_backup)

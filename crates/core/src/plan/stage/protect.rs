@@ -38,6 +38,8 @@ pub(super) fn desired_state(
         Action::Move => {
             let mut moved = move_to_target(request, subject, &affected, draft)?;
             let storages = moved.block["storages"].take();
+
+            // Undo every edit of the spec except the new storages.
             moved.block.clone_from(&without_overlay.value);
             moved.block["storages"] = storages;
             moved
@@ -69,7 +71,8 @@ pub(super) fn desired_state(
 
 /// Annotates each target storage with the expiry date of its key, so that `leeward status` can warn in time.
 ///
-/// If the request has no date, one that this incident set earlier is kept. The date of the old key becomes `never`.
+/// If the request has no date, a date that this incident set earlier is kept. Failing that, an
+/// existing annotation describes the old key, and is overwritten with `never`.
 fn annotate_key_expiry(
     request: &StageRequest,
     subject: &PlanSubject,
@@ -84,10 +87,11 @@ fn annotate_key_expiry(
             continue;
         };
 
-        let merged_storage = subject
-            .incident_in_base
-            .as_ref()
-            .and(subject.current.backup.storages.get(name));
+        let merged_storage = if subject.incident_in_base.is_some() {
+            subject.current.backup.storages.get(name)
+        } else {
+            None
+        };
         let merged_date = merged_storage
             .and_then(|storage| storage.value["annotations"][EXPIRY_ANNOTATION].as_str());
         let has_old_date = entry["annotations"].get(EXPIRY_ANNOTATION).is_some();
@@ -111,14 +115,16 @@ fn annotate_key_expiry(
 /// Refuses to change the target of a merged incident. Its schedules would keep their names, so retention would delete
 /// their backups on the first target (docs/operator.md 5).
 fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(), Finding> {
-    let differs = |merged: &&Incident| {
-        // Repeating a rotation without the name of its new Secret would switch back to the old one.
-        let drops_new_secret = draft.to.target.is_empty() && !merged.to.target.is_empty();
-        drops_new_secret || merged.to.storages != draft.to.storages
-    };
-    let Some(merged) = subject.incident_in_base.as_ref().filter(differs) else {
+    let Some(merged) = &subject.incident_in_base else {
         return Ok(());
     };
+
+    // For a rotation, `to.target` is the new Secret. Repeating the rotation without that name would
+    // switch back to the old Secret.
+    let drops_new_secret = draft.to.target.is_empty() && !merged.to.target.is_empty();
+    if merged.to.storages == draft.to.storages && !drops_new_secret {
+        return Ok(());
+    }
 
     let message = format!(
         "incident `{}` has already moved the backups to `{}`: another move needs a new incident",
@@ -139,10 +145,13 @@ fn refuse_repeated_rotation(
         return Ok(());
     };
 
+    // An empty `to.target` means that there is no new Secret.
     let is_in_place = incident.action == Action::Rotate
         && incident.to.target.is_empty()
         && merged.to.target.is_empty();
-    if !is_in_place || !diff_specs(&subject.current.backup, backup, incident)?.is_empty() {
+    let is_repeat =
+        is_in_place && diff_specs(&subject.current.backup, backup, incident)?.is_empty();
+    if !is_repeat {
         return Ok(());
     }
 

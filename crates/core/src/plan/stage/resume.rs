@@ -2,6 +2,9 @@
 //!
 //! Binlogs may only go to the storage that a backup has tested, because a broken binlog storage stops every backup
 //! (docs/operator.md 9, 12.10).
+//!
+//! Throughout, `merged` is the incident's record on the deployed branch, and `current` is the
+//! backup spec there. Most functions refuse a `current` that has changed since stage `protect`.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -60,7 +63,8 @@ pub(super) fn desired_state(
 
     let backup = parse_spec(&block)?;
 
-    // Trust `confirmed_backup` only if stage resume wrote it.
+    // Prefer a Backup that was checked, then one that the user names, then the recorded one. Stage
+    // protect records none, so a name in its file was added by hand and is ignored.
     let recorded_backup = if merged.stage == Stage::Resume {
         merged.confirmed_backup.clone()
     } else {
@@ -104,11 +108,11 @@ fn remaining_schedules(merged: &Incident, subject: &PlanSubject) -> Vec<MovedSch
                 .is_some()
     });
 
-    // Keep the full list if another incident may have renamed a schedule, and in a planned move, which matches
-    // schedules to storages by position.
-    let is_certain =
+    // Keep the full list in three cases: a planned move matches schedules to storages by position,
+    // another incident may have renamed a schedule that looks deleted, or no schedule would remain.
+    let can_drop_deleted =
         merged.action.is_outage() && subject.history.is_empty() && !remaining.is_empty();
-    if is_certain {
+    if can_drop_deleted {
         remaining
     } else {
         merged.schedules.clone()
@@ -151,16 +155,16 @@ pub(super) fn refuse_superseded(merged: &Incident, history: &[Incident]) -> Resu
 fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
     let find_recorded = |name: &str| merged.schedules.iter().find(|moved| moved.new_name == name);
     for schedule in &current.schedules {
-        let is_old = merged.from.storages.contains(&schedule.storage);
-        let is_new = merged.to.storages.contains(&schedule.storage);
+        let is_on_old_storage = merged.from.storages.contains(&schedule.storage);
+        let is_on_target = merged.to.storages.contains(&schedule.storage);
         let message = match find_recorded(&schedule.name) {
-            None if is_old && !merged.has_moved() => {
+            None if is_on_old_storage && !merged.has_moved() => {
                 format!(
                     "schedule `{}` is new and would stay on `{}`",
                     schedule.name, schedule.storage
                 )
             }
-            Some(_) if !is_old && !is_new => {
+            Some(_) if !is_on_old_storage && !is_on_target => {
                 format!(
                     "schedule `{}` now writes to `{}`",
                     schedule.name, schedule.storage
@@ -230,13 +234,13 @@ fn refuse_taken_over(
     history: &[Incident],
 ) -> Result<(), Finding> {
     let opened_at = |incident: &Incident| incident.opened_at.parse::<Timestamp>().ok();
-    let has_binlogs = |incident: &&Incident| {
+    let owns_binlog_storage = |incident: &&Incident| {
         !incident.to.binlogs.is_empty()
             && current.pitr.storage.as_ref() == Some(&incident.to.binlogs)
     };
     let later = history
         .iter()
-        .filter(has_binlogs)
+        .filter(owns_binlog_storage)
         .find(|incident| opened_at(incident) > opened_at(merged));
     let Some(later) = later else { return Ok(()) };
 

@@ -1,4 +1,7 @@
 //! Tests of stage cleanup, which removes a storage only if nothing needs it.
+//!
+//! In the fixture, backups fail over from `minio-a` (Secret `a-keys`) to `minio-b`. The storage
+//! `archive` is not affected.
 
 use std::collections::BTreeMap;
 
@@ -103,20 +106,22 @@ fn removes_a_storage_only_if_it_has_no_backups() {
     assert!(!is_removed(&not_read));
     not_read.assert_findings(
         "backups-not-read",
-        "warn: storages stay, because their Backups were not read: `minio-a`\n  hint: --context NAME",
+        "warn: storages stay, because their Backups were not read: `minio-a`\n  \
+         hint: --context NAME",
     );
     let needed = with_backup_counts(cleanup(), &[("minio-a", 3), ("archive", 1)]);
-
     assert!(!is_removed(&needed));
     let hint = "leeward backups --cluster prod:pxc-a/cluster1 --storage minio-a";
     let message = "storages stay while Backups need them, 3 now: `minio-a`";
     needed.assert_findings("backups-held", &format!("warn: {message}\n  hint: {hint}"));
+
+    // Backups on the new storage do not keep the old one.
     let empty = with_backup_counts(cleanup(), &[("minio-b", 3)]);
     assert!(is_removed(&empty));
-
     empty.assert_findings(
         "secret-unused",
-        "note: no storage of this cluster uses Secret `a-keys` now: delete it if nothing else needs it",
+        "note: no storage of this cluster uses Secret `a-keys` now: delete it if nothing \
+         else needs it",
     );
 }
 

@@ -1,4 +1,7 @@
 //! Tests of stage failback, which restores schedules and binlogs once a backup has succeeded on the original storage.
+//!
+//! In the fixture, incident `inc1` moves backups from `minio-a` (Secret `a-keys`) to `minio-b`, or
+//! to volumes in `PlanCase::buffer`. `merged()` simulates merging the requested stage.
 
 use super::fixture::PlanCase;
 use crate::model::incident::{Action, Incident, Stage};
@@ -41,6 +44,12 @@ fn restored(case: &PlanCase) -> Restored {
     }
 }
 
+/// Returns how many proposals the failback takes in total.
+fn total_steps(case: &PlanCase) -> u8 {
+    let (_step, total) = case.plan().state.unwrap().step_and_total();
+    total
+}
+
 #[test]
 fn schedules_and_binlogs_return_together() {
     for case in [PlanCase::resume(), PlanCase::failover()] {
@@ -61,7 +70,7 @@ fn schedules_and_binlogs_return_together() {
 fn after_a_buffer_pitr_needs_a_second_failback() {
     let first = failback(PlanCase::buffer());
     assert_eq!(restored(&first), ONLY_SCHEDULES);
-    assert_eq!(first.plan().state.unwrap().step_and_total().1, 2);
+    assert_eq!(total_steps(&first), 2);
     assert_eq!(restored(&failback(first)), EVERYTHING);
 }
 
@@ -98,13 +107,14 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
         first.plan().desired.storages,
         first.subject.without_overlay.backup.storages
     );
-    assert_eq!(first.plan().state.unwrap().step_and_total().1, 2);
+    assert_eq!(total_steps(&first), 2);
 
     let message = "Secret `a-keys` needs working keys before you merge this: no backup can prove them earlier";
     first.assert_findings("secret-content", &format!("warn: {message}"));
     let message = "keep Secret `a-keys-2` with working keys as long as any Backup uses it (new backups use `a-keys`)";
     first.assert_findings("old-secret", &format!("warn: {message}"));
 
+    // The second failback turns point-in-time recovery on, but only after a successful backup.
     let second = first
         .merged()
         .with_request(|request| request.stage = Stage::Failback);
@@ -116,9 +126,10 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
     );
     assert_eq!(restored(&failback(second)), EVERYTHING);
 
+    // Without point-in-time recovery, one failback is enough.
     let without_pitr = failback(rotated.patch_manifest("pitr: {enabled: false}"));
     assert_eq!(restored(&without_pitr), EVERYTHING);
-    assert_eq!(without_pitr.plan().state.unwrap().step_and_total().1, 1);
+    assert_eq!(total_steps(&without_pitr), 1);
 }
 
 #[test]
@@ -131,10 +142,14 @@ fn undoing_an_in_place_rotation_needs_a_backup_and_removes_the_annotation() {
 
     let message = "put the old keys into Secret `a-keys` before you merge this: the binlog collector then reads it again";
     rotation.assert_findings("secret-content", &format!("warn: {message}"));
-    rotation.with_subject(|subject| subject.proof = BackupProof::Unchecked).assert_findings(
-        "unconfirmed",
-        "refuse: no successful full backup is known on `minio-a` since the incident\n  hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup --storage minio-a",
-    );
+    rotation
+        .with_subject(|subject| subject.proof = BackupProof::Unchecked)
+        .assert_findings(
+            "unconfirmed",
+            "refuse: no successful full backup is known on `minio-a` since the incident\n  \
+             hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup \
+             --storage minio-a",
+        );
 }
 
 #[test]
@@ -151,13 +166,16 @@ fn refuses_to_undo_a_rotation_that_a_later_incident_builds_on() {
 
     rotation.assert_findings(
         "incident-moved",
-        "refuse: the later incident `later` has already moved the backups\n  hint: --incident later",
+        "refuse: the later incident `later` has already moved the backups\n  \
+         hint: --incident later",
     );
 }
 
 #[test]
 fn a_planned_move_is_taken_back_from_either_stage() {
     let first = PlanCase::failover().with_request(|request| request.action = Action::Move);
+
+    // Before the schedules have moved, a failback changes nothing and needs no backup.
     let early =
         failback(first.clone()).with_subject(|subject| subject.proof = BackupProof::Unchecked);
     assert_eq!(restored(&early), EVERYTHING);
@@ -177,15 +195,15 @@ fn a_planned_move_is_taken_back_from_either_stage() {
 
 #[test]
 fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
-    let clean_up = |case: PlanCase, counts: &[(&str, usize)]| {
-        let counts = counts
+    let clean_up = |case: PlanCase, backups_per_storage: &[(&str, usize)]| {
+        let backups_per_storage = backups_per_storage
             .iter()
             .map(|(name, count)| ((*name).to_owned(), *count))
             .collect();
         let case = failback(case)
             .merged()
             .with_request(|request| request.stage = Stage::Cleanup);
-        case.with_subject(|subject| subject.backup_counts = Some(counts))
+        case.with_subject(|subject| subject.backup_counts = Some(backups_per_storage))
     };
 
     let needed = clean_up(PlanCase::resume(), &[("minio-b", 2)]);
@@ -198,6 +216,8 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
 
     let done = clean_up(PlanCase::resume(), &[("minio-a", 2)]);
     assert_eq!(done.plan().desired, done.subject.without_overlay.backup);
+
+    // After a buffer, the second failback has to come first.
     let expected = "refuse: point-in-time recovery is still off: stage failback turns it on after a backup at home\n  hint: --stage failback";
     clean_up(PlanCase::buffer(), &[]).assert_findings("cleanup-early", expected);
 }

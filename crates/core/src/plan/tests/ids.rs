@@ -32,10 +32,12 @@ fn read_sources() -> PlanSources {
         for entry in std::fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
             let is_test = path.components().any(|part| part.as_os_str() == "tests");
-            match path.is_dir() {
-                true => folders.push(path),
-                false if is_test => tests.push(read_without_unit_tests(&path)),
-                false => product.push(read_without_unit_tests(&path)),
+            if path.is_dir() {
+                folders.push(path);
+            } else if is_test {
+                tests.push(read_without_unit_tests(&path));
+            } else {
+                product.push(read_without_unit_tests(&path));
             }
         }
     }
@@ -82,16 +84,21 @@ fn every_id_has_a_test() {
 
 #[test]
 fn every_finding_has_an_id_that_the_scan_can_see() {
+    // If the next parenthesis is further away, the match is not a call such as `Finding::warn(`.
+    const CONSTRUCTOR_LENGTH_LIMIT: usize = 20;
+
     for source in read_sources().product {
         for (start, _) in source.match_indices("Finding::") {
-            let Some((_, rest)) = source[start..]
+            let Some((_, arguments)) = source[start..]
                 .split_once('(')
-                .filter(|(name, _)| name.len() < 20)
+                .filter(|(constructor, _)| constructor.len() < CONSTRUCTOR_LENGTH_LIMIT)
             else {
                 continue;
             };
-            let is_scannable = leading_literal(rest).is_some() || rest.starts_with("id,");
-            assert!(is_scannable, "{}", &rest[..60.min(rest.len())]);
+
+            // A variable `id` is fine too: the last three `ID_PREFIXES` find where it gets its value.
+            let is_scannable = leading_literal(arguments).is_some() || arguments.starts_with("id,");
+            assert!(is_scannable, "{}", &arguments[..60.min(arguments.len())]);
         }
     }
 }

@@ -1,4 +1,7 @@
 //! Tests of the findings about assumed versions and known operator bugs.
+//!
+//! In the fixture, `cluster1` fails over from `minio-a` to `minio-b`. Pairs of versions are the
+//! operator's, then the cluster's `crVersion`. An expected `""` means no finding.
 
 use super::fixture::{PlanCase, rules};
 use crate::model::version::{Version, VersionRules};
@@ -17,15 +20,19 @@ fn reports_assumed_versions() {
         |rules: VersionRules| PlanCase::failover().with_subject(|subject| subject.rules = rules);
     with_rules(VersionRules::new(None, None).unwrap()).assert_findings(
         "version-assumed",
-        "warn: the operator's version is not known: the rules of 1.20.0 were used\n  hint: --operator-version VERSION",
+        "warn: the operator's version is not known: the rules of 1.20.0 were used\n  \
+         hint: --operator-version VERSION",
     );
     with_rules(VersionRules::new(None, version("1.19.0")).unwrap()).assert_findings(
         "version-assumed",
-        "note: assuming operator 1.19.0, because of `crVersion`\n  hint: --operator-version 1.19.0",
+        "note: assuming operator 1.19.0, because of `crVersion`\n  \
+         hint: --operator-version 1.19.0",
     );
     with_rules(VersionRules::new(None, version("1.14.0")).unwrap()).assert_findings(
         "version-assumed",
-        "warn: assuming operator 1.14.0, because of `crVersion`: a newer one may delete no old backups and not start the binlog collector again\n  hint: --operator-version 1.14.0",
+        "warn: assuming operator 1.14.0, because of `crVersion`: a newer one may delete no \
+         old backups and not start the binlog collector again\n  \
+         hint: --operator-version 1.14.0",
     );
     with_rules(VersionRules::new(version("1.19.0"), None).unwrap()).assert_findings(
         "version-assumed",
@@ -68,6 +75,7 @@ fn reports_bugs_of_old_operators_only_when_relevant() {
 
 #[test]
 fn reports_broken_combinations_of_operator_and_cr_version() {
+    // Retention does not work. That is only refused for a buffer of volumes without a quota.
     let no_pruning = "operator 1.16.0 deletes no old backups of a cluster with crVersion 1.15.0\n  hint: crVersion: 1.16.0";
     with_versions(PlanCase::failover(), "1.16.0", "1.15.0")
         .assert_findings("operator-fault", &format!("warn: {no_pruning}"));
@@ -79,8 +87,12 @@ fn reports_broken_combinations_of_operator_and_cr_version() {
     );
     with_versions(unlimited, "1.16.0", "1.15.0").assert_findings(
         "operator-fault",
-        "refuse: the buffer has no `quota`, and operator 1.16.0 deletes no old backups of a cluster with crVersion 1.15.0\n  hint: set `quota` of the target in leeward.yaml",
+        "refuse: the buffer has no `quota`, and operator 1.16.0 deletes no old backups of \
+         a cluster with crVersion 1.15.0\n  \
+         hint: set `quota` of the target in leeward.yaml",
     );
+
+    // The collector needs an init image of 1.15 or newer. Stage resume is refused without one.
     let stuck = "operator 1.18.0 cannot start the binlog collector of a cluster with crVersion 1.14.0 again\n  hint: initContainer.image: percona/percona-xtradb-cluster-operator:1.15.1";
     let rotation = || with_versions(PlanCase::rotate(None), "1.18.0", "1.14.0");
     rotation().assert_findings("operator-fault", &format!("warn: {stuck}"));
@@ -98,10 +110,15 @@ fn reports_broken_combinations_of_operator_and_cr_version() {
     with_versions(PlanCase::resume(), "1.18.0", "1.14.0")
         .assert_findings("operator-fault", &format!("refuse: {stuck}"));
 
-    with_versions(PlanCase::rotate(None), "1.15.0", "1.14.0").patch_manifest("image: percona/operator:1.15.0-pxc8.0-backup").assert_findings(
-        "operator-fault",
-        "warn: no backup runs with crVersion 1.14.0 and a `backup.image` of 1.15 or newer\n  hint: crVersion: 1.15.0",
-    );
+    // The backup image is too new for the `crVersion`.
+    with_versions(PlanCase::rotate(None), "1.15.0", "1.14.0")
+        .patch_manifest("image: percona/operator:1.15.0-pxc8.0-backup")
+        .assert_findings(
+            "operator-fault",
+            "warn: no backup runs with crVersion 1.14.0 and a `backup.image` of 1.15 or \
+             newer\n  \
+             hint: crVersion: 1.15.0",
+        );
 }
 
 #[test]
@@ -134,7 +151,9 @@ fn refuses_storage_names_that_1_16_0_makes_too_long() {
 
     with_long_target("1.16.0").assert_findings(
         "operator-fault",
-        "refuse: operator 1.16.0 makes the names of backups on `minio-in-b-weekly` too long, so none starts\n  hint: upgrade the operator to 1.16.1, or give the target a shorter name",
+        "refuse: operator 1.16.0 makes the names of backups on `minio-in-b-weekly` too \
+         long, so none starts\n  \
+         hint: upgrade the operator to 1.16.1, or give the target a shorter name",
     );
     with_long_target("1.16.1").assert_findings("operator-fault", "");
     PlanCase::failover()

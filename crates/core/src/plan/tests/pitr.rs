@@ -1,4 +1,8 @@
 //! Tests of the guards for point-in-time recovery (PITR).
+//!
+//! In the fixture, schedule `daily` and the binlogs fail over from `minio-a` to `minio-b` and
+//! `minio-b-binlogs`. `PlanCase::listed` fails over to the cluster's other storage, `archive`.
+//! Patches apply to `spec.backup`. An expected `""` means no finding.
 
 use super::fixture::PlanCase;
 use crate::model::binlog::BinlogExpiry;
@@ -18,6 +22,10 @@ fn reports_how_long_pitr_is_paused() {
 
 #[test]
 fn suggests_raising_a_short_binlog_expiry() {
+    const MYSQL_57: bool = true;
+    const MYSQL_8: bool = false;
+
+    // Without `days`, binlogs never expire.
     let assert_gap = |is_mysql_57: bool, days: Option<u64>, expected: &str| {
         let case = PlanCase::buffer().with_subject(|subject| {
             subject.without_overlay.is_mysql_57 = is_mysql_57;
@@ -29,16 +37,16 @@ fn suggests_raising_a_short_binlog_expiry() {
 
     let gap = "no point-in-time recovery from the outage until the backups are on S3 again";
     let keep = "Keep them longer, on each node\n  hint: SET";
-    assert_gap(false, None, &format!("note: {gap}"));
+    assert_gap(MYSQL_8, None, &format!("note: {gap}"));
 
     let week = format!("warn: {gap}: the nodes purge binlogs after 7 days. {keep}");
     assert_gap(
-        false,
+        MYSQL_8,
         Some(7),
         &format!("{week} PERSIST binlog_expire_logs_seconds = 2592000"),
     );
     assert_gap(
-        true,
+        MYSQL_57,
         Some(7),
         &format!("{week} GLOBAL expire_logs_days = 30"),
     );
@@ -50,50 +58,75 @@ fn warns_about_a_binlog_storage_without_a_secret() {
         PlanCase::listed().patch_manifest("storages: {archive: {s3: {credentialsSecret: null}}}");
     case.assert_findings(
         "pitr-without-secret",
-        "warn: storage `archive-binlogs` has no Secret, and the binlog collector cannot get its keys from a role\n  hint: choose a target with `credentialsSecret`",
+        "warn: storage `archive-binlogs` has no Secret, and the binlog collector cannot \
+         get its keys from a role\n  \
+         hint: choose a target with `credentialsSecret`",
     );
 }
 
 #[test]
 fn warns_about_a_prefix_that_binlogs_ignore() {
-    PlanCase::failover().patch_manifest("storages: {minio-a: {s3: {prefix: c1}}}").assert_findings(
-        "pitr-prefix-ignored",
-        "warn: point-in-time recovery ignores `prefix: c1` of `minio-a`, so its binlogs are at the top of the bucket\n  hint: bucket: BUCKET/PREFIX",
-    );
+    PlanCase::failover()
+        .patch_manifest("storages: {minio-a: {s3: {prefix: c1}}}")
+        .assert_findings(
+            "pitr-prefix-ignored",
+            "warn: point-in-time recovery ignores `prefix: c1` of `minio-a`, so its binlogs \
+             are at the top of the bucket\n  \
+             hint: bucket: BUCKET/PREFIX",
+        );
 }
 
 #[test]
 fn reports_a_filesystem_schedule_while_pitr_is_on() {
     let nas = "{type: filesystem, volume: {persistentVolumeClaim: {accessModes: [ReadWriteMany], \
         resources: {requests: {storage: 1Gi}}}}}";
-    let base = format!(
+    let with_nas_schedule = format!(
         "{{storages: {{nas: {nas}}}, schedule: [{{name: daily, schedule: 0 0 * * *, storageName: \
             minio-a}}, {{name: local, schedule: 1 1 * * *, storageName: nas}}]}}"
     );
-    PlanCase::resume().patch_manifest(&base).assert_findings(
-        "filesystem-beside-pitr",
-        "warn: schedule `local` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail\n  hint: storageName: STORAGE",
-    );
+
+    // An existing schedule on volumes gets a warning, from operator 1.19 on.
     PlanCase::resume()
-        .patch_manifest(&base)
+        .patch_manifest(&with_nas_schedule)
+        .assert_findings(
+            "filesystem-beside-pitr",
+            "warn: schedule `local` writes to a filesystem while point-in-time recovery is on: \
+             a gap in the binlogs would make every reconcile fail\n  \
+             hint: storageName: STORAGE",
+        );
+    PlanCase::resume()
+        .patch_manifest(&with_nas_schedule)
         .with_operator("1.18.0")
         .assert_findings("filesystem-beside-pitr", "");
-    let archived = format!(
+
+    // The same holds during a failover that leaves PITR on, because its storage is not affected.
+    let binlogs_on_archive = format!(
         "{{pitr: {{storageName: archive}}, {}",
-        base.strip_prefix('{').unwrap()
+        with_nas_schedule.strip_prefix('{').unwrap()
     );
-    PlanCase::failover().patch_manifest(&archived).assert_findings(
-        "filesystem-beside-pitr",
-        "warn: schedule `local` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail\n  hint: storageName: STORAGE",
-    );
-    let moves = PlanCase::listed().patch_manifest(&archived).patch_manifest(
+    PlanCase::failover()
+        .patch_manifest(&binlogs_on_archive)
+        .assert_findings(
+            "filesystem-beside-pitr",
+            "warn: schedule `local` writes to a filesystem while point-in-time recovery is on: \
+             a gap in the binlogs would make every reconcile fail\n  \
+             hint: storageName: STORAGE",
+        );
+
+    // Moving the first schedule to volumes is refused.
+    let moves = PlanCase::listed().patch_manifest(&binlogs_on_archive).patch_manifest(
         "{pitr: {storageName: archive}, schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]}",
     );
-
-    moves.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))).assert_findings(
-        "filesystem-beside-pitr",
-        "refuse: schedule `daily-inc1` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail\n  hint: choose a target on S3",
-    );
+    moves
+        .with_subject(|subject| {
+            subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))
+        })
+        .assert_findings(
+            "filesystem-beside-pitr",
+            "refuse: schedule `daily-inc1` writes to a filesystem while point-in-time recovery \
+             is on: a gap in the binlogs would make every reconcile fail\n  \
+             hint: choose a target on S3",
+        );
 }
 
 #[test]
@@ -105,7 +138,9 @@ fn refuses_binlogs_on_a_filesystem_that_the_base_has_already() {
     ));
     case.assert_findings(
         "pitr-filesystem",
-        "refuse: point-in-time recovery would use `nas`, a filesystem: then no backup runs\n  hint: pitr.enabled: false",
+        "refuse: point-in-time recovery would use `nas`, a filesystem: then no backup \
+         runs\n  \
+         hint: pitr.enabled: false",
     );
 }
 
@@ -115,23 +150,33 @@ fn asks_whether_the_binlog_location_is_empty() {
         |case: PlanCase| case.with_subject(|subject| subject.is_binlog_location_empty = false);
     undeclared(PlanCase::failover()).assert_findings(
         "binlogs-not-declared-empty",
-        "note: `b:9000/dr/prod/cluster1/binlogs` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty\n  hint: leeward.yaml: {version: 1, clusters: {\"prod:pxc-a/cluster1\": {binlogsEmpty: true}}}",
+        "note: `b:9000/dr/prod/cluster1/binlogs` may already contain binlogs, which would \
+         be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty\n  \
+         hint: leeward.yaml: {version: 1, clusters: {\"prod:pxc-a/cluster1\": \
+         {binlogsEmpty: true}}}",
     );
     undeclared(PlanCase::resume()).assert_findings(
         "binlogs-not-declared-empty",
-        "warn: `b:9000/dr/prod/cluster1/binlogs` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty\n  hint: leeward.yaml: {version: 1, clusters: {\"prod:pxc-a/cluster1\": {binlogsEmpty: true}}}",
+        "warn: `b:9000/dr/prod/cluster1/binlogs` may already contain binlogs, which would \
+         be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty\n  \
+         hint: leeward.yaml: {version: 1, clusters: {\"prod:pxc-a/cluster1\": \
+         {binlogsEmpty: true}}}",
     );
 }
 
 #[test]
 fn refuses_resume_without_a_backup_that_succeeded() {
-    PlanCase::resume().with_request(|request| request.confirmed_backup = None).assert_findings(
-        "unconfirmed",
-        "refuse: no successful full backup is known on `minio-b`\n  hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup",
-    );
+    PlanCase::resume()
+        .with_request(|request| request.confirmed_backup = None)
+        .assert_findings(
+            "unconfirmed",
+            "refuse: no successful full backup is known on `minio-b`\n  \
+             hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup",
+        );
     PlanCase::resume().assert_findings(
         "backup-not-checked",
-        "note: assuming that Backup `manual-1` succeeded on `minio-b`: no access to the cluster to check it",
+        "note: assuming that Backup `manual-1` succeeded on `minio-b`: no access to the \
+         cluster to check it",
     );
 }
 
@@ -140,23 +185,33 @@ fn refuses_a_binlog_storage_that_differs_from_the_tested_storage() {
     for (change, expected) in [
         (
             "s3: {endpointUrl: 'https://c:9000'}",
-            "refuse: endpoint of `minio-b-binlogs` differs from that of `minio-b`, where a backup succeeded\n  hint: storages.minio-b-binlogs.s3.endpointUrl",
+            "refuse: endpoint of `minio-b-binlogs` differs from that of `minio-b`, where a \
+             backup succeeded\n  \
+             hint: storages.minio-b-binlogs.s3.endpointUrl",
         ),
         (
             "s3: {bucket: other/cluster1}",
-            "refuse: bucket of `minio-b-binlogs` differs from that of `minio-b`, where a backup succeeded\n  hint: storages.minio-b-binlogs.s3.bucket",
+            "refuse: bucket of `minio-b-binlogs` differs from that of `minio-b`, where a \
+             backup succeeded\n  \
+             hint: storages.minio-b-binlogs.s3.bucket",
         ),
         (
             "s3: {credentialsSecret: other}",
-            "refuse: Secret of `minio-b-binlogs` differs from that of `minio-b`, where a backup succeeded\n  hint: storages.minio-b-binlogs.s3.credentialsSecret",
+            "refuse: Secret of `minio-b-binlogs` differs from that of `minio-b`, where a \
+             backup succeeded\n  \
+             hint: storages.minio-b-binlogs.s3.credentialsSecret",
         ),
         (
             "verifyTLS: false",
-            "refuse: verifyTLS of `minio-b-binlogs` differs from that of `minio-b`, where a backup succeeded\n  hint: storages.minio-b-binlogs.verifyTLS",
+            "refuse: verifyTLS of `minio-b-binlogs` differs from that of `minio-b`, where a \
+             backup succeeded\n  \
+             hint: storages.minio-b-binlogs.verifyTLS",
         ),
         (
             "s3: {caBundle: {name: ca, key: ca.crt}}",
-            "refuse: caBundle of `minio-b-binlogs` differs from that of `minio-b`, where a backup succeeded\n  hint: storages.minio-b-binlogs.s3.caBundle",
+            "refuse: caBundle of `minio-b-binlogs` differs from that of `minio-b`, where a \
+             backup succeeded\n  \
+             hint: storages.minio-b-binlogs.s3.caBundle",
         ),
     ] {
         PlanCase::resume()
@@ -167,16 +222,24 @@ fn refuses_a_binlog_storage_that_differs_from_the_tested_storage() {
 
 #[test]
 fn warns_about_a_short_timeout() {
-    PlanCase::resume().patch_manifest("pitr: {timeoutSeconds: 60}").assert_findings(
-        "pitr-timeout",
-        "warn: `pitr.timeoutSeconds` is 60: the first upload sends all binlogs of the node, and starts over if it takes longer\n  hint: timeoutSeconds: 3600",
-    );
+    PlanCase::resume()
+        .patch_manifest("pitr: {timeoutSeconds: 60}")
+        .assert_findings(
+            "pitr-timeout",
+            "warn: `pitr.timeoutSeconds` is 60: the first upload sends all binlogs of the \
+             node, and starts over if it takes longer\n  \
+             hint: timeoutSeconds: 3600",
+        );
     PlanCase::resume()
         .patch_manifest("pitr: {timeoutSeconds: null}")
         .assert_findings("pitr-timeout", "");
+
+    // From 1.14 to 1.16, `timeBetweenUploads` is the timeout. Older versions are not checked.
     PlanCase::resume().with_operator("1.16.0").assert_findings(
         "pitr-timeout",
-        "warn: `pitr.timeBetweenUploads` is 60: if the collector needs longer to read all binlogs of the node, it starts over\n  hint: timeBetweenUploads: 300",
+        "warn: `pitr.timeBetweenUploads` is 60: if the collector needs longer to read all \
+         binlogs of the node, it starts over\n  \
+         hint: timeBetweenUploads: 300",
     );
     PlanCase::resume()
         .patch_manifest("pitr: {timeBetweenUploads: 300}")
@@ -203,7 +266,6 @@ fn refuses_resources_that_panic_the_operator() {
         .patch_manifest(disk)
         .assert_findings("pitr-resources", &format!("refuse: {message}"));
     let memory_limit = "pitr: {resources: {requests: {cpu: 100m}, limits: {memory: 1Gi}}}";
-
     PlanCase::resume()
         .patch_manifest(memory_limit)
         .assert_findings("pitr-resources", "");
@@ -211,10 +273,14 @@ fn refuses_resources_that_panic_the_operator() {
 
 #[test]
 fn warns_if_binlogs_stay_on_another_storage() {
-    PlanCase::failover().patch_manifest("pitr: {storageName: archive}").assert_findings(
-        "pitr-stays",
-        "warn: point-in-time recovery stays on `archive`, at `c:9000`: if that storage failed too, it stops every backup\n  hint: --storage archive",
-    );
+    PlanCase::failover()
+        .patch_manifest("pitr: {storageName: archive}")
+        .assert_findings(
+            "pitr-stays",
+            "warn: point-in-time recovery stays on `archive`, at `c:9000`: if that storage \
+             failed too, it stops every backup\n  \
+             hint: --storage archive",
+        );
     PlanCase::failover().assert_findings("pitr-stays", "");
 }
 
@@ -228,7 +294,9 @@ fn warns_if_no_schedule_tests_the_new_binlog_storage() {
         .confirm_resume();
     case.assert_findings(
         "binlogs-unproven",
-        "warn: no schedule writes to the storage of `minio-b-binlogs`, so only an on-demand Backup proves that it works\n  hint: storageName: minio-b-binlogs",
+        "warn: no schedule writes to the storage of `minio-b-binlogs`, so only an \
+         on-demand Backup proves that it works\n  \
+         hint: storageName: minio-b-binlogs",
     );
 
     PlanCase::resume().assert_findings("binlogs-unproven", "");

@@ -1,4 +1,7 @@
 //! Tests of the guards for missing Secrets and for controller settings that interfere with a change.
+//!
+//! In the fixture, a cluster in `pxc-a` fails over from `minio-a` to a storage with Secret `b-keys`
+//! or, in `PlanCase::listed`, with `archive-keys`. An expected `""` means no finding.
 
 use super::fixture::PlanCase;
 use crate::discovery::{Controller, Owner, Transform, TransformEffect};
@@ -36,26 +39,36 @@ fn reports_a_secret_that_is_not_in_git() {
 
     PlanCase::listed().assert_findings(
         "secret-unknown",
-        "warn: Secret `archive-keys` of this storage is neither in Git nor in leeward.yaml\n  hint: add this storage as a target to leeward.yaml",
+        "warn: Secret `archive-keys` of this storage is neither in Git nor in \
+         leeward.yaml\n  \
+         hint: add this storage as a target to leeward.yaml",
     );
 }
 
 #[test]
 fn refuses_a_secret_that_is_built_under_another_name() {
     let renamed = ("b-keys".to_owned(), "prod-b-keys".to_owned());
-    PlanCase::failover().with_subject(|subject| subject.renamed_secrets.push(renamed)).assert_findings(
-        "secret-renamed",
-        "refuse: the build renames Secret `b-keys` to `prod-b-keys`, so the cluster would not find it\n  hint: credentialsSecret: prod-b-keys",
-    );
+    PlanCase::failover()
+        .with_subject(|subject| subject.renamed_secrets.push(renamed))
+        .assert_findings(
+            "secret-renamed",
+            "refuse: the build renames Secret `b-keys` to `prod-b-keys`, so the cluster would \
+             not find it\n  \
+             hint: credentialsSecret: prod-b-keys",
+        );
 }
 
 #[test]
 fn warns_about_a_secret_in_another_namespace() {
     let foreign = ("b-keys".to_owned(), "vault".to_owned());
-    PlanCase::failover().with_subject(|subject| subject.foreign_secrets.push(foreign)).assert_findings(
-        "secret-elsewhere",
-        "warn: the build puts Secret `b-keys` into namespace `vault`, not into the cluster's\n  hint: namespace: pxc-a",
-    );
+    PlanCase::failover()
+        .with_subject(|subject| subject.foreign_secrets.push(foreign))
+        .assert_findings(
+            "secret-elsewhere",
+            "warn: the build puts Secret `b-keys` into namespace `vault`, not into the \
+             cluster's\n  \
+             hint: namespace: pxc-a",
+        );
 }
 
 #[test]
@@ -63,17 +76,20 @@ fn reports_controller_changes_after_the_build() {
     for (effect, expected) in [
         (
             TransformEffect::BackupBlock,
-            "refuse: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in `flux/pxc.yaml` changes the backup settings after the build\n  hint: move the patch into the repository",
+            "refuse: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in \
+             `flux/pxc.yaml` changes the backup settings after the build\n  \
+             hint: move the patch into the repository",
         ),
         (
             TransformEffect::Names,
             "refuse: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in \
-                `flux/pxc.yaml` renames objects after the build\n  \
-                hint: move the prefix or suffix into the kustomization",
+             `flux/pxc.yaml` renames objects after the build\n  \
+             hint: move the prefix or suffix into the kustomization",
         ),
         (
             TransformEffect::Other,
-            "warn: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in `flux/pxc.yaml` changes objects after the build: leeward checked only the build",
+            "warn: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in \
+             `flux/pxc.yaml` changes objects after the build: leeward checked only the build",
         ),
     ] {
         let transform = Transform {
@@ -87,30 +103,47 @@ fn reports_controller_changes_after_the_build() {
 
 #[test]
 fn warns_about_a_suspended_controller() {
-    deployed_by_flux(|owner| owner.suspended = Some("spec.suspend: true".to_owned())).assert_findings(
-        "controller-suspended",
-        "warn: Flux `Kustomization flux-system/pxc` will not apply a merged change by itself: spec.suspend: true",
-    );
+    deployed_by_flux(|owner| owner.suspended = Some("spec.suspend: true".to_owned()))
+        .assert_findings(
+            "controller-suspended",
+            "warn: Flux `Kustomization flux-system/pxc` will not apply a merged change by \
+             itself: spec.suspend: true",
+        );
 }
 
 #[test]
 fn refuses_a_flux_variable_only_in_newly_written_values() {
     let substitutes = |owner: &mut Owner| owner.substitutes = Some(Substitution::default());
+
+    // The node selector is copied to the new storage.
     let copied = "storages: {minio-a: {nodeSelector: {zone: '${ZONE}'}}}";
-    deployed_by_flux(substitutes).patch_manifest(copied).assert_findings(
-        "substitution",
-        "refuse: a new value contains `${ZONE}`, which Flux `Kustomization flux-system/pxc` replaces\n  hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
-    );
+    deployed_by_flux(substitutes)
+        .patch_manifest(copied)
+        .assert_findings(
+            "substitution",
+            "refuse: a new value contains `${ZONE}`, which Flux `Kustomization \
+             flux-system/pxc` replaces\n  \
+             hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
+        );
+
+    // The cron expression is not rewritten.
     let kept = "schedule: [{name: daily, schedule: '${CRON}', storageName: minio-a}]";
     deployed_by_flux(substitutes)
         .patch_manifest(kept)
         .assert_findings("substitution", "");
-    let name = "schedule: [{name: '${NAME}', schedule: 0 0 * * *, storageName: minio-a}]";
-    deployed_by_flux(substitutes).patch_manifest(name).assert_findings(
-        "substitution",
-        "refuse: a new value contains `${NAME}`, which Flux `Kustomization flux-system/pxc` replaces\n  hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
-    );
 
+    // The old schedule name becomes part of the new one.
+    let name = "schedule: [{name: '${NAME}', schedule: 0 0 * * *, storageName: minio-a}]";
+    deployed_by_flux(substitutes)
+        .patch_manifest(name)
+        .assert_findings(
+            "substitution",
+            "refuse: a new value contains `${NAME}`, which Flux `Kustomization \
+             flux-system/pxc` replaces\n  \
+             hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
+        );
+
+    // Without Flux, nothing replaces the variable.
     PlanCase::failover()
         .patch_manifest(copied)
         .assert_findings("substitution", "");

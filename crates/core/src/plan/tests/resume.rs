@@ -1,4 +1,8 @@
 //! Tests of stage resume, which turns point-in-time recovery on only for a storage that a backup has tested.
+//!
+//! In the fixture, incident `inc1` (opened on 2026-11-22) moves backups from `minio-a` at `a:9000`
+//! to `minio-b`, and the user names `manual-1` as the successful Backup. `patch_overlay` simulates
+//! a manual edit of leeward's patch. An expected `""` means no finding.
 
 use super::fixture::PlanCase;
 use crate::model::incident::{Action, Stage};
@@ -15,10 +19,11 @@ fn refuses_binlogs_on_an_untested_storage() {
         "pitr-elsewhere",
         &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"),
     );
+
+    // The right storage, but edited to point at the failed endpoint.
     let failed = "storages: {minio-b-binlogs: {s3: {endpointUrl: 'https://a:9000'}}}";
     let message =
         "point-in-time recovery would go to `minio-b-binlogs` on `a:9000`, the failed endpoint";
-
     PlanCase::resume().patch_overlay(failed).assert_findings(
         "pitr-elsewhere",
         &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"),
@@ -38,7 +43,9 @@ fn refuses_if_a_later_incident_moved_the_binlogs() {
 
     with_other_incident("2026-11-23T10:00:00Z").assert_findings(
         "pitr-elsewhere",
-        "refuse: the later incident `inc2` moved point-in-time recovery to `minio-b-binlogs`\n  hint: --incident inc2",
+        "refuse: the later incident `inc2` moved point-in-time recovery to \
+         `minio-b-binlogs`\n  \
+         hint: --incident inc2",
     );
     with_other_incident("2026-11-21T10:00:00Z").assert_findings("pitr-elsewhere", "");
 }
@@ -57,8 +64,11 @@ fn trusts_a_recorded_backup_only_if_stage_resume_wrote_it() {
     });
     forged.assert_findings(
         "unconfirmed",
-        "refuse: no successful full backup is known on `minio-b`\n  hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup",
+        "refuse: no successful full backup is known on `minio-b`\n  \
+         hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup",
     );
+
+    // Once stage resume is merged, its recorded Backup is enough to propose it again.
     let merged = PlanCase::resume()
         .merged()
         .with_request(|request| request.confirmed_backup = None);
@@ -103,7 +113,7 @@ fn checked_evidence_overrides_the_backup_that_the_user_names() {
     refuted.assert_findings(
         "unconfirmed",
         "refuse: Backup `manual-1` proves nothing: it is Failed\n  \
-        hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup",
+         hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup",
     );
 }
 
@@ -114,7 +124,9 @@ fn refuses_to_resume_a_buffer() {
         .with_request(|request| request.stage = Stage::Resume);
     case.assert_findings(
         "buffer-resume",
-        "refuse: volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again\n  hint: leeward propose --cluster prod:pxc-a/cluster1 --storage nas --to TARGET",
+        "refuse: volumes cannot hold binlogs: move the backups to S3 to turn point-in-time \
+         recovery on again\n  \
+         hint: leeward propose --cluster prod:pxc-a/cluster1 --storage nas --to TARGET",
     );
 }
 
@@ -130,7 +142,8 @@ fn a_planned_move_reports_its_binlog_assumption_and_continued_pruning() {
 
     moved.assert_findings(
         "binlogs-assumed",
-        "note: assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones",
+        "note: assuming that a node still has all binlogs since that backup: one that was \
+         rebuilt since has only newer ones",
     );
     let deletes = moved.findings("retention-continues");
     assert!(
@@ -154,11 +167,14 @@ fn refuses_a_planned_move_whose_writers_have_changed() {
     let moved = "refuse: point-in-time recovery now uses storage `archive`";
     resume_after_edit("pitr: {storageName: archive}")
         .assert_findings("pitr-elsewhere", &format!("{moved}{hint}"));
+
+    // A schedule was added on the old storage.
     let new = "schedule: [{name: hourly, schedule: '5 * * * *', storageName: minio-a}]";
     let message = "refuse: schedule `hourly` is new and would stay on `minio-a`";
     resume_after_edit(new).assert_findings("schedule-changed", &format!("{message}{hint}"));
-    let off = resume_after_edit("pitr: {enabled: false}").plan();
 
+    // Turning point-in-time recovery off is allowed, and the move leaves it off.
+    let off = resume_after_edit("pitr: {enabled: false}").plan();
     assert!(
         !off.is_refused() && !off.desired.pitr.enabled,
         "{:#?}",

@@ -1,4 +1,7 @@
 //! Tests of schedule names, cron expressions and retention.
+//!
+//! In the fixture, incident `inc1` moves schedule `daily` away from `minio-a` and renames it to
+//! `daily-inc1`. The storage `archive` is not affected. An expected `""` means no finding.
 
 use super::fixture::PlanCase;
 use crate::model::incident::{Action, Incident, MovedSchedule, Stage};
@@ -18,13 +21,17 @@ fn refuses_names_that_are_too_long_or_taken() {
         "schedule-name-long",
         &format!("refuse: schedule name `{name}` has 58 characters, but the operator runs only names up to 57\n  hint: shorten the name of the schedule"),
     );
-    let base = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: daily-inc1, \
+    let schedule_patch = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: daily-inc1, \
         schedule: 1 1 * * *, storageName: archive}]";
 
-    PlanCase::failover().patch_manifest(base).assert_findings(
-        "schedule-name-taken",
-        "refuse: schedule name `daily-inc1` is taken: the operator prunes by name, and would delete backups on both storages\n  hint: --incident ID",
-    );
+    PlanCase::failover()
+        .patch_manifest(schedule_patch)
+        .assert_findings(
+            "schedule-name-taken",
+            "refuse: schedule name `daily-inc1` is taken: the operator prunes by name, and \
+             would delete backups on both storages\n  \
+             hint: --incident ID",
+        );
 }
 
 #[test]
@@ -42,14 +49,20 @@ fn refuses_a_name_that_another_incident_used() {
         ..incident
     };
 
-    PlanCase::failover().with_subject(|subject| subject.history.push(before)).assert_findings(
-        "schedule-name-taken",
-        "refuse: schedule name `daily-inc1` is taken: the operator prunes by name, and would delete backups on both storages\n  hint: --incident ID",
-    );
+    PlanCase::failover()
+        .with_subject(|subject| subject.history.push(before))
+        .assert_findings(
+            "schedule-name-taken",
+            "refuse: schedule name `daily-inc1` is taken: the operator prunes by name, and \
+             would delete backups on both storages\n  \
+             hint: --incident ID",
+        );
 }
 
 #[test]
 fn backups_that_leave_a_buffer_get_their_retention_back() {
+    // A buffer of volumes shortens the retention. `expected` is the restored one, as (backups to
+    // keep, whether pruning deletes their data).
     for (fields, version, expected) in [
         ("keep: 7", "1.20.0", (Some(7), true)),
         ("keep: 7", "1.17.0", (Some(7), true)),
@@ -81,25 +94,26 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
             })
         };
         let volumes = "{type: filesystem, size: 1Gi}";
-        let first = to_buffer(
+        let first_buffer = to_buffer(
             with_retention(fields)
                 .with_operator(version)
                 .with_target("nas", volumes),
             "inc8",
         );
 
-        let next = fail_over_from(first, "nas");
-        let second = fail_over_from(
-            to_buffer(next.clone().with_target("san", volumes), "inc9"),
+        let after_one_buffer = fail_over_from(first_buffer, "nas");
+        let after_two_buffers = fail_over_from(
+            to_buffer(after_one_buffer.clone().with_target("san", volumes), "inc9"),
             "san",
         );
-        let moved = next
+        let after_planned_move = after_one_buffer
             .clone()
             .with_request(|request| request.action = Action::Move)
             .merged();
-        let moved = moved.with_request(|request| request.stage = Stage::Resume);
+        let after_planned_move =
+            after_planned_move.with_request(|request| request.stage = Stage::Resume);
 
-        for case in [&next, &second, &moved] {
+        for case in [&after_one_buffer, &after_two_buffers, &after_planned_move] {
             assert_eq!(
                 case.plan().desired.schedules[0].retention(),
                 expected,
@@ -107,34 +121,39 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
             );
         }
 
-        let overridden = next.with_request(|request| request.retention = Some(3));
-        assert_eq!(
-            overridden.plan().desired.schedules[0].retention().0,
-            Some(3)
-        );
+        let overridden = after_one_buffer.with_request(|request| request.retention = Some(3));
+        let (kept_backups, _) = overridden.plan().desired.schedules[0].retention();
+        assert_eq!(kept_backups, Some(3));
     }
 }
 
 #[test]
 fn reports_colliding_backup_names() {
-    let base = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: copy, schedule: \
+    let schedule_patch = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: copy, schedule: \
         0 0 * * *, storageName: a-very-long-storage-2}]";
     let storages =
         "storages: {a-very-long-storage-2: {type: s3, s3: {bucket: x, endpointUrl: 'https://d'}}}";
     let case = PlanCase::failover()
-        .patch_manifest(base)
+        .patch_manifest(schedule_patch)
         .patch_manifest(storages);
     let long = "{type: s3, endpoint: 'https://b:9000', bucket: dr, credentialsSecret: b-keys}";
-    case.with_target("a-very-long-storage-1", long).assert_findings(
-        "backup-name-shared",
-        "refuse: schedules `daily-inc1` and `copy` run at the same time, and their storage names share the prefix `a-very-long-stor`: both backups get the same name, and one is lost\n  hint: give the target another name",
-    );
+    case.with_target("a-very-long-storage-1", long)
+        .assert_findings(
+            "backup-name-shared",
+            "refuse: schedules `daily-inc1` and `copy` run at the same time, and their storage \
+             names share the prefix `a-very-long-stor`: both backups get the same name, and \
+             one is lost\n  \
+             hint: give the target another name",
+        );
+
+    // A collision that existed before the failover is only a warning.
     let before = "schedule: [{name: a, schedule: 0 0 * * *, storageName: archive}, {name: b, schedule: 0 0 * \
         * *, storageName: archive}, {name: daily, schedule: 1 0 * * *, storageName: minio-a}]";
-
     PlanCase::failover().patch_manifest(before).assert_findings(
         "backup-name-shared",
-        "warn: schedules `a` and `b` run at the same time, and their storage names share the prefix `archive`: both backups get the same name, and one is lost\n  hint: give the target another name",
+        "warn: schedules `a` and `b` run at the same time, and their storage names share \
+         the prefix `archive`: both backups get the same name, and one is lost\n  \
+         hint: give the target another name",
     );
 }
 
@@ -143,15 +162,22 @@ fn warns_about_crons_that_break_the_operator() {
     for (cron, text) in [
         (
             "'@every 1h'",
-            "warn: cron `@every 1h` of schedule `daily-inc1`: `@every` crashes the operator's reconcile: later schedules do not run and nothing is pruned, although the cluster shows ready\n  hint: change a minute of the cron in the base",
+            "warn: cron `@every 1h` of schedule `daily-inc1`: `@every` crashes the operator's \
+             reconcile: later schedules do not run and nothing is pruned, although the cluster \
+             shows ready\n  \
+             hint: change a minute of the cron in the base",
         ),
         (
             "54 9 * * 5",
-            "warn: cron `54 9 * * 5` of schedule `daily-inc1`: its checksum is too short, which crashes the operator at the next run\n  hint: change a minute of the cron in the base",
+            "warn: cron `54 9 * * 5` of schedule `daily-inc1`: its checksum is too short, \
+             which crashes the operator at the next run\n  \
+             hint: change a minute of the cron in the base",
         ),
         (
             "0 0 0 * * *",
-            "warn: cron `0 0 0 * * *` of schedule `daily-inc1`: the operator cannot parse it as five fields\n  hint: change a minute of the cron in the base",
+            "warn: cron `0 0 0 * * *` of schedule `daily-inc1`: the operator cannot parse it \
+             as five fields\n  \
+             hint: change a minute of the cron in the base",
         ),
     ] {
         PlanCase::failover()
@@ -172,7 +198,8 @@ fn warns_about_crons_that_break_the_operator() {
 fn warns_that_old_backups_are_no_longer_pruned() {
     PlanCase::failover().assert_findings(
         "retention-frozen",
-        "warn: existing backups of `daily` on `minio-a` are kept and no longer pruned: delete them by hand once you no longer need them",
+        "warn: existing backups of `daily` on `minio-a` are kept and no longer pruned: \
+         delete them by hand once you no longer need them",
     );
     let old = PlanCase::failover()
         .with_operator("1.11.0")
@@ -192,7 +219,8 @@ fn warns_that_old_backups_are_pruned_again_after_failback() {
     };
     failback(PlanCase::failover()).assert_findings(
         "retention-continues",
-        "warn: retention of `daily` counts the backups from before the incident again: each new one deletes the oldest",
+        "warn: retention of `daily` counts the backups from before the incident again: \
+         each new one deletes the oldest",
     );
 
     failback(with_retention("keep: 0")).assert_findings("retention-continues", "");
@@ -202,29 +230,38 @@ fn warns_that_old_backups_are_pruned_again_after_failback() {
 fn explains_version_dependent_retention_settings() {
     with_retention("keep: 3").assert_findings(
         "retention-meaning",
-        "note: `keep` of schedule `daily` becomes `retention`, which also deletes old backups from the storage",
+        "note: `keep` of schedule `daily` becomes `retention`, which also deletes old \
+         backups from the storage",
     );
     with_retention("keep: 3, retention: {type: count, count: 5}").assert_findings(
         "retention-meaning",
-        "note: schedule `daily` has both `keep` and `retention`: the operator uses `retention`",
+        "note: schedule `daily` has both `keep` and `retention`: the operator uses \
+         `retention`",
     );
-    with_retention("retention: {type: count, count: 5}").with_operator("1.17.0").assert_findings(
-        "retention-meaning",
-        "note: `retention` of schedule `daily` has no effect: operator 1.17.0 only knows `keep`",
-    );
+    with_retention("retention: {type: count, count: 5}")
+        .with_operator("1.17.0")
+        .assert_findings(
+            "retention-meaning",
+            "note: `retention` of schedule `daily` has no effect: operator 1.17.0 only knows \
+             `keep`",
+        );
     let kept = with_retention("retention: {type: count, count: 5, deleteFromStorage: false}");
     kept.assert_findings(
         "retention-meaning",
-        "note: schedule `daily` has `deleteFromStorage: false`: pruned backups stay in the bucket, but lose their Backup object",
+        "note: schedule `daily` has `deleteFromStorage: false`: pruned backups stay in the \
+         bucket, but lose their Backup object",
     );
 
     kept.with_subject(|subject| {
         let cr = crate::model::version::Version::parse("1.17.0").unwrap();
-        subject.rules = crate::model::version::VersionRules::new(Some(subject.rules.operator), Some(cr)).unwrap();
+        subject.rules =
+            crate::model::version::VersionRules::new(Some(subject.rules.operator), Some(cr))
+                .unwrap();
     })
     .assert_findings(
         "retention-meaning",
-        "note: `deleteFromStorage: false` of schedule `daily` has no effect with crVersion 1.17.0: pruning deletes the data",
+        "note: `deleteFromStorage: false` of schedule `daily` has no effect with crVersion \
+         1.17.0: pruning deletes the data",
     );
 }
 
@@ -232,14 +269,17 @@ fn explains_version_dependent_retention_settings() {
 fn notes_that_bucket_lifecycle_rules_still_apply() {
     PlanCase::failover().assert_findings(
         "bucket-lifecycle",
-        "note: not checked: lifecycle rules on the bucket of `minio-a` would go on deleting old backups while no new ones arrive",
+        "note: not checked: lifecycle rules on the bucket of `minio-a` would go on \
+         deleting old backups while no new ones arrive",
     );
 }
 
 #[test]
 fn shortened_names_fit_and_stay_distinct() {
+    // Schedule names can have 57 characters, and storage names 63. These two schedules are at the
+    // limit, and differ only in their last character.
     let stem = "a".repeat(56);
-    let base = format!(
+    let schedule_patch = format!(
         "schedule: [{{name: {stem}1, schedule: 0 0 * * *, storageName: minio-a}}, \
         {{name: {stem}2, schedule: 0 0 * * 0, storageName: minio-a}}]"
     );
@@ -247,7 +287,7 @@ fn shortened_names_fit_and_stay_distinct() {
         request.incident = IncidentId::parse("a-quite-long-incident-id").unwrap();
     });
 
-    let plan = case.patch_manifest(&base).plan();
+    let plan = case.patch_manifest(&schedule_patch).plan();
 
     assert!(!plan.is_refused(), "{:?}", plan.findings);
     let schedules = &plan.desired.schedules;

@@ -1,4 +1,8 @@
 //! Tests of backup names and locations that two clusters or schedules would share.
+//!
+//! In the fixture, a cluster in folder `prod` and namespace `pxc-a` moves its midnight schedule
+//! `daily` to `minio-b` (bucket `dr`), as `daily-inc1`. Its schedule `monthly` stays on `archive`.
+//! An expected `""` means no finding.
 
 use super::fixture::PlanCase;
 use crate::model::path::RepoPath;
@@ -19,6 +23,7 @@ fn rename(subject: &mut crate::plan::PlanSubject, name: &str) {
 const ALREADY_ON_TARGET: &str = "{storages: {minio-b: {type: s3, s3: {bucket: other, endpointUrl: 'https://b:9000'}}}, \
     schedule: [{name: nightly, schedule: 0 0 * * *, storageName: minio-b}], pitr: {enabled: false}}";
 
+/// Returns the expected finding. `root` is the folder of the second cluster.
 fn collision_text(level: &str, schedules: [&str; 2], root: &str, storage: &str) -> String {
     let [first, second] = schedules;
     format!(
@@ -99,7 +104,12 @@ fn refuses_to_newly_mix_backups_and_binlogs() {
         .patch_manifest("schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]");
     case.assert_findings(
         "place-shared",
-        "refuse: schedule `daily-inc1` of pxc-a/cluster1 and binlogs of pxc-a/cluster1, backups and binlogs, write to the same place `c:9000/archive` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
+        "refuse: schedule `daily-inc1` of pxc-a/cluster1 and binlogs of pxc-a/cluster1, \
+         backups and binlogs, write to the same place `c:9000/archive` and can overwrite \
+         each other\n  \
+         hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
+
+    // The fixture already mixes them on `minio-a`, which is not reported.
     PlanCase::rotate(None).assert_findings("place-shared", "");
 }

@@ -1,4 +1,4 @@
-//! Tests of the guard for a root that several sites deploy.
+//! Tests of the guard for a kustomization that several Kubernetes clusters (sites) deploy.
 
 use super::fixture::PlanCase;
 use crate::model::finding::Level;
@@ -17,7 +17,10 @@ fn two_sites_may_leave_a_shared_location_but_not_enter_it() {
         check_instances(&plan, stage, None, sites).map(|finding| (finding.id, finding.level))
     };
 
+    // A single site shares nothing.
     assert_eq!(check(Stage::Protect, &sites[..1]), None);
+
+    // These stages would send the backups and binlogs of both sites to one new location.
     assert_eq!(
         check(Stage::Protect, &sites),
         Some(("sites-share-location", Level::Refuse))
@@ -26,5 +29,7 @@ fn two_sites_may_leave_a_shared_location_but_not_enter_it() {
         check(Stage::Resume, &sites),
         Some(("sites-share-location", Level::Refuse))
     );
+
+    // A failback returns to the original storage.
     assert_eq!(check(Stage::Failback, &sites), None);
 }

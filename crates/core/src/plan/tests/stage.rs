@@ -1,4 +1,8 @@
 //! Tests of the preconditions of each stage: a valid storage and target, and the right order of stages.
+//!
+//! In the fixture, incident `inc1` moves backups from `minio-a` at `a:9000` to `minio-b`, or to the
+//! cluster's other storage `archive` in `PlanCase::listed`. `patch_manifest` edits the user's
+//! `spec.backup`, `patch_overlay` edits leeward's patch, and `merged()` simulates a merge.
 
 use serde_json::json;
 
@@ -29,15 +33,19 @@ fn refuses_a_storage_that_is_not_there_or_not_in_use() {
     let case = PlanCase::failover().with_subject(|subject| subject.storage = "minio-x".to_owned());
     case.assert_findings(
         "storage-missing",
-        "refuse: the cluster has no storage `minio-x`, only `archive`, `minio-a`\n  hint: --storage minio-a",
+        "refuse: the cluster has no storage `minio-x`, only `archive`, `minio-a`\n  \
+         hint: --storage minio-a",
     );
     let idle =
         PlanCase::failover().patch_manifest("storages: {idle: {type: s3, s3: {bucket: idle}}}");
 
-    idle.with_subject(|subject| subject.storage = "idle".to_owned()).assert_findings(
-        "storage-unused",
-        "refuse: no schedule and no point-in-time recovery uses `idle`, only `archive`, `minio-a`\n  hint: --storage NAME",
-    );
+    idle.with_subject(|subject| subject.storage = "idle".to_owned())
+        .assert_findings(
+            "storage-unused",
+            "refuse: no schedule and no point-in-time recovery uses `idle`, only `archive`, \
+             `minio-a`\n  \
+             hint: --storage NAME",
+        );
 }
 
 #[test]
@@ -52,7 +60,9 @@ fn refuses_to_leave_binlogs_on_the_failed_endpoint() {
 
     case.assert_findings(
         "pitr-left-behind",
-        "refuse: point-in-time recovery would stay on `minio-a-binlogs`, on the failed endpoint, and stop every backup\n  hint: leave out --only-storage",
+        "refuse: point-in-time recovery would stay on `minio-a-binlogs`, on the failed \
+         endpoint, and stop every backup\n  \
+         hint: leave out --only-storage",
     );
 }
 
@@ -66,10 +76,13 @@ fn refuses_without_a_target() {
         );
     let case = PlanCase::listed().patch_manifest("storages: {archive: null}");
 
-    case.patch_manifest("schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]").assert_findings(
-        "target-missing",
-        "refuse: there is no target `archive` in leeward.yaml, and no storage of that name in the cluster\n  hint: --endpoint URL --bucket NAME --credentials-secret NAME",
-    );
+    case.patch_manifest("schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]")
+        .assert_findings(
+            "target-missing",
+            "refuse: there is no target `archive` in leeward.yaml, and no storage of that name \
+             in the cluster\n  \
+             hint: --endpoint URL --bucket NAME --credentials-secret NAME",
+        );
 }
 
 #[test]
@@ -79,7 +92,8 @@ fn refuses_to_overwrite_a_storage_with_other_settings() {
     );
     case.assert_findings(
         "storage-taken",
-        "refuse: the cluster already has a storage `minio-b` with other settings\n  hint: rename the target in leeward.yaml",
+        "refuse: the cluster already has a storage `minio-b` with other settings\n  \
+         hint: rename the target in leeward.yaml",
     );
 }
 
@@ -99,11 +113,14 @@ fn refuses_a_storage_name_that_is_not_a_dns_label() {
         .patch_manifest("storages: {archive: null, Archive_1: {type: s3, s3: {bucket: x, endpointUrl: 'https://c'}}}");
     let case =
         case.patch_manifest("schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]");
-    case.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("Archive_1".to_owned())))
-        .assert_findings(
-            "storage-name",
-            "refuse: storage name `Archive_1-binlogs` is not a DNS label\n  hint: give the target a shorter name",
-        );
+    case.with_subject(|subject| {
+        subject.target = Some(crate::model::target::Target::Listed("Archive_1".to_owned()))
+    })
+    .assert_findings(
+        "storage-name",
+        "refuse: storage name `Archive_1-binlogs` is not a DNS label\n  \
+         hint: give the target a shorter name",
+    );
 }
 
 #[test]
@@ -118,10 +135,14 @@ fn refuses_to_rotate_a_storage_without_a_secret() {
 
 #[test]
 fn refuses_a_rotation_that_changes_nothing_in_git() {
-    PlanCase::rotate(None).patch_manifest("pitr: {enabled: false}").assert_findings(
-        "nothing-to-change",
-        "refuse: nothing in Git has to change: backups read the Secret when they start, and no binlog collector runs\n  hint: put the new keys into the Secret",
-    );
+    PlanCase::rotate(None)
+        .patch_manifest("pitr: {enabled: false}")
+        .assert_findings(
+            "nothing-to-change",
+            "refuse: nothing in Git has to change: backups read the Secret when they start, \
+             and no binlog collector runs\n  \
+             hint: put the new keys into the Secret",
+        );
 }
 
 #[test]
@@ -130,7 +151,8 @@ fn refuses_resume_before_protect_and_where_there_is_nothing_to_resume() {
         .with_request(|request| request.stage = Stage::Resume)
         .assert_findings(
             "stage-order",
-            "refuse: stage protect of incident `inc1` is not merged yet\n  hint: --stage protect",
+            "refuse: stage protect of incident `inc1` is not merged yet\n  \
+             hint: --stage protect",
         );
     let case = PlanCase::failover()
         .patch_manifest("pitr: {enabled: false}")
@@ -150,22 +172,22 @@ fn refuses_resume_after_manual_edits_to_the_overlay() {
         .assert_findings(
             "storage-gone",
             "refuse: storage `minio-b-binlogs`, which stage protect added, is no longer in Git\n  \
-         hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
+             hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
         );
     PlanCase::resume()
         .patch_overlay("pitr: {timeBetweenUploads: 5}")
         .assert_findings(
             "overlay-changed",
             "refuse: `timeBetweenUploads` of pitr differs between the cluster with and without the \
-        overlay of this incident\n  \
-        hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
+             overlay of this incident\n  \
+             hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
         );
 
     PlanCase::resume().patch_overlay("storages: {archive: null}").assert_findings(
         "overlay-changed",
         "refuse: storage `archive` is gone between the cluster with and without the overlay of this \
-        incident\n  \
-        hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
+         incident\n  \
+         hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
     );
 
     PlanCase::resume()
@@ -176,20 +198,28 @@ fn refuses_resume_after_manual_edits_to_the_overlay() {
         .assert_findings(
             "schedule-changed",
             "refuse: schedule `daily-inc1` of stage protect is no longer in Git, or writes to another storage\n  \
-            hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
+             hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1",
         );
 }
 
 #[test]
 fn warns_if_the_failed_storage_was_changed_or_removed() {
-    PlanCase::resume().patch_manifest("storages: {minio-a: {s3: {endpointUrl: 'https://a2:9000'}}}").assert_findings(
-        "storage-changed",
-        "warn: storage `minio-a` failed on `a:9000` and is now on `a2:9000`: its backups are still on the old one\n  hint: git log -- prod",
-    );
-    PlanCase::resume().patch_manifest("storages: {minio-a: null}").assert_findings(
-        "storage-changed",
-        "warn: the failed storage `minio-a` is no longer in Git, but Backups may still use it\n  hint: git log -- prod",
-    );
+    PlanCase::resume()
+        .patch_manifest("storages: {minio-a: {s3: {endpointUrl: 'https://a2:9000'}}}")
+        .assert_findings(
+            "storage-changed",
+            "warn: storage `minio-a` failed on `a:9000` and is now on `a2:9000`: its backups \
+             are still on the old one\n  \
+             hint: git log -- prod",
+        );
+    PlanCase::resume()
+        .patch_manifest("storages: {minio-a: null}")
+        .assert_findings(
+            "storage-changed",
+            "warn: the failed storage `minio-a` is no longer in Git, but Backups may still use \
+             it\n  \
+             hint: git log -- prod",
+        );
 }
 
 #[test]
@@ -217,10 +247,15 @@ fn refuses_to_take_a_merged_rotation_back_to_the_old_name() {
 #[test]
 fn refuses_to_move_a_merged_incident_elsewhere() {
     let entry = "{type: s3, endpoint: 'https://d:9000', bucket: dr, credentialsSecret: d-keys}";
-    PlanCase::failover().merged().with_target("minio-d", entry).assert_findings(
-        "incident-moved",
-        "refuse: incident `inc1` has already moved the backups to `minio-b`: another move needs a new incident\n  hint: --storage minio-b",
-    );
+    PlanCase::failover()
+        .merged()
+        .with_target("minio-d", entry)
+        .assert_findings(
+            "incident-moved",
+            "refuse: incident `inc1` has already moved the backups to `minio-b`: another move \
+             needs a new incident\n  \
+             hint: --storage minio-b",
+        );
 }
 
 #[test]
@@ -250,8 +285,12 @@ fn refuses_to_rotate_the_same_content_twice_in_one_incident() {
     let case = PlanCase::rotate(None).merged();
     case.assert_findings(
         "rotation-done",
-        "refuse: incident `inc1` has already rotated the keys: another rotation needs a new incident\n  hint: --incident inc1-2",
+        "refuse: incident `inc1` has already rotated the keys: another rotation needs a \
+         new incident\n  \
+         hint: --incident inc1-2",
     );
+
+    // A new incident on top of the merged one may rotate the keys again.
     let next = case.with_request(|request| {
         request.incident = crate::model::name::IncidentId::parse("inc1-2").unwrap();
     });
@@ -278,16 +317,14 @@ fn records_and_preserves_the_key_expiry_date() {
         .with_request(|request| request.key_expires = Some("2027-03-01".parse().unwrap()));
 
     assert_eq!(expiry(&expiring).as_deref(), Some("2027-03-01"));
-    assert_eq!(
-        expiry(
-            &expiring
-                .merged()
-                .with_request(|request| request.key_expires = None)
-        )
-        .as_deref(),
-        Some("2027-03-01")
-    );
 
+    // Proposing the merged rotation again without a date keeps the recorded one.
+    let repeated = expiring
+        .merged()
+        .with_request(|request| request.key_expires = None);
+    assert_eq!(expiry(&repeated).as_deref(), Some("2027-03-01"));
+
+    // The date of the old key does not apply to the new one.
     let old = "storages: {minio-a: {annotations: {leeward/key-expires: '2026-12-01'}}}";
     assert_eq!(
         expiry(&PlanCase::rotate(Some("a-keys-2")).patch_manifest(old)).as_deref(),

@@ -1,4 +1,8 @@
 //! Tests of the guards for storage settings, shared locations and targets that have failed before.
+//!
+//! In the fixture, backups leave `minio-a` at `a:9000`. `PlanCase::failover` moves them to the new
+//! storage `minio-b` at `b:9000/dr`, and `PlanCase::listed` to the existing `archive` at `c:9000`.
+//! An expected `""` means no finding.
 
 use super::fixture::{PlanCase, rules};
 use crate::model::target::Target;
@@ -6,102 +10,158 @@ use crate::plan::{PriorStorageFailure, StorageRecovery, StorageScope};
 
 #[test]
 fn refuses_a_listed_storage_without_a_bucket() {
-    PlanCase::listed().patch_manifest("storages: {archive: {s3: {bucket: ''}}}").assert_findings(
-        "bucket-empty",
-        "refuse: storage `archive` has no bucket: the operator writes the backup into the pod and reports success\n  hint: storages.archive.s3.bucket",
-    );
+    PlanCase::listed()
+        .patch_manifest("storages: {archive: {s3: {bucket: ''}}}")
+        .assert_findings(
+            "bucket-empty",
+            "refuse: storage `archive` has no bucket: the operator writes the backup into the \
+             pod and reports success\n  \
+             hint: storages.archive.s3.bucket",
+        );
 }
 
 #[test]
 fn refuses_another_storage_without_a_bucket() {
-    PlanCase::failover().patch_manifest("storages: {archive: {s3: {bucket: /}}}").assert_findings(
-        "bucket-empty",
-        "refuse: storage `archive` has no bucket below `s3`, and backups would still go there\n  hint: storages.archive.s3.bucket",
-    );
+    PlanCase::failover()
+        .patch_manifest("storages: {archive: {s3: {bucket: /}}}")
+        .assert_findings(
+            "bucket-empty",
+            "refuse: storage `archive` has no bucket below `s3`, and backups would still go \
+             there\n  \
+             hint: storages.archive.s3.bucket",
+        );
 }
 
 #[test]
 fn an_invalid_endpoint_is_refused_only_on_the_target() {
-    PlanCase::listed().patch_manifest("storages: {archive: {s3: {endpointUrl: 'c:9000'}}}").assert_findings(
-        "endpoint-unusable",
-        "refuse: endpoint `c:9000` of storage `archive` has no scheme: the operator would use plain http\n  hint: storages.archive.s3.endpointUrl",
-    );
-    PlanCase::failover().patch_manifest("storages: {archive: {s3: {endpointUrl: 'https://c:9000/archive'}}}").assert_findings(
-        "endpoint-unusable",
-        "warn: endpoint `https://c:9000/archive` of storage `archive` has a path: bucket and prefix have fields of their own\n  hint: storages.archive.s3.endpointUrl",
-    );
+    PlanCase::listed()
+        .patch_manifest("storages: {archive: {s3: {endpointUrl: 'c:9000'}}}")
+        .assert_findings(
+            "endpoint-unusable",
+            "refuse: endpoint `c:9000` of storage `archive` has no scheme: the operator would \
+             use plain http\n  \
+             hint: storages.archive.s3.endpointUrl",
+        );
+    PlanCase::failover()
+        .patch_manifest("storages: {archive: {s3: {endpointUrl: 'https://c:9000/archive'}}}")
+        .assert_findings(
+            "endpoint-unusable",
+            "warn: endpoint `https://c:9000/archive` of storage `archive` has a path: bucket \
+             and prefix have fields of their own\n  \
+             hint: storages.archive.s3.endpointUrl",
+        );
     let with_key = "storages: {archive: {s3: {endpointUrl: 'https://key:sesame@c:9000'}}}";
 
     PlanCase::listed().patch_manifest(with_key).assert_findings(
         "endpoint-unusable",
-        "refuse: endpoint `https://***@c:9000` of storage `archive` contains a user or password, which would be committed\n  hint: storages.archive.s3.endpointUrl",
+        "refuse: endpoint `https://***@c:9000` of storage `archive` contains a user or \
+         password, which would be committed\n  \
+         hint: storages.archive.s3.endpointUrl",
     );
 }
 
 #[test]
 fn refuses_a_prefix_with_a_leading_slash() {
-    PlanCase::listed().patch_manifest("{storages: {archive: {s3: {prefix: /c1}}}, pitr: {enabled: false}}").assert_findings(
-        "prefix-slash",
-        "refuse: the prefix of storage `archive` starts with a slash: the backup is not written where the operator records it\n  hint: storages.archive.s3.prefix",
-    );
+    PlanCase::listed()
+        .patch_manifest("{storages: {archive: {s3: {prefix: /c1}}}, pitr: {enabled: false}}")
+        .assert_findings(
+            "prefix-slash",
+            "refuse: the prefix of storage `archive` starts with a slash: the backup is not \
+             written where the operator records it\n  \
+             hint: storages.archive.s3.prefix",
+        );
 }
 
 #[test]
 fn warns_about_disabled_tls_verification() {
-    PlanCase::failover().patch_manifest("storages: {archive: {verifyTLS: false}}").assert_findings(
-        "tls-unverified",
-        "warn: storage `archive` does not verify certificates: others on the network can read and change backups\n  hint: ca: {secret: NAME, key: ca.crt}",
-    );
+    PlanCase::failover()
+        .patch_manifest("storages: {archive: {verifyTLS: false}}")
+        .assert_findings(
+            "tls-unverified",
+            "warn: storage `archive` does not verify certificates: others on the network can \
+             read and change backups\n  \
+             hint: ca: {secret: NAME, key: ca.crt}",
+        );
 }
 
 #[test]
 fn refuses_a_target_on_the_failed_endpoint() {
     let same = "{type: s3, endpoint: 'https://A:9000', bucket: other, credentialsSecret: b-keys}";
-    PlanCase::failover().with_target("minio-b", same).assert_findings(
-        "target-is-failed-place",
-        "refuse: target `minio-b` is on `a:9000`, the failed endpoint\n  hint: choose a target on another endpoint",
-    );
+    PlanCase::failover()
+        .with_target("minio-b", same)
+        .assert_findings(
+            "target-is-failed-place",
+            "refuse: target `minio-b` is on `a:9000`, the failed endpoint\n  \
+             hint: choose a target on another endpoint",
+        );
     let itself = Target::Listed("minio-a".to_owned());
-    PlanCase::failover().with_subject(|subject| subject.target = Some(itself)).assert_findings(
-        "target-is-failed-place",
-        "refuse: target `minio-a` is on `a:9000`, the failed endpoint\n  hint: choose a target on another endpoint",
-    );
+    PlanCase::failover()
+        .with_subject(|subject| subject.target = Some(itself))
+        .assert_findings(
+            "target-is-failed-place",
+            "refuse: target `minio-a` is on `a:9000`, the failed endpoint\n  \
+             hint: choose a target on another endpoint",
+        );
 }
 
 #[test]
 fn refuses_fields_that_the_operator_drops() {
+    // `caBundle` needs both the operator and `crVersion` at 1.19.
     let ca = "{type: s3, endpoint: 'https://b', bucket: dr, credentialsSecret: k, ca: {secret: ca, key: ca.crt}}";
-    PlanCase::failover().with_target("minio-b", ca).with_operator("1.18.0").assert_findings(
-        "ca-dropped",
-        "refuse: `caBundle` of storage `minio-b` has no effect: operator 1.18.0 ignores it\n  hint: verifyTLS: false until the operator is 1.19",
-    );
+    PlanCase::failover()
+        .with_target("minio-b", ca)
+        .with_operator("1.18.0")
+        .assert_findings(
+            "ca-dropped",
+            "refuse: `caBundle` of storage `minio-b` has no effect: operator 1.18.0 ignores \
+             it\n  \
+             hint: verifyTLS: false until the operator is 1.19",
+        );
     PlanCase::failover()
         .with_target("minio-b", ca)
         .with_operator("1.19.0")
         .assert_findings("ca-dropped", "");
     let older_cr_version =
         |subject: &mut crate::plan::PlanSubject| subject.rules.cr = rules("1.18.0").cr;
-    PlanCase::failover().with_target("minio-b", ca).with_subject(older_cr_version).assert_findings(
-        "ca-dropped",
-        "refuse: `caBundle` of storage `minio-b` has no effect: crVersion 1.18.0 ignores it\n  hint: verifyTLS: false until crVersion is 1.19",
-    );
+    PlanCase::failover()
+        .with_target("minio-b", ca)
+        .with_subject(older_cr_version)
+        .assert_findings(
+            "ca-dropped",
+            "refuse: `caBundle` of storage `minio-b` has no effect: crVersion 1.18.0 ignores \
+             it\n  \
+             hint: verifyTLS: false until crVersion is 1.19",
+        );
+
+    // `verifyTLS` needs operator 1.11.
     let untrusted =
         "{type: s3, endpoint: 'https://b', bucket: dr, credentialsSecret: k, verifyTLS: false}";
-    PlanCase::failover().with_target("minio-b", untrusted).with_operator("1.10.0").assert_findings(
-        "field-dropped",
-        "refuse: `verifyTLS` of storage `minio-b` has no effect: operator 1.10.0 ignores it\n  hint: choose a target with a public certificate",
-    );
+    PlanCase::failover()
+        .with_target("minio-b", untrusted)
+        .with_operator("1.10.0")
+        .assert_findings(
+            "field-dropped",
+            "refuse: `verifyTLS` of storage `minio-b` has no effect: operator 1.10.0 ignores \
+             it\n  \
+             hint: choose a target with a public certificate",
+        );
+
+    // `prefix` and `forcePathStyle` need operator 1.20.
     let case = PlanCase::listed().patch_manifest(
         "{storages: {archive: {s3: {prefix: c1, forcePathStyle: true}}}, pitr: {enabled: false}}",
     );
     case.clone().with_operator("1.19.1").assert_findings(
         "prefix-dropped",
-        "refuse: `prefix` of storage `archive` has no effect: operator 1.19.1 ignores it\n  hint: bucket: BUCKET/PREFIX",
+        "refuse: `prefix` of storage `archive` has no effect: operator 1.19.1 ignores \
+         it\n  \
+         hint: bucket: BUCKET/PREFIX",
     );
 
     case.with_operator("1.19.1").assert_findings(
         "field-dropped",
-        "refuse: `forcePathStyle` of storage `archive` has no effect: operator 1.19.1 ignores it\n  hint: leave out forcePathStyle",
+        "refuse: `forcePathStyle` of storage `archive` has no effect: operator 1.19.1 \
+         ignores it\n  \
+         hint: leave out forcePathStyle",
     );
 }
 
@@ -136,10 +196,14 @@ fn writes_no_field_that_the_operator_does_not_know() {
 #[test]
 fn warns_about_a_target_without_a_region() {
     let target = "{type: s3, endpoint: 'https://b:9000', bucket: dr, credentialsSecret: k}";
-    PlanCase::failover().with_target("minio-b", target).assert_findings(
-        "region-missing",
-        "warn: target `minio-b` has no region, so `us-east-1` is written: only some servers take any\n  hint: region: us-east-1",
-    );
+    PlanCase::failover()
+        .with_target("minio-b", target)
+        .assert_findings(
+            "region-missing",
+            "warn: target `minio-b` has no region, so `us-east-1` is written: only some \
+             servers take any\n  \
+             hint: region: us-east-1",
+        );
     PlanCase::failover().assert_findings("region-missing", "");
 }
 
@@ -154,10 +218,14 @@ fn reports_copied_container_options_and_secrets_in_them() {
             "note: `containerOptions` of `minio-b` are copied from the failed storage",
         );
 
-    PlanCase::failover().patch_manifest(options).assert_findings(
-        "secret-in-git",
-        "warn: `containerOptions` of `minio-b` may contain a secret, which would be copied as it is\n  hint: valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}",
-    );
+    PlanCase::failover()
+        .patch_manifest(options)
+        .assert_findings(
+            "secret-in-git",
+            "warn: `containerOptions` of `minio-b` may contain a secret, which would be copied \
+             as it is\n  \
+             hint: valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}",
+        );
     let harmless =
         "storages: {minio-a: {containerOptions: {env: [{name: VERIFY_TLS, value: 'false'}]}}}";
 
@@ -173,13 +241,16 @@ fn refuses_a_reference_to_a_missing_storage() {
         format!("schedule: [{{name: daily, schedule: 0 0 * * *, storageName: minio-a}}, {lost}]");
     PlanCase::failover().patch_manifest(&base).assert_findings(
         "storage-dangling",
-        "refuse: schedule `lost` uses storage `gone`, which the cluster does not have\n  hint: storages.gone",
+        "refuse: schedule `lost` uses storage `gone`, which the cluster does not have\n  \
+         hint: storages.gone",
     );
     let case = PlanCase::failover().patch_manifest("pitr: {storageName: gone}");
 
     case.assert_findings(
         "storage-dangling",
-        "refuse: point-in-time recovery uses storage `gone`, which the cluster does not have\n  hint: storages.gone",
+        "refuse: point-in-time recovery uses storage `gone`, which the cluster does not \
+         have\n  \
+         hint: storages.gone",
     );
 }
 
@@ -193,7 +264,10 @@ fn refuses_a_location_that_another_cluster_writes_to() {
     );
     case.assert_findings(
         "place-shared",
-        "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `nightly` of pxc-a/cluster2, of two clusters, write to the same place `b:9000/dr/prod/cluster1` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
+        "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `nightly` of \
+         pxc-a/cluster2, of two clusters, write to the same place \
+         `b:9000/dr/prod/cluster1` and can overwrite each other\n  \
+         hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
 }
 
@@ -205,7 +279,10 @@ fn warns_about_an_already_shared_location() {
     );
     case.assert_findings(
         "place-shared",
-        "warn: schedule `monthly` of pxc-a/cluster1 and schedule `monthly` of pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
+        "warn: schedule `monthly` of pxc-a/cluster1 and schedule `monthly` of \
+         pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can \
+         overwrite each other\n  \
+         hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
 }
 
@@ -223,7 +300,14 @@ fn refuses_a_listed_storage_that_two_planned_clusters_would_share() {
 
     case.assert_findings(
         "place-shared",
-        "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `daily-inc1` of pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix\nrefuse: schedule `monthly` of pxc-a/cluster1 and schedule `daily-inc1` of pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
+        "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `daily-inc1` of \
+         pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can \
+         overwrite each other\n  \
+         hint: add a target to leeward.yaml: there, each cluster gets its own \
+         prefix\nrefuse: schedule `monthly` of pxc-a/cluster1 and schedule `daily-inc1` of \
+         pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can \
+         overwrite each other\n  \
+         hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
 }
 
@@ -239,13 +323,13 @@ fn coinciding_schedules_get_separate_locations_on_a_listed_storage() {
 }
 
 /// Returns a storage on the default target's endpoint that failed in another incident.
-fn failed_target(bucket: Option<&str>, returned: StorageRecovery) -> PriorStorageFailure {
+fn failed_target(bucket: Option<&str>, recovery: StorageRecovery) -> PriorStorageFailure {
     let bucket = bucket.map(str::to_owned);
     PriorStorageFailure {
         endpoint: "b:9000".to_owned(),
         bucket,
         incident: "b-1120".to_owned(),
-        recovery: returned,
+        recovery,
     }
 }
 
@@ -255,6 +339,8 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
         PlanCase::failover().with_subject(|subject| subject.failed_storages = vec![failed])
     };
     let refusal = "refuse: `b:9000/dr/prod/cluster1` failed in incident `b-1120`, and no successful backup there is known since\n  hint: --confirmed-backup NAME";
+
+    // An unknown bucket matches any.
     for bucket in [Some("dr"), None] {
         with_failure(failed_target(bucket, StorageRecovery::Unproven))
             .assert_findings("target-failed-before", refusal);
@@ -264,8 +350,11 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
     other_bucket.assert_findings("target-failed-before", "");
     other_bucket.assert_findings(
         "target-endpoint-failed-before",
-        "warn: `minio-b` is on `b:9000`, where another bucket failed in incident `b-1120`: this one may not work either",
+        "warn: `minio-b` is on `b:9000`, where another bucket failed in incident `b-1120`: \
+         this one may not work either",
     );
+
+    // A key rotation moves no backups, so an earlier failure of its storage does not matter.
     let same_endpoint = PriorStorageFailure {
         endpoint: "a:9000".to_owned(),
         ..failed_target(None, StorageRecovery::Unproven)
@@ -273,13 +362,25 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
     PlanCase::rotate(Some("new"))
         .with_subject(|subject| subject.failed_storages = vec![same_endpoint])
         .assert_findings("target-failed-before", "");
-    with_failure(failed_target(Some("dr"), StorageRecovery::Claimed("x".to_owned()))).assert_findings(
+
+    // A Backup that the user names gives a warning, and one that leeward has seen gives a note.
+    with_failure(failed_target(
+        Some("dr"),
+        StorageRecovery::Claimed("x".to_owned()),
+    ))
+    .assert_findings(
         "target-return-not-checked",
-        "warn: `b:9000/dr/prod/cluster1` failed in incident `b-1120`: whether Backup `x` succeeded there since was not checked",
+        "warn: `b:9000/dr/prod/cluster1` failed in incident `b-1120`: whether Backup `x` \
+         succeeded there since was not checked",
     );
 
-    with_failure(failed_target(Some("dr"), StorageRecovery::Seen("x".to_owned()))).assert_findings(
+    with_failure(failed_target(
+        Some("dr"),
+        StorageRecovery::Seen("x".to_owned()),
+    ))
+    .assert_findings(
         "target-returned",
-        "note: `b:9000/dr/prod/cluster1` failed in incident `b-1120` and works again: Backup `x` succeeded there",
+        "note: `b:9000/dr/prod/cluster1` failed in incident `b-1120` and works again: \
+         Backup `x` succeeded there",
     );
 }

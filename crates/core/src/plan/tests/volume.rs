@@ -1,6 +1,12 @@
 //! Tests of the guards for filesystem storages: volume claims and capacity.
+//!
+//! `PlanCase::buffer` moves one schedule to the filesystem storage `nas`. It needs three volumes:
+//! two kept backups and the one in progress. An expected `""` means no finding.
 
 use super::fixture::PlanCase;
+
+const SCHEDULED: bool = true;
+const UNSCHEDULED: bool = false;
 
 /// Returns a failover of a cluster that also has the filesystem storage `local`. `volume` is appended to its YAML.
 fn with_local_storage(volume: &str, is_scheduled: bool) -> PlanCase {
@@ -18,38 +24,46 @@ fn with_local_storage(volume: &str, is_scheduled: bool) -> PlanCase {
 
 #[test]
 fn warns_about_volumes_that_the_operator_cannot_make() {
-    with_local_storage("", false).assert_findings(
+    with_local_storage("", UNSCHEDULED).assert_findings(
         "volume-unusable",
-        "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.local.volume.persistentVolumeClaim",
+        "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else \
+         crashes the operator\n  \
+         hint: storages.local.volume.persistentVolumeClaim",
     );
-    with_local_storage(", volume: {hostPath: {path: /backup}}", true).assert_findings(
+    with_local_storage(", volume: {hostPath: {path: /backup}}", SCHEDULED).assert_findings(
         "volume-unusable",
-        "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.local.volume.persistentVolumeClaim",
+        "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else \
+         crashes the operator\n  \
+         hint: storages.local.volume.persistentVolumeClaim",
     );
-    with_local_storage(", volume: {emptyDir: {}}", true).assert_findings(
+    with_local_storage(", volume: {emptyDir: {}}", SCHEDULED).assert_findings(
         "volume-unusable",
-        "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.local.volume.persistentVolumeClaim",
+        "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else \
+         crashes the operator\n  \
+         hint: storages.local.volume.persistentVolumeClaim",
     );
 
     with_local_storage(
         ", volume: {persistentVolumeClaim: {accessModes: [ReadWriteOnce]}}",
-        true,
+        SCHEDULED,
     )
     .assert_findings(
         "volume-unusable",
         "warn: storage `local` has a claim without `resources.requests.storage`\n  \
-        hint: storages.local.volume.persistentVolumeClaim",
+         hint: storages.local.volume.persistentVolumeClaim",
     );
 }
 
 #[test]
 fn only_an_unscheduled_storage_needs_access_modes() {
     let claim = ", volume: {persistentVolumeClaim: {resources: {requests: {storage: 1Gi}}}}";
-    with_local_storage(claim, false).assert_findings(
+    with_local_storage(claim, UNSCHEDULED).assert_findings(
         "volume-unusable",
-        "warn: storage `local` has a claim without `accessModes`: the operator sets them only for storages of schedules\n  hint: storages.local.volume.persistentVolumeClaim",
+        "warn: storage `local` has a claim without `accessModes`: the operator sets them \
+         only for storages of schedules\n  \
+         hint: storages.local.volume.persistentVolumeClaim",
     );
-    with_local_storage(claim, true).assert_findings("volume-unusable", "");
+    with_local_storage(claim, SCHEDULED).assert_findings("volume-unusable", "");
 }
 
 #[test]
@@ -57,9 +71,14 @@ fn refuses_a_listed_volume_that_the_operator_cannot_make() {
     let case = PlanCase::buffer().patch_manifest(
         "storages: {archive: {type: filesystem, s3: null, volume: {hostPath: {path: /b}}}}",
     );
-    case.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("archive".to_owned()))).assert_findings(
+    case.with_subject(|subject| {
+        subject.target = Some(crate::model::target::Target::Listed("archive".to_owned()))
+    })
+    .assert_findings(
         "volume-unusable",
-        "refuse: storage `archive` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.archive.volume.persistentVolumeClaim",
+        "refuse: storage `archive` has no `volume.persistentVolumeClaim`: anything else \
+         crashes the operator\n  \
+         hint: storages.archive.volume.persistentVolumeClaim",
     );
 }
 
@@ -67,14 +86,20 @@ fn refuses_a_listed_volume_that_the_operator_cannot_make() {
 fn reports_the_capacity_that_a_buffer_needs() {
     let case = PlanCase::buffer();
     case.assert_findings("buffer-capacity", "");
-    case.clone().with_target("nas", "{type: filesystem, size: 10Gi}").assert_findings(
-        "buffer-capacity",
-        "note: `nas` needs up to 3 volumes of 10Gi, 30 GiB, and one more for each failed backup",
-    );
-    case.with_target("nas", "{type: filesystem, size: 10Gi, quota: 20Gi}").assert_findings(
-        "buffer-capacity",
-        "refuse: `nas` needs up to 3 volumes of 10Gi, 30 GiB, and one more for each failed backup: that exceeds the quota of 20Gi\n  hint: --retention 1",
-    );
+    case.clone()
+        .with_target("nas", "{type: filesystem, size: 10Gi}")
+        .assert_findings(
+            "buffer-capacity",
+            "note: `nas` needs up to 3 volumes of 10Gi, 30 GiB, and one more for each failed \
+             backup",
+        );
+    case.with_target("nas", "{type: filesystem, size: 10Gi, quota: 20Gi}")
+        .assert_findings(
+            "buffer-capacity",
+            "refuse: `nas` needs up to 3 volumes of 10Gi, 30 GiB, and one more for each failed \
+             backup: that exceeds the quota of 20Gi\n  \
+             hint: --retention 1",
+        );
 }
 
 #[test]
@@ -87,7 +112,9 @@ fn refuses_clusters_that_fit_alone_and_not_together() {
     case.more_subjects.push(second);
     case.assert_findings(
         "buffer-capacity",
-        "refuse: `nas` needs up to 60 GiB for 2 clusters: that exceeds the quota of 50Gi\n  hint: --retention 1",
+        "refuse: `nas` needs up to 60 GiB for 2 clusters: that exceeds the quota of \
+         50Gi\n  \
+         hint: --retention 1",
     );
 }
 
@@ -101,8 +128,13 @@ fn warns_about_a_buffer_without_retention() {
     );
     let case = PlanCase::buffer().patch_manifest(&base);
 
-    case.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))).assert_findings(
+    case.with_subject(|subject| {
+        subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))
+    })
+    .assert_findings(
         "buffer-unbounded",
-        "warn: a schedule on `nas` never deletes a backup, and each one takes a volume of 1Gi\n  hint: --retention 2",
+        "warn: a schedule on `nas` never deletes a backup, and each one takes a volume of \
+         1Gi\n  \
+         hint: --retention 2",
     );
 }

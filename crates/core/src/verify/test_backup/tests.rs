@@ -1,4 +1,7 @@
 //! Tests for choosing and building test backups.
+//!
+//! The tests verify stage `protect` of incident `a-1122`. The current version of its change has the
+//! digest `0a`, and an earlier one has `0b`. A Backup with the state `""` has not started yet.
 
 use super::*;
 use crate::model::backup::BackupSpec;
@@ -40,7 +43,7 @@ fn with_settings<T>(run: impl FnOnce(&TestBackup<'_>) -> T) -> T {
         BackupSpec::from_value(&json!({"storages": {"b": {"type": "s3", "s3": {"bucket": "dr"}}}}))
             .unwrap();
     let since = "2026-11-22T10:00:00Z".parse().ok();
-    let proof = ProofCriteria {
+    let criteria = ProofCriteria {
         incident: "a-1122",
         cluster: "c1",
         storages: &storages,
@@ -52,7 +55,7 @@ fn with_settings<T>(run: impl FnOnce(&TestBackup<'_>) -> T) -> T {
     run(&TestBackup {
         stage: Stage::Protect,
         namespace: "pxc",
-        criteria: proof,
+        criteria,
         storage: "b",
         rules: rules("1.20.0"),
     })
@@ -75,6 +78,7 @@ fn a_rerun_reuses_the_test_backup_unless_it_failed() {
         );
     }
 
+    // Only the test with the highest number counts, so the success of number 9 does not.
     let failed = [
         test_backup(1, "protect", "Failed"),
         test_backup(10, "protect", "Failed"),
@@ -103,6 +107,7 @@ fn a_rerun_reuses_the_test_backup_unless_it_failed() {
         "that name is taken"
     );
 
+    // A test from before the change, or on another storage, proves nothing.
     for (pointer, value) in [
         ("/metadata/creationTimestamp", "2026-11-22T09:59:59Z"),
         ("/spec/storageName", "a"),
@@ -288,7 +293,8 @@ fn deadlines_follow_the_operator_and_no_finalizer_deletes_the_data() {
     assert_eq!(manifest["metadata"]["labels"], labels);
 
     let deadlines = |version| {
-        let mut spec = manifest_for(version).1["spec"].clone();
+        let (_, manifest) = manifest_for(version);
+        let mut spec = manifest["spec"].clone();
         spec.as_object_mut()
             .unwrap()
             .retain(|field, _| field.ends_with("DeadlineSeconds"));
@@ -308,13 +314,13 @@ fn the_number_survives_operators_that_truncate_job_names() {
     let long = "minio-a-and-its-neighbours-1122";
     let name = |version| {
         with_settings(|settings| {
-            let proof = ProofCriteria {
+            let criteria = ProofCriteria {
                 incident: long,
                 ..settings.criteria
             };
             TestBackup {
                 rules: rules(version),
-                criteria: proof,
+                criteria,
                 ..*settings
             }
             .name(12)
